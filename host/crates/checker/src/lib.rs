@@ -31,6 +31,7 @@ mod builtin;
 pub mod checker;
 mod error;
 pub mod history;
+pub mod input;
 mod model;
 mod recorder;
 

@@ -17,11 +17,12 @@ use std::sync::{Arc, OnceLock};
 
 use rustc_hash::FxHashMap;
 
+pub use crate::input::decompressed;
 pub use keys::Keys;
 pub use op::{Kind, Op, Process, write_natural};
 pub use read::{Lacks, Recorded, Recordings, read_histories};
 pub use records::{Outline, Records};
-pub use source::{ReadError, decompressed};
+pub use source::ReadError;
 pub use unnamed::is_transaction;
 pub use value::{Elements, Sharing, Value};
 

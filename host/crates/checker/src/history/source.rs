@@ -2,31 +2,20 @@
 //! the value at hand is in memory, and always knowing the line and column.
 
 use std::fmt;
-use std::io::{self, BufRead, BufReader, Read};
-
-use flate2::bufread::MultiGzDecoder;
-use lz4_flex::frame::FrameDecoder;
-use zstd::Decoder;
+use std::io::{self, Read};
 
 use super::Value;
 use super::value::{ParseError, edn, json};
+use crate::input::{decoded, decompressed};
 
-/// A single value longer than this is refused, so that a small compressed file cannot fill the memory.
+/// A single value longer than this is refused, however much memory there is.
 const MAX_VALUE_BYTES: usize = 1 << 30;
 
 /// How much is read at a time, at least.
 const PIECE_BYTES: usize = 1 << 16;
 
-const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
-const LZ4_MAGIC: &[u8] = &[0x04, 0x22, 0x4d, 0x18];
-const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
-
-const BYTE_ORDER_MARK: &str = "\u{feff}";
-
 /// What files begin with that hold no text, and what to do with them.
 const FOREIGN: &[(&[u8], &str)] = &[
-    (b"\xff\xfe", "this is UTF-16, not UTF-8"),
-    (b"\xfe\xff", "this is UTF-16, not UTF-8"),
     (b"PK", "this is a zip archive; unpack it"),
     (b"\xfd7zXZ", "this is compressed with xz; unpack it, or use gzip, zstd or lz4"),
     (b"BZh", "this is compressed with bzip2; unpack it, or use gzip, zstd or lz4"),
@@ -113,7 +102,7 @@ impl<'r> Source<'r> {
     /// Of plain or compressed input.
     pub fn new(input: impl Read + 'r) -> Source<'r> {
         Source {
-            input: decompressed(input),
+            input: Box::new(decoded(decompressed(input))),
             text: String::new(),
             unfinished: Vec::new(),
             at: 0,
@@ -128,9 +117,6 @@ impl<'r> Source<'r> {
     /// Finds out the notation. Must come first.
     pub fn begin(&mut self) -> Result<(), ReadError> {
         self.fill()?;
-        if self.text.starts_with(BYTE_ORDER_MARK) {
-            self.text.drain(..BYTE_ORDER_MARK.len());
-        }
         // What EDN passes over is all that JSON passes over, and comments.
         let begins_with_comment = self.text.trim_start().starts_with([';', '#']);
         if self.peek()?.is_none() || begins_with_comment {
@@ -308,21 +294,6 @@ impl<'r> Source<'r> {
     fn error_at_end(&mut self, reason: impl Into<String>) -> ReadError {
         let place = self.place_of(self.text.len());
         ReadError { place, reason: reason.into() }
-    }
-}
-
-/// What is in a file, whether that is plain or compressed with gzip, LZ4 or Zstandard.
-pub fn decompressed<'r>(input: impl Read + 'r) -> Box<dyn Read + 'r> {
-    let mut input = BufReader::new(input);
-    let beginning = input.fill_buf().unwrap_or_default();
-    if beginning.starts_with(GZIP_MAGIC) {
-        Box::new(MultiGzDecoder::new(input))
-    } else if beginning.starts_with(LZ4_MAGIC) {
-        Box::new(FrameDecoder::new(input))
-    } else if beginning.starts_with(ZSTD_MAGIC) {
-        Box::new(Decoder::with_buffer(input).expect("there is memory for a window"))
-    } else {
-        Box::new(input)
     }
 }
 

@@ -188,7 +188,6 @@ fn damage_is_reported_with_its_line() {
         "line 2, column 1: operation 1: its process has not yet completed operation 0"
     );
     assert_eq!(read(b"{\"f\":\"\xff\"}").unwrap_err(), "line 1, column 7: not UTF-8");
-    assert_eq!(read(b"\xff\xfe{\0").unwrap_err(), "line 1, column 1: this is UTF-16, not UTF-8");
     let open = "line 1, column 44: the file ends before the `]` around the operations";
     assert_eq!(reason("[{:type :info :process :nemesis :f :kill}; "), open);
     assert_eq!(reason("[] {}"), "line 1, column 4: nothing may follow the list of operations");

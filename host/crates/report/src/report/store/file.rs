@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io::{self, BufReader, Read, Write};
 use std::path::{Path, PathBuf};
 
+use glomers_checker::input;
 use zstd::bulk::Compressor;
 use zstd::zstd_safe::CParameter;
 
@@ -86,6 +87,17 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     open(path)?.read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+/// Reads a JSON file as [text](input::read_text). Fails if parsing it would pass the [memory limit](input::memory).
+pub fn read_json(path: &Path) -> io::Result<String> {
+    let text = input::read_text(find(path))?;
+    // A parser allocates for each element and each collection, however short their text is.
+    if text.len() > SHORT_BYTES {
+        let cost = |byte: u8| usize::from(byte == b',') * 40 + usize::from(matches!(byte, b'[' | b'{')) * 128;
+        input::memory::ensure_room(text.bytes().map(cost).sum())?;
+    }
+    Ok(text)
 }
 
 pub(crate) fn compressed(path: &Path) -> PathBuf {

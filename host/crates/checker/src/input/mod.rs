@@ -1,0 +1,55 @@
+//! Reads the files that users bring: compressed or plain, UTF-8 or UTF-16, with any kind of line end.
+//!
+//! Use [`read_text`] for a file that a person may have written or saved again, and [`decompressed`] with [`decoded`]
+//! for a stream. They fail with an error before the input exhausts the [memory].
+
+mod encoding;
+pub mod memory;
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::Path;
+
+use flate2::bufread::MultiGzDecoder;
+use lz4_flex::frame::FrameDecoder;
+use zstd::Decoder;
+
+pub use encoding::decoded;
+
+const GZIP_MAGIC: &[u8] = &[0x1f, 0x8b];
+const LZ4_MAGIC: &[u8] = &[0x04, 0x22, 0x4d, 0x18];
+const ZSTD_MAGIC: &[u8] = &[0x28, 0xb5, 0x2f, 0xfd];
+
+/// Reads a text file as UTF-8 with `\n` line ends and no byte-order mark. It replaces `fs::read_to_string`.
+pub fn read_text(path: impl AsRef<Path>) -> io::Result<String> {
+    text_of(decompressed(File::open(path)?))
+}
+
+/// Like [`read_text`], for a stream such as standard input.
+pub fn text_of(input: impl Read) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    decoded(input).read_to_end(&mut bytes)?;
+    String::from_utf8(bytes).map_err(|error| {
+        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        let line = 1 + valid.iter().filter(|byte| **byte == b'\n').count();
+        let reason = format!("line {line} is not UTF-8; save the file as UTF-8 or UTF-16");
+        io::Error::new(io::ErrorKind::InvalidData, reason)
+    })
+}
+
+/// The content of a file that is plain or compressed with gzip, LZ4 or Zstandard.
+///
+/// Reading fails with [`io::ErrorKind::OutOfMemory`] once the process has reached the [memory] limit.
+pub fn decompressed<'r>(input: impl Read + 'r) -> Box<dyn Read + 'r> {
+    let mut input = BufReader::new(input);
+    let beginning = input.fill_buf().unwrap_or_default();
+    if beginning.starts_with(GZIP_MAGIC) {
+        memory::guarded(MultiGzDecoder::new(input))
+    } else if beginning.starts_with(LZ4_MAGIC) {
+        memory::guarded(FrameDecoder::new(input))
+    } else if beginning.starts_with(ZSTD_MAGIC) {
+        memory::guarded(Decoder::with_buffer(input).expect("there is memory for a window"))
+    } else {
+        memory::guarded(input)
+    }
+}
