@@ -84,9 +84,8 @@ pub trait Inspect: Handler + Serialize {
     ///
     /// `context` has the names of the nodes, for those who know them by their places.
     ///
-    /// To look must change nothing, so a node that sends a message here ends, for instance. A new `HashMap` does change
-    /// something: the order in which all later ones give their entries. Build a struct or a `BTreeMap`; to write a `HashMap`
-    /// that is there is fine. `serde_json::json!` builds a hash table if `serde_json` has the feature `preserve_order`.
+    /// Inspection must have no side effects; a node that sends a message here traps. Building a `HashMap` or a `json!` value is
+    /// fine: the SDK keeps that from changing the iteration order of later maps.
     fn inspect(&self, context: &Context) -> impl Serialize {
         let _ = context;
         self

@@ -156,6 +156,8 @@ mod executor;
 #[cfg(all(doc, not(doctest)))]
 pub mod guide;
 mod handler;
+#[cfg(target_arch = "wasm32")]
+mod hash_keys;
 mod host;
 pub mod inspect;
 mod instance;

@@ -131,7 +131,7 @@ fn instance_of<S: Handler>() -> &'static Instance<S> {
 
 impl<S: Inspect> inspect::Guest for Component<S> {
     fn state() -> String {
-        instance_of::<S>().inspect()
+        crate::hash_keys::preserved(|| instance_of::<S>().inspect())
     }
 }
 
