@@ -3,6 +3,7 @@ import { settle } from './calls.js';
 import { describe, log } from './console.js';
 import { connect } from './contract.js';
 import { RpcError } from './errors.js';
+import { warnOfFrozenValues } from './frozen.js';
 import { resume, save } from './migrate.js';
 import { expire, receive, start, state } from './node.js';
 import { Promise, runJobs } from './promise.js';
@@ -35,6 +36,7 @@ function reasonOf(error) {
 /** Starts the node, which may refuse until it first waits. */
 function begin(work) {
   connect();
+  warnOfFrozenValues();
   let isStarting = true;
   let refusal;
   run(() => {

@@ -12,7 +12,8 @@
  *
  * The host delivers one event at a time, and handlers interleave only where they `await`. Variables of a module are the
  * node's state. The top level of a module runs once, while the plugin is built, and what it makes is the same on every node:
- * whatever depends on this node, the time or random numbers belongs in `node.on('init', ...)`.
+ * whatever depends on this node, the time or random numbers belongs in `node.on('init', ...)`. A node logs a warning with
+ * each top-level line that took a random number or the time.
  *
  * A call that fails is rejected with an `RpcError`, and a handler that throws one answers with it. Any other
  * uncaught error ends the node, as in Node.js, and so does an unhandled rejection.

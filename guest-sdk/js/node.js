@@ -85,11 +85,20 @@ export let migration;
 export const node = {
   /** This node's name. */
   id: '',
-  /** All nodes, this one included, in the same order everywhere. */
+  /**
+   * All nodes, this one included, in the same order everywhere.
+   * @type {string[]}
+   */
   nodes: [],
-  /** All other nodes. */
+  /**
+   * All other nodes.
+   * @type {string[]}
+   */
   peers: [],
-  /** `--set key=value`, as strings. If a key is set twice, the last value counts. */
+  /**
+   * `--set key=value`, as strings. If a key is set twice, the last value counts.
+   * @type {Map<string, string>}
+   */
   settings: new Map(),
 
   /**

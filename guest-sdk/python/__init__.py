@@ -51,7 +51,8 @@ Three more things help to test a node:
         value = saved
 
 Modules are imported when the component is built, and there are no files later: put every `import` at the top. There is no
-node yet either: what needs one, such as its disk, belongs in `on_start`. Packages in pure Python can lie beside `plugin.py`
+node yet either: what needs one, such as its disk, belongs in `on_start`. So do random values and the time: at the top
+level they are the same on every node, and a node logs a warning with each line that took one. Packages in pure Python can lie beside `plugin.py`
 (`pip install --target .`). Python draws its hash seed at build time, so a set of strings may have another order after the
 next build: sort it where the order matters.
 """

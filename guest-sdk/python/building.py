@@ -5,6 +5,8 @@ from typing import Any
 
 import componentize_py_runtime
 
+from . import frozen
+
 
 class NotRunning(RuntimeError):
     """Something needs the host before there is one."""
@@ -16,8 +18,10 @@ def _refuse(*_: Any) -> Any:
 
 _ask = componentize_py_runtime.call_import
 componentize_py_runtime.call_import = _refuse
+frozen.watch()
 
 
 def end() -> None:
     """What comes now happens in a node."""
+    frozen.stop()
     componentize_py_runtime.call_import = _ask

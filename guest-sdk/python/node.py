@@ -9,6 +9,7 @@ from typing import Any
 
 from wit_world.imports import host, oracle, types
 
+from . import frozen
 from .assertions import declare
 from .body import MAX_DEPTH, MAX_STORED_DEPTH, Body, decode, encode_body, picture
 from .calls import DEFAULT_TIMEOUT, outcome
@@ -148,6 +149,8 @@ class Node:
     def start(self, context: types.Context) -> None:
         """Learns who it is."""
         declare()
+        for warning in frozen.warnings():
+            logger.warning(warning)
         self.id, self.ids, self.settings = context.node_id, context.node_ids, context.settings
         self.peers = [name for name in self.ids if name != self.id]
         if self._start is not None:

@@ -5,6 +5,7 @@ mod conversations;
 mod dev;
 mod dying;
 mod failing;
+mod frozen;
 mod go;
 mod guests;
 mod handover;
