@@ -5,11 +5,8 @@ use clap::{Args, Command, Error};
 
 use super::{challenges, host_test};
 
-/// Puts the advice in the place of clap's, which is to pass any unknown flag as a value.
-pub(super) fn advise(error: &mut Error) {
-    let words: Vec<String> =
-        std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
-    let own = words.split(|word| word == "--").next().unwrap_or_default();
+/// Puts the advice in the place of clap's, which is to pass any unknown flag as a value. `own` are the words before `--`.
+pub(super) fn advise(error: &mut Error, own: &[String]) {
     let advice = own.iter().find_map(|word| with_hyphens(word)).or_else(|| unknown_argument(error, own));
     if let Some(advice) = advice {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice.into()]));
@@ -25,7 +22,7 @@ pub(super) fn advise(error: &mut Error) {
 }
 
 /// A flag as it was meant. Web pages and word processors make dashes of hyphens.
-fn with_hyphens(word: &str) -> Option<String> {
+pub(super) fn with_hyphens(word: &str) -> Option<String> {
     let name_of = |dash| match dash {
         '–' => Some("an en dash"),
         '—' => Some("an em dash"),
@@ -65,7 +62,7 @@ fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
 }
 
 /// What stands behind a flag.
-fn value_of<'w>(words: &'w [String], flag: &str) -> Option<&'w str> {
+pub(super) fn value_of<'w>(words: &'w [String], flag: &str) -> Option<&'w str> {
     let value = |(at, word): (usize, &'w String)| match word.strip_prefix(flag)? {
         "" => words.get(at + 1).map(String::as_str),
         value => value.strip_prefix('='),

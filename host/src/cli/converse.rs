@@ -4,8 +4,9 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
+use glomers_checker::input::read_text;
 
 use crate::conversation;
 use crate::guest::Limits;
@@ -48,10 +49,15 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { file, plugin, settings, cluster_wait, request_timeout } = arguments;
     let timeouts = Timeouts { cluster_wait, request_timeout };
-    let text = std::fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+    let text = read_text(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let plugin = plugin::load(&plugin::find(&plugin)?, 1)?;
     let messages = conversation::hold(&plugin, Limits::default(), timeouts, settings, &text)
         .with_context(|| file.display().to_string())?;
+    ensure!(
+        messages > 0,
+        "{} checks nothing: it expects no message from the node; add a `>` line with `init` and a `<` line with the reply",
+        file.display()
+    );
     say(&format!("{}: as written, {messages} messages from the node", file.display()))?;
     Ok(ExitCode::SUCCESS)
 }

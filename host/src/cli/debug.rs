@@ -36,10 +36,10 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    let Ready { arguments: flags, trial, .. } = arguments.stored.open(Path::new("store"))?;
+    let Ready { arguments: flags, trial, scenario } = arguments.stored.open(Path::new("store"))?;
     let keeping = flags.keeping(&trial);
     let command = format!("host debug {}", quoted(&arguments.stored.run.to_string_lossy()));
-    let mut session = Session::open(trial, keeping, command)?;
+    let mut session = Session::open_schedule(trial, keeping, command, Some(&scenario.path))?;
     if !arguments.terminal {
         return serve(&mut session, !arguments.no_open);
     }
@@ -57,6 +57,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Shows the session as a page, for as long as it is wanted.
 fn serve(session: &mut Session, opens: bool) -> Result<ExitCode> {
+    session.warnings().iter().try_for_each(say)?;
     let server = Server::start()?;
     let url = server.url();
     say(&format!("{url}\nCtrl-C ends it; --terminal does without a browser"))?;

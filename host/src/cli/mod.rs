@@ -1,6 +1,7 @@
 //! The command line: what can be said, and who does it. One file a subcommand.
 
 mod advice;
+mod browse;
 mod build;
 mod bundled;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
@@ -9,17 +10,20 @@ mod challenges;
 mod check;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
 mod cluster;
+mod command_line;
 mod completions;
 mod converse;
 mod corpus;
 mod debug;
 mod dev;
+mod divergence;
 mod doctor;
 mod figure;
 mod host_test;
 mod hunt;
 mod inspect;
 mod limit;
+mod load_limit;
 mod man;
 #[cfg(unix)]
 mod nats;
@@ -88,21 +92,49 @@ enum Command {
 
 /// Parses the command line, does what it says, and reports an error in one line.
 pub fn main() -> ExitCode {
-    let arguments = match Arguments::try_parse() {
-        Ok(arguments) => arguments,
-        Err(mut error) => {
-            advice::advise(&mut error);
-            // Help and version are no errors; where 2 is a verdict, or an error has Maelstrom's status, so have bad arguments.
-            const LIKE_MAELSTROM: [&str; 7] =
-                ["test", "check", "challenges", "hunt", "shrink", "why", "report"];
-            let is_test = std::env::args().nth(1).is_some_and(|word| LIKE_MAELSTROM.contains(&word.as_str()));
-            let _ = error.print();
-            let status =
-                if error.use_stderr() && is_test { status::BAD_ARGUMENTS } else { error.exit_code() as u8 };
-            return ExitCode::from(status);
-        }
+    if let Some(instead) = command_line::own_words().first().and_then(|word| command_line::equivalent(word)) {
+        terminal::note(instead);
+        return ExitCode::from(status::BAD_ARGUMENTS);
+    }
+    let done = match browse::requested() {
+        Some(browsing) => browsing.map(|browsing| browse::run(&browsing)),
+        None => command_line::parse().map(run),
     };
-    let done = match (arguments.command, arguments.node) {
+    match done {
+        Ok(Ok(status)) => status,
+        Ok(Err(error)) => {
+            terminal::note(format_args!("{error:#}"));
+            ExitCode::FAILURE
+        }
+        Err(error) => usage(error),
+    }
+}
+
+/// Prints help, the version, or what is wrong with the command line.
+fn usage(mut error: clap::Error) -> ExitCode {
+    // Where 2 is a verdict, or an error has Maelstrom's status, so have bad arguments.
+    const LIKE_MAELSTROM: [&str; 7] = ["test", "check", "challenges", "hunt", "shrink", "why", "report"];
+    let words = command_line::own_words();
+    advice::advise(&mut error, &words);
+    let is_test = words.first().is_some_and(|word| LIKE_MAELSTROM.contains(&word.as_str()));
+    let _ = error.print();
+    ExitCode::from(if error.use_stderr() && is_test {
+        status::BAD_ARGUMENTS
+    } else {
+        error.exit_code() as u8
+    })
+}
+
+fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
+    let test = match &arguments.command {
+        Some(Command::Test(test)) => Some(&**test),
+        Some(Command::Hunt(hunt)) => Some(&hunt.test),
+        _ => None,
+    };
+    if let Some(Err(error)) = test.map(load_limit::check) {
+        return Ok(status::failed(status::BAD_ARGUMENTS, &error));
+    }
+    match (arguments.command, arguments.node) {
         (Some(Command::Build(build)), _) => build::run(&build),
         (Some(Command::Call(call)), _) => call::run(call),
         (Some(Command::Challenges(challenges)), _) => challenges::run(&challenges),
@@ -126,9 +158,5 @@ pub fn main() -> ExitCode {
         (Some(Command::Why(why)), _) => Ok(why::run(&why)),
         (None, Some(node)) => node::run(node, &arguments.patience),
         (None, None) => unreachable!("clap asks for arguments"),
-    };
-    done.unwrap_or_else(|error| {
-        terminal::note(format_args!("{error:#}"));
-        ExitCode::FAILURE
-    })
+    }
 }

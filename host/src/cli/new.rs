@@ -9,6 +9,7 @@ use clap::builder::PossibleValuesParser;
 
 use super::terminal::{note, say};
 use crate::toolchains::{LANGUAGES, Language, project};
+use crate::trial::spec::shell::quoted_path;
 
 /// Make a new plugin: a directory that builds, with a handler to fill in, a README and a test. Or a new workload.
 #[derive(Args)]
@@ -39,7 +40,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let dir = project::create(&arguments.path, language)?;
     say(&format!("{}: {}", dir.display(), language.title))?;
     let own_test = language.own_test.replace("{{name}}", &name(&dir));
-    say(&format!("Next: cd {}; host build .; {own_test}", dir.display()))?;
+    say(&format!("Next: cd {}; host build .; {own_test}", quoted_path(&dir)))?;
     if !arguments.workload {
         say("While you write: host dev")?;
     }

@@ -15,6 +15,7 @@ use crate::toolchains;
 use crate::trial::load;
 pub(super) use crate::trial::load::{engine, read};
 pub(super) use crate::trial::spec::setting;
+use crate::trial::spec::shell::quoted_path;
 
 use super::bundled;
 use super::terminal::{note, while_saying};
@@ -31,13 +32,13 @@ pub(super) struct NotBuilt {
 
 impl fmt::Display for NotBuilt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (plugin, source) = (&self.plugin, from_here(&self.source));
+        let (plugin, source) = (&self.plugin, quoted_path(from_here(&self.source)));
         match toolchains::component_of(&self.source).ok().filter(|component| component.is_file()) {
             Some(component) => {
                 write!(
                     f,
                     "the plugin {plugin} is built, but not where it was looked for; name it by its path: {}",
-                    from_here(&component)
+                    quoted_path(from_here(&component))
                 )
             }
             None => write!(f, "the plugin {plugin} is not built yet; say: host build {source}"),
@@ -124,7 +125,7 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
             if count > NAMED { ", …" } else { "" }
         ),
     };
-    bail!("no plugin {plugin}{there}; {places}; to begin one, say: host new {plugin}");
+    bail!("no plugin {plugin}{there}; {places}; to begin one, say: host new {}", quoted_path(plugin));
 }
 
 /// Warns if what was built is older than its sources: after a change, or after a build that failed.
@@ -132,7 +133,7 @@ pub(super) fn warn_if_stale(wasm: &Path) {
     let (Some(newer), Some(source)) = (toolchains::newer_source(wasm), toolchains::source_of(wasm)) else {
         return;
     };
-    let (newer, wasm, source) = (from_here(&newer), from_here(wasm), from_here(&source));
+    let (newer, wasm, source) = (from_here(&newer), from_here(wasm), quoted_path(from_here(&source)));
     note(format_args!(
         "{wasm} is older than {newer}, which is not tested; to bring it up to date, say: host build {source}"
     ));

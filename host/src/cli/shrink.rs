@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use clap::Args;
 
+use super::divergence;
 use super::host_test::scenarios::Stored;
 use super::host_test::smaller::shrink;
 use super::status::{self, INTERNAL_ERROR};
@@ -45,6 +46,9 @@ fn shrink_file(arguments: &Arguments) -> Result<()> {
     let ready = arguments.stored.open(&arguments.store)?;
     let trial = &ready.trial;
     let outcome = while_saying("doing the run again", || trial.run_as(&trial.test, &mut |_| {}));
+    if !ready.arguments.is_real_time() {
+        divergence::warn(&ready.scenario, &outcome.run);
+    }
     let Some(problem) = ready.problem(&outcome) else {
         let path = ready.scenario.path.display();
         bail!(

@@ -1,5 +1,6 @@
 //! Manners on a terminal: tables that fit, colours only where they are wanted, and a sign of life while somebody waits.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
@@ -8,17 +9,43 @@ use anyhow::{Context, Result};
 use comfy_table::{ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 
+use crate::protocol::printable;
+
 /// How long nothing is said of something that may take long.
 const PATIENCE: Duration = Duration::from_millis(400);
 
 /// Says a line of the host's own on standard error. Whoever reads may be gone, which is no reason to stop.
 pub(super) fn note(text: impl fmt::Display) {
-    let _ = writeln!(io::stderr(), "host: {text}");
+    let _ = writeln!(io::stderr(), "host: {}", printable(&text.to_string()));
+}
+
+/// What [`say`] prints: plain text, whose control characters it escapes, or a [table](fitted) with its colours.
+pub(super) trait Output {
+    fn for_terminal(&self) -> Cow<'_, str>;
+}
+
+impl<T: AsRef<str> + ?Sized> Output for T {
+    fn for_terminal(&self) -> Cow<'_, str> {
+        printable(self.as_ref())
+    }
+}
+
+/// A table as text. Its only control sequences are its own colours.
+pub(super) struct FittedTable(String);
+
+impl Output for FittedTable {
+    fn for_terminal(&self) -> Cow<'_, str> {
+        Cow::Borrowed(&self.0)
+    }
 }
 
 /// A table as text, as wide as the terminal at most. Elsewhere each row is one line, for `grep` and the like.
-pub(super) fn fitted(mut table: Table) -> String {
-    if std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty()) {
+pub(super) fn fitted(mut table: Table) -> FittedTable {
+    let mut texts = table.row_iter().flat_map(|row| row.cell_iter()).map(|cell| cell.content());
+    // Cells cannot be changed, so such a table is escaped as a whole, and has no colours.
+    let has_controls = texts.any(|text| printable(&text) != text);
+    drop(texts);
+    if has_controls || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty()) {
         table.force_no_tty();
     }
     // Some terminals say that they are 0 columns wide.
@@ -27,7 +54,8 @@ pub(super) fn fitted(mut table: Table) -> String {
         Some(width) => table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width),
         None => table.set_content_arrangement(ContentArrangement::Disabled),
     };
-    table.trim_fmt()
+    let text = table.trim_fmt();
+    FittedTable(if has_controls { printable(&text).into_owned() } else { text })
 }
 
 /// A bar of this length on a terminal, and nothing elsewhere or where nothing is to be said.
@@ -65,9 +93,9 @@ pub(super) fn while_saying<T>(what: &str, work: impl FnOnce() -> T) -> T {
 }
 
 /// Prints a line or more to standard output. Whoever reads may stop before the end, as `head` does.
-pub(super) fn say(text: &str) -> Result<()> {
+pub(super) fn say(text: &(impl Output + ?Sized)) -> Result<()> {
     let mut out = io::stdout().lock();
-    match writeln!(out, "{text}").and_then(|()| out.flush()) {
+    match writeln!(out, "{}", text.for_terminal()).and_then(|()| out.flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         done => done.context("cannot write to standard output"),
     }

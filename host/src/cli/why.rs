@@ -8,14 +8,14 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 
+use super::divergence;
 use super::host_test::replay::replay;
 use super::host_test::scenarios::{Ready, Stored};
 use super::limit::Limit;
 use super::status::{self, INTERNAL_ERROR};
-use super::terminal::{say, while_saying};
+use super::terminal::{note, say, while_saying};
 use super::units::duration;
 use crate::bench::Test;
-use crate::bench::inspection::Inspection;
 use crate::bench::schedule::Entry;
 use crate::checker::Problem;
 use crate::checker::verdict::{Finding, seconds};
@@ -26,6 +26,7 @@ use crate::report::recording::Recording;
 use crate::report::why::{Jump, Why};
 use crate::search::counterexample::why_large;
 use crate::search::why::{Prospects, faults_of};
+use crate::trial::rerun::RecordedRun;
 use crate::trial::spec::shell::quoted;
 use crate::trial::{Outcome, Subject, Trial};
 
@@ -79,9 +80,12 @@ fn explain(arguments: &Arguments) -> Result<()> {
         matches!(trial.subject, Subject::Plugin { .. }),
         "{path}: only runs of plugins have other futures: a program in real time does not do the same twice"
     );
-    let inspection = Inspection { remembers: true, ..trial.test.inspection.clone() };
-    let test = Test { inspection, ..trial.test.clone() };
-    let outcome = while_saying("doing the run again", || trial.run_as(&test, &mut |_| {}));
+    let RecordedRun { test, outcome, warning, .. } =
+        while_saying("doing the run again", || trial.run_recorded(&trial.test, &mut |_| {}));
+    let is_stored_run = !divergence::warn(&ready.scenario, &outcome.run);
+    if let Some(why) = warning {
+        note(format_args!("warning: this run is explained without node states: {why}"));
+    }
     let Some(problem) = ready.problem(&outcome) else {
         bail!(
             "{path}: nothing is wrong with this run when it is done again, so there is no moment from which it was bound to be. If it \
@@ -103,16 +107,16 @@ fn explain(arguments: &Arguments) -> Result<()> {
         began.elapsed().as_secs_f64(),
         seconds(why.until_ns)
     ))?;
-    curve(&why).iter().try_for_each(|line| say(line))?;
+    curve(&why).iter().try_for_each(say)?;
 
-    let folder = keep(arguments, &ready, &test, &why)?;
+    let folder = keep(arguments, &ready, &test, &why, is_stored_run)?;
     let run = quoted(&arguments.stored.run.to_string_lossy());
     let command = format!("host why {run}");
     let about = ready.arguments.keeping(trial).about(&test, test.seed, command, &outcome.run);
     let track = Track::of(&test, about, outcome.run, &outcome.results)?;
-    verdict(&why, &run, is_small).iter().try_for_each(|line| say(line))?;
+    verdict(&why, &run, is_small).iter().try_for_each(say)?;
     for jump in highest(&why.jumps) {
-        told(&track, jump).iter().try_for_each(|line| say(line))?;
+        told(&track, jump).iter().try_for_each(say)?;
     }
     let page = page::write(&Recording::read(&folder)?, &folder)
         .with_context(|| format!("cannot write the report into {}", folder.display()))?;
@@ -146,11 +150,17 @@ fn search(arguments: &Arguments, trial: &Trial, outcome: &Outcome, problem: Prob
 }
 
 /// Writes the curve beside the files of the run: those it was read from, if they are of this run.
-fn keep(arguments: &Arguments, ready: &Ready, test: &Test, why: &Why) -> Result<PathBuf> {
+fn keep(
+    arguments: &Arguments,
+    ready: &Ready,
+    test: &Test,
+    why: &Why,
+    is_stored_run: bool,
+) -> Result<PathBuf> {
     let Ready { scenario, arguments: flags, trial } = ready;
     let Subject::Plugin { name, .. } = &trial.subject else { unreachable!("only plugins come here") };
     let is_same = scenario.header.plugin.as_ref().is_some_and(|made_with| made_with.hash == name.hash);
-    let folder = match arguments.stored.run.is_dir() && is_same {
+    let folder = match arguments.stored.run.is_dir() && is_same && is_stored_run {
         true => dunce::canonicalize(&arguments.stored.run)?,
         false => {
             let outcome = trial.run_as(test, &mut |_| {});

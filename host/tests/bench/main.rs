@@ -1,14 +1,18 @@
 //! `host test` as its users meet it: verdicts, files, exit statuses, and what it does with bad systems.
 
 mod awkward;
+mod browsing;
+mod causes;
 mod challenges;
 mod check;
 mod completion;
 mod debugging;
 mod determinism;
 mod diagnosis;
+mod drop_in;
 mod durability;
 mod faults;
+mod foreign_text;
 mod guide;
 mod hunting;
 mod inspection;
@@ -29,6 +33,7 @@ mod programs;
 #[path = "../support/promises.rs"]
 mod promises;
 mod readiness;
+mod reruns;
 mod sabotage;
 mod schedules;
 #[path = "../support/servers.rs"]

@@ -17,7 +17,7 @@ use crate::guest::{Assertion, Level, Limits, Origin, Plugin, Trap};
 use crate::history::Value;
 use crate::node::disk::{Disk, Memory};
 use crate::node::{Environment, Node, Timeouts, log_prefix};
-use crate::protocol::Envelope;
+use crate::protocol::{Envelope, printable};
 
 /// The wall clock when a conversation begins: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
@@ -47,7 +47,7 @@ impl Environment for Scripted {
     }
 
     fn log(&mut self, node: &str, level: Level, origin: Origin, text: &str) {
-        eprintln!("{}{text}", log_prefix(node, level, origin));
+        eprintln!("{}{}", log_prefix(node, level, origin), printable(text));
     }
 
     fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {

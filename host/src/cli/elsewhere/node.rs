@@ -18,5 +18,8 @@ pub(super) struct Running {
 }
 
 pub(super) fn run(node: Running, _: &Patience) -> Result<ExitCode> {
-    bail!("a node on standard input and output {NEEDS_UNIX}; `host test --plugin {}` works here", node.plugin)
+    bail!(
+        "a node on standard input and output {NEEDS_UNIX}; `host test --plugin {}` works here",
+        crate::trial::spec::shell::quoted(&node.plugin)
+    )
 }

@@ -12,6 +12,7 @@ use crate::bench::{Progress, Test, log};
 use crate::checker::Valid;
 use crate::cli::report;
 use crate::cli::terminal::{bar, note, say};
+use crate::protocol::printable;
 use crate::report::recording::Recording;
 use crate::report::trace::{self, Shown};
 use crate::report::{abort, verdict};
@@ -143,7 +144,11 @@ pub(super) fn advance(bar: &ProgressBar, progress: Progress) {
 fn show(arguments: &Arguments, recording: &Recording) -> Result<()> {
     if arguments.log_stderr && !arguments.is_real_time() {
         let mut out = BufWriter::new(io::stderr().lock());
-        let _ = recording.logs.iter().try_for_each(|log| write!(out, "{log}")).and_then(|()| out.flush());
+        let _ = recording
+            .logs
+            .iter()
+            .try_for_each(|log| write!(out, "{}", printable(&log.to_string())))
+            .and_then(|()| out.flush());
     }
     if arguments.log_net_send || arguments.log_net_recv {
         let shown = Shown {

@@ -14,8 +14,8 @@ use crate::bench::random::Seed;
 use crate::bench::schedule::{Entry, Operation};
 use crate::bench::{Test, processes};
 use crate::checker::{Anomaly, Problem, Valid};
-use crate::cli::status;
 use crate::cli::terminal::{note, say};
+use crate::cli::{divergence, status};
 use crate::report::store;
 use crate::search::counterexample::what_is_wrong;
 use crate::trial::scenario::{self, PluginName, Scenario};
@@ -66,6 +66,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         let command = single.replay(trial.test.seed);
         let mut outcome = trial.run(trial.test.seed, &mut |_| {});
         tell_idle(&scenario, &trial.test, &outcome);
+        if !arguments.is_real_time() {
+            divergence::warn(&scenario, &outcome.run);
+        }
         let Some(expected) = &scenario.header.expect else {
             let seed = trial.test.seed;
             let valid = output::keep_and_tell(

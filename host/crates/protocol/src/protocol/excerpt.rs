@@ -1,4 +1,24 @@
-//! What others wrote, made fit to be shown to people.
+//! Escapes foreign text for a terminal. [`excerpt`] puts it into one line of a message; [`printable`] guards whole outputs.
+
+use std::borrow::Cow;
+use std::fmt::Write;
+
+/// Escapes everything that a terminal would act on, except newlines and tabs. The escapes are JSON's, so a JSON document keeps its
+/// meaning.
+pub fn printable(text: &str) -> Cow<'_, str> {
+    let is_escaped = |letter: char| is_acted_on(letter) && !matches!(letter, '\n' | '\t');
+    if !text.contains(is_escaped) {
+        return Cow::Borrowed(text);
+    }
+    let mut shown = String::with_capacity(text.len());
+    for letter in text.replace("\r\n", "\n").chars() {
+        match is_escaped(letter) {
+            true => write!(shown, "\\u{:04x}", u32::from(letter)).expect("a string takes everything"),
+            false => shown.push(letter),
+        }
+    }
+    Cow::Owned(shown)
+}
 
 /// A text on one line, cut after `most` characters, with escapes for what a terminal would act on.
 pub fn excerpt(text: &str, most: usize) -> String {
@@ -49,7 +69,19 @@ pub fn without_numbers(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::{excerpt, without_secrets};
+    use super::{excerpt, printable, without_secrets};
+
+    #[test]
+    fn printable_text_keeps_its_lines_and_json_keeps_its_meaning() {
+        assert_eq!(printable("a\tb\r\nc\rd\u{1b}[2J"), "a\tb\nc\\u000dd\\u001b[2J");
+        let json = "[\"\u{9b}\u{7f}\u{202e}é\"]";
+        let shown = printable(json);
+        assert_eq!(shown, r#"["\u009b\u007f\u202eé"]"#);
+        assert_eq!(
+            crate::history::Value::from_json(&shown).ok(),
+            crate::history::Value::from_json(json).ok()
+        );
+    }
 
     #[test]
     fn what_is_shown_is_short_and_changes_no_terminal() {

@@ -14,7 +14,7 @@ mod specials;
 pub use body::{Body, MsgId, Stamp, write_error_body, write_message};
 pub use envelope::{Envelope, Malformed, is_client};
 pub use error::ErrorCode;
-pub use excerpt::{excerpt, quote, without_numbers, without_secrets};
+pub use excerpt::{excerpt, printable, quote, without_numbers, without_secrets};
 pub use kind::kind;
 pub use names::Names;
 pub use shape::shape;

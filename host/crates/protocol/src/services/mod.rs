@@ -16,7 +16,7 @@ use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 
 use crate::protocol::json::{RawStr, SyntaxError};
-use crate::protocol::{Body, MsgId, is_client};
+use crate::protocol::{Body, MsgId, is_client, quote};
 
 pub use lin_kv::LinKv;
 pub use lin_tso::LinTso;
@@ -84,7 +84,7 @@ impl Unanswered {
     /// `known` is what the service knows.
     pub fn unknown_type(known: &str, head: &Body<'_>) -> Unanswered {
         Unanswered(match head.kind.and_then(RawStr::decode) {
-            Some(kind) => format!("{known}, not `{kind}`"),
+            Some(kind) => format!("{known}, not `{}`", quote(&kind)),
             None => format!("{known}; the message has no type"),
         })
     }

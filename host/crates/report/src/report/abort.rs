@@ -3,20 +3,25 @@
 use std::fmt::Write;
 
 use crate::bench::Aborted;
+use crate::protocol::excerpt;
 
 /// Why, in one line.
 pub fn headline(aborted: &Aborted) -> String {
-    aborted.sentence()
+    one_line(&aborted.sentence())
 }
 
 /// What to do about it, and the last things that the node wrote.
 pub fn details(aborted: &Aborted) -> String {
     let mut text = String::new();
     for advice in aborted.failure.advice() {
-        writeln!(text, "  {advice}").expect("a string takes everything");
+        writeln!(text, "  {}", one_line(&advice)).expect("a string takes everything");
     }
     for line in &aborted.details {
-        writeln!(text, "      {line}").expect("a string takes everything");
+        writeln!(text, "      {}", one_line(line)).expect("a string takes everything");
     }
     text
+}
+
+fn one_line(text: &str) -> String {
+    excerpt(text, usize::MAX)
 }

@@ -2,12 +2,13 @@
 //! knows results and recordings, not how they were made.
 
 pub mod abort;
+pub mod browse;
 mod columns;
 mod counted;
 mod lamport;
 pub mod live;
 mod logs;
-mod markup;
+pub mod markup;
 mod packing;
 pub mod page;
 mod participants;

@@ -9,6 +9,7 @@ use plotters::prelude::*;
 use crate::bench::nemesis::Span;
 use crate::history::{History, Kind, Outline};
 
+use super::markup::xml_characters;
 use super::recording::Recording;
 use super::series::{self, Series, length_for};
 
@@ -125,7 +126,7 @@ fn draw_rate(recording: &Recording) -> Result<String, DrawingError> {
             });
             let drawn = chart.draw_series(LineSeries::new(points, style))?;
             drawn
-                .label(format!("{} {}", completions.f, completions.outcome.as_str()))
+                .label(format!("{} {}", xml_characters(&completions.f), completions.outcome.as_str()))
                 .legend(move |(x, y)| PathElement::new([(x - 6, y), (x + 6, y)], style));
         }
         chart.configure_series_labels().background_style(WHITE.mix(0.85)).border_style(MUTED).draw()?;
@@ -191,5 +192,5 @@ fn end_s(recording: &Recording) -> f64 {
 
 fn title(recording: &Recording, what: impl Display) -> String {
     let about = &recording.about;
-    format!("{} on {} nodes, seed {}: {what}", about.workload, about.nodes.len(), about.seed)
+    format!("{} on {} nodes, seed {}: {what}", xml_characters(&about.workload), about.nodes.len(), about.seed)
 }

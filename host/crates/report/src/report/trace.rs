@@ -11,6 +11,7 @@ use anstyle::{AnsiColor, Style};
 use crate::bench::journal::{Happening, Message, Moment};
 use crate::bench::nemesis::Span;
 use crate::checker::verdict::plain_seconds;
+use crate::protocol::{excerpt, printable};
 
 use super::participants::{is_client, is_service};
 use super::recording::Recording;
@@ -179,6 +180,9 @@ impl<'a> Trace<'a> {
 
     fn write_line(&self, out: &mut impl Write, line: &Line<'_>) -> io::Result<()> {
         let Line { time_ns, at, arrow, peer, kind, text, style } = line;
+        let [at, peer, kind] = [*at, *peer, kind].map(|text| excerpt(text, usize::MAX));
+        // In a JSON body, these two can only be white space.
+        let text = &printable(text).replace(['\n', '\t'], " ");
         let (names, types) = (self.name_width, self.type_width);
         let time = plain_seconds(*time_ns);
         let used = 10

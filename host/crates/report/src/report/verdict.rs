@@ -6,6 +6,7 @@ use crate::bench::results::Results;
 use crate::checker::Valid;
 use crate::checker::cycles::isolation::AnomalySet;
 use crate::checker::verdict::Finding;
+use crate::protocol::excerpt;
 
 /// How many findings of each group are printed; `results.json` has the rest.
 const MAX_FINDINGS: usize = 5;
@@ -110,8 +111,10 @@ fn lateness(latency_ms: u64) -> Option<&'static str> {
     }
 }
 
+/// Appends exactly one line, whatever a node has put into it.
 fn say(text: &mut String, line: String) {
-    writeln!(text, "{line}").expect("a string takes everything");
+    writeln!(text, "{}", excerpt(&line.replace('\t', "    "), usize::MAX))
+        .expect("a string takes everything");
 }
 
 /// What was found: the first few of each group and the first of each kind, a line each with its details below.

@@ -68,7 +68,7 @@ impl Why {
         if !path.exists() {
             return Ok(None);
         }
-        let read = || Ok::<Why, anyhow::Error>(serde_json::from_str(&fs::read_to_string(&path)?)?);
+        let read = || Ok::<Why, anyhow::Error>(serde_json::from_str(&super::store::file::read_json(&path)?)?);
         read().map(Some).with_context(|| format!("cannot read {}", path.display()))
     }
 

@@ -12,6 +12,7 @@ use crate::protocol::json::SyntaxError;
 use crate::protocol::{ErrorCode, MsgId, Stamp};
 
 use super::calls::{self, Calls};
+use super::dropped::{DropCause, DroppedReply};
 use super::environment::Environment;
 use super::outbox::{Mark, Outbox};
 use super::requests::{Request, Requests};
@@ -39,7 +40,8 @@ pub(super) struct Core<E> {
     /// Clients' requests that were forgotten and have not been answered since.
     forgotten: BTreeSet<u64>,
     /// How many answers were dropped, by the reason.
-    dropped: BTreeMap<&'static str, u64>,
+    dropped: BTreeMap<DropCause, u64>,
+    pub(super) last_dropped: Option<DroppedReply>,
     event: Mark,
     /// Requests that were answered in this event. If it is the guest's last, the answers are taken back.
     answered: Vec<(u64, Request)>,
@@ -78,6 +80,7 @@ impl<E: Environment> Core<E> {
             request_timeout_ns: Some(nanos(request_timeout)).filter(|&timeout_ns| timeout_ns > 0),
             forgotten: BTreeSet::new(),
             dropped: BTreeMap::new(),
+            last_dropped: None,
             event_log_bytes: 0,
             event_assertion_bytes: 0,
             is_shown: false,

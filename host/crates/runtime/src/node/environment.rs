@@ -5,9 +5,6 @@ use std::time::Duration;
 use super::disk::Disk;
 use crate::guest::{Assertion, Level, Origin};
 
-/// Separates the reason from the body in the log line for a dropped reply. Diagnoses quote that line.
-pub const DROPPED: &str = " is dropped: ";
-
 /// What a node needs from the world it runs in.
 pub trait Environment: 'static {
     /// The node's monotonic clock, in nanoseconds from an arbitrary origin.

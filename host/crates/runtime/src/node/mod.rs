@@ -7,6 +7,7 @@ mod batch;
 mod calls;
 mod core;
 pub mod disk;
+mod dropped;
 mod environment;
 mod holding;
 mod inbox;
@@ -28,7 +29,8 @@ use crate::protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
 use self::batch::Batch;
 use self::calls::Due;
 use self::core::Core;
-pub use self::environment::{DROPPED, Environment, Timeouts, log_prefix};
+pub use self::dropped::{DropCause, DroppedReply};
+pub use self::environment::{Environment, Timeouts, log_prefix};
 use self::holding::Holding;
 use self::inbox::{Inbox, Waiting};
 use self::init::{Init, held_once, with_context};
@@ -139,6 +141,11 @@ impl<E: Environment> Node<E> {
         } else {
             limit
         }
+    }
+
+    /// The latest reply of the guest that was not sent.
+    pub fn dropped_reply(&mut self) -> Option<&DroppedReply> {
+        self.guest.host().last_dropped.as_ref()
     }
 
     /// How many messages wait for an `init` that has not come.

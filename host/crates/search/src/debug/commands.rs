@@ -13,6 +13,7 @@ use crate::bench::nemesis::Action;
 use crate::bench::network::Links;
 use crate::bench::random::Seed;
 use crate::report::verdict::word;
+use crate::trial::spec::shell::quoted_path;
 
 /// Everything that can be said.
 pub const HELP: &str = "\
@@ -68,6 +69,8 @@ impl From<Vec<String>> for Reply {
     }
 }
 
+const NO_STATES: &str = "this run has no node states, because inspecting them changes it";
+
 impl Session {
     /// What there is to be said at the beginning.
     pub fn greeting(&self) -> Vec<String> {
@@ -77,7 +80,8 @@ impl Session {
             vec![format!("{} on {}: {}", about.workload, about.nodes.join(", "), word(track.valid))];
         lines.extend(track.violations.iter().take(3).map(|violation| format!("  {violation}")));
         lines.push(format!("{} events; `help` lists what can be said", track.turns().len()));
-        if !self.has_states() {
+        lines.extend(self.warnings());
+        if !self.trial.can_inspect() {
             lines.push(format!("{} shows nothing of its state: it does not export `inspect`", about.subject));
         }
         lines
@@ -102,6 +106,7 @@ impl Session {
             ("run" | "r", _) => self.run_on(rest, true)?.into(),
             ("rewind", _) => self.run_on(rest, false)?.into(),
             ("go", [to]) => self.go(to)?.into(),
+            ("state" | "why", _) if self.branch().omits_states => bail!(NO_STATES),
             ("state", [] | [_]) => self.state(words.first().copied())?.into(),
             ("why", [field] | [field, _]) => self.why(field, words.get(1).copied())?.into(),
             ("break", []) => self.breakpoints().into(),
@@ -142,7 +147,7 @@ impl Session {
             }
             ("save", [_, ..]) => {
                 self.save(self.current, Path::new(rest))?;
-                vec![format!("to do it again: host test --schedule {}", shlex::try_quote(rest)?)].into()
+                vec![format!("to do it again: host test --schedule {}", quoted_path(rest))].into()
             }
             ("help" | "h" | "?", _) => HELP.lines().map(str::to_owned).collect::<Vec<_>>().into(),
             ("quit" | "q" | "exit", _) => Reply { is_over: true, ..Reply::default() },
@@ -158,6 +163,9 @@ impl Session {
 
     fn read(&self, text: &str) -> Result<Stop> {
         let stop = Stop::read(text, self.track().nodes()).map_err(|error| anyhow!(error))?;
+        if self.branch().omits_states && matches!(stop, Stop::Change(..) | Stop::Condition(_)) {
+            bail!(NO_STATES);
+        }
         if !self.has_states() && matches!(stop, Stop::Change(..)) {
             bail!("the plugin shows nothing of its state: it does not export `inspect`");
         }
@@ -344,6 +352,7 @@ impl Session {
         self.try_out(what_if, format!("{change} at {at}"))?;
         let mut lines = vec![format!("branch {}: {}", self.current, self.branch().change)];
         lines.extend(self.compare(before));
+        lines.extend(self.warnings());
         Ok(lines)
     }
 
@@ -376,7 +385,7 @@ impl Session {
         }
         let comparison = comparison::compare(runs);
         lines.extend(telling::comparison(runs, names.each_ref().map(String::as_str), &comparison));
-        if self.has_states() {
+        if self.has_states() && !self.branches[other].omits_states {
             lines.extend(telling::states(runs, self.track().time_ns(self.place)));
         }
         lines

@@ -32,9 +32,9 @@ use self::track::Track;
 use self::what_if::WhatIf;
 use self::work::Work;
 use crate::bench::Test;
-use crate::bench::inspection::Inspection;
 use crate::bench::schedule::Names;
 use crate::search::shrink::Candidate;
+use crate::trial::rerun::{RecordedRun, difference_from_stored};
 use crate::trial::scenario::{self, Header};
 use crate::trial::{Keeping, Subject, Trial};
 
@@ -64,11 +64,25 @@ struct Branch {
     track: Track,
     /// What is different from the parent, if it has one.
     comparison: Option<Comparison>,
+    /// Whether node states are left out, because inspecting them changes the run.
+    omits_states: bool,
+    /// Why states are left out, and how the run differs from the stored one.
+    warnings: Vec<String>,
 }
 
 impl Session {
     /// Runs a test that has a schedule, and remembers everything. `command` is what people have to say to come here again.
     pub fn open(trial: Trial, keeping: Keeping, command: String) -> Result<Session> {
+        Session::open_schedule(trial, keeping, command, None)
+    }
+
+    /// Like [`Session::open`]. If `schedule` is the file of a stored run, the session warns when the replay differs from that run.
+    pub fn open_schedule(
+        trial: Trial,
+        keeping: Keeping,
+        command: String,
+        schedule: Option<&Path>,
+    ) -> Result<Session> {
         ensure!(
             matches!(trial.subject, Subject::Plugin { .. }),
             "only plugins can be debugged: a program in real time does not do the same twice"
@@ -77,27 +91,36 @@ impl Session {
         let work = Work::default();
         let mut session =
             Session { trial, keeping, command, branches, current: 0, place: 0, breakpoints, work };
-        let original = session.run(&session.trial.test, String::new())?;
+        let original = session.run(&session.trial.test, String::new(), schedule)?;
         session.branches.push(original);
         Ok(session)
     }
 
     /// Whether nodes show what they hold.
     pub fn has_states(&self) -> bool {
-        matches!(&self.trial.subject, Subject::Plugin { plugin, .. } if plugin.can_inspect())
+        self.trial.can_inspect() && !self.branch().omits_states
     }
 
-    fn run(&self, test: &Test, change: String) -> Result<Branch> {
-        let inspection = Inspection { remembers: true, ..test.inspection.clone() };
-        let test = Test { inspection, given_up: self.work.stop().clone(), ..test.clone() };
-        let outcome = self.trial.run_as(&test, &mut |progress| {
+    /// What the user must know to trust the current branch, a line each.
+    pub fn warnings(&self) -> Vec<String> {
+        let warnings = self.branch().warnings.iter().map(|warning| format!("warning: {warning}"));
+        warnings.flat_map(|warning| warning.lines().map(str::to_owned).collect::<Vec<_>>()).collect()
+    }
+
+    fn run(&self, test: &Test, change: String, schedule: Option<&Path>) -> Result<Branch> {
+        let test = Test { given_up: self.work.stop().clone(), ..test.clone() };
+        let RecordedRun { outcome, warning, .. } = self.trial.run_recorded(&test, &mut |progress| {
             self.work.goes_on(progress.time_ns, test.time_limit_ns);
         });
         ensure!(!self.work.stop().load(Relaxed), self.work.told());
+        let omits_states = warning.is_some();
+        let omitted = warning.map(|why| format!("this run is shown without node states: {why}"));
+        let difference = schedule.and_then(|schedule| difference_from_stored(schedule, &outcome.run));
+        let warnings = difference.into_iter().chain(omitted).collect();
         let run = Candidate::of(&test, &outcome);
         let about = self.keeping.about(&test, test.seed, self.command.clone(), &outcome.run);
         let track = Track::of(&test, about, outcome.run, &outcome.results)?;
-        Ok(Branch { change, parent: self.current, run, track, comparison: None })
+        Ok(Branch { change, parent: self.current, run, track, comparison: None, omits_states, warnings })
     }
 
     fn branch(&self) -> &Branch {
@@ -112,7 +135,7 @@ impl Session {
     fn try_out(&mut self, what_if: &WhatIf, change: String) -> Result<()> {
         let track = self.track();
         let test = what_if::variant(track, &self.branch().run, track.time_ns(self.place), what_if);
-        let mut branch = self.run(&test.map_err(|error| anyhow!(error))?, change)?;
+        let mut branch = self.run(&test.map_err(|error| anyhow!(error))?, change, None)?;
         let both = track.turns().iter().zip(branch.track.turns());
         let same = both.take_while(|(one, other)| one == other).count();
         branch.comparison = Some(comparison::compare([track, &branch.track]));

@@ -163,6 +163,7 @@ fn tell(session: &mut Session, said: &str) -> (Vec<u8>, bool) {
     if lines.starts_with(&here) {
         here = std::mem::take(&mut lines);
     }
+    here.extend(session.warnings());
     let told = Told {
         here,
         lines,

@@ -1,9 +1,12 @@
 //! The session on a terminal, or from a file of commands: then every line is repeated, so that what comes out can be read.
 
-use std::io::{self, BufRead, IsTerminal, Write};
+use std::io::{self, BufRead, BufReader, IsTerminal, Write};
+
+use glomers_checker::input::decoded;
 
 use super::commands::Reply;
 use super::{Session, telling};
+use crate::protocol::printable;
 
 /// Talks with whoever is at standard input until they have had enough; `obey` has the session do what a line says. Says whether
 /// everything could be done that was said.
@@ -14,7 +17,11 @@ pub fn talk(
     let is_terminal = io::stdin().is_terminal();
     let (mut is_done, mut before) = (true, String::new());
     tell(&session.greeting())?;
-    let mut lines = io::stdin().lock().lines();
+    let input: Box<dyn BufRead> = match is_terminal {
+        true => Box::new(io::stdin().lock()),
+        false => Box::new(BufReader::new(decoded(io::stdin().lock()))),
+    };
+    let mut lines = input.lines();
     loop {
         if is_terminal {
             let mut out = io::stdout().lock();
@@ -44,6 +51,6 @@ pub fn talk(
 
 fn tell(lines: &[String]) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    lines.iter().try_for_each(|line| writeln!(out, "{line}"))?;
+    lines.iter().try_for_each(|line| writeln!(out, "{}", printable(line)))?;
     out.flush()
 }

@@ -3,29 +3,27 @@
 
 mod keep;
 pub mod load;
+pub mod rerun;
 pub mod scenario;
 pub mod spec;
 pub mod swarm;
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow};
 
 use crate::bench::cluster::Cluster;
-use crate::bench::inspection::Inspection;
 use crate::bench::random::Seed;
 use crate::bench::results::Results;
 use crate::bench::schedule::Scripted;
 use crate::bench::simulated::{Setup, SimulatedCluster};
 use crate::bench::{self, Progress, Run, Test};
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Valid};
-use crate::guest::{Plugin, TrapCause};
+use crate::guest::Plugin;
 use crate::processes::{self, Program};
 
 pub use self::keep::{Keeping, Kept};
+pub use self::rerun::compare;
 use self::scenario::{PluginName, Scenario};
 use self::swarm::Swarm;
 
@@ -93,27 +91,6 @@ impl Trial {
         self.run_as(&self.test_of(seed), progress)
     }
 
-    /// Adds to a run that is not valid what its nodes did and held, by running it again and looking. Does nothing where
-    /// nobody can look. If the run goes another way then, that is a warning: most likely the plugin changes something while it
-    /// shows its state.
-    pub fn look_inside(&self, test: &Test, outcome: &mut Outcome) {
-        let Subject::Plugin { plugin, .. } = &self.subject else { return };
-        let is_known = outcome.results.valid == Valid::True || test.inspection.remembers;
-        if is_known || !plugin.can_inspect() {
-            return;
-        }
-        // Invariants have been judged.
-        let inspection = Inspection { remembers: true, ..Inspection::default() };
-        let again = self.run_as(&Test { inspection, ..test.clone() }, &mut |_| {});
-        match first_difference(&outcome.run, &again.run) {
-            None => outcome.run.turns = again.run.turns,
-            Some(difference) => {
-                let text = why_otherwise(&outcome.run, &again.run, &difference);
-                outcome.results.warnings.push(Finding::overall(Anomaly::UnstableInspection, text));
-            }
-        }
-    }
-
     /// Runs a variant of the test, whose options suit its workload.
     pub fn run_as(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> Outcome {
         let began = Instant::now();
@@ -132,74 +109,4 @@ impl Trial {
         let results = Results::of(test, &*workload, &run);
         Outcome { run, results, wall: began.elapsed() }
     }
-}
-
-/// Why a run went another way when somebody looked; `difference` says where first.
-fn why_otherwise(blind: &Run, seen: &Run, difference: &Difference) -> String {
-    let crash_by = |cause| seen.crash_by(cause).or_else(|| blind.crash_by(cause));
-    if let Some(crash) = crash_by(TrapCause::MemoryLimit) {
-        let node = &crash.node;
-        return format!(
-            "what nodes held cannot be shown: {node} comes to its memory limit, and to show a state takes memory too \
-             (--max-memory)"
-        );
-    }
-    if let Some(crash) = crash_by(TrapCause::Inspection) {
-        return format!("what nodes held cannot be shown: {} died: {}", crash.node, crash.death.reason);
-    }
-    let first = match difference {
-        Difference::Event { one, .. } => one.trim().to_owned(),
-        Difference::Length(..) => difference.to_string(),
-    };
-    format!(
-        "the plugin goes another way when it shows its state, which must change nothing; first at {first}"
-    )
-}
-
-/// Fails with the first event that differs between two runs.
-pub fn compare(run: &Run, again: &Run) -> Result<()> {
-    first_difference(run, again).map_or(Ok(()), |difference| Err(anyhow!("{difference}")))
-}
-
-/// Where two runs first diverge.
-enum Difference {
-    Event { at: usize, one: String, other: String },
-    Length(usize, usize),
-}
-
-impl fmt::Display for Difference {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("two runs with the same seed differ")?;
-        match self {
-            Difference::Event { at, one, other } => write!(f, ", first in event {at}:\n  {one}\n  {other}"),
-            Difference::Length(one, other) => write!(f, " in length: {one} and {other} events"),
-        }
-    }
-}
-
-fn first_difference(run: &Run, again: &Run) -> Option<Difference> {
-    let (mut one, mut other) = (lines(run), lines(again));
-    for at in 0.. {
-        match (one.next(), other.next()) {
-            (None, None) => break,
-            (Some(one), Some(other)) if one == other => {}
-            (Some(one), Some(other)) => {
-                return Some(Difference::Event { at, one, other });
-            }
-            (one_more, other_more) => {
-                let length = |more: Option<String>, rest: &mut dyn Iterator<Item = String>| {
-                    at + usize::from(more.is_some()) + rest.count()
-                };
-                let (one, other) = (length(one_more, &mut one), length(other_more, &mut other));
-                return Some(Difference::Length(one, other));
-            }
-        }
-    }
-    None
-}
-
-/// All that happened in a run, as it is written.
-fn lines(run: &Run) -> impl Iterator<Item = String> {
-    let history = run.history.each().map(|op| op.to_string());
-    run.journal.lines().chain(history)
 }

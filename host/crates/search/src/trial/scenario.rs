@@ -9,6 +9,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
+use super::spec::stored;
 use crate::bench::Test;
 use crate::bench::results::Results;
 use crate::bench::schedule::{Entry, Names, Schedule, complaint};
@@ -107,7 +108,8 @@ impl Scenario {
         });
         let text = text.with_context(|| format!("cannot read {}", path.display()))?;
         let wrong = |error: serde_json::Error| nonsense(path, error.line(), &complaint(&error));
-        let header: Header = serde_json::from_str(&text).map_err(wrong)?;
+        let mut header: Header = serde_json::from_str(&text).map_err(wrong)?;
+        header.test = stored::flags_as_read(&header.test);
         let Decisions { schedule } = serde_json::from_str(&text).map_err(wrong)?;
         let version = header.version;
         ensure!(version == VERSION, "{} has version {version}; this host reads {VERSION}", path.display());
@@ -187,7 +189,8 @@ pub fn write(
     names: Names<'_>,
     entries: impl Iterator<Item = Entry>,
 ) -> io::Result<()> {
-    let header = serde_json::to_string_pretty(header)?;
+    let header = Header { test: stored::flags_to_write(&header.test), ..header.clone() };
+    let header = serde_json::to_string_pretty(&header)?;
     write!(out, "{},\n  \"schedule\": [", header.trim_end_matches(['}', '\n']))?;
     for (place, entry) in entries.enumerate() {
         let comma = if place == 0 { "" } else { "," };

@@ -135,8 +135,24 @@ impl Clients {
     }
 
     pub fn close(&mut self, client: usize, now_ns: u64) {
-        self.0[client].closed_ns = Some(now_ns);
-        self.0[client].waiting_for = None;
+        let client = &mut self.0[client];
+        client.closed_ns = Some(now_ns);
+        if let Some(msg_id) = client.waiting_for {
+            client.give_up(msg_id, now_ns);
+        }
+    }
+
+    /// If `body` is another reply to a request that has had one, describes that request: "`init` from c0".
+    pub fn second_reply(&self, name: &str, body: &str) -> Option<String> {
+        let client = &self.0[self.ever_named(name)?];
+        let msg_id = Value::from_json(body).ok()?.get("in_reply_to")?.as_i64()?;
+        let is_open =
+            client.waiting_for == Some(msg_id) || client.given_up.iter().any(|(open, _)| *open == msg_id);
+        ((1..=client.last_msg_id).contains(&msg_id) && !is_open).then(|| match client.owner {
+            Owner::Init(_) => format!("`init` from {name}"),
+            Owner::Setup(_) => format!("the setup request from {name}"),
+            Owner::Worker(_) => format!("request {msg_id} from {name}"),
+        })
     }
 
     pub fn get(&mut self, client: usize) -> &mut Client {
@@ -345,6 +361,23 @@ mod tests {
         assert_eq!(reason(client, "17"), Err("`in_reply_to` is 17, it must be 2".to_owned()));
         assert_eq!(reason(client, "2"), Ok(()));
         assert_eq!(reason(client, "2"), Err("request 2 has been answered before".to_owned()));
+    }
+
+    #[test]
+    fn a_reply_to_a_closed_client_is_a_second_one_only_if_the_first_arrived() {
+        let mut clients = Clients::default();
+        let reply = r#"{"in_reply_to":1}"#;
+        for is_answered in [true, false] {
+            let client = clients.open(Owner::Init(0));
+            clients.get(client).ask(None);
+            if is_answered {
+                clients.get(client).take(&Value::from_json(reply).unwrap()).unwrap();
+            }
+            clients.close(client, 5);
+        }
+        assert_eq!(clients.second_reply("c0", reply).as_deref(), Some("`init` from c0"));
+        assert_eq!(clients.second_reply("c0", r#"{"in_reply_to":2}"#), None);
+        assert_eq!(clients.second_reply("c1", reply), None);
     }
 
     #[test]

@@ -10,6 +10,7 @@ use super::nemesis::Skew;
 use super::network::Links;
 use super::offence;
 use crate::guest::{Origin, TrapCause};
+use crate::node::DroppedReply;
 
 /// Something that came out of a node.
 #[derive(Debug)]
@@ -167,6 +168,11 @@ pub trait Cluster {
 
     /// The cause of the trap that ended a node since its last start, if it is a simulated plugin.
     fn trap_cause(&self, _node: usize) -> Option<TrapCause> {
+        None
+    }
+
+    /// The latest reply that a node dropped since its last start, if it is a simulated plugin.
+    fn dropped_reply(&mut self, _node: usize) -> Option<DroppedReply> {
         None
     }
 

@@ -3,6 +3,10 @@
 
 use super::journal::MessageId;
 use crate::checker::Anomaly;
+use crate::protocol::{excerpt, without_numbers};
+
+/// How many different causes of one kind are reported for a node. Further ones are counted with the last.
+const MAX_CAUSES: usize = 8;
 
 /// What Maelstrom does about it, in words.
 pub const MUTED: &str = "Maelstrom would read nothing further from this node";
@@ -66,6 +70,11 @@ impl Kind {
         }
     }
 
+    /// Whether offences of this kind can have unrelated causes, each of which needs its own warning.
+    fn has_causes(self) -> bool {
+        matches!(self, Kind::BadRequest | Kind::AnswersNothing | Kind::TooLate)
+    }
+
     /// Whether it makes a run invalid under `--strict`.
     pub fn is_invalid_if_strict(self) -> bool {
         self.is_fatal_under_maelstrom() || matches!(self, Kind::FalseSource | Kind::MoreThanAMessage)
@@ -104,6 +113,11 @@ pub struct Offence {
 }
 
 impl Offence {
+    /// What tells it from other offences of its kind: its description without numbers, or nothing if they are all alike.
+    pub(super) fn cause(&self) -> Option<String> {
+        self.kind.has_causes().then(|| without_numbers(&self.text))
+    }
+
     /// The message that shows it, if none does yet.
     pub(super) fn shown_by(&mut self, message: MessageId) {
         self.message.get_or_insert(message);
@@ -134,11 +148,19 @@ impl Offences {
         kind: Kind,
         text: impl FnOnce() -> (String, Option<String>),
     ) -> &mut Offence {
-        let is_known = |offence: &Offence| offence.culprit == culprit && offence.kind == kind;
-        let at = self.0.iter().position(is_known).unwrap_or_else(|| {
-            let (culprit, (text, quote)) = (culprit.to_owned(), text());
-            self.0.push(Offence { culprit, time_ns, kind, text, quote, message: None, count: 0 });
-            self.0.len() - 1
+        let is_alike = |offence: &&Offence| offence.culprit == culprit && offence.kind == kind;
+        let last = self.0.iter().rposition(|offence| is_alike(&offence));
+        let is_full = !kind.has_causes() || self.0.iter().filter(is_alike).count() >= MAX_CAUSES;
+        let at = last.filter(|_| is_full).unwrap_or_else(|| {
+            let (text, quote) = text();
+            // Descriptions name what the node wrote, such as a destination.
+            let (culprit, text) = (culprit.to_owned(), excerpt(&text, usize::MAX));
+            let new = Offence { culprit, time_ns, kind, text, quote, message: None, count: 0 };
+            let cause = new.cause();
+            self.0.iter().position(|known| is_alike(&known) && known.cause() == cause).unwrap_or_else(|| {
+                self.0.push(new);
+                self.0.len() - 1
+            })
         });
         self.0[at].count += 1;
         &mut self.0[at]
@@ -157,6 +179,21 @@ impl Offences {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_cause_of_a_kind_is_kept_up_to_a_limit() {
+        let mut offences = Offences::default();
+        let letters = ('a'..='z').map(String::from);
+        for text in ["no `value` in 1", "no `delete`", "no `value` in 22"]
+            .map(String::from)
+            .into_iter()
+            .chain(letters)
+        {
+            offences.note("n1", 0, Kind::BadRequest, || text);
+        }
+        let counts: Vec<_> = offences.into_all().iter().map(|offence| offence.count).collect();
+        assert_eq!(counts, [2, 1, 1, 1, 1, 1, 1, 21]);
+    }
 
     #[test]
     fn the_first_of_a_kind_is_told_and_the_rest_is_counted() {

@@ -4,6 +4,7 @@
 mod doubt;
 mod inside;
 mod nodes;
+mod replication;
 mod staleness;
 mod watched;
 
@@ -163,7 +164,8 @@ impl Results {
         // That a verdict says nothing is what must not be overlooked.
         warnings.sort_by_key(|warning| !warning.says_that_nothing_was_judged());
         let errors = Errors::of(history, valid, &nodes.reasons());
-        let doubt = (valid == Valid::True).then(|| doubt::of(run, workload, &stats, &errors, &warnings));
+        let doubt =
+            (valid == Valid::True).then(|| doubt::of(test, run, workload, &stats, &errors, &warnings));
         let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true)).collect();
         Results {
             perf: Perf::of(history),
@@ -195,7 +197,8 @@ impl Results {
         let answered = self.errors.findings.iter().chain(misunderstood).next();
         let reasons: Vec<_> =
             first.into_iter().chain(answered).map(|finding| finding.text.as_str()).collect();
-        if reasons.is_empty() { "no reason is known".to_owned() } else { reasons.join("; ") }
+        let fallback = || self.doubt.as_deref().unwrap_or("no reason is known").to_owned();
+        if reasons.is_empty() { fallback() } else { reasons.join("; ") }
     }
 
     /// What is wrong, each problem once.

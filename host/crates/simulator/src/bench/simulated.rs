@@ -12,7 +12,7 @@ use super::nemesis::Skew;
 use super::random::{Seed, Stream};
 use crate::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use crate::node::disk::{Disk, DiskLimits};
-use crate::node::{Environment, Node, Otherwise, Timeouts};
+use crate::node::{DroppedReply, Environment, Node, Otherwise, Timeouts};
 use crate::protocol::{Envelope, quote};
 
 /// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
@@ -319,6 +319,10 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn trap_cause(&self, node: usize) -> Option<TrapCause> {
         self.nodes[node].trap_cause
+    }
+
+    fn dropped_reply(&mut self, node: usize) -> Option<DroppedReply> {
+        self.nodes[node].node.as_mut()?.dropped_reply().cloned()
     }
 
     fn written(&mut self, node: usize) -> Written {

@@ -12,8 +12,8 @@ use rand::{Rng, RngExt};
 use super::reply::Type;
 use super::txn::{Generator, MicroOp};
 use super::{
-    Checked, Clients, Draws, Final, Invocation, Malformed, OperationKind, Options, RPC_TIMEOUT_MS, Schema,
-    Step, Workload,
+    Checked, Clients, Draws, Final, Invocation, KafkaStart, Malformed, OperationKind, Options,
+    RPC_TIMEOUT_MS, Schema, Step, Workload,
 };
 use crate::checker::verdict::{Finding, seconds};
 use crate::checker::{Anomaly, kafka};
@@ -55,6 +55,7 @@ type Offsets = BTreeMap<String, i64>;
 
 pub(super) struct Kafka {
     generator: Generator,
+    start: KafkaStart,
     clients: Vec<Client>,
     /// When the next client crashes. The first does when the load begins (spec §19.10).
     next_crash_ms: u64,
@@ -89,6 +90,7 @@ impl Kafka {
     pub fn new(options: &Options) -> Kafka {
         Kafka {
             generator: Generator::new(&options.flags.txn, 1),
+            start: options.flags.kafka_start,
             clients: (0..options.concurrency).map(|_| Client::default()).collect(),
             next_crash_ms: 0,
             sent: Offsets::new(),
@@ -187,7 +189,7 @@ impl Kafka {
         Ok(Step::Ok(polled.messages))
     }
 
-    /// Keys that the client has go on where they are, others where someone left off, or at the beginning.
+    /// The client keeps its position in the keys that it had. New keys start where `--kafka-start` says.
     fn assign_replied(
         &mut self,
         worker: usize,
@@ -199,7 +201,8 @@ impl Kafka {
         let client = &mut self.clients[worker];
         let next_offset = |key: &str| {
             let local = client.next_offsets.get(key).copied();
-            local.or_else(|| committed.get(key)?.as_i64()).unwrap_or(0)
+            let listed = committed.get(key).filter(|_| self.start == KafkaStart::Committed);
+            local.or_else(|| listed?.as_i64()).unwrap_or(0)
         };
         client.next_offsets =
             keys_of(&invocation.value).map(|key| (key.to_owned(), next_offset(key))).collect();

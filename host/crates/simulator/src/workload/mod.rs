@@ -38,7 +38,7 @@ pub use awkward::ValueKind;
 pub use definition::{Definition, NAMES};
 pub use errors::Errors;
 pub use operation::{Clients, Draws, Final, Invocation, OperationKind, Step};
-pub use options::{Flags, Options};
+pub use options::{Flags, KafkaStart, Options};
 pub use reply::{Malformed, Schema, Type, said, told_error};
 pub use topology::Topology;
 

@@ -1,6 +1,6 @@
 //! What a workload is begun with: the cluster it talks to, and what can be chosen of it.
 
-use clap::{Args, Command, FromArgMatches};
+use clap::{Args, Command, FromArgMatches, ValueEnum};
 use serde::{Deserialize, Serialize};
 
 use super::{ValueKind, broadcast, lin_kv, txn};
@@ -34,6 +34,9 @@ pub struct Flags {
     #[command(flatten)]
     #[serde(flatten)]
     pub txn: txn::Flags,
+    /// Where a kafka client starts polling a key that is new to it.
+    #[arg(long, value_name = "WHERE", default_value = "zero", help_heading = "Load")]
+    pub kafka_start: KafkaStart,
     /// Send keys and values that serialization code often changes, and check that they come back unchanged. Without KINDS, all
     /// kinds are used.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', num_args = 0..=1, help_heading = "Load",
@@ -43,6 +46,16 @@ pub struct Flags {
     #[arg(long = "option", value_name = "NAME=VALUE", value_parser = option, help_heading = "Load")]
     #[serde(rename = "option")]
     pub options: Vec<(String, String)>,
+}
+
+/// Where a kafka client starts polling a key that is new to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum KafkaStart {
+    /// At offset 0, as Maelstrom's clients do.
+    Zero,
+    /// At the offset that `list_committed_offsets` returns, or at 0 if there is none.
+    Committed,
 }
 
 fn option(text: &str) -> Result<(String, String), String> {

@@ -91,7 +91,7 @@ impl Schema {
         faults.extend(body.get("msg_id").and_then(|id| Type::Integer.fault(&Place::Field("msg_id"), id)));
         let unexpected =
             entries.iter().filter_map(|(key, _)| key.as_str()).filter(|key| !self.has_field(key));
-        faults.extend(unexpected.map(|key| format!("unexpected field `{key}`")));
+        faults.extend(unexpected.map(|key| format!("unexpected field `{}`", excerpt(key, EXCERPT))));
         if faults.is_empty() { Ok(()) } else { Err(Malformed(faults.join("; "))) }
     }
 
@@ -210,7 +210,9 @@ impl fmt::Display for Place<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Place::Field(name) => f.write_str(name),
-            Place::Member(map, key) => write!(f, "{map}.{}", key.as_str().unwrap_or_default()),
+            Place::Member(map, key) => {
+                write!(f, "{map}.{}", excerpt(key.as_str().unwrap_or_default(), EXCERPT))
+            }
             Place::Element(list, index) => write!(f, "{list}[{index}]"),
         }
     }
@@ -219,9 +221,10 @@ impl fmt::Display for Place<'_> {
 /// The type of an answer, with what it says if it may be an error of the node's own making.
 fn refusal(body: &Value, kind: &str) -> String {
     let may_be_error = ["err", "fail"].iter().any(|word| kind.contains(word)) || body.get("text").is_some();
+    let kind = excerpt(kind, EXCERPT);
     match said(body).filter(|_| may_be_error) {
         Some(said) => format!("{kind}: {}", shown(&said)),
-        None => kind.to_owned(),
+        None => kind,
     }
 }
 

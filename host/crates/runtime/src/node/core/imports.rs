@@ -12,7 +12,8 @@ use crate::protocol::{Stamp, quote};
 
 use super::super::calls::{self, CallKind};
 use super::super::disk::Disk;
-use super::super::environment::{DROPPED, Environment};
+use super::super::dropped::{DropCause, DroppedReply};
+use super::super::environment::Environment;
 use super::Core;
 
 /// Bytes one event may send.
@@ -23,9 +24,6 @@ const MAX_EVENT_LOG: usize = 1 << 20;
 
 /// Bytes of assertions that one event may make; the rest is dropped. Drivers keep them, or log those that are broken.
 const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
-
-/// What a warning calls an answer to a forgotten request.
-const TOO_LATE: &str = "an answer that comes after --request-timeout, when its client has given up,";
 
 impl<E: Environment> Host for Core<E> {
     fn send(&mut self, dest: &str, body: &str) -> Result<()> {
@@ -197,12 +195,12 @@ impl<E: Environment> Core<E> {
 
     fn answer(&mut self, to: u64, body: &str) -> Result<()> {
         let Some(request) = self.requests.remove(to) else {
-            let why = if self.forgotten.remove(&to) { TOO_LATE } else { "a second answer to a request" };
+            let why = if self.forgotten.remove(&to) { DropCause::TooLate } else { DropCause::SecondReply };
             self.drop_answer(why, body);
             return Ok(());
         };
         if self.has_expired(&request) {
-            self.drop_answer(TOO_LATE, body);
+            self.drop_answer(DropCause::TooLate, body);
             return Ok(());
         }
         let posted = self.post_guest(&request.src, body, Stamp::Reply(&request.msg_id));
@@ -211,13 +209,15 @@ impl<E: Environment> Core<E> {
     }
 
     /// Tells of the first answer that is dropped for a reason, the second, the fourth and so on: under load there are thousands.
-    fn drop_answer(&mut self, why: &'static str, body: &str) {
-        let count = self.dropped.entry(why).or_default();
+    fn drop_answer(&mut self, cause: DropCause, body: &str) {
+        let reply = DroppedReply { cause, excerpt: quote(body) };
+        let count = self.dropped.entry(cause).or_default();
         *count += 1;
         if count.is_power_of_two() {
             let total = if *count > 1 { format!("; {count} so far") } else { String::new() };
-            self.log(Level::Warn, Origin::Host, &format!("{why}{DROPPED}{}{total}", quote(body)));
+            self.log(Level::Warn, Origin::Host, &format!("{reply}{total}"));
         }
+        self.last_dropped = Some(reply);
     }
 
     fn request(&mut self, dest: &str, body: &str, timeout_ms: u32, kind: CallKind) -> Result<u64> {

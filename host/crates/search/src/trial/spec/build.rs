@@ -83,6 +83,7 @@ impl TestSpec {
             inspection: Inspection {
                 remembers: watches_states,
                 covers: false,
+                omits_states: false,
                 invariants: self.invariants()?.into(),
             },
             script: None,

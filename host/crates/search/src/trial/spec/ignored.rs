@@ -59,6 +59,9 @@ impl TestSpec {
             if name != "broadcast" {
                 flags.broadcast = default.broadcast;
             }
+            if name != "kafka" {
+                flags.kafka_start = default.kafka_start;
+            }
             if name != "lin-kv" {
                 flags.lin_kv = default.lin_kv;
             }

@@ -10,6 +10,7 @@ mod option_set;
 mod options;
 mod resolved;
 pub mod shell;
+pub(super) mod stored;
 #[cfg(test)]
 mod tests;
 pub mod toml_file;

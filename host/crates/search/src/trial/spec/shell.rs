@@ -1,6 +1,7 @@
 //! Parses and quotes flags in shell syntax, as they appear in scenarios, `host.toml` and replay commands.
 
 use std::fmt;
+use std::path::Path;
 
 use clap::{Args, Command};
 
@@ -52,4 +53,10 @@ pub fn quoted(word: &str) -> String {
         return word.to_owned();
     }
     shlex::Quoter::new().allow_nul(true).quote(word).expect("every character is allowed").into_owned()
+}
+
+/// Quotes a path for a shell, so that the command that receives it cannot take it for a flag.
+pub fn quoted_path(path: impl AsRef<Path>) -> String {
+    let path = path.as_ref().to_string_lossy();
+    if path.starts_with('-') { quoted(&format!("./{path}")) } else { quoted(&path) }
 }

@@ -4,13 +4,28 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::{Arc, LazyLock};
+use std::thread;
 
 use cel::common::ast::{EntryExpr, Expr, IdedExpr};
 use cel::{Context, Env, ExecutionError, Program, Value};
 use serde_json::Value as Json;
 
+use crate::protocol::excerpt;
+
 /// What an expression can name.
 const VARIABLES: [&str; 2] = ["nodes", "time"];
+
+/// The length of an expression, in bytes.
+const MAX_BYTES: usize = 16 << 10;
+
+/// How deep operations may nest. `a + b + c` is two deep; evaluation recurses once per level.
+const MAX_DEPTH: usize = 200;
+
+/// The parser recurses once per operator, before the depth is known. This is enough for any expression of [`MAX_BYTES`].
+const PARSER_STACK_BYTES: usize = 256 << 20;
+
+/// How much of an expression an error quotes, in characters.
+const QUOTED: usize = 400;
 
 /// The standard functions and macros.
 static STANDARD: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
@@ -55,17 +70,33 @@ fn value(json: &Json) -> Value {
 impl Condition {
     /// Reads an expression. Fails, in a line, with the column of what makes no sense.
     pub fn parse(text: &str) -> Result<Condition, String> {
-        let at = |column: usize, what: &str| format!("column {column} of `{text}`: {what}");
+        if text.len() > MAX_BYTES {
+            let (start, length) = (excerpt(text, 40), text.len());
+            return Err(format!(
+                "`{start}` has {length} bytes, and the limit is {MAX_BYTES}; split it into several"
+            ));
+        }
+        thread::scope(|scope| {
+            let parser = thread::Builder::new().stack_size(PARSER_STACK_BYTES);
+            let parser = parser.spawn_scoped(scope, || Condition::compile(text));
+            let parser = parser.map_err(|error| format!("cannot start the parser: {error}"))?;
+            parser.join().unwrap_or_else(|_| Err(format!("`{}` is no expression", excerpt(text, QUOTED))))
+        })
+    }
+
+    fn compile(text: &str) -> Result<Condition, String> {
+        let shown = excerpt(text, QUOTED);
+        let at = |column: usize, what: &str| format!("column {column} of `{shown}`: {what}");
         let program = STANDARD.compile(text).map_err(|errors| match errors.errors.first() {
             Some(error) => {
                 let what = error.msg.trim_start_matches("Syntax error: ");
                 let what = what.split(" expecting ").next().unwrap_or_default();
                 at(usize::try_from(error.pos.1).unwrap_or_default(), what)
             }
-            None => format!("`{text}` is no expression"),
+            None => format!("`{shown}` is no expression"),
         })?;
         if let Some((expression, what)) =
-            misfit(program.expression(), &mut VARIABLES.map(str::to_owned).to_vec())
+            misfit(program.expression(), &mut VARIABLES.map(str::to_owned).to_vec(), 0)
         {
             let (start, _) = program.source_info().offset_for(expression).unwrap_or_default();
             return Err(at(start as usize + 1, &what));
@@ -106,9 +137,16 @@ impl fmt::Debug for Condition {
     }
 }
 
-/// The first part of an expression that names something which is not there, by its number, and what is wrong with it.
+/// The first part of an expression that names something which is not there or is nested too deeply, by its number, and what is wrong with it.
 /// `names` are those that can be used there.
-fn misfit(part: &IdedExpr, names: &mut Vec<String>) -> Option<(u64, String)> {
+fn misfit(part: &IdedExpr, names: &mut Vec<String>, depth: usize) -> Option<(u64, String)> {
+    if depth > MAX_DEPTH {
+        return Some((
+            part.id,
+            format!("more than {MAX_DEPTH} operations are chained or nested; split it into several"),
+        ));
+    }
+    let misfit = |part, names: &mut Vec<String>| misfit(part, names, depth + 1);
     match &part.expr {
         Expr::Ident(name) if !names.contains(name) => {
             let known = VARIABLES.join("` and `");
@@ -204,6 +242,20 @@ mod tests {
             let error = Condition::parse(text).unwrap_err();
             assert!(error.contains(expected) && error.lines().count() == 1, "{error}");
         }
+    }
+
+    #[test]
+    fn long_chains_are_refused_and_those_within_the_limit_are_evaluated() {
+        for (start, link, end) in
+            [("1", "+1", ">0"), ("nodes", "[0]", ""), ("nodes", ".a", ""), ("", "true?true:", "true")]
+        {
+            for count in [(MAX_BYTES - 8) / link.len(), 30_000] {
+                let error = Condition::parse(&format!("{start}{}{end}", link.repeat(count))).unwrap_err();
+                assert!(error.len() < 1_000, "{link} {count} times: {error}");
+            }
+        }
+        let sum = format!("1{} == {MAX_DEPTH}", "+1".repeat(MAX_DEPTH - 1));
+        assert_eq!(Condition::parse(&sum).unwrap().holds(nodes().iter(), 0.0), Ok(true));
     }
 
     #[test]

@@ -16,6 +16,8 @@ use self::condition::Condition;
 pub struct Inspection {
     /// Whether turns and states are remembered.
     pub remembers: bool,
+    /// Whether turns are remembered without states, so that `inspect` is not called for them.
+    pub omits_states: bool,
     /// Whether it is noted what the run has been through.
     pub covers: bool,
     /// What must hold after every event that changes a state.

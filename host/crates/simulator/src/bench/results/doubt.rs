@@ -1,7 +1,8 @@
-//! Why a valid verdict may say little: there was nothing to judge, or the nodes refused most of what they were asked.
+//! Why a valid verdict may say little: there was nothing to check, the nodes refused most requests, or they do not replicate.
 
-use crate::bench::Run;
+use super::replication;
 use crate::bench::nemesis::Span;
+use crate::bench::{Run, Test};
 use crate::checker::stats::StatsResult;
 use crate::checker::verdict::Finding;
 use crate::history::Kind;
@@ -9,6 +10,7 @@ use crate::workload::{Errors, Workload};
 
 /// The reason, to follow "no anomalies found, but"; none if there is no doubt.
 pub(super) fn of(
+    test: &Test,
     run: &Run,
     workload: &dyn Workload,
     stats: &StatsResult,
@@ -23,8 +25,10 @@ pub(super) fn of(
         let may_fail = workload.operation(f).is_some_and(|kind| kind.may_always_fail);
         !may_fail && errors.unexpected(f, counts) * 2 > counts.count
     };
-    let refused = stats.by_f.keys().find(|f| is_refused(f) && !is_excused(run, f))?;
-    Some(format!("most `{refused}` operations did not succeed"))
+    if let Some(refused) = stats.by_f.keys().find(|f| is_refused(f) && !is_excused(run, f)) {
+        return Some(format!("most `{refused}` operations did not succeed"));
+    }
+    (test.workload.name() == "txn-rw-register").then(|| replication::doubt(run)).flatten()
 }
 
 /// Whether faults explain that operations failed: of those that had nothing to do with any, half or more succeeded.

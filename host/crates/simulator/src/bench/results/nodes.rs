@@ -66,6 +66,9 @@ pub struct OffenceReport {
     /// Whether it makes the run invalid under `--strict`.
     #[serde(skip)]
     pub(super) is_invalid_if_strict: bool,
+    /// What tells it from other offences of its kind.
+    #[serde(skip)]
+    cause: Option<String>,
     /// The first message that shows it.
     #[serde(skip)]
     message: Option<MessageId>,
@@ -94,6 +97,7 @@ impl Nodes {
             kind: offence.kind.anomaly(),
             is_fatal: offence.kind.is_fatal_under_maelstrom(),
             is_invalid_if_strict: offence.kind.is_invalid_if_strict(),
+            cause: offence.cause(),
             message: offence.message,
             text: offence.text.clone(),
             quote: offence.quote.clone(),
@@ -165,15 +169,15 @@ impl SwapReport {
     }
 }
 
-/// What nodes did, one finding for each kind. It describes the first case and names the other nodes.
+/// What nodes did, one finding for each kind and cause. It describes the first case and names the other nodes.
 pub(super) fn offence_findings<'o>(offences: &'o [&'o OffenceReport]) -> impl Iterator<Item = Finding> + 'o {
     /// How many nodes are named after the first.
     const NAMED: usize = 4;
-    let is_first = |at: usize| offences[..at].iter().all(|earlier| earlier.kind != offences[at].kind);
+    let is_first = |at: usize| offences[..at].iter().all(|earlier| !earlier.is_like(offences[at]));
     let firsts = (0..offences.len()).filter(move |at| is_first(*at));
     firsts.map(|at| {
         let first = offences[at];
-        let alike: Vec<_> = offences[at..].iter().filter(|other| other.kind == first.kind).collect();
+        let alike: Vec<_> = offences[at..].iter().filter(|other| other.is_like(first)).collect();
         let others: Vec<_> = alike[1..].iter().map(|other| &*other.node).collect();
         let mut also = others[..others.len().min(NAMED)].join(", ");
         if others.len() > NAMED {
@@ -186,6 +190,10 @@ pub(super) fn offence_findings<'o>(offences: &'o [&'o OffenceReport]) -> impl It
 }
 
 impl OffenceReport {
+    fn is_like(&self, other: &OffenceReport) -> bool {
+        self.kind == other.kind && self.cause == other.cause
+    }
+
     /// `also` names other nodes that did the same.
     fn told(&self, also: &str) -> String {
         let when = match u64::try_from(self.time) {

@@ -142,6 +142,7 @@ impl Loop<'_> {
             return;
         }
         let text = match self.inside.read > MAX_READ || self.inside.remembered > MAX_REMEMBERED {
+            _ if self.test.inspection.omits_states => None,
             true => self.nodes.all[node].is_up().then(|| TOO_MUCH.to_owned()),
             false => self.nodes.cluster.inspect(node, self.world.now_ns),
         };

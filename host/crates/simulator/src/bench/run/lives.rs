@@ -11,7 +11,7 @@ use crate::bench::offence::Kind as Offending;
 use crate::bench::readiness::{self, Asked, Failure};
 use crate::checker::verdict::seconds;
 use crate::guest::Origin;
-use crate::node::DROPPED;
+use crate::node::DroppedReply;
 use crate::protocol::{json, quote};
 
 impl Loop<'_> {
@@ -165,7 +165,7 @@ impl Loop<'_> {
                 let why = "it wrote something only when its input was closed; flush standard output after each message";
                 (format!("{text}; {why}"), Some(quote(&line)))
             } else {
-                (text + &why_mute(cause, &written), None)
+                (text + &why_mute(cause, &written, self.nodes.cluster.dropped_reply(index)), None)
             };
             self.incidents.offences.note_quoting(name, since_ns, Offending::Mute, || said);
         }
@@ -181,16 +181,15 @@ impl Loop<'_> {
 
 /// What may have kept a node from answering, as far as it shows: an answer to somebody else, or its last complaint. Else what to
 /// look at.
-fn why_mute(cause: Option<readiness::Cause>, written: &Written) -> String {
+fn why_mute(cause: Option<readiness::Cause>, written: &Written, dropped: Option<DroppedReply>) -> String {
     if let Some(readiness::Cause::OtherDest(sent, dest, client)) = &cause {
         let kind = json::field(&sent.body, "type").unwrap_or("an answer");
         format!("; its {kind} to {client} went to {dest}")
     } else if let Some(complaint) = written.lines_from(Origin::Stderr).next_back() {
         format!("; the last it wrote to standard error: {}", quote(complaint))
     } else {
-        let dropped = written.tail.iter().rfind(|line| line.contains(DROPPED)).cloned();
         let silence = cause.filter(|cause| matches!(cause, readiness::Cause::Nothing(..)));
-        let hint = dropped.or_else(|| silence?.advice());
+        let hint = dropped.map(|reply| reply.to_string()).or_else(|| silence?.advice());
         hint.map_or_else(String::new, |hint| format!("; {hint}"))
     }
 }

@@ -140,6 +140,9 @@ impl Outgoing<'_> {
         if is_offence {
             let text = || match kind {
                 Offending::TooEarly => format!("it sent a message to {dest} before {dest} was there"),
+                Offending::TooLate if let Some(request) = self.clients.second_reply(dest, body) => {
+                    format!("it answered {request} twice, and that client was gone after the first reply")
+                }
                 Offending::TooLate if is_answer => {
                     let late = seconds(self.world.now_ns.saturating_sub(closed_ns.unwrap_or_default()));
                     format!("it answered {dest}, a client that was gone, {late} too late")

@@ -30,6 +30,12 @@ impl Loop<'_> {
     /// A message for a client: the reply it waits for, or nothing to it (spec §3.3).
     pub(super) fn hand_to_client(&mut self, message: MessageId) {
         let Some(client) = self.clients.named(self.world.journal.dest(message)) else {
+            let (dest, body) = (self.world.journal.dest(message), self.world.journal.body(message));
+            let repeated = self.clients.second_reply(dest, &body);
+            drop(body);
+            if let Some(request) = repeated {
+                self.answers_nothing(message, &format!("it answered {request} twice"));
+            }
             self.world.lose(message, DropReason::Unknown);
             return;
         };

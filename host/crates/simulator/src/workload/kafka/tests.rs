@@ -100,6 +100,10 @@ fn kafka() -> Kafka {
     Kafka::new(&options())
 }
 
+fn starting_at(start: KafkaStart) -> Kafka {
+    Kafka { start, ..kafka() }
+}
+
 fn replied(kafka: &mut Kafka, invocation: &Invocation, body: &str) -> Step {
     kafka.reply(0, invocation, Value::from_json(body).unwrap()).unwrap()
 }
@@ -123,7 +127,7 @@ fn a_send_is_acknowledged_with_its_offset() {
 
 #[test]
 fn a_poll_commits_what_it_got_and_goes_on_from_there() {
-    let mut kafka = kafka();
+    let mut kafka = starting_at(KafkaStart::Committed);
     let keys = assign(&["4", "9"].map(str::to_owned));
     assert_eq!(kafka.begin(0, &keys), request(r#"{"type":"list_committed_offsets","keys":["4","9"]}"#));
     let listed = r#"{"type":"list_committed_offsets_ok","offsets":{"9":1000},"in_reply_to":1}"#;
@@ -160,11 +164,13 @@ fn a_poll_whose_commit_was_refused_does_not_confuse_the_next_one() {
 
 #[test]
 fn an_assignment_keeps_local_offsets_and_forgets_keys_left_out() {
-    let mut kafka = kafka();
-    kafka.clients[0].next_offsets = offsets([("1", 5), ("2", 7)]);
-    let listed = r#"{"type":"list_committed_offsets_ok","offsets":{"2":1,"3":4},"in_reply_to":1}"#;
-    replied(&mut kafka, &assign(&["2", "3", "4"].map(str::to_owned)), listed);
-    assert_eq!(kafka.begin(0, &poll()), request(r#"{"type":"poll","offsets":{"2":7,"3":4,"4":0}}"#));
+    for (mut kafka, start) in [(kafka(), 0), (starting_at(KafkaStart::Committed), 4)] {
+        kafka.clients[0].next_offsets = offsets([("1", 5), ("2", 7)]);
+        let listed = r#"{"type":"list_committed_offsets_ok","offsets":{"2":1,"3":4},"in_reply_to":1}"#;
+        replied(&mut kafka, &assign(&["2", "3", "4"].map(str::to_owned)), listed);
+        let expected = format!(r#"{{"type":"poll","offsets":{{"2":7,"3":{start},"4":0}}}}"#);
+        assert_eq!(kafka.begin(0, &poll()), request(&expected));
+    }
 }
 
 #[test]

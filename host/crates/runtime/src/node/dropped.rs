@@ -1,0 +1,35 @@
+//! Replies of a guest that the node does not send, and why.
+
+use std::fmt;
+
+/// Why a reply was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum DropCause {
+    /// The request timeout had passed, so the client had given up.
+    TooLate,
+    /// The request had been answered already.
+    SecondReply,
+}
+
+/// A reply that the guest made and the node did not send.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DroppedReply {
+    /// Why.
+    pub cause: DropCause,
+    /// The beginning of its body, escaped for a terminal.
+    pub excerpt: String,
+}
+
+impl fmt::Display for DroppedReply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let what = match self.cause {
+            DropCause::TooLate => {
+                "an answer that comes after --request-timeout, when its client has given up,"
+            }
+            DropCause::SecondReply => "a second answer to a request",
+        };
+        write!(f, "{what} is dropped: {}", self.excerpt)
+    }
+}

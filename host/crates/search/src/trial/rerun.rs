@@ -1,0 +1,175 @@
+//! Running a test again, and noticing when the second run differs: from the first, from a stored run, or because the plugin's
+//! `inspect` has side effects.
+
+use std::fmt;
+use std::io::{self, BufRead};
+use std::path::Path;
+use std::sync::atomic::Ordering::Relaxed;
+
+use anyhow::{Result, anyhow};
+
+use super::scenario;
+use super::{Outcome, Subject, Trial};
+use crate::bench::inspection::Inspection;
+use crate::bench::{Progress, Run, Test};
+use crate::checker::verdict::Finding;
+use crate::checker::{Anomaly, Valid};
+use crate::guest::TrapCause;
+use crate::protocol::quote;
+use crate::report::store;
+
+/// A run with every event of its nodes recorded.
+#[non_exhaustive]
+pub struct RecordedRun {
+    /// The test that produces exactly this outcome.
+    pub test: Test,
+    /// The run, which is the same as without recording.
+    pub outcome: Outcome,
+    /// Why node states are missing, if inspecting them changed the run.
+    pub warning: Option<String>,
+}
+
+impl Trial {
+    /// Adds the nodes' events and states to a run that is not valid, by running it again with inspection. Adds a warning
+    /// instead if inspection changes the run. A run that was inspected on request is checked the other way round.
+    pub fn look_inside(&self, test: &Test, outcome: &mut Outcome) {
+        if !self.can_inspect() {
+            return;
+        }
+        let run_with = |inspection| self.run_as(&Test { inspection, ..test.clone() }, &mut |_| {}).run;
+        let warning = if test.inspection.remembers {
+            let is_needed = !test.inspection.invariants.is_empty() || test.workload.watches().states;
+            (!is_needed).then(|| side_effect(&run_with(Inspection::default()), &outcome.run)).flatten()
+        } else if outcome.results.valid != Valid::True {
+            // Invariants have been checked already.
+            let inspected = run_with(Inspection { remembers: true, ..Inspection::default() });
+            let warning = side_effect(&outcome.run, &inspected);
+            if warning.is_none() {
+                outcome.run.turns = inspected.turns;
+            }
+            warning
+        } else {
+            None
+        };
+        outcome
+            .results
+            .warnings
+            .extend(warning.map(|text| Finding::overall(Anomaly::UnstableInspection, text)));
+    }
+
+    /// Runs a test and records every event of its nodes. Node states are recorded too, unless that would change the run.
+    pub fn run_recorded(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> RecordedRun {
+        let mut record = |omits_states| {
+            let inspection = Inspection { remembers: true, omits_states, ..test.inspection.clone() };
+            let test = Test { inspection, ..test.clone() };
+            RecordedRun { outcome: self.run_as(&test, progress), test, warning: None }
+        };
+        let inspected = record(false);
+        let is_given_up = || test.given_up.load(Relaxed);
+        // A test with invariants inspects its nodes in every run.
+        if !self.can_inspect() || test.inspection.looks() || is_given_up() {
+            return inspected;
+        }
+        let plain = record(true);
+        let [problems, inspected_problems] = [&plain, &inspected].map(|run| run.outcome.results.problems());
+        let warning = side_effect(&plain.outcome.run, &inspected.outcome.run).or_else(|| {
+            (problems != inspected_problems).then(|| format!("{SIDE_EFFECT}; the verdict changes"))
+        });
+        if warning.is_some() { RecordedRun { warning, ..plain } } else { inspected }
+    }
+
+    /// Whether the subject is a plugin that exports `inspect`.
+    pub(crate) fn can_inspect(&self) -> bool {
+        matches!(&self.subject, Subject::Plugin { plugin, .. } if plugin.can_inspect())
+    }
+}
+
+const SIDE_EFFECT: &str =
+    "the plugin goes another way when its state is inspected, so `inspect` must have a side effect";
+
+/// How inspection changed a run, if it did.
+fn side_effect(plain: &Run, inspected: &Run) -> Option<String> {
+    let difference = first_difference(lines(plain), lines(inspected))?;
+    let crash_by = |cause| inspected.crash_by(cause).or_else(|| plain.crash_by(cause));
+    if let Some(crash) = crash_by(TrapCause::MemoryLimit) {
+        let node = &crash.node;
+        return Some(format!(
+            "what nodes held cannot be shown: {node} comes to its memory limit, and to show a state takes memory too \
+             (--max-memory)"
+        ));
+    }
+    if let Some(crash) = crash_by(TrapCause::Inspection) {
+        return Some(format!("what nodes held cannot be shown: {} died: {}", crash.node, crash.death.reason));
+    }
+    let Difference { one, other, .. } = difference;
+    Some(format!("{SIDE_EFFECT}; the first difference is {}", quote(&one.or(other).unwrap_or_default())))
+}
+
+/// Fails with the first event that differs between two runs.
+pub fn compare(run: &Run, again: &Run) -> Result<()> {
+    let Some(difference) = first_difference(lines(run), lines(again)) else { return Ok(()) };
+    Err(anyhow!("two runs with the same seed differ, first in event {}:{difference}", difference.at))
+}
+
+/// Describes how a replay of `schedule` differs from the run that is stored beside that file. `None` if it is the same, or if the
+/// schedule does not belong to a stored run.
+pub fn difference_from_stored(schedule: &Path, replay: &Run) -> Option<String> {
+    let folder = schedule.parent()?;
+    if store::file::find(&folder.join(scenario::NAME)) != store::file::find(schedule) {
+        return None;
+    }
+    let differs = |file: &'static str, replayed: &mut dyn Iterator<Item = String>| {
+        let mut damage = None;
+        let lines = store::file::open(&folder.join(file)).ok()?.lines();
+        let stored =
+            lines.map_while(|line: io::Result<String>| line.map_err(|error| damage = Some(error)).ok());
+        let difference = first_difference(stored, replayed)?;
+        let path = folder.join(file);
+        Some(match damage {
+            Some(error) => {
+                format!("cannot compare this run with the stored one: {}: {error}", path.display())
+            }
+            None => format!(
+                "this is not the stored run. The plugin, the schedule or the flags have changed, or the stored run used real \
+                 time or --inspect. Line {} of {}, then of this run:{difference}",
+                difference.at + 1,
+                path.display()
+            ),
+        })
+    };
+    differs(store::JOURNAL, &mut replay.journal.lines())
+        .or_else(|| differs(store::HISTORY, &mut history(replay)))
+}
+
+/// The first line in which two runs differ. A run that has ended has no line.
+struct Difference {
+    at: usize,
+    one: Option<String>,
+    other: Option<String>,
+}
+
+/// Both lines, each indented on a line of its own.
+impl fmt::Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let shown =
+            |line: &Option<String>| line.as_deref().map_or_else(|| "(the run has ended)".to_owned(), quote);
+        write!(f, "\n  {}\n  {}", shown(&self.one), shown(&self.other))
+    }
+}
+
+fn first_difference(
+    mut one: impl Iterator<Item = String>,
+    mut other: impl Iterator<Item = String>,
+) -> Option<Difference> {
+    let pairs = (0..).map(|at| Difference { at, one: one.next(), other: other.next() });
+    pairs.take_while(|pair| pair.one.is_some() || pair.other.is_some()).find(|pair| pair.one != pair.other)
+}
+
+/// Every message and operation of a run, as they are stored.
+fn lines(run: &Run) -> impl Iterator<Item = String> {
+    run.journal.lines().chain(history(run))
+}
+
+fn history(run: &Run) -> impl Iterator<Item = String> {
+    run.history.each().map(|op| op.to_string())
+}

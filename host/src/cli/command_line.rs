@@ -1,0 +1,84 @@
+//! Parses the command line. Beyond the declared arguments, it accepts what scripts written for Maelstrom pass: repeated
+//! flags, Jepsen's flags for remote machines, and node arguments without `--`.
+
+use clap::{Arg, ArgAction, Command, Error, Parser};
+
+use super::advice;
+use super::terminal::note;
+
+/// The id of the positional argument that holds a node program's arguments.
+const NODE_ARGUMENTS: &str = "program_arguments";
+
+/// The flags that name a node program.
+const PROGRAM_FLAGS: [&str; 2] = ["--bin", "--program"];
+
+/// Flags that Maelstrom inherits from Jepsen and that have no effect here, and whether each takes a value.
+const JEPSEN_FLAGS: [(&str, bool); 7] = [
+    ("leave-db-running", false),
+    ("logging-json", false),
+    ("no-ssh", false),
+    ("password", true),
+    ("ssh-private-key", true),
+    ("strict-host-key-checking", false),
+    ("username", true),
+];
+
+/// The arguments of this process before `--`, without the name of the executable.
+pub(super) fn own_words() -> Vec<String> {
+    let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
+    words.take_while(|word| word != "--").collect()
+}
+
+/// Parses the arguments of this process, and prints a note for each of Jepsen's flags.
+pub(super) fn parse<T: Parser>() -> Result<T, Error> {
+    let words = own_words();
+    let mut command = T::command().args_override_self(true);
+    let test = words.first().filter(|name| command.find_subcommand(name).is_some_and(takes_test_flags));
+    if let Some(name) = test {
+        command = command.mut_subcommand(name, |test| like_maelstrom(test, &words));
+    }
+    let matches = command.try_get_matches_from_mut(std::env::args_os())?;
+    if let Some(given) = test.and_then(|name| matches.subcommand_matches(name)) {
+        for (flag, _) in JEPSEN_FLAGS.into_iter().filter(|(flag, _)| given.contains_id(flag)) {
+            note(format_args!("--{flag} is ignored: it is a Jepsen option that has no effect here"));
+        }
+    }
+    T::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
+}
+
+/// What to run instead of a subcommand that only Maelstrom has.
+pub(super) fn equivalent(subcommand: &str) -> Option<String> {
+    let instead = match subcommand {
+        "demo" => "`host challenges` runs the bundled plugins on the Gossip Glomers challenges",
+        "doc" => "`host man` writes the manual pages, and `host test --help` lists the workloads and flags",
+        "analyze" => {
+            "`host check store/latest` checks a stored run again, including one that Maelstrom stored"
+        }
+        _ => return None,
+    };
+    Some(format!("`{subcommand}` is a Maelstrom command; here, {instead}"))
+}
+
+fn takes_test_flags(subcommand: &Command) -> bool {
+    let has = |id: &str| subcommand.get_arguments().any(|argument| argument.get_id() == id);
+    has(NODE_ARGUMENTS) && has("nodes")
+}
+
+/// Extends a subcommand that takes the flags of `host test`, for a command line of these words.
+fn like_maelstrom(test: Command, words: &[String]) -> Command {
+    let jepsen = JEPSEN_FLAGS.map(|(name, takes_value)| {
+        let flag = Arg::new(name).long(name).hide(true).action(ArgAction::Set);
+        if takes_value { flag } else { flag.num_args(0).default_missing_value("true") }
+    });
+    // Jepsen replaces the list when the flag is repeated, and allows spaces after the commas.
+    let trimmed = |name: &str| Ok::<_, Error>(name.trim_start().to_owned());
+    let test = test.args(jepsen).mut_arg("nodes", |nodes| nodes.action(ArgAction::Set).value_parser(trimmed));
+    let has_program = PROGRAM_FLAGS.iter().any(|flag| advice::value_of(words, flag).is_some());
+    // A flag pasted with a typographic dash must stay an error, and not become an argument of the node.
+    let has_dash = words.iter().any(|word| advice::with_hyphens(word).is_some());
+    if has_program && !has_dash {
+        test.mut_arg(NODE_ARGUMENTS, |arguments| arguments.last(false))
+    } else {
+        test
+    }
+}

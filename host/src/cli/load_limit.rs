@@ -1,0 +1,56 @@
+//! Refuses a load that the simulator cannot finish, before the run starts.
+
+use anyhow::{Result, ensure};
+
+use super::host_test::Arguments;
+use super::terminal::note;
+
+/// A run keeps about 100 bytes per operation and simulates about 10^5 per second, so this is 10 GB and a quarter of an hour.
+const MAX_OPERATIONS: f64 = 1e8;
+
+/// Above this a run takes minutes and a gigabyte.
+const MANY_OPERATIONS: f64 = 1e7;
+
+/// Each fault is kept with its effect, which is larger than an operation.
+const MAX_FAULTS: f64 = 1e6;
+
+/// Fails if the flags ask for too many operations or faults in virtual time, and warns about a very large load.
+pub(super) fn check(arguments: &Arguments) -> Result<()> {
+    // A schedule lists its operations and faults.
+    if !arguments.schedule.is_empty() {
+        return Ok(());
+    }
+    let spec = &arguments.spec;
+    let (rate, seconds) = (spec.rate, spec.time_limit);
+    let operations = rate * seconds;
+    let load = format!("--rate {rate} for --time-limit {seconds} asks for {operations:.0} operations");
+    if arguments.is_real_time() {
+        if operations > MANY_OPERATIONS {
+            note(format_args!("warning: {load}; clients will send no faster than the nodes reply"));
+        }
+        return Ok(());
+    }
+    ensure!(
+        operations <= MAX_OPERATIONS,
+        "{load}, and a simulated run is limited to {MAX_OPERATIONS}; lower --rate or --time-limit"
+    );
+    let length = spec.workload_flags.txn.max_txn_length;
+    // The default length is 4, and the limit on operations allows for it.
+    let steps = operations * length as f64 / 4.0;
+    ensure!(
+        !spec.workload.starts_with("txn-") || steps <= MAX_OPERATIONS,
+        "{load} of up to {length} steps each, and a simulated run is limited to {} steps; lower --max-txn-length",
+        4.0 * MAX_OPERATIONS
+    );
+    let (interval, faults) = (spec.nemesis_interval, seconds / spec.nemesis_interval);
+    ensure!(
+        spec.nemesis.is_none() || faults <= MAX_FAULTS,
+        "--nemesis-interval {interval} for --time-limit {seconds} asks for {faults:.0} faults, and a simulated run is \
+         limited to {MAX_FAULTS}; raise --nemesis-interval"
+    );
+    if operations > MANY_OPERATIONS {
+        let gigabytes = operations / MANY_OPERATIONS;
+        note(format_args!("warning: {load}, which takes minutes and at least {gigabytes:.0} GB of memory"));
+    }
+    Ok(())
+}
