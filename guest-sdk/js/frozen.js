@@ -17,6 +17,9 @@ const calls = new Map();
 
 const EngineDate = Date;
 
+/** What stands in for `Date` during the build. */
+let WatchedDate = Date;
+
 /**
  * Records a call if the plugin is being built.
  * @param {string} name
@@ -31,7 +34,7 @@ export function watchDate() {
     record('Date.now()');
     return EngineDate.now();
   };
-  globalThis.Date = new Proxy(EngineDate, {
+  WatchedDate = new Proxy(EngineDate, {
     get: (target, name) => (name === 'now' && !isConnected ? now : Reflect.get(target, name)),
     apply(target) {
       record('Date()');
@@ -42,15 +45,16 @@ export function watchDate() {
       return Reflect.construct(target, values, subclass);
     },
   });
+  globalThis.Date = WatchedDate;
 }
 
 /** Logs a warning for each recorded line of the author's own files. Packages often draw a harmless number when they load. */
 export function warnOfFrozenValues() {
-  globalThis.Date = EngineDate;
+  if (globalThis.Date === WatchedDate) globalThis.Date = EngineDate;
   const warnings = new Set();
   for (const [stack, name] of calls) {
     const isLoadingPackage = stack.includes('at __require ');
-    const frame = authored(stack).split('\n').find((line) => !(line.includes('node_modules/')));
+    const frame = authored(stack).split('\n').find((line) => !line.includes('node_modules/'));
     const place = /([^(]+:\d+)\)?$/.exec(frame?.replace('    at ', '') ?? '')?.[1];
     if (place === undefined || isLoadingPackage) continue;
     warnings.add(`${place}: ${name} at the top level ran during the build, so all nodes have the same value; move it into node.on('init', ...)`);

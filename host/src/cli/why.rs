@@ -21,6 +21,7 @@ use crate::checker::Problem;
 use crate::checker::verdict::{Finding, seconds};
 use crate::debug::telling;
 use crate::debug::track::Track;
+use crate::protocol::excerpt;
 use crate::report::page;
 use crate::report::recording::Recording;
 use crate::report::why::{Jump, Why};
@@ -116,7 +117,8 @@ fn explain(arguments: &Arguments) -> Result<()> {
     let track = Track::of(&test, about, outcome.run, &outcome.results)?;
     verdict(&why, &run, is_small).iter().try_for_each(say)?;
     for jump in highest(&why.jumps) {
-        told(&track, jump).iter().try_for_each(say)?;
+        say("")?;
+        told(&track, jump).iter().try_for_each(|line| say(&excerpt(line, usize::MAX)))?;
     }
     let page = page::write(&Recording::read(&folder)?, &folder)
         .with_context(|| format!("cannot write the report into {}", folder.display()))?;
@@ -250,7 +252,7 @@ fn highest(jumps: &[Jump]) -> Vec<&Jump> {
 fn told(track: &Track, jump: &Jump) -> Vec<String> {
     let [before, after] = jump.shares.map(percent);
     let events = jump.turns[0]..jump.turns[1];
-    let mut lines = vec![format!("\n{}: from {before} to {after}", seconds(jump.time_ns))];
+    let mut lines = vec![format!("{}: from {before} to {after}", seconds(jump.time_ns))];
     let clock = |time_ns: u64| track.recording.about.load_began_ns + time_ns;
     // At the very beginning both are 0.
     let from_ns = clock(jump.after_ns).min(clock(jump.time_ns).saturating_sub(1));

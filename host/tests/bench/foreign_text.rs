@@ -15,7 +15,7 @@ fn assert_plain(text: &str) {
 #[test]
 fn what_a_node_writes_cannot_control_the_terminal_or_break_a_drawing() {
     let lines = [
-        format!(r#"{{"src":"n1","dest":"c1","body":{{"type":"{AWKWARD}","in_reply_to":1}}}}"#),
+        format!(r#"{{"src":"n1","dest":"c2","body":{{"type":"{AWKWARD}","in_reply_to":1}}}}"#),
         format!(r#"{{"src":"n1","dest":"{AWKWARD}","body":{{"type":"x"}}}}"#),
         format!(r#"{{"src":"{AWKWARD}","dest":"lin-kv","body":{{"type":"{AWKWARD}"}}}}"#),
     ];
@@ -23,8 +23,7 @@ fn what_a_node_writes_cannot_control_the_terminal_or_break_a_drawing() {
         r"{INIT_OK} read line; printf '%s\n' '{}'; printf '\033[2Jgone\n' >&2; exit 1",
         lines.join("' '")
     );
-    let run = script(&node, &["--time-limit", "0.2", "--seed", "1", "--trace"]);
-    // The replay command repeats the script, with its escapes spelled out.
+    let run = script(&node, &["--time-limit", "0.2", "--seed", "1", "--trace", "--log-stderr"]);
     assert!(run.stdout().contains("got \\u{1b}[35m\\nLINE"), "{}", run.stdout());
     assert_plain(&(run.stdout() + &run.stderr()));
     let drawing = run.file("messages.svg");

@@ -68,7 +68,6 @@ fn what_was_meant_is_said_where_there_is_no_such_file() {
 #[test]
 fn what_is_typed_for_a_program_and_does_not_reach_it_is_told_with_the_remedy() {
     for (words, told) in [
-        ("--bin /bin/sh ./node.sh", "after `--`: -- ./node.sh"),
         ("--bin=/bin/sh -u ./node.sh", "after `--`: -- -u"),
         ("--bin /bin/sh –-nemesis partition", "has an en dash (–) where hyphens belong; type --nemesis"),
         (

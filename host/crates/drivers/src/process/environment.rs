@@ -150,7 +150,7 @@ impl Log {
         let prefix = log_prefix(node, level, origin);
         let mut stderr = io::stderr().lock();
         for line in text.lines() {
-            let _ = writeln!(stderr, "{prefix}{line}");
+            let _ = writeln!(stderr, "{prefix}{}", crate::protocol::printable(line));
         }
     }
 }

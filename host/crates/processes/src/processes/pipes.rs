@@ -174,7 +174,7 @@ pub(super) fn keep_log(stderr: impl Read, log: &Log, echo_as: Option<&String>) {
                 drop(kept);
                 if let Some(name) = echo_as {
                     // Whoever closed our standard error does not want to know.
-                    let _ = writeln!(io::stderr(), "{name}: {line}");
+                    let _ = writeln!(io::stderr(), "{name}: {}", protocol::printable(&line));
                 }
             }
         }

@@ -6,7 +6,7 @@ use glomers_checker::input::decoded;
 
 use super::commands::Reply;
 use super::{Session, telling};
-use crate::protocol::printable;
+use crate::protocol::excerpt;
 
 /// Talks with whoever is at standard input until they have had enough; `obey` has the session do what a line says. Says whether
 /// everything could be done that was said.
@@ -49,8 +49,9 @@ pub fn talk(
     }
 }
 
+/// Prints each entry as exactly one line, whatever a node has put into it.
 fn tell(lines: &[String]) -> io::Result<()> {
     let mut out = io::stdout().lock();
-    lines.iter().try_for_each(|line| writeln!(out, "{}", printable(line)))?;
+    lines.iter().try_for_each(|line| writeln!(out, "{}", excerpt(line, usize::MAX)))?;
     out.flush()
 }

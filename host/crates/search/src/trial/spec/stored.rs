@@ -3,38 +3,40 @@
 //! Kafka clients start a new key at offset 0 by default. A schedule that does not name the start was recorded when they
 //! started at the committed offset, so new schedules always name it.
 
-const KAFKA_START: &str = "--kafka-start";
+use super::TestSpec;
+
+const KAFKA_START: &str = "kafka-start";
 
 /// The flags of a schedule that was read, with the defaults it was recorded under.
 pub(in crate::trial) fn flags_as_read(flags: &str) -> String {
-    with_kafka_start(flags, "committed")
-}
-
-/// The flags to write into a schedule, with the current defaults that would otherwise be read as the old ones.
-pub(in crate::trial) fn flags_to_write(flags: &str) -> String {
-    with_kafka_start(flags, "zero")
-}
-
-/// Works on words, because a scenario may also hold flags that only the command line knows.
-fn with_kafka_start(flags: &str, start: &str) -> String {
+    // By words, because a scenario may also hold flags that only the command line knows.
     let words = shlex::split(flags).unwrap_or_default();
-    let is_workload =
+    let is_kafka =
         |(at, word): (usize, &String)| match word.strip_prefix("--workload").or(word.strip_prefix("-w")) {
             Some("") => words.get(at + 1).is_some_and(|name| name == "kafka"),
             Some(name) => name.trim_start_matches('=') == "kafka",
             None => false,
         };
-    let is_named = words.iter().any(|word| word.split('=').next() == Some(KAFKA_START));
-    if !is_named && words.iter().enumerate().any(is_workload) {
-        format!("{KAFKA_START} {start} {flags}")
-    } else {
-        flags.to_owned()
+    // A start that the schedule names comes later, and wins.
+    match words.iter().enumerate().any(is_kafka) {
+        true => format!("--{KAFKA_START} committed {flags}"),
+        false => flags.to_owned(),
+    }
+}
+
+/// The flags to write into a schedule, with the current defaults that would otherwise be read as the old ones.
+pub(in crate::trial) fn flags_to_write(flags: &str) -> String {
+    match flags.parse::<TestSpec>() {
+        Ok(mut spec) if spec.workload == "kafka" => {
+            spec.pin(KAFKA_START);
+            spec.to_string()
+        }
+        _ => flags.to_owned(),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::TestSpec;
     use super::*;
     use crate::workload::KafkaStart;
 

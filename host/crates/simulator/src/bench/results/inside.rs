@@ -74,7 +74,7 @@ pub struct BreachReport {
 }
 
 fn told((claim, name): &Name) -> String {
-    format!("{}: {name}", claim.name())
+    format!("{}: {}", claim.name(), name.replace('\n', "\\n"))
 }
 
 fn since_load(run: &Run, time_ns: u64) -> i64 {
