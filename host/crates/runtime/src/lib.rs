@@ -3,6 +3,7 @@
 pub mod conversation;
 pub mod guest;
 pub mod node;
+pub mod program;
 pub mod sandbox;
 
 use glomers_checker::history;

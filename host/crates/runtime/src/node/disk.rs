@@ -64,6 +64,11 @@ impl Contents {
         self.entries.iter().filter(|(_, value)| value.is_some()).map(|(key, _)| key.as_slice())
     }
 
+    /// Every key with its value, which is `None` if it is unreadable.
+    pub fn entries(&self) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
+        self.entries.iter().map(|(key, value)| (key.as_slice(), value.as_deref()))
+    }
+
     /// The value of a key.
     pub fn read(&self, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         match self.entries.get(key) {

@@ -10,6 +10,7 @@
 //! A component that was built but not compiled has a key chosen by its toolchain, which begins with the language's
 //! name; its `.cwasm` holds the component as it is.
 
+mod artefact;
 mod eviction;
 
 use std::fs::{self, File};
@@ -19,9 +20,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
 
-use wasmtime::Engine;
 use wasmtime::component::Component;
+use wasmtime::{Engine, Module};
 
+use self::artefact::Artefact;
 use self::eviction::{evict, is_artefact, is_key};
 use super::engine;
 use super::functions::Functions;
@@ -80,29 +82,43 @@ impl Cache {
 
     /// The component's compiled form: from the cache, or compiled now and put there.
     pub(super) fn component(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Component> {
-        let Some(dir) = &self.dir else { return Component::new(engine, wasm) };
+        self.compiled(engine, wasm)
+    }
+
+    /// The same for a core module.
+    pub(crate) fn module(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Module> {
+        self.compiled(engine, wasm)
+    }
+
+    fn compiled<A: Artefact>(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<A> {
+        let Some(dir) = &self.dir else { return A::compile(engine, wasm) };
         let entry = Entry { dir: dir.join(key(engine, wasm)) };
-        if let Some(component) = entry.load(engine) {
-            return Ok(component);
+        if let Some(compiled) = entry.load(engine) {
+            return Ok(compiled);
         }
         // Whatever stands in the way of caching (a full disk, a read-only home) costs time, not the start.
-        let Ok(_lock) = entry.lock() else { return Component::new(engine, wasm) };
-        if let Some(component) = entry.load(engine) {
-            return Ok(component);
+        let Ok(_lock) = entry.lock() else { return A::compile(engine, wasm) };
+        if let Some(compiled) = entry.load(engine) {
+            return Ok(compiled);
         }
         let artefact = match wasm.len() < RUNTIME_BYTES {
-            true => engine.precompile_component(wasm)?,
-            false => self.compile_news(dir, engine, wasm)?,
+            true => A::precompile(engine, wasm)?,
+            false => self.compile_news::<A>(dir, engine, wasm)?,
         };
         self.keep(dir, &entry, &artefact);
         // SAFETY: the artefact comes from this very engine.
-        unsafe { Component::deserialize(engine, &artefact) }
+        unsafe { A::from_bytes(engine, &artefact) }
     }
 
     /// Compiles what no component before had.
-    fn compile_news(&self, dir: &Path, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Vec<u8>> {
+    fn compile_news<A: Artefact>(
+        &self,
+        dir: &Path,
+        engine: &Engine,
+        wasm: &[u8],
+    ) -> wasmtime::Result<Vec<u8>> {
         let functions = Arc::new(Functions::open(dir));
-        let artefact = engine::compiler(engine, functions.clone())?.precompile_component(wasm)?;
+        let artefact = A::precompile(&engine::compiler(engine, functions.clone())?, wasm)?;
         if let Some(functions) = Arc::into_inner(functions) {
             let _ = functions.save(self.max_bytes / 4);
         }
@@ -143,11 +159,11 @@ struct Entry {
 
 impl Entry {
     /// The component, if there is an undamaged artefact that fits the engine. Others are removed.
-    fn load(&self, engine: &Engine) -> Option<Component> {
+    fn load<A: Artefact>(&self, engine: &Engine) -> Option<A> {
         let path = self.undamaged()?;
         // SAFETY: the checksum shows that these are the bytes a host wrote after compiling for an engine of this key;
         // only someone who can write to the user's own cache directory can forge that, and could replace the host too.
-        let component = unsafe { Component::deserialize_file(engine, &path) }.ok();
+        let component = unsafe { A::from_file(engine, &path) }.ok();
         if component.is_none() {
             let _ = fs::remove_file(&path);
         }
@@ -228,7 +244,7 @@ mod tests {
         let wasm = wasm(A);
         cache.component(sandbox.engine(), &wasm).unwrap();
         let entry = Entry { dir: dir.path().join(key(sandbox.engine(), &wasm)) };
-        assert!(entry.load(sandbox.engine()).is_some());
+        assert!(entry.load::<Component>(sandbox.engine()).is_some());
     }
 
     #[test]

@@ -12,7 +12,7 @@ use cpu_time::ThreadTime;
 use wasmtime::UpdateDeadline;
 
 /// Decides when the current call into a guest is interrupted.
-pub(super) struct Deadline {
+pub(crate) struct Deadline {
     timeout: Duration,
     pub has_expired: bool,
     /// The thread's CPU time at the first tick of this call.

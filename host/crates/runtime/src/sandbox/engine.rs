@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use wasmtime::{CacheStore, Config, Engine, EngineWeak};
 
+use super::deadline::Deadline;
+
 /// How often running guests are checked against their event timeout. Coarse, because it costs a wake-up each time.
 pub(super) const TICK: Duration = Duration::from_millis(20);
 
@@ -32,6 +34,20 @@ impl Sandbox {
         #[cfg(target_os = "linux")]
         let config = super::crowd::share(config);
         Sandbox::with(&config)
+    }
+
+    /// An engine for stdio programs, which run on fibers. Only programs that start threads get shared memory.
+    pub(crate) fn for_programs(has_shared_memory: bool) -> wasmtime::Result<Sandbox> {
+        let mut config = config();
+        config.wasm_threads(true).shared_memory(has_shared_memory).coredump_on_trap(false);
+        // The stack of a native main thread. Pages that a program does not touch cost nothing.
+        config.max_wasm_stack(8 << 20).async_stack_size(9 << 20);
+        Sandbox::with(&config)
+    }
+
+    /// A CPU time limit that [`Sandbox::end_calls`] also ends.
+    pub(crate) fn deadline(&self, timeout: Duration) -> Deadline {
+        Deadline::new(timeout, cancellations(&self.engine))
     }
 
     fn with(config: &Config) -> wasmtime::Result<Sandbox> {
@@ -91,7 +107,8 @@ fn config() -> Config {
     config.wasm_backtrace_max_frames(NonZeroUsize::new(1 << 16));
     // Tells an overflow of the guest's stack from other accesses beyond memory. Costs nothing until a guest dies.
     config.coredump_on_trap(true);
-    // Whatever differs between machines is pinned down; threads are not even compiled in.
+    // Whatever differs between machines is pinned down, and components get no threads.
+    config.wasm_threads(false);
     config.cranelift_nan_canonicalization(true);
     config.relaxed_simd_deterministic(true);
     config

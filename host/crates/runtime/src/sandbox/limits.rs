@@ -21,7 +21,7 @@ impl Default for Limits {
 }
 
 /// Table elements a guest may have: function pointers, of which a large program has some ten thousand.
-const MAX_TABLE_ELEMENTS: usize = 1 << 20;
+pub(crate) const MAX_TABLE_ELEMENTS: usize = 1 << 20;
 
 /// Counts what a guest has and refuses what is too much.
 pub(super) struct Meter {

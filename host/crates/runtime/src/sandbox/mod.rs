@@ -1,16 +1,16 @@
 //! The sandbox: wasmtime, narrowed to what any component gets, whatever its contract. What a component can do to a node is
 //! in [`guest`](crate::guest), what it can do as a workload in `glomers_simulator::workload`; both are built on this.
 
-mod backtrace;
+pub(crate) mod backtrace;
 pub mod cache;
 pub mod contract;
 #[cfg(target_os = "linux")]
 mod crowd;
-mod deadline;
+pub(crate) mod deadline;
 mod engine;
 mod functions;
 mod last_words;
-mod limits;
+pub(crate) mod limits;
 mod machinery;
 mod running;
 mod state;

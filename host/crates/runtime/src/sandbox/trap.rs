@@ -27,6 +27,8 @@ pub enum TrapCause {
     EventTimeout,
     /// The guest trapped while its state was being inspected, and had memory left.
     Inspection,
+    /// A program did something that the simulator cannot run. This is not evidence of a bug in the program.
+    Unsupported,
 }
 
 /// The guest asked for its end: `exit` of WASI.

@@ -1,0 +1,24 @@
+//! Ordinary stdio programs, compiled to WASI commands, as deterministic processes.
+//!
+//! An [`Executable`] is compiled once. Each [`Process`] runs it on fibers until all its threads block. Like a
+//! [`Node`](crate::node::Node), a process does no I/O: a driver passes in the time and the input, and takes the output.
+
+mod command;
+mod descriptors;
+mod executable;
+mod exit;
+mod files;
+mod kernel;
+mod memory;
+mod process;
+mod rewrite;
+mod scheduler;
+mod threads;
+mod wasi;
+
+pub use self::executable::{Executable, end_calls};
+pub use self::exit::{Exit, Stop};
+pub use self::files::DiskRequest;
+pub use self::kernel::{Options, Output, Time};
+pub use self::process::Process;
+pub use self::scheduler::Preemption;

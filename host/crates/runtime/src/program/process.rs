@@ -1,0 +1,102 @@
+//! A running program. The driver passes in input and the time; the process runs until every thread is blocked.
+
+use std::collections::BTreeMap;
+use std::pin::Pin;
+use std::task::{Context, Poll, Waker};
+
+use super::executable::{Executable, Launcher};
+use super::exit::{Exit, Stop};
+use super::kernel::{Kernel, Options, Output, Thread, Time};
+use super::scheduler::{MAIN, ThreadId};
+use crate::node::disk::Contents;
+
+/// A thread's stack and store. Dropping it ends the thread.
+pub(super) type Fiber = Pin<Box<dyn Future<Output = wasmtime::Result<()>>>>;
+
+/// One incarnation of a program. Dropping it kills the program.
+pub struct Process {
+    main: Thread,
+    launcher: Launcher,
+    fibers: BTreeMap<ThreadId, Fiber>,
+    exit: Option<Exit>,
+}
+
+impl Process {
+    /// Creates a process whose files are those on `disk`. The seed decides its random numbers and its thread interleaving.
+    /// Nothing runs before [`Process::run`].
+    pub fn new(executable: &Executable, options: &Options, seed: u64, disk: &Contents) -> Process {
+        let deadline = executable.sandbox().deadline(options.limits.event_timeout);
+        let main = Thread::main(Kernel::new(options, executable.environment(), seed, disk, deadline));
+        let launcher = executable.launcher();
+        let fibers = BTreeMap::from([(MAIN, launcher.launch(main.clone(), None))]);
+        Process { main, launcher, fibers, exit: None }
+    }
+
+    /// Appends to standard input.
+    pub fn write_input(&mut self, bytes: &[u8]) {
+        let written = self.main.kernel().add_input(bytes);
+        if let Err(stop) = written {
+            self.end(Exit { stop, frames: Vec::new() });
+        }
+    }
+
+    /// Ends standard input.
+    pub fn close_input(&mut self) {
+        let mut kernel = self.main.kernel();
+        kernel.is_input_closed = true;
+        kernel.scheduler.input_arrived();
+    }
+
+    /// Reports that the disk has finished a [sync](super::DiskRequest::Sync).
+    pub fn synced(&mut self, call: u64) {
+        self.main.kernel().scheduler.synced(call);
+    }
+
+    /// Runs the program until all its threads are blocked or it exits, and appends what it produced to `output`.
+    pub fn run(&mut self, time: Time, output: &mut Output) {
+        let mut kernel = self.main.kernel();
+        kernel.advance(time);
+        std::mem::swap(&mut kernel.output, output);
+        drop(kernel);
+        while self.exit.is_none() && self.step() {}
+        let mut kernel = self.main.kernel();
+        std::mem::swap(&mut kernel.output, output);
+        kernel.files.take_requests(&mut output.disk);
+    }
+
+    /// When the process must run again, on its monotonic clock, if no input arrives.
+    pub fn next_alarm_ns(&self) -> Option<u64> {
+        self.main.kernel().scheduler.next_alarm_ns().filter(|_| self.exit.is_none())
+    }
+
+    /// How the program ended, if it has.
+    pub fn exit(&self) -> Option<&Exit> {
+        self.exit.as_ref()
+    }
+
+    /// Runs one thread until it blocks or yields. Returns false if no thread can run.
+    fn step(&mut self) -> bool {
+        let Some((id, depth)) = self.main.kernel().scheduler.next() else { return false };
+        let fiber = self.fibers.get_mut(&id).expect("every thread has a fiber");
+        match fiber.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+            Poll::Pending => {}
+            Poll::Ready(Err(error)) => self.end(Exit::of(&error, id == MAIN)),
+            Poll::Ready(Ok(())) if id == MAIN => self.end(Exit { stop: Stop::Status(0), frames: Vec::new() }),
+            Poll::Ready(Ok(())) => {
+                self.fibers.remove(&id);
+                self.main.kernel().scheduler.remove(id);
+            }
+        }
+        let mut kernel = self.main.kernel();
+        kernel.scheduler.stepped(id, depth);
+        for (id, argument) in kernel.spawned.drain(..) {
+            self.fibers.insert(id, self.launcher.launch(self.main.sibling(id), Some(argument)));
+        }
+        true
+    }
+
+    fn end(&mut self, exit: Exit) {
+        self.exit.get_or_insert(exit);
+        self.fibers.clear();
+    }
+}

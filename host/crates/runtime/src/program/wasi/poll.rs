@@ -1,0 +1,133 @@
+//! `poll_oneoff`, through which programs sleep and wait for input. This is where virtual time passes.
+
+use wasmtime::{Caller, Linker, Result};
+
+use super::errno::{CallResult, Errno, finish};
+use super::{MODULE, REALTIME};
+use crate::program::descriptors::Target;
+use crate::program::kernel::{IDLE_CALL, Kernel};
+use crate::program::memory::{Guest, Memory, enter};
+use crate::program::scheduler::Wait;
+
+/// The sizes of a `subscription` and an `event`.
+const SUBSCRIPTION: u32 = 48;
+const EVENT: usize = 32;
+
+/// WASI's `eventtype`.
+const CLOCK: u8 = 0;
+const FD_READ: u8 = 1;
+
+/// The user data of mio's timeout. mio has no waker on WASI, so no thread can interrupt tokio's I/O driver. The scheduler ends
+/// that poll whenever another thread has run.
+const MIO_TIMEOUT: u64 = u64::MAX;
+
+struct Subscription {
+    user_data: u64,
+    kind: u8,
+    condition: Condition,
+}
+
+enum Condition {
+    Time { until_ns: u64 },
+    Input,
+    Ready(Errno),
+}
+
+pub(super) fn link(linker: &mut Linker<Guest>) -> Result<()> {
+    linker.func_wrap_async(
+        MODULE,
+        "poll_oneoff",
+        |caller, (list, events, count, out): (u32, u32, u32, u32)| {
+            Box::new(async move { finish(poll(caller, list, events, count, out).await) })
+        },
+    )?;
+    Ok(())
+}
+
+async fn poll(mut caller: Caller<'_, Guest>, list: u32, events: u32, count: u32, out: u32) -> CallResult {
+    let subscriptions = enter(&mut caller, |kernel, memory| read(kernel, memory, list, count))?;
+    let wait = wait_for(&subscriptions);
+    let thread = caller.data().thread();
+    let is_ready = || {
+        let kernel = thread.kernel();
+        subscriptions.iter().any(|subscription| subscription.event(&kernel).is_some())
+    };
+    if is_ready() {
+        thread.count_polls(IDLE_CALL).await;
+    }
+    // Another thread may take the input before this one runs.
+    while !is_ready() {
+        thread.block(wait).await;
+        if wait.activity {
+            break;
+        }
+    }
+    enter(&mut caller, |kernel, memory| {
+        let ready: Vec<_> =
+            subscriptions.iter().filter_map(|subscription| subscription.event(kernel)).collect();
+        memory.write(events, ready.as_flattened())?;
+        Ok(memory.write_size(out, ready.len())?)
+    })
+}
+
+fn read(
+    kernel: &mut Kernel,
+    memory: &mut Memory<'_>,
+    list: u32,
+    count: u32,
+) -> CallResult<Vec<Subscription>> {
+    let bytes = memory.bytes(list, count.checked_mul(SUBSCRIPTION).ok_or(Errno::FAULT)?)?;
+    Ok(bytes.chunks_exact(SUBSCRIPTION as usize).map(|bytes| Subscription::read(kernel, bytes)).collect())
+}
+
+fn wait_for(subscriptions: &[Subscription]) -> Wait {
+    let times = subscriptions.iter().filter_map(|subscription| match subscription.condition {
+        Condition::Time { until_ns } => Some(until_ns),
+        _ => None,
+    });
+    Wait {
+        until_ns: times.min(),
+        input: subscriptions.iter().any(|subscription| matches!(subscription.condition, Condition::Input)),
+        activity: subscriptions.iter().all(|subscription| subscription.user_data == MIO_TIMEOUT),
+        ..Wait::default()
+    }
+}
+
+impl Subscription {
+    fn read(kernel: &mut Kernel, bytes: &[u8]) -> Subscription {
+        let word =
+            |index: usize| u64::from_le_bytes(bytes[8 * index..][..8].try_into().expect("eight bytes"));
+        let (kind, id) = (word(1) as u8, word(2) as u32);
+        let condition = if kind == CLOCK {
+            let now = kernel.now();
+            let is_absolute = word(5) & 1 != 0;
+            let reading = if id == REALTIME { now.wall_ns } else { now.monotonic_ns };
+            match word(3).saturating_sub(if is_absolute { reading } else { 0 }) {
+                0 => Condition::Ready(Errno(0)),
+                duration_ns => Condition::Time { until_ns: kernel.after(duration_ns) },
+            }
+        } else {
+            match kernel.descriptors.get(id) {
+                Some(open) if open.target == Target::Stdin && kind == FD_READ => Condition::Input,
+                Some(_) => Condition::Ready(Errno(0)),
+                None => Condition::Ready(Errno::BADF),
+            }
+        };
+        Subscription { user_data: word(0), kind, condition }
+    }
+
+    /// The `event` record, if the condition holds.
+    fn event(&self, kernel: &Kernel) -> Option<[u8; EVENT]> {
+        let (Errno(errno), bytes, has_hung_up) = match self.condition {
+            Condition::Time { until_ns } if until_ns <= kernel.now().monotonic_ns => (Errno(0), 0, false),
+            Condition::Input if kernel.is_input_ready() => {
+                (Errno(0), kernel.input.len(), kernel.input.is_empty())
+            }
+            Condition::Ready(errno) => (errno, 1, false),
+            Condition::Time { .. } | Condition::Input => return None,
+        };
+        let words =
+            [self.user_data, u64::from(errno) | u64::from(self.kind) << 16, bytes as u64, has_hung_up.into()];
+        words.map(u64::to_le_bytes).as_flattened().try_into().ok()
+    }
+}
