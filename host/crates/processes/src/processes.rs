@@ -7,7 +7,6 @@ mod files;
 mod format;
 mod guard;
 mod kin;
-mod lines;
 mod nats;
 mod pipes;
 mod program;
@@ -27,10 +26,10 @@ use tempfile::TempDir;
 
 use crate::bench::cluster::{Cluster, Death, Delivery, Output, Written};
 use crate::bench::nemesis::Skew;
+use crate::bench::stdio::{line_of, read_line};
 use crate::bench::{log, offence};
 
 use self::kin::Kin;
-use self::lines::{line_of, read_line};
 use self::pipes::Log;
 
 pub use self::cluster::cluster;

@@ -5,4 +5,4 @@ pub mod workload;
 
 use glomers_checker::{checker, history};
 use glomers_protocol::{protocol, services};
-use glomers_runtime::{guest, node, sandbox};
+use glomers_runtime::{guest, node, program, sandbox};

@@ -253,6 +253,8 @@ anomalies! {
 
     /// The workload itself has failed, so that nothing can be said of the system.
     WorkloadFailed "workload-failed" "The workload has failed",
+    /// A program exceeded a limit of the simulator or used a feature that it lacks, so the run has no verdict.
+    Unsupported "unsupported" "The simulator cannot run this program",
 
     // Nodes: a run that could not begin, deaths, swaps of plugins.
 

@@ -46,7 +46,9 @@ impl fmt::Display for Foreign {
             Foreign::Windows => "it is a program for Windows; build it for this system",
             Foreign::MacOs => "it is a program for macOS; build it for this system",
             Foreign::Java => "it is a Java class; name a script that calls java",
-            Foreign::WebAssembly => "it is WebAssembly; --plugin runs it",
+            Foreign::WebAssembly => {
+                "it is WebAssembly; pass a WASI command to --program, or a plugin to --plugin"
+            }
             Foreign::Archive => "it is an archive; unpack it, or name a script that calls java -jar",
             Foreign::Utf16 => "it is text in UTF-16; save it as UTF-8 without a byte-order mark",
             Foreign::Unknown => "it is neither a script nor a program for this system",

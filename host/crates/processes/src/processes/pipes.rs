@@ -1,29 +1,16 @@
 //! The threads on a process's pipes, and what is kept of what they read. Each pipe has one; they end with it.
 
-use std::collections::VecDeque;
 use std::io::{self, ErrorKind, Read, Write};
 use std::sync::mpsc::Receiver;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::bench::cluster::{Partial, Pipe, Written};
-use crate::guest::{LastWords, Level, Origin};
+use crate::bench::cluster::Written;
+use crate::bench::stdio::{Capture, LineBuffer};
+use crate::guest::{Level, Origin};
 use crate::node::log_prefix;
-use crate::protocol;
-
-/// Longest line that is read in one piece.
-const MAX_LINE: usize = 64 << 20;
 
 /// Bytes read at once.
 const CHUNK: usize = 64 << 10;
-
-/// Last lines kept of each process, to tell how it died (spec §3.4).
-const TAIL: usize = 32;
-
-/// Last lines kept of standard error, to find the reason in: a stack may be long, and there may be one for each thread.
-const COMPLAINTS: usize = 512;
-
-/// Letters of a line that are kept there.
-const MAX_EXCERPT: usize = 400;
 
 /// Bytes of standard error kept of each process.
 const MAX_LOG: usize = 64 << 20;
@@ -36,13 +23,7 @@ pub(super) struct Log(Mutex<Kept>);
 struct Kept {
     /// Standard error, of this life and those before.
     stderr: String,
-    /// Last lines of both streams.
-    tail: VecDeque<String>,
-    /// Last lines of standard error.
-    complaints: VecDeque<String>,
-    pipe: Pipe,
-    /// How standard error ends, if that is not with a line break.
-    partial_stderr: Option<Partial>,
+    capture: Capture,
     has_output_ended: bool,
 }
 
@@ -64,15 +45,7 @@ impl Log {
 
     /// A line of standard output was no message.
     pub fn add_junk(&self, line: &[u8], reason: &str) {
-        self.kept().pipe.junk.get_or_insert_with(|| {
-            // An envelope with a stray key is kept whole, so that the diagnosis can parse it.
-            let text = String::from_utf8_lossy(line);
-            let line = match protocol::Envelope::parse_output(&text) {
-                Ok(_) => text.trim_end_matches('\r').to_owned(),
-                Err(_) => excerpt(line),
-            };
-            (line, reason.to_owned())
-        });
+        self.kept().capture.add_junk(line, reason);
     }
 
     pub fn has_output_ended(&self) -> bool {
@@ -81,51 +54,12 @@ impl Log {
 
     /// What a dead process had to say of its end.
     pub fn last_words(&self, node: &str) -> Option<String> {
-        let ours = log_prefix(node, Level::Error, Origin::Host);
-        let mut words = LastWords::default();
-        for line in &self.kept().complaints {
-            words.add(line.strip_prefix(&ours).unwrap_or(line));
-        }
-        words.tell().reason
+        self.kept().capture.last_words(&log_prefix(node, Level::Error, Origin::Host)).tell().reason
     }
 
     pub fn written(&self) -> Written {
-        let kept = self.kept();
-        let streams = [("stdout", &kept.pipe.partial), ("stderr", &kept.partial_stderr)];
-        let partial = streams.into_iter().filter_map(|(stream, partial)| {
-            Some(format!("{stream}: {} (no line break yet)", partial.as_ref()?.begin))
-        });
-        Written { tail: kept.tail.iter().cloned().chain(partial).collect(), pipe: Some(kept.pipe.clone()) }
+        self.kept().capture.written()
     }
-}
-
-impl Kept {
-    fn add(&mut self, stream: &str, line: &[u8]) {
-        let line = excerpt(line);
-        push(&mut self.tail, TAIL, format!("{stream}: {line}"));
-        if stream == "stderr" {
-            push(&mut self.complaints, COMPLAINTS, line);
-        }
-    }
-}
-
-/// Adds a line, of which so many are kept.
-fn push(lines: &mut VecDeque<String>, most: usize, line: String) {
-    if lines.len() == most {
-        lines.pop_front();
-    }
-    lines.push_back(line);
-}
-
-fn excerpt(line: &[u8]) -> String {
-    // A letter has up to four bytes.
-    let line = String::from_utf8_lossy(&line[..line.len().min(4 * MAX_EXCERPT)]);
-    protocol::excerpt(line.trim_end_matches('\r'), MAX_EXCERPT)
-}
-
-fn partial(rest: &[u8]) -> Option<Partial> {
-    // A single 0 is the other half of a line break in UTF-16.
-    (!matches!(rest, [] | [0])).then(|| Partial { bytes: rest.len(), begin: excerpt(rest) })
 }
 
 /// Writes lines to a process until it or the bench is through.
@@ -141,13 +75,10 @@ pub(super) fn feed(mut stdin: impl Write, lines: &Receiver<Vec<u8>>) {
 pub(super) fn listen(stdout: impl Read, log: &Log, mut tell: impl FnMut(Vec<u8>) -> bool) {
     read_lines(stdout, |read| {
         match read {
-            Piece::Bytes(count) => log.kept().pipe.bytes += count as u64,
-            Piece::Rest(rest) => log.kept().pipe.partial = partial(rest),
+            Piece::Bytes(count) => log.kept().capture.count_stdout(count),
+            Piece::Rest(rest) => log.kept().capture.set_partial(Origin::Stdout, rest),
             Piece::Line(line) => {
-                let mut kept = log.kept();
-                kept.pipe.partial = None;
-                kept.add("stdout", &line);
-                drop(kept);
+                log.kept().capture.add_line(Origin::Stdout, &line);
                 return tell(line);
             }
         }
@@ -161,11 +92,10 @@ pub(super) fn keep_log(stderr: impl Read, log: &Log, echo_as: Option<&String>) {
     read_lines(stderr, |read| {
         match read {
             Piece::Bytes(_) => {}
-            Piece::Rest(rest) => log.kept().partial_stderr = partial(rest),
+            Piece::Rest(rest) => log.kept().capture.set_partial(Origin::Stderr, rest),
             Piece::Line(line) => {
                 let mut kept = log.kept();
-                kept.partial_stderr = None;
-                kept.add("stderr", &line);
+                kept.capture.add_line(Origin::Stderr, &line);
                 let line = String::from_utf8_lossy(&line);
                 if kept.stderr.len() < MAX_LOG {
                     kept.stderr.push_str(&line);
@@ -195,8 +125,9 @@ enum Piece<'a> {
 /// Reads a stream to its end, or until nobody wants more of it.
 fn read_lines(mut stream: impl Read, mut take: impl FnMut(Piece<'_>) -> bool) {
     let mut chunk = vec![0; CHUNK];
-    let mut rest = Vec::new();
-    loop {
+    let mut buffer = LineBuffer::default();
+    let mut is_wanted = true;
+    while is_wanted {
         let count = match stream.read(&mut chunk) {
             Ok(0) => break,
             Ok(count) => count,
@@ -204,30 +135,21 @@ fn read_lines(mut stream: impl Read, mut take: impl FnMut(Piece<'_>) -> bool) {
             Err(_) => break,
         };
         take(Piece::Bytes(count));
-        let mut read = &chunk[..count];
-        while let Some(at) = memchr::memchr(b'\n', read) {
-            rest.extend_from_slice(&read[..at]);
-            read = &read[at + 1..];
-            if !take(Piece::Line(std::mem::take(&mut rest))) {
-                return;
-            }
-        }
-        rest.extend_from_slice(read);
-        if rest.len() >= MAX_LINE && !take(Piece::Line(std::mem::take(&mut rest))) {
-            return;
-        }
-        take(Piece::Rest(&rest));
+        buffer.add(&chunk[..count], |line| is_wanted = is_wanted && take(Piece::Line(line.to_vec())));
+        take(Piece::Rest(buffer.rest()));
     }
-    // As for Maelstrom, the end of the stream ends the last line, too.
-    if !rest.is_empty() {
-        take(Piece::Line(std::mem::take(&mut rest)));
+    if is_wanted {
+        buffer.finish(|line| is_wanted = take(Piece::Line(line.to_vec())));
         take(Piece::Rest(&[]));
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::VecDeque;
+
     use super::*;
+    use crate::bench::cluster::{Partial, Pipe};
 
     /// A stream that comes in these pieces.
     struct Pieces(VecDeque<&'static [u8]>);
@@ -276,8 +198,8 @@ mod tests {
     #[test]
     fn the_end_of_a_line_that_is_not_ended_is_marked() {
         let log = Log::default();
-        log.kept().pipe.partial = partial(b"{\"src\":");
-        log.kept().partial_stderr = partial(b"Traceback");
+        log.kept().capture.set_partial(Origin::Stdout, b"{\"src\":");
+        log.kept().capture.set_partial(Origin::Stderr, b"Traceback");
         let tail = [r#"stdout: {"src": (no line break yet)"#, "stderr: Traceback (no line break yet)"];
         assert_eq!(log.written().tail, tail);
     }

@@ -243,11 +243,13 @@ impl fmt::Display for CannotRun {
         write!(f, "cannot run {file}: ")?;
         match &self.why {
             Why::Missing => write!(f, "there is no such file"),
-            Why::Directory => write!(f, "it is a directory; name the program in it"),
+            Why::Directory => {
+                write!(f, "it is a directory; name the program in it, or pass source code to --program")
+            }
             Why::NoFile => write!(f, "it is not a regular file; name a program"),
             Why::Empty => write!(f, "it is empty; was it built or written to the end?"),
             Why::NoRunBit if self.file.extension().is_some_and(|end| end == "wasm") => {
-                write!(f, "it is a component and no program; say: --plugin {file}")
+                write!(f, "it is WebAssembly; pass a WASI command to --program, or a plugin to --plugin")
             }
             Why::NoRunBit => write!(f, "it has no permission to run; say: chmod +x {file}"),
             Why::Forbidden => {

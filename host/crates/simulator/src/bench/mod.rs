@@ -14,6 +14,7 @@ pub mod log;
 pub mod nemesis;
 pub mod network;
 pub mod offence;
+pub mod programs;
 pub mod random;
 pub mod readiness;
 pub mod results;
@@ -21,6 +22,7 @@ mod run;
 pub mod schedule;
 mod scheduler;
 pub mod simulated;
+pub mod stdio;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;

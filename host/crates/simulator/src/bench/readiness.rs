@@ -37,7 +37,7 @@ impl Aborted {
     /// What became of the test, in one line.
     pub fn sentence(&self) -> String {
         match self.failure {
-            Failure::Workload { .. } | Failure::Storm { .. } => self.reason(),
+            Failure::Workload { .. } | Failure::Storm { .. } | Failure::Unsupported { .. } => self.reason(),
             _ => format!("the test cannot begin: {}", self.reason()),
         }
     }
@@ -58,6 +58,7 @@ impl Aborted {
             Failure::Refused { .. } => (Anomaly::StartRefused, &[][..], None),
             Failure::Died { .. } => (Anomaly::StartDied, &[][..], None),
             Failure::Storm { .. } => (Anomaly::Flood, &[][..], None),
+            Failure::Unsupported { .. } => (Anomaly::Unsupported, &[][..], None),
             Failure::Workload { .. } => {
                 let details = self.details.clone();
                 return Finding { details, ..Finding::overall(Anomaly::WorkloadFailed, text) };
@@ -148,6 +149,11 @@ pub enum Failure {
         /// The reason in one line.
         reason: String,
     },
+    /// A program exceeded a limit of the simulator, or used a feature that the simulator lacks.
+    Unsupported {
+        /// What the program did, as a phrase that follows the node's name.
+        reason: String,
+    },
 }
 
 impl Failure {
@@ -194,6 +200,9 @@ impl Failure {
                 )
             }
             Failure::Workload { reason } => format!("the workload has failed: {reason}"),
+            Failure::Unsupported { reason } => {
+                format!("the simulation stopped without a verdict: {node} {reason}")
+            }
         }
     }
 
@@ -227,6 +236,7 @@ impl Failure {
             Failure::Answered { .. }
             | Failure::Refused { .. }
             | Failure::Died { .. }
+            | Failure::Unsupported { .. }
             | Failure::Workload { .. } => Vec::new(),
         }
     }

@@ -8,9 +8,9 @@ use crate::bench::cluster::{Death, Written};
 use crate::bench::inspection::turns::Cause;
 use crate::bench::network::DropReason;
 use crate::bench::offence::Kind as Offending;
-use crate::bench::readiness::{self, Asked, Failure};
+use crate::bench::readiness::{self, Aborted, Asked, Failure};
 use crate::checker::verdict::seconds;
-use crate::guest::Origin;
+use crate::guest::{Origin, TrapCause};
 use crate::node::DroppedReply;
 use crate::protocol::{json, quote};
 
@@ -95,6 +95,13 @@ impl Loop<'_> {
         for message in state.held.drain(..) {
             self.world.lose(message, DropReason::Down);
         }
+        let cause = self.nodes.cluster.trap_cause(node);
+        if cause == Some(TrapCause::Unsupported) {
+            let (node, time_ns) = (self.nodes.names[node].clone(), self.world.now_ns);
+            let failure = Failure::Unsupported { reason: death.reason };
+            self.incidents.aborted.get_or_insert(Aborted { node, time_ns, failure, details: death.details });
+            return;
+        }
         if !state.is_ready && self.phase == Phase::Preparation {
             let mut details = death.details.clone();
             if details.is_empty() {
@@ -103,7 +110,7 @@ impl Loop<'_> {
             }
             self.fail_to_begin(node, Failure::Died { reason: death.reason.clone() }, details);
         }
-        self.world.journal.crash_causes.push(self.nodes.cluster.trap_cause(node));
+        self.world.journal.crash_causes.push(cause);
         self.incidents.crashed(&self.nodes.names[node], self.world.now_ns, death);
     }
 

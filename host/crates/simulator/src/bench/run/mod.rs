@@ -316,6 +316,7 @@ impl<'t> Loop<'t> {
         self.world.planned() >= self.test.max_events
             || self.test.ends_at_crash && !self.incidents.crashes.is_empty()
             || self.test.given_up.load(Relaxed)
+            || matches!(self.incidents.aborted, Some(Aborted { failure: Failure::Unsupported { .. }, .. }))
     }
 
     /// Whether the workload has failed, which ends the run.

@@ -7,7 +7,7 @@ use crate::bench::offence;
 use crate::protocol::{Envelope, Malformed, json, quote};
 
 /// A message as a line.
-pub(super) fn line_of(id: u32, src: &str, dest: &str, body: &str) -> Vec<u8> {
+pub fn line_of(id: u32, src: &str, dest: &str, body: &str) -> Vec<u8> {
     let mut line = format!(r#"{{"id":{id},"src":"#).into_bytes();
     json::write_string(&mut line, src);
     line.extend_from_slice(br#","dest":"#);
@@ -19,7 +19,7 @@ pub(super) fn line_of(id: u32, src: &str, dest: &str, body: &str) -> Vec<u8> {
 }
 
 /// What a line of a process's output amounts to (spec §3.1, §3.4), and why it is no message, if it is none.
-pub(super) fn read_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String> {
+pub fn read_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String> {
     let text = String::from_utf8_lossy(line);
     let offend = |take: &mut dyn FnMut(Output<'_>), kind, reason: String| {
         take(Output::Offence { kind, text: reason, quote: Some(quote(&text)) });

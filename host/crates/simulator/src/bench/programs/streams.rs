@@ -1,0 +1,101 @@
+//! Turns what a simulated program writes into messages, log lines and the report of its death.
+
+use smol_str::SmolStr;
+
+use crate::bench::cluster::{Death, Output, Written};
+use crate::bench::log::{Level, Line, Origin};
+use crate::bench::stdio::{Capture, LineBuffer, read_line};
+use crate::guest::TrapCause;
+use crate::program::{Exit, Stop};
+
+/// Bytes of standard error kept for each node. Later lines are dropped.
+const MAX_LOG: usize = 64 << 20;
+
+/// How Rust's standard library describes an operation that WASI lacks.
+const RUST_UNSUPPORTED: &str = "not supported on this platform";
+
+/// The output streams of a node.
+#[derive(Default)]
+pub(super) struct Streams {
+    stdout: LineBuffer,
+    stderr: LineBuffer,
+    capture: Capture,
+    /// Standard error of all incarnations.
+    pub log: Vec<Line>,
+    log_bytes: usize,
+}
+
+impl Streams {
+    /// Forgets the last incarnation's output, except for the log.
+    pub fn restart(&mut self) {
+        *self =
+            Streams { log: std::mem::take(&mut self.log), log_bytes: self.log_bytes, ..Streams::default() };
+    }
+
+    /// Passes on the messages in these bytes. `is_end` also ends an unfinished line.
+    pub fn read_stdout(&mut self, bytes: &[u8], is_end: bool, take: &mut dyn FnMut(Output<'_>)) {
+        let Streams { stdout, capture, .. } = self;
+        capture.count_stdout(bytes.len());
+        let mut read = |line: &[u8]| {
+            capture.add_line(Origin::Stdout, line);
+            if let Some(reason) = read_line(line, take) {
+                capture.add_junk(line, &reason);
+            }
+        };
+        stdout.add(bytes, &mut read);
+        if is_end {
+            stdout.finish(read);
+        }
+    }
+
+    pub fn read_stderr(&mut self, bytes: &[u8], is_end: bool, node: &SmolStr, now_ns: u64) {
+        let Streams { stderr, capture, log, log_bytes, .. } = self;
+        let mut read = |line: &[u8]| {
+            capture.add_line(Origin::Stderr, line);
+            if *log_bytes < MAX_LOG {
+                *log_bytes += line.len() + size_of::<Line>();
+                let text = String::from_utf8_lossy(line).trim_end_matches('\r').to_owned();
+                // Programs log everything to standard error, so a line is no warning.
+                log.push(Line {
+                    time_ns: now_ns as i64,
+                    node: node.clone(),
+                    level: Level::Info,
+                    origin: Origin::Stderr,
+                    text,
+                });
+            }
+        };
+        stderr.add(bytes, &mut read);
+        if is_end {
+            stderr.finish(read);
+        }
+    }
+
+    pub fn written(&mut self) -> Written {
+        self.capture.set_partial(Origin::Stdout, self.stdout.rest());
+        self.capture.set_partial(Origin::Stderr, self.stderr.rest());
+        self.capture.written()
+    }
+
+    /// Explains an exit. If the simulator is the cause, the reason ends with `fallback`.
+    pub fn death(&self, exit: &Exit, fallback: &str) -> (Death, Option<TrapCause>) {
+        let words = self.capture.last_words("").tell();
+        let is_unported = words.reason.as_ref().is_some_and(|reason| reason.contains(RUST_UNSUPPORTED));
+        let last_words =
+            words.reason.map(|reason| format!("; its last output: {reason}")).unwrap_or_default();
+        let frames = match &exit.stop {
+            Stop::Status(_) if !words.frames.is_empty() => &words.frames,
+            _ => &exit.frames,
+        };
+        let details = frames.iter().map(|frame| format!("at {frame}")).collect();
+        let limitation = match &exit.stop {
+            Stop::Unsupported(reason) => reason.clone(),
+            _ if is_unported => {
+                format!("uses a feature that WASI lacks, such as sockets or subprocesses{last_words}")
+            }
+            stop @ Stop::ThreadAbort => format!("{stop}{last_words}"),
+            stop => return (Death { reason: format!("it {stop}{last_words}"), details }, None),
+        };
+        (Death { reason: format!("{limitation}. {fallback}"), details }, Some(TrapCause::Unsupported))
+    }
+}
