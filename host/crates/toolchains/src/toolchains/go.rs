@@ -23,7 +23,7 @@ pub(super) const GO: Language = Language {
 };
 
 /// The SDK needs what the scheduler tells of itself since 1.26. Since 1.27 `encoding/json` takes half the time.
-const COMPILER: Tool = Tool {
+pub(super) const COMPILER: Tool = Tool {
     name: "go",
     registry: Registry::Own("see https://go.dev/dl"),
     package: "go",

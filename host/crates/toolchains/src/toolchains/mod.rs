@@ -13,6 +13,7 @@ mod install;
 mod js;
 mod language;
 pub mod nats;
+pub mod program;
 pub mod project;
 mod python;
 mod rust;

@@ -58,6 +58,12 @@ impl Found {
         command
     }
 
+    /// The same tool at another path.
+    #[cfg(unix)]
+    pub(super) fn at(&self, program: PathBuf) -> Found {
+        Found { program, ..self.clone() }
+    }
+
     /// The program, as a path.
     pub fn program(&self) -> &Path {
         &self.program

@@ -14,18 +14,23 @@ pub const FLAGS: &str =
 
 /// Adds the target through rustup when the toolchain of a directory lacks it.
 pub fn ensure_target(root: &Path) -> Result<(), String> {
+    add_target(root, TARGET)
+}
+
+/// The same for any target.
+pub fn add_target(root: &Path, target: &str) -> Result<(), String> {
     let libdir = Command::new("rustc")
-        .args(["--print", "target-libdir", "--target", TARGET])
+        .args(["--print", "target-libdir", "--target", target])
         .current_dir(root)
         .output()
         .map_err(|error| format!("cannot run rustc; install Rust through rustup: {error}"))?;
     if libdir.status.success() && Path::new(String::from_utf8_lossy(&libdir.stdout).trim()).is_dir() {
         return Ok(());
     }
-    eprintln!("adding the target {TARGET} through rustup");
-    let added = Command::new("rustup").args(["target", "add", TARGET]).current_dir(root).status();
+    eprintln!("adding the target {target} through rustup");
+    let added = Command::new("rustup").args(["target", "add", target]).current_dir(root).status();
     if added.is_ok_and(|status| status.success()) {
         return Ok(());
     }
-    Err(format!("this Rust toolchain cannot compile for {TARGET}; run `rustup target add {TARGET}`"))
+    Err(format!("this Rust toolchain cannot compile for {target}; run `rustup target add {target}`"))
 }

@@ -1,0 +1,268 @@
+//! Go programs: built by the user's Go toolchain for `wasip1`, with an [overlay] that puts goroutines under the simulator's control.
+
+mod overlay;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+use serde::Deserialize;
+
+use super::{
+    BuildDirectory, Module, Native, Unsupported, compile_error, directory_of, has_files, only, quoted, run,
+    update,
+};
+use crate::toolchains::files::with_extension;
+use crate::toolchains::tool::{Found, Missing, Tool};
+
+/// The first version with `GOOS=wasip1`.
+const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::toolchains::go::COMPILER };
+
+/// The values of `go env` that the build needs.
+#[derive(Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+struct Environment {
+    goroot: PathBuf,
+    goversion: String,
+    gomodcache: PathBuf,
+    gowork: String,
+    goflags: String,
+}
+
+/// One way to compile the program.
+#[derive(Clone, Copy)]
+struct Attempt {
+    has_overlay: bool,
+    /// Older logging libraries, such as logrus 1.9.0, compile without terminal support only under this build tag.
+    has_appengine_tag: bool,
+}
+
+struct Build {
+    go: Found,
+    /// The directory in which `go` runs, and the package or file in it.
+    directory: PathBuf,
+    target: String,
+    variables: Vec<(&'static str, PathBuf)>,
+    flags: Vec<&'static str>,
+}
+
+pub(super) fn build(source: &Path) -> Result<Module> {
+    let go = COMPILER.find().ok_or_else(|| Missing::new(&COMPILER, "go", "Go programs need".to_owned()))?;
+    let cache = BuildDirectory::open(source)?;
+    let directory = directory_of(source).to_owned();
+    let mut build = Build { go, directory, target: ".".to_owned(), variables: Vec::new(), flags: Vec::new() };
+    let environment = build.isolate(source, &cache.path)?;
+    build.select(source)?;
+    let overlay = overlay::write(&environment.goroot, &cache.path)?;
+    let output = cache.path.join("program.wasm");
+    let mut first_error = None;
+    for (has_overlay, has_appengine_tag) in [(true, false), (true, true), (false, false), (false, true)] {
+        let attempt = Attempt { has_overlay, has_appengine_tag };
+        if has_overlay && overlay.is_none() {
+            continue;
+        }
+        match build.compile(attempt, overlay.as_deref(), &output)? {
+            Ok(_) => {
+                let wasm = fs::read(&output).with_context(|| format!("cannot read {}", output.display()))?;
+                anyhow::ensure!(
+                    wasm.starts_with(b"\0asm"),
+                    "{} is a library, not a `main` package",
+                    super::shown(source)
+                );
+                let notes = (!has_overlay).then(|| stock_runtime_note(&environment.goversion));
+                return Ok(Module { wasm, native: build.native(), notes: Vec::from_iter(notes) });
+            }
+            Err(messages) if !has_overlay => _ = first_error.get_or_insert(messages),
+            Err(_) => {}
+        }
+    }
+    Err(build.diagnose(source, &first_error.unwrap_or_default(), &cache.path)?)
+}
+
+fn stock_runtime_note(version: &str) -> String {
+    format!(
+        "the simulator's runtime patch does not apply to {version}, so the stock runtime is used. Goroutines run in the same order \
+         for every seed, so hunts miss races between them; busy `select` loops and signal.Notify stop the \
+         simulation; os.Getpid is equal on all nodes; and a socket fails like a refused connection. Go {} supports the patch",
+        COMPILER.version
+    )
+}
+
+/// Whether the module around `path` uses the plugin SDK.
+pub(super) fn is_plugin(path: &Path) -> bool {
+    let root = super::enclosing(directory_of(path), "go.mod");
+    let manifest = root.and_then(|root| fs::read_to_string(root.join("go.mod")).ok()).unwrap_or_default();
+    manifest.split_whitespace().any(|word| word == "glomers")
+}
+
+impl Build {
+    fn command(&self) -> Command {
+        let mut command = self.go.command();
+        command.current_dir(&self.directory).env("PWD", &self.directory).envs(self.variables.iter().cloned());
+        command.env_remove("GOOS").env_remove("GOARCH");
+        command
+    }
+
+    /// Reads Go's settings, and changes those that would make it write into the project or refuse the overlay.
+    fn isolate(&mut self, source: &Path, cache: &Path) -> Result<Environment> {
+        let names = ["GOROOT", "GOVERSION", "GOMODCACHE", "GOWORK", "GOFLAGS"];
+        let json = run(self.command().args(["env", "-json"]).args(names))?
+            .map_err(|error| compile_error(source, &error))?;
+        let mut environment: Environment =
+            serde_json::from_str(&json).context("cannot read the output of `go env`")?;
+        if environment.goflags.contains("-mod=mod") {
+            self.flags.push("-mod=readonly");
+        }
+        if !matches!(environment.gowork.as_str(), "" | "off") {
+            let copy = self.copy_workspace(Path::new(&environment.gowork), cache)?;
+            self.variables.push(("GOWORK", copy));
+        }
+        // Go refuses overlays inside its module cache, where it keeps the toolchains that it downloads.
+        #[cfg(unix)]
+        if environment.goroot.starts_with(&environment.gomodcache) {
+            let link = cache.join("goroot");
+            let _ = fs::remove_file(&link);
+            std::os::unix::fs::symlink(&environment.goroot, &link)?;
+            self.go = self.go.at(link.join("bin/go"));
+            self.variables.extend([("GOROOT", link.clone()), ("GOTOOLCHAIN", "local".into())]);
+            environment.goroot = link;
+        }
+        Ok(environment)
+    }
+
+    /// Copies `go.work` into the cache with absolute paths, because any Go command may update `go.work.sum` beside it.
+    fn copy_workspace(&self, file: &Path, cache: &Path) -> Result<PathBuf> {
+        let root = directory_of(file);
+        if root.join("vendor").is_dir() {
+            return Ok(file.to_owned());
+        }
+        let json = run(self.command().args(["work", "edit", "-json"]).arg(file))?
+            .map_err(|error| compile_error(file, &error))?;
+        let work: serde_json::Value = serde_json::from_str(&json)?;
+        let list = |key: &str| work[key].as_array().cloned().unwrap_or_default();
+        let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
+        let absolute = |path: &serde_json::Value| serde_json::json!(root.join(text(path)).to_string_lossy());
+        let mut lines = vec![format!("go {}", work["Go"].as_str().unwrap_or("1.18"))];
+        lines.extend(work["Toolchain"].as_str().map(|name| format!("toolchain {name}")));
+        lines.extend(
+            list("Godebug")
+                .iter()
+                .map(|debug| format!("godebug {}={}", text(&debug["Key"]), text(&debug["Value"]))),
+        );
+        lines.extend(list("Use").iter().map(|module| format!("use {}", absolute(&module["DiskPath"]))));
+        for replacement in list("Replace") {
+            let (old, new) = (&replacement["Old"], &replacement["New"]);
+            let target =
+                if new["Version"].is_string() { new["Path"].clone() } else { absolute(&new["Path"]) };
+            lines.push(format!(
+                "replace {} {} => {target} {}",
+                old["Path"],
+                text(&old["Version"]),
+                text(&new["Version"])
+            ));
+        }
+        update(&cache.join("go.work"), (lines.join("\n") + "\n").as_bytes())?;
+        update(&cache.join("go.work.sum"), &fs::read(root.join("go.work.sum")).unwrap_or_default())?;
+        Ok(cache.join("go.work"))
+    }
+
+    /// Finds the `main` package that `source` means.
+    fn select(&mut self, source: &Path) -> Result<()> {
+        if !has_files(&self.directory, "go") {
+            let format = r#"{{if eq .Name "main"}}{{.Dir}}{{end}}"#;
+            let pattern =
+                if super::enclosing(&self.directory, "go.mod").is_some() { "./..." } else { "work" };
+            let list = run(self.command().args(["list", "-e", "-f", format]).args(&self.flags).arg(pattern))?;
+            let list = list.map_err(|error| compile_error(source, &error))?;
+            let packages =
+                list.lines().filter(|line| !line.is_empty()).map(|line| (line.into(), line.into()));
+            self.directory = only(source, packages.collect())?;
+        }
+        // Some repositories keep several single-file programs in one directory.
+        let mut mains = with_extension(&self.directory, "go")?;
+        mains.retain(|file| fs::read_to_string(file).is_ok_and(|text| text.contains("\nfunc main()")));
+        let is_module = super::enclosing(&self.directory, "go.mod").is_some();
+        if mains.len() > 1 || !is_module && mains.len() == 1 {
+            let file = match mains.iter().any(|file| file == source) {
+                true => source.to_owned(),
+                false => only(source, mains.into_iter().map(|file| (file.clone(), file)).collect())?,
+            };
+            self.target = format!("./{}", file.file_name().unwrap_or_default().to_string_lossy());
+        }
+        Ok(())
+    }
+
+    /// The arguments that name the code: the package, or one `main` file with the files that have no `main`.
+    fn targets(&self) -> Vec<String> {
+        let mut targets = vec![self.target.clone()];
+        if self.target != "." {
+            let shared =
+                with_extension(&self.directory, "go").unwrap_or_default().into_iter().filter(|file| {
+                    let is_shared =
+                        |text: String| text.contains("package main") && !text.contains("\nfunc main()");
+                    !file.to_string_lossy().ends_with("_test.go")
+                        && fs::read_to_string(file).is_ok_and(is_shared)
+                });
+            targets.extend(
+                shared.map(|file| format!("./{}", file.file_name().unwrap_or_default().to_string_lossy())),
+            );
+        }
+        targets
+    }
+
+    fn compile(
+        &self,
+        attempt: Attempt,
+        overlay: Option<&Path>,
+        output: &Path,
+    ) -> Result<Result<String, String>> {
+        let mut command = self.command();
+        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("CGO_ENABLED", "0")]);
+        // The same source gives the same bytes wherever it is, so a stored run replays on another machine.
+        command.args(["build", "-trimpath", "-buildvcs=false"]).args(&self.flags);
+        if let Some(overlay) = overlay.filter(|_| attempt.has_overlay) {
+            command.arg("-overlay").arg(overlay);
+        }
+        if attempt.has_appengine_tag {
+            command.arg("-tags=appengine");
+        }
+        run(command.arg("-o").arg(output).args(self.targets()))
+    }
+
+    /// Tells an error in the program from one that only WebAssembly has, by building it natively.
+    fn diagnose(&self, source: &Path, messages: &str, cache: &Path) -> Result<anyhow::Error> {
+        let mut list = self.command();
+        list.env("CGO_ENABLED", "1").args(["list", "-e", "-deps", "-f"]);
+        list.arg("{{if and .CgoFiles (not .Standard)}}{{.ImportPath}}{{end}}")
+            .args(&self.flags)
+            .args(self.targets());
+        let cgo = run(&mut list)?.unwrap_or_default();
+        let cause = match cgo.split_whitespace().next() {
+            Some(package) => format!("the package {package} uses cgo, which WebAssembly does not support"),
+            None => {
+                let mut native = self.command();
+                native
+                    .args(["build", "-buildvcs=false"])
+                    .args(&self.flags)
+                    .arg("-o")
+                    .arg(cache.join("native"));
+                if let Err(messages) = run(native.args(self.targets()))? {
+                    return Ok(compile_error(source, &messages));
+                }
+                let first = messages
+                    .lines()
+                    .find(|line| !line.starts_with('#') && !line.starts_with("go: downloading"));
+                format!("it builds natively, but not for WebAssembly ({})", first.unwrap_or_default().trim())
+            }
+        };
+        Ok(Unsupported { cause, native: self.native() }.into())
+    }
+
+    fn native(&self) -> Native {
+        let binary = quoted(&self.directory.join("node.bin"));
+        let targets = shlex::try_join(self.targets().iter().map(String::as_str)).unwrap_or_default();
+        let build = format!("go build -C {} -o node.bin {targets}", quoted(&self.directory));
+        Native { build: Some(build), command: vec![binary] }
+    }
+}

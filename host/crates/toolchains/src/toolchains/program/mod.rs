@@ -1,0 +1,240 @@
+//! From the source of an ordinary stdio program to an [`Executable`]: detects the language and calls its toolchain. Everything
+//! that a build writes goes into the cache, never into the user's project.
+
+mod cargo_mirror;
+mod foreign;
+mod go;
+mod rust;
+
+use std::fmt;
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, bail};
+use glomers_runtime::program::Executable;
+
+use crate::guest::Cache;
+
+/// A program that is ready to simulate.
+pub struct Program {
+    /// The compiled program.
+    pub executable: Executable,
+    /// A hash of its code, which tells versions apart.
+    pub hash: String,
+    /// How to run it natively.
+    pub native: Native,
+    /// Differences from a native build that the user should know about.
+    pub notes: Vec<String>,
+}
+
+/// How to run a program natively. Both fields are shell syntax.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Native {
+    /// The command that builds it, if it needs one.
+    pub build: Option<String>,
+    /// The executable, followed by the arguments that it needs.
+    pub command: Vec<String>,
+}
+
+impl Native {
+    /// For a program whose native build is unknown.
+    fn placeholder() -> Native {
+        Native { build: None, command: vec!["EXECUTABLE".to_owned()] }
+    }
+
+    /// Whether the user has to fill in the executable.
+    pub fn is_placeholder(&self) -> bool {
+        *self == Native::placeholder()
+    }
+}
+
+/// A program that works natively, as far as is known, but cannot be built for the simulator.
+#[derive(Debug)]
+pub struct Unsupported {
+    /// The cause, as a clause.
+    pub cause: String,
+    /// How to run it natively.
+    pub native: Native,
+}
+
+impl fmt::Display for Unsupported {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.cause)
+    }
+}
+
+impl std::error::Error for Unsupported {}
+
+/// A WASI command as a toolchain made it.
+struct Module {
+    wasm: Vec<u8>,
+    native: Native,
+    notes: Vec<String>,
+}
+
+/// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command.
+///
+/// If the simulator is the obstacle, the error is an [`Unsupported`].
+pub fn build(path: &Path) -> Result<Program> {
+    let source = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
+    let Module { wasm, native, notes } = match detect(&source) {
+        Some(Kind::Go) => go::build(&source)?,
+        Some(Kind::Rust) => rust::build(&source)?,
+        Some(Kind::Wasm) => Module {
+            wasm: fs::read(&source).with_context(|| format!("cannot read {}", path.display()))?,
+            native: Native::placeholder(),
+            notes: Vec::new(),
+        },
+        None => return Err(foreign::explain(&source, path)),
+    };
+    let executable = Executable::command(&Cache::for_user(), &wasm)
+        .with_context(|| format!("cannot use {}", path.display()))?;
+    Ok(Program { executable, hash: blake3::hash(&wasm).to_string(), native, notes })
+}
+
+/// Whether `path` looks like a stdio program rather than a plugin.
+pub fn is_program(path: &Path) -> bool {
+    let Ok(path) = dunce::canonicalize(path) else { return false };
+    match detect(&path) {
+        Some(Kind::Go) => !go::is_plugin(&path),
+        Some(Kind::Rust) => rust::has_binaries(&path),
+        Some(Kind::Wasm) => start_of(&path) == b"\0asm\x01\0\0\0",
+        None => false,
+    }
+}
+
+/// The directory that holds the program and the local packages that it may import.
+pub fn project_of(path: &Path) -> PathBuf {
+    let directory = directory_of(path);
+    let project = match detect(path) {
+        Some(Kind::Go) => {
+            enclosing(directory, "go.work").or_else(|| enclosing(directory, "go.mod")).map(Path::to_owned)
+        }
+        Some(Kind::Rust) => super::cargo::workspace_root(directory).ok(),
+        Some(Kind::Wasm) | None => None,
+    };
+    project.unwrap_or_else(|| directory.to_owned())
+}
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Go,
+    Rust,
+    Wasm,
+}
+
+fn detect(path: &Path) -> Option<Kind> {
+    if !path.is_dir() {
+        let name = path.file_name()?.to_str()?;
+        return match path.extension().and_then(|extension| extension.to_str()) {
+            _ if start_of(path).starts_with(b"\0asm") => Some(Kind::Wasm),
+            Some("wasm") => Some(Kind::Wasm),
+            _ if name.ends_with(".go") || name == "go.mod" => Some(Kind::Go),
+            _ if name.ends_with(".rs") || name == "Cargo.toml" => Some(Kind::Rust),
+            _ => None,
+        };
+    }
+    let has = |name: &str| path.join(name).is_file();
+    if has_files(path, "go") || has("go.mod") || has("go.work") {
+        Some(Kind::Go)
+    } else if has("Cargo.toml") || has_files(path, "rs") {
+        Some(Kind::Rust)
+    } else {
+        None
+    }
+}
+
+/// The first bytes of a regular file.
+fn start_of(path: &Path) -> Vec<u8> {
+    let mut start = Vec::new();
+    if path.is_file() {
+        let _ = File::open(path).and_then(|file| file.take(8).read_to_end(&mut start));
+    }
+    start
+}
+
+fn has_files(directory: &Path, extension: &str) -> bool {
+    super::files::with_extension(directory, extension).is_ok_and(|files| !files.is_empty())
+}
+
+fn directory_of(path: &Path) -> &Path {
+    if path.is_dir() { path } else { path.parent().unwrap_or(path) }
+}
+
+/// The nearest directory, from `directory` upwards, that has a file of this name.
+fn enclosing<'p>(directory: &'p Path, name: &str) -> Option<&'p Path> {
+    directory.ancestors().find(|directory| directory.join(name).is_file())
+}
+
+/// A directory in the cache for the builds of one source. It is locked for as long as this value lives.
+struct BuildDirectory {
+    path: PathBuf,
+    _lock: File,
+}
+
+impl BuildDirectory {
+    fn open(source: &Path) -> Result<BuildDirectory> {
+        let cache = Cache::for_user();
+        let cache =
+            cache.directory().context("there is no cache directory to build in; set GLOMERS_CACHE")?;
+        let key = blake3::hash(source.as_os_str().as_encoded_bytes()).to_hex();
+        let path = std::path::absolute(cache)?.join("programs").join(&key[..16]);
+        let lock = || -> std::io::Result<File> {
+            fs::create_dir_all(&path)?;
+            let lock = File::create(path.join("lock"))?;
+            lock.lock()?;
+            Ok(lock)
+        };
+        let lock =
+            lock().with_context(|| format!("cannot write to {}; set GLOMERS_CACHE", path.display()))?;
+        Ok(BuildDirectory { path, _lock: lock })
+    }
+}
+
+/// Runs a tool. The inner result is its standard output if it succeeded, and its standard error if it failed.
+fn run(command: &mut Command) -> Result<Result<String, String>> {
+    let program = command.get_program().to_string_lossy().into_owned();
+    let output = command.stdin(Stdio::null()).output().with_context(|| format!("cannot run {program}"))?;
+    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
+    Ok(if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) })
+}
+
+/// The error for source that does not compile natively either.
+fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
+    anyhow::anyhow!("{} does not compile:\n{messages}", shown(source))
+}
+
+/// The only program among `candidates`, each of which has the path that selects it.
+fn only<T>(source: &Path, mut candidates: Vec<(PathBuf, T)>) -> Result<T> {
+    if candidates.len() > 1 {
+        let choices: String =
+            candidates.iter().map(|(path, _)| format!("\n  --program {}", quoted(path))).collect();
+        bail!("{} has {} programs; choose one:{choices}", shown(source), candidates.len());
+    }
+    let (_, candidate) =
+        candidates.pop().with_context(|| format!("{} has no program with a `main`", shown(source)))?;
+    Ok(candidate)
+}
+
+/// A path relative to the working directory, if it is inside it.
+fn shown(path: &Path) -> String {
+    let here = std::env::current_dir().and_then(dunce::canonicalize).unwrap_or_default();
+    match path.strip_prefix(here) {
+        Ok(inner) if inner.as_os_str().is_empty() => ".".to_owned(),
+        Ok(inner) if inner.is_relative() => Path::new(".").join(inner).display().to_string(),
+        _ => path.display().to_string(),
+    }
+}
+
+/// A path as one word of a shell command.
+fn quoted(path: &Path) -> String {
+    let path = shown(path);
+    shlex::try_quote(&path).map_or_else(|_| path.clone(), Into::into)
+}
+
+/// Writes a file unless it already has these contents, so that compilers do not see a change.
+fn update(path: &Path, bytes: &[u8]) -> Result<()> {
+    if fs::read(path).is_ok_and(|old| old == bytes) { Ok(()) } else { super::files::write(path, bytes) }
+}
