@@ -15,7 +15,7 @@ pub use glomers_checker::history;
 pub use glomers_drivers::{cluster, process, stdio};
 pub use glomers_protocol::{protocol, services};
 pub use glomers_report::report;
-pub use glomers_runtime::{conversation, guest, node, sandbox};
+pub use glomers_runtime::{conversation, guest, node, program, sandbox};
 pub use glomers_search::search::simulation::{Simulation, SimulationError};
 pub use glomers_search::trial::spec::TestSpec;
 pub use glomers_search::{debug, search, trial};

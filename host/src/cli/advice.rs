@@ -53,9 +53,7 @@ fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
             let command = host_test::Arguments::augment_args(Command::new("test"));
             let mut known = command.get_arguments().filter_map(|flag| flag.get_long());
             let flag = unknown.strip_prefix("--")?;
-            known
-                .any(|known| known == flag)
-                .then(|| challenges::instead(words, value_of(words, "--bin"), value_of(words, "--plugin")))
+            known.any(|known| known == flag).then(|| challenges::instead(words))
         }
         _ => None,
     }

@@ -7,6 +7,7 @@ use anyhow::Result;
 use bytesize::ByteSize;
 use clap::Args;
 
+use super::program;
 use super::terminal::{note, say, while_saying};
 use crate::toolchains::{self, Built, Missing};
 
@@ -35,6 +36,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         report(toolchains::draft(path)?)?;
     } else if !arguments.paths.is_empty() {
         arguments.paths.iter().try_for_each(|path| one(path).and_then(report))?;
+    } else if let Err(error) = program::refuse_as_plugin(here) {
+        return Err(error);
     } else if toolchains::is_plugin(here) && !arguments.all && !toolchains::has_others(here) {
         report(one(here)?)?;
     } else {
@@ -48,6 +51,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Builds one plugin. Cargo says by itself how far it is.
 fn one(dir: &Path) -> Result<Built> {
+    program::refuse_as_plugin(dir)?;
     let build = || toolchains::one(dir, None);
     match dir.join("Cargo.toml").is_file() {
         true => build(),

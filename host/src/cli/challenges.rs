@@ -3,7 +3,8 @@
 mod list;
 mod row;
 
-use std::path::Path;
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
 
@@ -24,6 +25,7 @@ use crate::trial::spec::shell::quoted;
 
 use self::list::{BUSY, CHALLENGES, Challenge};
 use self::row::{Row, table};
+use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, say};
@@ -47,6 +49,18 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE", conflicts_with = "build")]
     plugin: Option<String>,
 
+    /// Test an ordinary Maelstrom program instead: a source directory or file, or a WASI command. Its arguments come after `--`.
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["build", "plugin", "settings"])]
+    program: Option<PathBuf>,
+
+    /// An environment variable for that program. May be repeated.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = setting, requires = "program", conflicts_with = "plugin")]
+    env: Vec<(String, String)>,
+
+    /// Arguments for that program.
+    #[arg(last = true, value_name = "ARGS", requires = "program", conflicts_with = "plugin")]
+    program_arguments: Vec<OsString>,
+
     /// A setting for that plugin. May be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting, requires = "plugin")]
     settings: Vec<(String, String)>,
@@ -64,14 +78,20 @@ pub(super) struct Arguments {
     build: bool,
 }
 
+impl Arguments {
+    /// The user's plugin or program, if one is tested.
+    fn own(&self) -> Option<String> {
+        self.plugin.clone().or_else(|| Some(self.program.as_ref()?.display().to_string()))
+    }
+}
+
 /// The command that does what `host challenges` was asked for with a flag that only `host test` has.
-pub(super) fn instead(words: &[String], bin: Option<&str>, plugin: Option<&str>) -> String {
+pub(super) fn instead(words: &[String]) -> String {
     let named = words.iter().find_map(|word| CHALLENGES.iter().find(|challenge| challenge.id == word));
     let challenge = named.unwrap_or(&CHALLENGES[0]);
-    let (flag, subject) = match bin {
-        Some(program) => ("--bin", program),
-        None => ("--plugin", plugin.unwrap_or(challenge.plugin)),
-    };
+    let given =
+        ["--bin", "--program", "--plugin"].into_iter().find_map(|flag| Some((flag, value_of(words, flag)?)));
+    let (flag, subject) = given.unwrap_or(("--plugin", challenge.plugin));
     let (subject, flags) = (quoted(subject), challenge.flags);
     format!(
         "challenges run plugins, with flags of their own; for all else say: host test {flag} {subject} {flags}"
@@ -105,7 +125,7 @@ fn rows(arguments: &Arguments) -> Result<Vec<Row>> {
     let mut chosen: Vec<&'static Challenge> = CHALLENGES.iter().collect();
     if !arguments.only.is_empty() {
         chosen.retain(|challenge| arguments.only.iter().any(|id| id == challenge.id));
-    } else if let Some(plugin) = &arguments.plugin {
+    } else if let Some(plugin) = &arguments.own() {
         chosen = answered(chosen, arguments, plugin)?;
     }
     let bar = terminal::bar(arguments.json, chosen.len() as u64, "{bar:30} {elapsed}: {msg}");
@@ -133,7 +153,9 @@ enum Skill {
 impl Skill {
     fn of(results: &Results) -> Skill {
         let is_refused = results.errors.have_any(&[ErrorCode::NOT_SUPPORTED]);
-        let has_begun = |failure: &Failure| matches!(failure, Failure::Died { .. } | Failure::Storm { .. });
+        let has_begun = |failure: &Failure| {
+            matches!(failure, Failure::Died { .. } | Failure::Storm { .. } | Failure::Unsupported { .. })
+        };
         match &results.aborted {
             Some(aborted) if !has_begun(&aborted.failure) => Skill::None,
             None if results.stats.total.ok_count > 0 => Skill::Good,
@@ -197,6 +219,12 @@ impl Challenge {
     /// The test to run. A user's plugin gets the user's settings instead of the challenge's.
     fn test(&self, arguments: &Arguments) -> host_test::Arguments {
         let mut test = host_test::Arguments { spec: self.spec(), ..Default::default() };
+        if arguments.program.is_some() {
+            test.program.clone_from(&arguments.program);
+            test.program_arguments.clone_from(&arguments.program_arguments);
+            test.spec.env.clone_from(&arguments.env);
+            return test;
+        }
         test.plugin = Some(arguments.plugin.as_deref().unwrap_or(self.plugin).to_owned());
         test.spec.settings = match &arguments.plugin {
             Some(_) => arguments.settings.clone(),
@@ -222,10 +250,7 @@ impl Challenge {
         let trial = test.trial()?;
         let seeds = (1..=arguments.seeds).into_par_iter();
         let runs: Vec<_> = seeds.map(|seed| with_faults(&trial, seed, arguments.seeds)).collect();
-        let plugin = match &arguments.plugin {
-            Some(plugin) => plugin.clone(),
-            None => [&[self.plugin], self.settings].concat().join(" "),
-        };
-        Ok(Row::of(self, plugin, &runs, &test.replay_flags()))
+        let plugin = arguments.own().unwrap_or_else(|| [&[self.plugin], self.settings].concat().join(" "));
+        Ok(Row::of(self, plugin, &runs, test))
     }
 }

@@ -14,8 +14,8 @@ use crate::checker::{Problem, Valid};
 use crate::report::store;
 use crate::search::hunt::Tally;
 use crate::toolchains::replace_file;
+use crate::trial::Trial;
 use crate::trial::spec::TestSpec;
-use crate::trial::{Subject, Trial};
 
 /// The file that says how far the hunt has come. All that ends with `.json` there is a scenario.
 const PROGRESS: &str = "hunt.progress";
@@ -54,10 +54,7 @@ impl Corpus {
         fresh: Tally,
     ) -> Result<(Corpus, Tally)> {
         fs::create_dir_all(folder).with_context(|| format!("cannot write to {}", folder.display()))?;
-        let plugin = match &trial.subject {
-            Subject::Plugin { name, .. } => name.hash.clone(),
-            Subject::Program(_) => None,
-        };
+        let plugin = trial.subject.name().and_then(|name| name.hash.clone());
         let mut corpus = Corpus {
             folder: folder.to_owned(),
             // What a hunt adds may be other words in another version.

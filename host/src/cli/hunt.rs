@@ -89,9 +89,10 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
 fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Trial)> {
     ensure!(
         !arguments.test.is_real_time(),
-        "a hunt needs a plugin in virtual time: of runs in real time there are too few; try `host test --seeds 20` with these flags"
+        "a hunt needs virtual time, because real time allows too few runs; pass --plugin, or --program with the source of a program"
     );
     let test = &arguments.test;
+    test.check_program()?;
     let others = [
         ("--schedule", !test.schedule.is_empty()),
         ("--seeds", test.seeds.is_some()),
@@ -155,7 +156,7 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
                 continue;
             }
             bar.suspend(|| tell(&problem, &others, run))?;
-            let see_it = || say(&format!("  see it: {} {seed}", one_run(flags)));
+            let see_it = || say(&format!("  see it: {}", one_run(flags, seed)));
             if shrunk == MAX_SHRUNK || arguments.first {
                 bar.suspend(see_it)?;
             } else {
@@ -205,7 +206,7 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
         }))?)?;
     } else {
         say(&summary(&hunt.tally, hunt.tally.runs - runs_before, wall, &trial.test.faults))?;
-        say(&format!("{}  one of these runs by itself: {} N", coverage.told(), one_run(flags)))?;
+        say(&format!("{}  one of these runs by itself: {}", coverage.told(), one_run(flags, "N")))?;
     }
     Ok(status::of(match &hunt.tally {
         tally if !tally.known.is_empty() => Valid::False,
@@ -232,9 +233,9 @@ fn is_futile(tally: &Tally) -> bool {
     tally.runs > 0 && tally.futile == tally.runs
 }
 
-/// The command that does a run of the hunt by itself, but for its seed.
-fn one_run(flags: &host_test::Arguments) -> String {
-    format!("host test {} --seed", flags.replay_flags())
+/// The command that does a run of the hunt by itself.
+fn one_run(flags: &host_test::Arguments, seed: impl std::fmt::Display) -> String {
+    format!("host test {} --seed {seed}{}", flags.replay_flags(), flags.replay_arguments())
 }
 
 /// What was done, and what it covered: what silence means. All but `runs` and `wall` is of earlier hunts too.

@@ -31,6 +31,7 @@ mod new;
 #[cfg_attr(not(unix), path = "elsewhere/node.rs")]
 mod node;
 mod plugin;
+mod program;
 mod report;
 mod runs;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
@@ -54,15 +55,16 @@ use crate::trial::spec::{toml_file, units};
 #[derive(Parser)]
 #[command(version, args_conflicts_with_subcommands = true, arg_required_else_help = true)]
 #[command(subcommand_precedence_over_arg = true)]
+#[command(mut_arg("plugin", |plugin| plugin.required(false).required_unless_present("program")))]
 struct Arguments {
     #[command(subcommand)]
     command: Option<Command>,
 
     #[command(flatten)]
-    node: Option<node::Running>,
+    node: node::Running,
 
     #[command(flatten)]
-    patience: node::Patience,
+    stdio: node::Stdio,
 }
 
 #[derive(Subcommand)]
@@ -134,29 +136,28 @@ fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
     if let Some(Err(error)) = test.map(load_limit::check) {
         return Ok(status::failed(status::BAD_ARGUMENTS, &error));
     }
-    match (arguments.command, arguments.node) {
-        (Some(Command::Build(build)), _) => build::run(&build),
-        (Some(Command::Call(call)), _) => call::run(call),
-        (Some(Command::Challenges(challenges)), _) => challenges::run(&challenges),
-        (Some(Command::Check(check)), _) => Ok(check::run(&check)),
-        (Some(Command::Cluster(cluster)), _) => cluster::run(cluster),
-        (Some(Command::Completions(completions)), _) => completions::run(&completions),
-        (Some(Command::Converse(converse)), _) => converse::run(converse),
-        (Some(Command::Debug(debug)), _) => debug::run(&debug),
-        (Some(Command::Dev(dev)), _) => dev::run(&dev),
-        (Some(Command::Doctor(doctor)), _) => doctor::run(&doctor),
-        (Some(Command::Hunt(hunt)), _) => Ok(hunt::run(&hunt)),
-        (Some(Command::Inspect(inspect)), _) => inspect::run(&inspect),
-        (Some(Command::Man(man)), _) => man::run(&man),
-        (Some(Command::New(new)), _) => new::run(&new),
-        (Some(Command::Toolchains(toolchains)), _) => toolchains::run(&toolchains),
-        (Some(Command::Report(report)), _) => Ok(report::run(&report)),
-        (Some(Command::Runs(runs)), _) => runs::run(&runs),
-        (Some(Command::Serve(serve)), _) => serve::run(*serve),
-        (Some(Command::Shrink(shrink)), _) => Ok(shrink::run(&shrink)),
-        (Some(Command::Test(test)), _) => Ok(host_test::run(&test)),
-        (Some(Command::Why(why)), _) => Ok(why::run(&why)),
-        (None, Some(node)) => node::run(node, &arguments.patience),
-        (None, None) => unreachable!("clap asks for arguments"),
+    match arguments.command {
+        Some(Command::Build(build)) => build::run(&build),
+        Some(Command::Call(call)) => call::run(call),
+        Some(Command::Challenges(challenges)) => challenges::run(&challenges),
+        Some(Command::Check(check)) => Ok(check::run(&check)),
+        Some(Command::Cluster(cluster)) => cluster::run(cluster),
+        Some(Command::Completions(completions)) => completions::run(&completions),
+        Some(Command::Converse(converse)) => converse::run(converse),
+        Some(Command::Debug(debug)) => debug::run(&debug),
+        Some(Command::Dev(dev)) => dev::run(&dev),
+        Some(Command::Doctor(doctor)) => doctor::run(&doctor),
+        Some(Command::Hunt(hunt)) => Ok(hunt::run(&hunt)),
+        Some(Command::Inspect(inspect)) => inspect::run(&inspect),
+        Some(Command::Man(man)) => man::run(&man),
+        Some(Command::New(new)) => new::run(&new),
+        Some(Command::Toolchains(toolchains)) => toolchains::run(&toolchains),
+        Some(Command::Report(report)) => Ok(report::run(&report)),
+        Some(Command::Runs(runs)) => runs::run(&runs),
+        Some(Command::Serve(serve)) => serve::run(*serve),
+        Some(Command::Shrink(shrink)) => Ok(shrink::run(&shrink)),
+        Some(Command::Test(test)) => Ok(host_test::run(&test)),
+        Some(Command::Why(why)) => Ok(why::run(&why)),
+        None => node::run(arguments.node, &arguments.stdio),
     }
 }

@@ -1,10 +1,11 @@
-//! `host --plugin FILE`: one node on standard input and output.
+//! `host --plugin FILE` and `host --program PATH`: one node on standard input and output.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 use bytesize::ByteSize;
 use clap::Args;
 
@@ -13,19 +14,36 @@ use crate::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
 use crate::node::disk::DiskLimits;
 use crate::node::{Otherwise, Timeouts};
 use crate::process::{Data, End, Log, LogFormat, Options, Reload};
+use crate::program::{Exit, Stop};
 use crate::stdio;
 
 use super::plugin::{self, LogLevel, setting};
+use super::program;
 use super::units::{duration, duration_or_zero};
 
 /// What only matters under Maelstrom.
 #[derive(Args)]
-pub(super) struct Patience {
+pub(super) struct Stdio {
     /// How long after init to hold back what the plugin sends to nodes and services, unless a message comes first: it shows
     /// that the cluster is up. Maelstrom stops reading a node for good once it has written to one that has not started yet.
     /// 0s: hold nothing back.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration_or_zero)]
     cluster_wait: Duration,
+
+    /// Run an ordinary Maelstrom program in the sandbox instead of a plugin: a source directory, a source file or a WASI command.
+    /// Its files stay in memory.
+    #[arg(long, value_name = "PATH",
+        conflicts_with_all = ["plugin", "data", "settings", "watch", "swap_fresh", "cluster_wait", "request_timeout", "max_value",
+            "log_level", "log_format"])]
+    program: Option<PathBuf>,
+
+    /// An environment variable for the program. May be repeated.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = setting, requires = "program", conflicts_with = "plugin")]
+    env: Vec<(String, String)>,
+
+    /// Arguments for the program.
+    #[arg(last = true, value_name = "ARGS", requires = "program", conflicts_with = "plugin")]
+    arguments: Vec<OsString>,
 }
 
 /// What can be said of every node that runs in a process of its own.
@@ -33,12 +51,12 @@ pub(super) struct Patience {
 pub(super) struct Running {
     /// The component to run: a path, or a bare name (`broadcast` for `plugins/broadcast.wasm`). Looked up in $PWD
     /// (except by `host serve`), in the working directory, in $GLOMERS_PLUGINS, and in each directory above this program.
-    #[arg(long, value_name = "FILE")]
-    plugin: String,
+    #[arg(long, value_name = "FILE", required = true)]
+    plugin: Option<String>,
 
-    /// Memory the plugin may use, such as 64MiB.
-    #[arg(long, value_name = "SIZE", default_value = "256MiB")]
-    max_memory: ByteSize,
+    /// Memory the node may use. The default is 256MiB for a plugin and 1GiB for a program.
+    #[arg(long, value_name = "SIZE")]
+    max_memory: Option<ByteSize>,
 
     /// CPU time one event may take, such as 500ms or 5s.
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
@@ -97,10 +115,21 @@ pub(super) struct Loaded {
     pub options: Options,
 }
 
+fn bytes(size: ByteSize) -> usize {
+    usize::try_from(size.as_u64()).unwrap_or(usize::MAX)
+}
+
 impl Running {
+    fn limits(&self, default_memory: usize) -> Limits {
+        Limits {
+            memory_bytes: self.max_memory.map_or(default_memory, bytes),
+            event_timeout: self.event_timeout,
+        }
+    }
+
     /// Compiles the plugin, and follows its file from now on.
     pub fn load(self, cluster_wait: Duration, shell_dir: Option<&Path>) -> Result<Loaded> {
-        let path = plugin::find_from(&self.plugin, shell_dir)?;
+        let path = plugin::find_from(self.plugin.as_deref().unwrap_or_default(), shell_dir)?;
         let wasm = plugin::read(&path)?;
         let sandbox =
             Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;
@@ -119,9 +148,8 @@ impl Running {
         } else {
             Reload::on_hangup(&path, &wasm, load, otherwise)?
         };
-        let bytes = |size: ByteSize| usize::try_from(size.as_u64()).unwrap_or(usize::MAX);
         let options = Options {
-            limits: Limits { memory_bytes: bytes(self.max_memory), event_timeout: self.event_timeout },
+            limits: self.limits(Limits::default().memory_bytes),
             timeouts: Timeouts { cluster_wait, request_timeout: self.request_timeout },
             settings: self.settings,
             data: Data {
@@ -135,11 +163,35 @@ impl Running {
     }
 }
 
-pub(super) fn run(node: Running, patience: &Patience) -> Result<ExitCode> {
+pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
     // Maelstrom starts nodes in the temporary directory, but leaves $PWD as the user's shell set it.
     let shell_dir = std::env::var_os("PWD").map(PathBuf::from).filter(|dir| dir.is_absolute());
-    let Loaded { plugin, options, .. } = node.load(patience.cluster_wait, shell_dir.as_deref())?;
+    if let Some(path) = &flags.program {
+        let in_shell_dir = shell_dir.map(|dir| dir.join(path)).filter(|path| path.exists());
+        return run_program(in_shell_dir.as_deref().unwrap_or(path), &node, flags);
+    }
+    let Loaded { plugin, options, .. } = node.load(flags.cluster_wait, shell_dir.as_deref())?;
     Ok(ended(&stdio::run(&plugin, options).context("cannot read or write messages")?))
+}
+
+fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
+    const ADVICE: &str = "Give Maelstrom the native program instead";
+    let built = program::build(path, |_| ADVICE.to_owned())?;
+    let options = crate::program::Options {
+        arguments: program::command_line(&flags.arguments),
+        environment: flags.env.clone(),
+        limits: node.limits(program::DEFAULT_MEMORY),
+        disk: DiskLimits { bytes: bytes(node.max_disk), ..DiskLimits::default() },
+        ..Default::default()
+    };
+    let exit = glomers_drivers::program::run(&built.executable, &options, getrandom::u64()?);
+    let Exit { stop, frames } = exit.context("cannot read or write messages")?;
+    let frames: String = frames.iter().map(|frame| format!("\n    at {frame}")).collect();
+    match stop {
+        Stop::Status(status) => Ok(ExitCode::from(u8::try_from(status).unwrap_or(u8::MAX))),
+        Stop::Unsupported(_) | Stop::ThreadAbort => bail!("the program {stop}. {ADVICE}{frames}"),
+        _ => bail!("the program {stop}{frames}"),
+    }
 }
 
 /// The exit status of a node.

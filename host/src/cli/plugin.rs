@@ -18,6 +18,7 @@ pub(super) use crate::trial::spec::setting;
 use crate::trial::spec::shell::quoted_path;
 
 use super::bundled;
+use super::program;
 use super::terminal::{note, while_saying};
 
 /// Plugins that are named where the one that is wanted is not there.
@@ -94,6 +95,9 @@ pub(super) fn find(plugin: &str) -> Result<PathBuf> {
 /// Like [`find`], but looks in the directory of the user's shell before the working directory.
 pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBuf> {
     let groups = search_path(plugin, shell_dir);
+    if !is_bare_name(plugin) {
+        program::refuse_as_plugin(Path::new(plugin))?;
+    }
     // A user's plugin that is not built yet must not fall back to the host's plugin of the same name.
     for group in &groups {
         if let Some(found) = group.iter().find(|path| path.is_file()) {
@@ -111,6 +115,7 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
         let places: Vec<_> = tried.iter().map(|path| path.display().to_string()).collect();
         bail!("no plugin {plugin}; tried {}", places.join(", "));
     }
+    program::refuse_as_plugin(Path::new(plugin))?;
     let set = plugins_dir().map(|dir| format!(" {} ($GLOMERS_PLUGINS),", dir.display())).unwrap_or_default();
     let places =
         format!("looked in `plugins` here and in each directory above,{set} and above the host itself");

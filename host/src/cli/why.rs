@@ -29,7 +29,7 @@ use crate::search::counterexample::why_large;
 use crate::search::why::{Prospects, faults_of};
 use crate::trial::rerun::RecordedRun;
 use crate::trial::spec::shell::quoted;
-use crate::trial::{Outcome, Subject, Trial};
+use crate::trial::{Outcome, Trial};
 
 /// Columns of the curve.
 const WIDTH: usize = 72;
@@ -78,8 +78,8 @@ fn explain(arguments: &Arguments) -> Result<()> {
     let ready = arguments.stored.open(&arguments.store)?;
     let (trial, path) = (&ready.trial, ready.scenario.path.display());
     ensure!(
-        matches!(trial.subject, Subject::Plugin { .. }),
-        "{path}: only runs of plugins have other futures: a program in real time does not do the same twice"
+        trial.subject.is_deterministic(),
+        "{path}: a run of native processes cannot be forked, because it does not repeat; use --plugin or --program"
     );
     let RecordedRun { test, outcome, warning, .. } =
         while_saying("doing the run again", || trial.run_recorded(&trial.test, &mut |_| {}));
@@ -160,8 +160,8 @@ fn keep(
     is_stored_run: bool,
 ) -> Result<PathBuf> {
     let Ready { scenario, arguments: flags, trial } = ready;
-    let Subject::Plugin { name, .. } = &trial.subject else { unreachable!("only plugins come here") };
-    let is_same = scenario.header.plugin.as_ref().is_some_and(|made_with| made_with.hash == name.hash);
+    let names = scenario.header.plugin.as_ref().zip(trial.subject.name());
+    let is_same = names.is_some_and(|(made_with, runs)| made_with.hash == runs.hash);
     let folder = match arguments.stored.run.is_dir() && is_same && is_stored_run {
         true => dunce::canonicalize(&arguments.stored.run)?,
         false => {

@@ -4,6 +4,7 @@
 
 pub mod cluster;
 pub mod process;
+pub mod program;
 pub mod stdio;
 
 use glomers_checker::history;

@@ -8,6 +8,7 @@ use crate::bench::random::Seed;
 use crate::bench::results::Results;
 use crate::checker::verdict::Finding;
 use crate::checker::{Anomaly, Valid};
+use crate::cli::host_test;
 use crate::cli::host_test::coverage::Coverage;
 
 /// The verdict on a challenge, from best to worst.
@@ -97,8 +98,13 @@ impl Verdict {
 }
 
 impl Row {
-    /// Judges the runs of a challenge; `flags` are those of `host test` that do the same again.
-    pub fn of(challenge: &'static Challenge, plugin: String, runs: &[Results], flags: &str) -> Row {
+    /// Judges the runs of a challenge; `test` is the test that they ran.
+    pub fn of(
+        challenge: &'static Challenge,
+        plugin: String,
+        runs: &[Results],
+        test: &host_test::Arguments,
+    ) -> Row {
         let figures: Vec<_> = challenge.targets.iter().map(|target| Reached::of(target, runs)).collect();
         // Of equals the first, which has the lowest seed.
         let offender = runs.iter().rev().max_by_key(|results| Verdict::of(results)).expect("there is a seed");
@@ -119,7 +125,12 @@ impl Row {
             figures,
             reason,
             warnings: warnings(runs),
-            replay: format!("host test {flags} --seed {}", shown.seed),
+            replay: format!(
+                "host test {} --seed {}{}",
+                test.replay_flags(),
+                shown.seed,
+                test.replay_arguments()
+            ),
             wall_seconds: 0.0,
         }
     }

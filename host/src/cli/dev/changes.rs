@@ -64,6 +64,7 @@ impl Interrupt {
             thread::sleep(CALLS_ENDED);
             if self.is_there() {
                 engine.end_calls();
+                crate::program::end_calls();
             }
         }
     }

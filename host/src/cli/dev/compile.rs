@@ -25,7 +25,7 @@ pub(super) fn compile(dir: &Path) -> Result<Result<(), String>> {
 }
 
 /// The first error in what a compiler said: to the next empty line, or to the next error.
-fn first_error(said: &str) -> String {
+pub(super) fn first_error(said: &str) -> String {
     let mut lines: Vec<&str> = said.trim().lines().collect();
     if lines.len() > 1 {
         // That it does not compile is known.

@@ -6,6 +6,7 @@ mod compile;
 mod desk;
 mod project;
 mod round;
+mod subject;
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -17,14 +18,13 @@ use clap::Args;
 use comfy_table::{Cell, Color, Table, presets};
 
 use self::changes::{Changes, Interrupt};
-use self::compile::compile;
 use self::desk::Desk;
 use self::round::{Explained, Rounds, Tested};
+use self::subject::Subject;
+use super::report;
 use super::terminal::{fitted, say, while_saying};
-use super::{plugin, report};
-use crate::toolchains;
 
-/// Compile a plugin and test it whenever one of its sources is saved.
+/// Compile a plugin or a program, and test it whenever one of its sources is saved.
 ///
 /// Says what passes, which figures have moved, and what goes wrong first, made small. The tests are listed in the plugin's
 /// host.toml, each by its flags of `host test`: tests = ["-w echo", "-w broadcast --nemesis partition --seeds 10"]. A plugin in
@@ -34,6 +34,11 @@ pub(super) struct Arguments {
     /// The plugin's directory.
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
+
+    /// Test an ordinary Maelstrom program instead of a plugin: a source directory or file, or a WASI command. PATH is then only
+    /// the directory of host.toml.
+    #[arg(long, value_name = "PATH")]
+    program: Option<PathBuf>,
 
     /// Workloads to run instead of the list in host.toml.
     #[arg(short, long = "workload", value_name = "NAME")]
@@ -55,16 +60,18 @@ pub(super) struct Arguments {
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let path = &arguments.path;
     let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
-    let component = toolchains::component_of(&dir)?;
-    let mut changes = Changes::of(&dir)?;
+    let subject = Subject::of(&dir, arguments.program.as_deref())?;
+    let mut changes = Changes::of(subject.sources())?;
     let desk = (arguments.open || arguments.serve).then(Desk::open).transpose()?;
     let mut rounds = Rounds::default();
     loop {
-        let began = changes.take(&project::files(&dir, &arguments.workloads, &arguments.flags))?;
+        let mut files = project::files(&dir, &arguments.workloads, &arguments.flags);
+        files.extend(subject.files(&dir));
+        let began = changes.take(&files)?;
         let round = Round {
             arguments,
             dir: &dir,
-            component: &component,
+            subject: &subject,
             interrupt: changes.interrupt(),
             desk: desk.as_ref(),
         };
@@ -85,7 +92,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 struct Round<'a> {
     arguments: &'a Arguments,
     dir: &'a Path,
-    component: &'a Path,
+    subject: &'a Subject,
     interrupt: &'a Interrupt,
     desk: Option<&'a Desk>,
 }
@@ -93,10 +100,10 @@ struct Round<'a> {
 impl Round<'_> {
     /// `saved` is when the change was saved, if it is not the first time.
     fn go(&self, saved: Option<Instant>, rounds: &mut Rounds) -> Result<()> {
-        let name = self.component.file_stem().unwrap_or_default().to_string_lossy();
+        let name = self.subject.name();
         let began = Instant::now();
         let with_all = if saved.is_none() { ", the first time with all that it is made of" } else { "" };
-        let compiled = while_saying(&format!("compiling {name}{with_all}"), || compile(self.dir))?;
+        let compiled = while_saying(&format!("compiling {name}{with_all}"), || self.subject.compile())?;
         let compiling = began.elapsed();
         if self.interrupt.is_there() {
             return Ok(());
@@ -105,9 +112,12 @@ impl Round<'_> {
             clear();
             return say(&format!("{name} does not compile:\n\n{error}"));
         }
-        let plugin = plugin::name_from_here(&dunce::canonicalize(self.component)?);
         let (workloads, flags) = (&self.arguments.workloads, &self.arguments.flags);
-        let tests = project::tests(self.dir, workloads, flags, &plugin).inspect_err(|_| clear())?;
+        let mut tests = project::tests(self.dir, workloads, flags).inspect_err(|_| clear())?;
+        tests
+            .iter_mut()
+            .try_for_each(|test| self.subject.select(&mut test.flags))
+            .inspect_err(|_| clear())?;
         let tested = while_saying(&format!("testing {name}"), || rounds.test(&tests, self.interrupt));
         let Some((tested, shown)) = tested.inspect_err(|_| clear())? else { return Ok(()) };
         clear();

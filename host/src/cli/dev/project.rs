@@ -27,8 +27,8 @@ pub(super) struct Wanted {
     pub flags: host_test::Arguments,
 }
 
-/// The tests for a plugin that is called like this from here. Workloads that were said count more than the list.
-pub(super) fn tests(dir: &Path, workloads: &[String], more: &[String], name: &str) -> Result<Vec<Wanted>> {
+/// The tests, without their subject. Workloads that were said count more than the list.
+pub(super) fn tests(dir: &Path, workloads: &[String], more: &[String]) -> Result<Vec<Wanted>> {
     let more: String = more.iter().map(|word| format!(" {}", quoted(word))).collect();
     let mut said: Vec<_> = workloads.iter().map(|name| format!("-w {}", quoted(name))).collect();
     let file = dir.join(FILE);
@@ -42,12 +42,12 @@ pub(super) fn tests(dir: &Path, workloads: &[String], more: &[String], name: &st
         said = toml_file::read::<Project>(&file)?.tests;
         ensure!(!said.is_empty(), "{}: the list of tests is empty", file.display());
     }
-    said.into_iter().map(|words| Wanted::new(dir, words + &more, name)).collect()
+    said.into_iter().map(|words| Wanted::new(dir, words + &more)).collect()
 }
 
 /// The files that the tests need, or patterns for them: scenarios and invariants. None as long as the list cannot be read.
 pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<PathBuf> {
-    let tests = tests(dir, workloads, more, "").unwrap_or_default();
+    let tests = tests(dir, workloads, more).unwrap_or_default();
     let files = tests.iter().flat_map(|test| {
         test.flags.schedule.iter().map(PathBuf::from).chain(test.flags.spec.invariants.clone())
     });
@@ -55,9 +55,8 @@ pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<Pa
 }
 
 impl Wanted {
-    fn new(dir: &Path, words: String, name: &str) -> Result<Wanted> {
+    fn new(dir: &Path, words: String) -> Result<Wanted> {
         let mut flags: host_test::Arguments = shell::parse(&words).with_context(|| words.clone())?;
-        flags.plugin = Some(name.to_owned());
         ensure!(!flags.is_real_time(), "{words}: only tests in virtual time are fast enough for each save");
         // Scenarios belong to the plugin, wherever one is.
         for pattern in &mut flags.schedule {

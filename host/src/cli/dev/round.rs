@@ -290,6 +290,6 @@ impl Job {
 
     /// The command that runs a seed again.
     fn replay(&self, seed: Seed) -> String {
-        format!("host test {} --seed {seed}", self.replay_flags)
+        format!("host test {} --seed {seed}{}", self.replay_flags, self.flags.replay_arguments())
     }
 }

@@ -8,10 +8,15 @@ use crate::trial::spec::{Ignored, TestOptions};
 use crate::workload;
 
 impl Arguments {
-    /// Rejects plugin options passed with `--bin`. A scenario may contain them, so that a program can
+    /// Rejects plugin options passed with `--bin` or `--program`. A scenario may contain them, so that a program can
     /// replay a plugin's schedule.
-    pub(super) fn check_program(&self) -> Result<()> {
-        if self.bin.is_none() {
+    pub(in crate::cli) fn check_program(&self) -> Result<()> {
+        if !self.spec.env.is_empty() && self.program.is_none() && self.schedule.is_empty() {
+            bail!(
+                "--env needs --program; a plugin takes --set, and a program of --bin inherits the environment"
+            );
+        }
+        if self.bin.is_none() && self.program.is_none() {
             return Ok(());
         }
         let mut options = self.spec.changed_by(|spec, default| {
@@ -19,6 +24,10 @@ impl Arguments {
             spec.swap_fresh = false;
             spec.cluster_wait = default.cluster_wait;
             spec.request_timeout = default.request_timeout;
+            if self.program.is_some() {
+                spec.max_value = default.max_value;
+                return;
+            }
             // Workload components have these limits too.
             if workload::NAMES.contains(&&*spec.workload) {
                 spec.max_memory = default.max_memory;
@@ -28,6 +37,9 @@ impl Arguments {
         });
         options.extend(self.run.changed_by(|run, default| run.log_level = default.log_level));
         match options.first() {
+            Some(name) if self.program.is_some() => {
+                bail!("--{name} is for plugins; a program takes --env KEY=VALUE, and arguments after `--`")
+            }
             Some(name) => bail!("--{name} is for plugins; what a program of --bin is told stands after `--`"),
             None => Ok(()),
         }

@@ -5,7 +5,7 @@ use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::sync::LazyLock;
 
-use clap::{Args, ValueEnum};
+use clap::{ArgGroup, Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
 use crate::bench::random::Seed;
@@ -17,11 +17,12 @@ use crate::trial::spec::{OptionSet, Options, Schema, TestSpec, notation};
 /// Test a plugin, or any node program, as Maelstrom does.
 ///
 /// Runs a cluster of nodes under a workload, injects faults, and judges what the clients saw. Flags, their defaults and
-/// units are Maelstrom's. A plugin runs in virtual time: fast, and the same for the same seed. Exit status: 0 valid,
+/// units are Maelstrom's. Both --plugin and --program run in virtual time: fast, and the same for the same seed. Exit status: 0 valid,
 /// 1 invalid, 2 unknown, 254 bad arguments, 255 error; 130 if Ctrl-C ended it, as it does with `--seeds`, too, after which it is said
 /// what was found so far.
 #[derive(Args, Clone, Debug, Default)]
 #[group(skip)]
+#[command(group = ArgGroup::new("node_program").args(["bin", "program"]))]
 #[command(mut_arg("workload", |flag| flag.value_parser(WorkloadName)))]
 pub(in crate::cli) struct Arguments {
     #[command(flatten)]
@@ -31,7 +32,7 @@ pub(in crate::cli) struct Arguments {
     pub run: OptionSet<RunOptions>,
 
     /// Arguments for the node program.
-    #[arg(last = true, value_name = "ARGS", requires = "bin")]
+    #[arg(last = true, value_name = "ARGS", requires = "node_program")]
     pub program_arguments: Vec<OsString>,
 }
 
@@ -56,6 +57,12 @@ pub(in crate::cli) struct RunOptions {
     /// The plugin to test: a path, or a bare name (`broadcast` for `plugins/broadcast.wasm`).
     #[arg(long, value_name = "FILE", conflicts_with = "bin")]
     pub plugin: Option<String>,
+
+    /// An ordinary Maelstrom program to test in the simulator: a source directory or file (Go, Rust, Python, JavaScript), or a
+    /// WASI command (.wasm). Its arguments come after `--`.
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["plugin", "bin", "real_time", "on", "inspect"])]
+    #[serde(with = "notation")]
+    pub program: Option<PathBuf>,
 
     /// A node program to test instead, in real time; its arguments come after `--`.
     #[arg(long, value_name = "FILE")]

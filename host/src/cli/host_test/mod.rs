@@ -9,6 +9,7 @@ mod plan;
 mod programs;
 pub(super) mod replay;
 pub(super) mod scenarios;
+mod simulated;
 pub(super) mod smaller;
 mod sweep;
 
@@ -20,7 +21,7 @@ use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use crate::bench::processes;
 use crate::bench::random::Seed;
 use crate::checker::Valid;
-use crate::trial::{self, Keeping, Subject, Trial};
+use crate::trial::{self, Keeping, Trial};
 
 pub(super) use self::flags::Arguments;
 
@@ -46,7 +47,7 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
 
 /// Runs as many tests as are wanted, until one fails.
 fn one_after_the_other(arguments: &Arguments, trial: &Trial) -> Result<ExitCode> {
-    if let Subject::Program(_) = trial.subject {
+    if !trial.subject.is_deterministic() {
         processes::end_on_signals(output::tell_end)?;
     }
     let keeping = arguments.keeping(trial);

@@ -17,7 +17,7 @@ impl Arguments {
     /// The trial that the command line describes.
     pub(in crate::cli) fn trial(&self) -> Result<Trial> {
         let test = self.test()?;
-        let subject = self.subject(test.options.nodes.len())?;
+        let subject = self.subject(&test)?;
         let is_chosen = self.spec.is_set("workload") || !self.schedule.is_empty();
         if !is_chosen && let Err(error) = test.workload.begin(&test.options) {
             bail!("no -w was given, so the workload is {}: {error}", self.spec.workload);
@@ -37,10 +37,10 @@ impl Arguments {
         if is_real {
             self.check_real_time()?;
         }
-        for fault in [Fault::Skew, Fault::Wipe, Fault::Corrupt, Fault::SlowDisk] {
+        for fault in cli::program::NEED_SIMULATOR {
             ensure!(
                 !(is_real && faults.contain(fault)),
-                "--nemesis {fault} needs a plugin in virtual time: --plugin, without --real-time"
+                "--nemesis {fault} needs virtual time: --program, or --plugin without --real-time"
             );
         }
         ensure!(
@@ -98,16 +98,24 @@ impl Arguments {
 
     /// How runs are kept.
     pub(in crate::cli) fn keeping(&self, trial: &Trial) -> Keeping {
-        let subject =
-            self.plugin.as_ref().map(PathBuf::from).or_else(|| self.bin.clone()).unwrap_or_default();
-        let plugin = match &trial.subject {
-            Subject::Plugin { name, .. } => Some(name.clone()),
-            // In real time it runs in processes of this program.
-            Subject::Program(_) => self.plugin.clone().map(|name| PluginName { name, hash: None }),
-        };
+        let program =
+            self.program.as_ref().map(|path| dunce::canonicalize(path).unwrap_or_else(|_| path.clone()));
+        let subject = self
+            .plugin
+            .as_ref()
+            .map(PathBuf::from)
+            .or(program)
+            .or_else(|| self.bin.clone())
+            .unwrap_or_default();
+        // In real time a plugin runs in processes of this program.
+        let in_real_time = || self.plugin.clone().map(|name| PluginName { name, hash: None });
+        let plugin = trial.subject.name().cloned().or_else(in_real_time);
         Keeping {
             program: match (&trial.subject, &self.bin) {
                 (Subject::Program(program), Some(_)) => program.words(),
+                (Subject::SimulatedProgram { name, program }, _) => {
+                    [&name.name].into_iter().chain(&program.options.arguments[1..]).cloned().collect()
+                }
                 _ => Vec::new(),
             },
             has_report: !self.no_report,
@@ -116,14 +124,18 @@ impl Arguments {
         }
     }
 
-    fn subject(&self, nodes: usize) -> Result<Subject> {
+    fn subject(&self, test: &Test) -> Result<Subject> {
+        let nodes = test.options.nodes.len();
+        if let Some(path) = &self.program {
+            return self.simulated_program(path, test);
+        }
         if let Some(bin) = &self.bin {
             return Ok(Subject::Program(self.program(bin)?));
         }
         let Some(plugin) = self.plugin.as_deref() else {
             bail!(
-                "what is to be tested? Say --plugin NAME for a plugin, or --bin FILE for any other program that speaks the \
-                 protocol"
+                "what is to be tested? Pass --program PATH for the source of a Maelstrom program, --plugin NAME for a plugin, or \
+                 --bin FILE for a native executable"
             )
         };
         let path = plugin::find(plugin)?;

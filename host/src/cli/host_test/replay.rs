@@ -17,7 +17,8 @@ impl Arguments {
         run.nats = self.nats.iter().map(|url| without_secrets(url).to_string()).collect();
         run.schedule = self.schedule.iter().map(|file| lasting(file).into_owned()).collect();
         let mut subject = Arguments::default().run;
-        (subject.plugin, subject.bin) = (run.plugin.take(), run.bin.take());
+        (subject.plugin, subject.program, subject.bin) =
+            (run.plugin.take(), run.program.take(), run.bin.take());
         let parts = [run.to_string(), format!("{:#}", self.spec), subject.to_string()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
     }
@@ -25,15 +26,15 @@ impl Arguments {
     /// The command that reruns one seed. It names this executable the way it was invoked.
     pub(super) fn replay(&self, seed: Seed) -> String {
         let host = std::env::args_os().next().unwrap_or_else(|| "host".into());
-        let mut command =
-            format!("{} test {} --seed {seed}", quoted(&host.to_string_lossy()), self.replay_flags());
-        if !self.program_arguments.is_empty() {
-            command += " --";
-            command.extend(
-                self.program_arguments.iter().map(|word| format!(" {}", quoted(&word.to_string_lossy()))),
-            );
-        }
-        command
+        let (host, flags) = (host.to_string_lossy(), self.replay_flags());
+        format!("{} test {flags} --seed {seed}{}", quoted(&host), self.replay_arguments())
+    }
+
+    /// The end of a replay command, after all flags: the node program's arguments, if it has any.
+    pub(in crate::cli) fn replay_arguments(&self) -> String {
+        let words = self.program_arguments.iter().map(|word| format!(" {}", quoted(&word.to_string_lossy())));
+        let words: String = words.collect();
+        if words.is_empty() { words } else { format!(" --{words}") }
     }
 }
 

@@ -20,7 +20,7 @@ use crate::report::store;
 use crate::search::counterexample::what_is_wrong;
 use crate::trial::scenario::{self, PluginName, Scenario};
 use crate::trial::spec::shell;
-use crate::trial::{Outcome, Subject, Trial};
+use crate::trial::{Outcome, Trial};
 
 /// Entries named that decided nothing.
 const MAX_IDLE: usize = 5;
@@ -148,12 +148,16 @@ pub(in crate::cli) struct Stored {
     /// The plugin, if it is not the one that the schedule names.
     #[arg(long, value_name = "FILE")]
     plugin: Option<String>,
+
+    /// The program to simulate, if it is not the one that the schedule names.
+    #[arg(long, value_name = "PATH", conflicts_with = "plugin")]
+    program: Option<PathBuf>,
 }
 
 impl Stored {
     /// The run, ready to be done again. What comes of it is kept in this store.
     pub fn open(&self, store: &Path) -> Result<Ready> {
-        let Stored { run, plugin } = self;
+        let Stored { run, plugin, program } = self;
         let file = match run.is_dir() {
             true => store::file::find(&run.join(scenario::NAME)),
             false => run.to_owned(),
@@ -166,6 +170,7 @@ impl Stored {
         }
         let mut overrides = Arguments::default();
         (overrides.store, overrides.plugin) = (store.to_owned(), plugin.clone());
+        overrides.program.clone_from(program);
         prepare(&overrides, &file)
     }
 }
@@ -178,15 +183,29 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     let context = || format!("the flags of {}", path.display());
     let mut arguments: Arguments = shell::parse(&header.test).with_context(context)?;
     arguments.seed = Some(Seed(header.seed));
-    arguments.program_arguments.clone_from(&typed.program_arguments);
-    if typed.plugin.is_none() && typed.bin.is_none() {
+    if typed.plugin.is_some() || typed.bin.is_some() || typed.program.is_some() {
+        (arguments.plugin, arguments.bin, arguments.program) = (None, None, None);
+        arguments.program_arguments.clone_from(&typed.program_arguments);
+        // Another version of a program needs the same arguments.
+        if let (Some(_), Some((_, stored)), []) =
+            (&typed.program, header.simulated_program(), &*typed.program_arguments)
+        {
+            arguments.program_arguments = stored.iter().map(Into::into).collect();
+        }
+    } else if arguments.program.is_none() {
         match (&header.plugin, header.program.split_first()) {
-            (Some(plugin), _) => arguments.plugin = Some(plugin.name.clone()),
+            (Some(_), Some((program, rest))) => {
+                arguments.program = Some(program.into());
+                arguments.program_arguments = rest.iter().map(Into::into).collect();
+            }
+            (Some(plugin), None) => arguments.plugin = Some(plugin.name.clone()),
             (None, Some((program, rest))) => {
                 arguments.bin = Some(program.into());
                 arguments.program_arguments = rest.iter().map(Into::into).collect();
             }
-            (None, None) => bail!("{} names no plugin; say it with --plugin", path.display()),
+            (None, None) => {
+                bail!("{} names no plugin or program; pass --plugin or --program", path.display())
+            }
         }
     }
     let mut overrides = typed.run.clone();
@@ -194,7 +213,7 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     arguments.run = arguments.run.overlay(&overrides).with_context(context)?;
     arguments.spec = arguments.spec.overlay(&typed.spec).with_context(context)?;
     let trial = arguments.trial()?.replaying(&scenario)?;
-    if let (Some(made_with), Subject::Plugin { name, .. }) = (&header.plugin, &trial.subject) {
+    if let (Some(made_with), Some(name)) = (&header.plugin, trial.subject.name()) {
         // What is to stay valid is made for versions to come.
         if header.expect.as_deref() != Some("valid") {
             tell_difference(path, made_with, name);

@@ -36,7 +36,7 @@ use crate::bench::schedule::Names;
 use crate::search::shrink::Candidate;
 use crate::trial::rerun::{RecordedRun, difference_from_stored};
 use crate::trial::scenario::{self, Header};
-use crate::trial::{Keeping, Subject, Trial};
+use crate::trial::{Keeping, Trial};
 
 /// A run, its branches, and where somebody looks.
 pub struct Session {
@@ -84,8 +84,8 @@ impl Session {
         schedule: Option<&Path>,
     ) -> Result<Session> {
         ensure!(
-            matches!(trial.subject, Subject::Plugin { .. }),
-            "only plugins can be debugged: a program in real time does not do the same twice"
+            trial.subject.is_deterministic(),
+            "a run of native processes cannot be debugged, because it does not repeat; use --plugin or --program"
         );
         let (branches, breakpoints) = (Vec::new(), Vec::new());
         let work = Work::default();

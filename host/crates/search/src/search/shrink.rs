@@ -98,10 +98,7 @@ pub struct Attempts {
 impl Attempts {
     /// What a subject needs.
     pub fn for_subject(subject: &Subject) -> Attempts {
-        match subject {
-            Subject::Plugin { .. } => Attempts { needed: 1, of: 1 },
-            Subject::Program(_) => Attempts { needed: 2, of: 3 },
-        }
+        if subject.is_deterministic() { Attempts { needed: 1, of: 1 } } else { Attempts { needed: 2, of: 3 } }
     }
 
     /// Whether runs may be tried side by side. In real time they would take the processor from each other.

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow};
 
 use crate::bench::cluster::Cluster;
+use crate::bench::programs::{ProgramCluster, SimulatedProgram};
 use crate::bench::random::Seed;
 use crate::bench::results::Results;
 use crate::bench::schedule::Scripted;
@@ -42,6 +43,28 @@ pub enum Subject {
     },
     /// Processes, in real time.
     Program(Program),
+    /// An ordinary stdio program, compiled to WebAssembly and run in virtual time.
+    SimulatedProgram {
+        /// Its path, and the hash of its code.
+        name: PluginName,
+        /// What nodes run.
+        program: Box<SimulatedProgram>,
+    },
+}
+
+impl Subject {
+    /// The name and hash of the code, if the subject runs in the simulator.
+    pub fn name(&self) -> Option<&PluginName> {
+        match self {
+            Subject::Plugin { name, .. } | Subject::SimulatedProgram { name, .. } => Some(name),
+            Subject::Program(_) => None,
+        }
+    }
+
+    /// Whether the same decisions always give the same run.
+    pub fn is_deterministic(&self) -> bool {
+        !matches!(self, Subject::Program(_))
+    }
 }
 
 /// A test and what is tested: all that a run needs but its seed.
@@ -91,6 +114,22 @@ impl Trial {
         self.run_as(&self.test_of(seed), progress)
     }
 
+    /// Whether nodes store data that is meant to survive a crash, as a run of `test` shows. A program must sync it, because many
+    /// programs write logs.
+    pub(crate) fn uses_disk(&self, test: &Test) -> bool {
+        match (&self.subject, test.workload.begin(&test.options)) {
+            (Subject::Plugin { plugin, .. }, _) => {
+                plugin.has_disk() && self.run_as(test, &mut |_| {}).run.has_written
+            }
+            (Subject::SimulatedProgram { program, .. }, Ok(mut workload)) => {
+                let mut cluster = ProgramCluster::new(program, test);
+                bench::run(test, &mut *workload, &mut cluster, &mut |_| {});
+                cluster.has_synced()
+            }
+            _ => false,
+        }
+    }
+
     /// Runs a variant of the test, whose options suit its workload.
     pub fn run_as(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> Outcome {
         let began = Instant::now();
@@ -103,6 +142,7 @@ impl Trial {
                 Box::new(cluster.with_successor(successor.as_deref()))
             }
             Subject::Program(program) => processes::cluster(program, &test.options.nodes),
+            Subject::SimulatedProgram { program, .. } => Box::new(ProgramCluster::new(program, test)),
         };
         let run = bench::run(test, &mut *workload, &mut *cluster, progress);
         drop(cluster);

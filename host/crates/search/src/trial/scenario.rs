@@ -44,8 +44,9 @@ pub struct Header {
     /// What it is about, for people.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub about: Option<String>,
-    /// The plugin that it was made with.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// The plugin that it was made with. Beside a `program`, it identifies that program's WebAssembly module, which means that
+    /// the program was simulated; files call it `module` then.
+    #[serde(default, alias = "module", skip_serializing_if = "Option::is_none")]
     pub plugin: Option<PluginName>,
     /// The program that it was made with, in the place of a plugin, and its arguments.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -65,6 +66,11 @@ pub struct Header {
 }
 
 impl Header {
+    /// The path and the arguments of the program, if the run was made with `--program`.
+    pub fn simulated_program(&self) -> Option<(&String, &[String])> {
+        self.program.split_first().filter(|_| self.plugin.is_some())
+    }
+
     /// Whether a run came out as expected; without an expectation, whether it is valid. Where nothing wrong is expected, nodes may
     /// refuse what they cannot do just then: a small run often has a single operation of a kind, on a node that is cut off.
     pub fn is_met_by(&self, results: &Results) -> bool {
@@ -190,7 +196,13 @@ pub fn write(
     entries: impl Iterator<Item = Entry>,
 ) -> io::Result<()> {
     let header = Header { test: stored::flags_to_write(&header.test), ..header.clone() };
-    let header = serde_json::to_string_pretty(&header)?;
+    let mut fields = serde_json::to_value(&header)?.as_object().cloned().unwrap_or_default();
+    if header.simulated_program().is_some() {
+        let rename =
+            |(key, value): (String, _)| (if key == "plugin" { "module".to_owned() } else { key }, value);
+        fields = fields.into_iter().map(rename).collect();
+    }
+    let header = serde_json::to_string_pretty(&fields)?;
     write!(out, "{},\n  \"schedule\": [", header.trim_end_matches(['}', '\n']))?;
     for (place, entry) in entries.enumerate() {
         let comma = if place == 0 { "" } else { "," };

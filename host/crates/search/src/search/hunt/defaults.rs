@@ -7,9 +7,9 @@ use anyhow::Result;
 use crate::bench::nemesis::Fault;
 use crate::bench::random::Seed;
 use crate::bench::{Strict, Test};
+use crate::trial::Trial;
 use crate::trial::spec::TestSpec;
 use crate::trial::swarm::Parts;
-use crate::trial::{Subject, Trial};
 
 /// How long nodes are watched to learn whether they use their disk, in virtual time.
 const GLANCE: Duration = Duration::from_secs(5);
@@ -36,8 +36,7 @@ pub fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>
 
 /// Whether nodes write to their disk, as a short run without faults shows.
 fn remembers(trial: &Trial) -> bool {
-    let has_disk = matches!(&trial.subject, Subject::Plugin { plugin, .. } if plugin.has_disk());
     let time_limit_ns = trial.test.time_limit_ns.min(GLANCE.as_nanos() as u64);
     let test = Test { time_limit_ns, seed: Seed(1), ..trial.test.clone() };
-    has_disk && trial.run_as(&test, &mut |_| {}).run.has_written
+    trial.uses_disk(&test)
 }

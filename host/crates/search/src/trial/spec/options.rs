@@ -63,7 +63,11 @@ pub struct TestOptions {
     #[serde(rename = "set")]
     pub settings: Vec<(String, String)>,
 
-    /// Memory each plugin may use.
+    /// An environment variable for the program of --program. May be repeated.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = setting, help_heading = "Cluster")]
+    pub env: Vec<(String, String)>,
+
+    /// Memory each node may use. With --program the default is 1GiB.
     #[arg(long, value_name = "SIZE", default_value = "256MiB", help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub max_memory: ByteSize,

@@ -1,0 +1,74 @@
+//! What `host dev` builds and tests: a plugin, or an ordinary program.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+use super::compile::{compile, first_error};
+use super::project;
+use crate::cli::{host_test, plugin};
+use crate::toolchains::{self, program};
+
+pub(super) enum Subject {
+    Plugin { directory: PathBuf, component: PathBuf },
+    Program { typed: PathBuf, source: PathBuf, project: PathBuf },
+}
+
+impl Subject {
+    /// The program if one is given. Otherwise the plugin in `directory`, or the program there.
+    pub fn of(directory: &Path, program: Option<&Path>) -> Result<Subject> {
+        let found = || program::is_program(directory).then(|| plugin::from_here(directory).into());
+        let Some(typed) = program.map(Path::to_owned).or_else(found) else {
+            return Ok(Subject::Plugin {
+                directory: directory.to_owned(),
+                component: toolchains::component_of(directory)?,
+            });
+        };
+        let source =
+            dunce::canonicalize(&typed).with_context(|| format!("cannot find {}", typed.display()))?;
+        Ok(Subject::Program { typed, project: program::project_of(&source), source })
+    }
+
+    pub fn name(&self) -> String {
+        let (Subject::Plugin { component: path, .. } | Subject::Program { source: path, .. }) = self;
+        path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// The directory to watch for changed sources.
+    pub fn sources(&self) -> &Path {
+        let (Subject::Plugin { directory, .. } | Subject::Program { project: directory, .. }) = self;
+        directory
+    }
+
+    /// Other files to watch. `directory` holds the list of tests.
+    pub fn files(&self, directory: &Path) -> Vec<PathBuf> {
+        match self {
+            Subject::Plugin { .. } => Vec::new(),
+            Subject::Program { source, .. } => vec![source.clone(), directory.join(project::FILE)],
+        }
+    }
+
+    /// Builds it. The inner error is the compiler's first message.
+    pub fn compile(&self) -> Result<Result<(), String>> {
+        match self {
+            Subject::Plugin { directory, .. } => compile(directory),
+            Subject::Program { typed, .. } => Ok(match program::build(typed) {
+                // The tests report a limitation of the simulator, because they know the flags for the native command.
+                Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&format!("{error:#}"))),
+                _ => Ok(()),
+            }),
+        }
+    }
+
+    /// Makes it the subject of a test, once it is built.
+    pub fn select(&self, test: &mut host_test::Arguments) -> Result<()> {
+        match self {
+            Subject::Plugin { component, .. } => {
+                (test.plugin, test.program) =
+                    (Some(plugin::name_from_here(&dunce::canonicalize(component)?)), None);
+            }
+            Subject::Program { typed, .. } => (test.plugin, test.program) = (None, Some(typed.clone())),
+        }
+        test.check_program()
+    }
+}
