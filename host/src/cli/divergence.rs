@@ -5,8 +5,9 @@ use crate::bench::Run;
 use crate::trial::rerun::difference_from_stored;
 use crate::trial::scenario::Scenario;
 
-/// Compares a replay in virtual time with the stored run that its schedule belongs to, if there is one. Returns whether it warned.
-pub(super) fn warn(scenario: &Scenario, replay: &Run) -> bool {
-    let difference = difference_from_stored(&scenario.path, replay);
-    difference.map(|difference| note(format_args!("warning: {difference}"))).is_some()
+/// Compares a replay in virtual time with the stored run that its schedule belongs to, if there is one.
+pub(super) fn warn(scenario: &Scenario, replay: &Run) {
+    if let Some(difference) = difference_from_stored(&scenario.path, replay) {
+        note(format_args!("warning: {difference}"));
+    }
 }

@@ -8,7 +8,6 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 
-use super::divergence;
 use super::host_test::replay::replay;
 use super::host_test::scenarios::{Ready, Stored};
 use super::limit::Limit;
@@ -81,11 +80,13 @@ fn explain(arguments: &Arguments) -> Result<()> {
         trial.subject.is_deterministic(),
         "{path}: a run of native processes cannot be forked, because it does not repeat; use --plugin or --program"
     );
-    let RecordedRun { test, outcome, warning, .. } =
-        while_saying("doing the run again", || trial.run_recorded(&trial.test, &mut |_| {}));
-    let is_stored_run = !divergence::warn(&ready.scenario, &outcome.run);
-    if let Some(why) = warning {
-        note(format_args!("warning: this run is explained without node states: {why}"));
+    let replay = || trial.run_recorded(&trial.test, Some(&ready.scenario.path), &mut |_| {});
+    let RecordedRun { test, outcome, side_effect, difference, .. } =
+        while_saying("doing the run again", replay);
+    let is_stored_run = difference.is_none();
+    let omitted = side_effect.map(|why| format!("this run is explained without node states: {why}"));
+    for warning in difference.into_iter().chain(omitted) {
+        note(format_args!("warning: {warning}"));
     }
     let Some(problem) = ready.problem(&outcome) else {
         bail!(

@@ -56,6 +56,8 @@ fn a_bug_that_inspection_hides_is_shown_without_states() {
 fn a_valid_verdict_that_depends_on_inspection_has_a_warning() {
     let run = observed("--set shy=true --inspect");
     assert!(run.status() == 0 && run.stdout().contains("side effect"), "{}", run.stdout());
+    let session = host(&run, "debug latest --terminal", b"");
+    assert!(session.starts_with("echo on n0: valid") && !session.contains("not the stored run"), "{session}");
 }
 
 #[test]

@@ -34,7 +34,7 @@ use self::work::Work;
 use crate::bench::Test;
 use crate::bench::schedule::Names;
 use crate::search::shrink::Candidate;
-use crate::trial::rerun::{RecordedRun, difference_from_stored};
+use crate::trial::rerun::RecordedRun;
 use crate::trial::scenario::{self, Header};
 use crate::trial::{Keeping, Trial};
 
@@ -109,13 +109,13 @@ impl Session {
 
     fn run(&self, test: &Test, change: String, schedule: Option<&Path>) -> Result<Branch> {
         let test = Test { given_up: self.work.stop().clone(), ..test.clone() };
-        let RecordedRun { outcome, warning, .. } = self.trial.run_recorded(&test, &mut |progress| {
-            self.work.goes_on(progress.time_ns, test.time_limit_ns);
-        });
+        let RecordedRun { outcome, side_effect, difference, .. } =
+            self.trial.run_recorded(&test, schedule, &mut |progress| {
+                self.work.goes_on(progress.time_ns, test.time_limit_ns);
+            });
         ensure!(!self.work.stop().load(Relaxed), self.work.told());
-        let omits_states = warning.is_some();
-        let omitted = warning.map(|why| format!("this run is shown without node states: {why}"));
-        let difference = schedule.and_then(|schedule| difference_from_stored(schedule, &outcome.run));
+        let omits_states = side_effect.is_some();
+        let omitted = side_effect.map(|why| format!("this run is shown without node states: {why}"));
         let warnings = difference.into_iter().chain(omitted).collect();
         let run = Candidate::of(&test, &outcome);
         let about = self.keeping.about(&test, test.seed, self.command.clone(), &outcome.run);

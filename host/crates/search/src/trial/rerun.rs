@@ -23,10 +23,12 @@ use crate::report::store;
 pub struct RecordedRun {
     /// The test that produces exactly this outcome.
     pub test: Test,
-    /// The run, which is the same as without recording.
+    /// The run.
     pub outcome: Outcome,
-    /// Why node states are missing, if inspecting them changed the run.
-    pub warning: Option<String>,
+    /// Why node states are missing, if inspecting them changes the run.
+    pub side_effect: Option<String>,
+    /// How it differs from the stored run, if it does.
+    pub difference: Option<String>,
 }
 
 impl Trial {
@@ -57,25 +59,39 @@ impl Trial {
             .extend(warning.map(|text| Finding::overall(Anomaly::UnstableInspection, text)));
     }
 
-    /// Runs a test and records every event of its nodes. Node states are recorded too, unless that would change the run.
-    pub fn run_recorded(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> RecordedRun {
+    /// Runs a test and records every event of its nodes. Node states are recorded too, unless that would change the run. If
+    /// `schedule` is the file of a stored run, the result is compared with that run.
+    pub fn run_recorded(
+        &self,
+        test: &Test,
+        schedule: Option<&Path>,
+        progress: &mut dyn FnMut(Progress),
+    ) -> RecordedRun {
         let mut record = |omits_states| {
             let inspection = Inspection { remembers: true, omits_states, ..test.inspection.clone() };
             let test = Test { inspection, ..test.clone() };
-            RecordedRun { outcome: self.run_as(&test, progress), test, warning: None }
+            RecordedRun { outcome: self.run_as(&test, progress), test, side_effect: None, difference: None }
         };
-        let inspected = record(false);
-        let is_given_up = || test.given_up.load(Relaxed);
+        let compared = |run: RecordedRun| RecordedRun {
+            difference: schedule.and_then(|schedule| difference_from_stored(schedule, &run.outcome.run)),
+            ..run
+        };
+        let inspected = compared(record(false));
         // A test with invariants inspects its nodes in every run.
-        if !self.can_inspect() || test.inspection.looks() || is_given_up() {
+        if !self.can_inspect() || test.inspection.looks() || test.given_up.load(Relaxed) {
             return inspected;
         }
         let plain = record(true);
         let [problems, inspected_problems] = [&plain, &inspected].map(|run| run.outcome.results.problems());
-        let warning = side_effect(&plain.outcome.run, &inspected.outcome.run).or_else(|| {
+        let side_effect = side_effect(&plain.outcome.run, &inspected.outcome.run).or_else(|| {
             (problems != inspected_problems).then(|| format!("{SIDE_EFFECT}; the verdict changes"))
         });
-        if warning.is_some() { RecordedRun { warning, ..plain } } else { inspected }
+        if side_effect.is_none() {
+            return inspected;
+        }
+        let plain = compared(RecordedRun { side_effect, ..plain });
+        let was_stored_with_inspection = plain.difference.is_some() && inspected.difference.is_none();
+        if was_stored_with_inspection { inspected } else { plain }
     }
 
     /// Whether the subject is a plugin that exports `inspect`.
