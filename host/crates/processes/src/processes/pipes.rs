@@ -8,6 +8,7 @@ use crate::bench::cluster::Written;
 use crate::bench::stdio::{Capture, LineBuffer};
 use crate::guest::{Level, Origin};
 use crate::node::log_prefix;
+use crate::protocol;
 
 /// Bytes read at once.
 const CHUNK: usize = 64 << 10;
