@@ -3,11 +3,15 @@
 
 pub mod column;
 mod keys;
+mod log_line;
 mod op;
 pub mod pages;
+mod parts;
+mod process_names;
 mod read;
 mod records;
 mod source;
+mod times;
 mod unnamed;
 pub mod value;
 
@@ -20,7 +24,7 @@ use rustc_hash::FxHashMap;
 pub use crate::input::decompressed;
 pub use keys::Keys;
 pub use op::{Kind, Op, Process, write_natural};
-pub use read::{Lacks, Recorded, Recordings, read_histories};
+pub use read::{FileNotes, Lacks, Recorded, Recordings, read_histories};
 pub use records::{Outline, Records};
 pub use source::ReadError;
 pub use unnamed::is_transaction;
@@ -43,6 +47,9 @@ pub struct History {
     indices: Option<Vec<usize>>,
     /// Whether it was read from a file without timestamps.
     is_untimed: bool,
+    notes: FileNotes,
+    /// In the view of a part, the indices of its operations.
+    part: Option<Vec<usize>>,
 }
 
 const NONE: u32 = u32::MAX;
@@ -81,6 +88,18 @@ impl History {
     /// Whether the operations have timestamps. If not, every `time_ns` is zero.
     pub fn has_timestamps(&self) -> bool {
         !self.is_untimed
+    }
+
+    /// What the reader noticed in the file that this history comes from.
+    pub fn file_notes(&self) -> &FileNotes {
+        &self.notes
+    }
+
+    /// The same history with each record's time replaced.
+    pub fn with_times(mut self, time_ns: impl Fn(&Op) -> u64) -> History {
+        let mut ops = self.ops.take().unwrap_or_else(|| self.each().map(Cow::into_owned).collect());
+        ops.iter_mut().for_each(|op| op.time_ns = time_ns(op));
+        History { ops: ops.into(), records: Arc::default(), ..self }
     }
 
     fn matched(self) -> Result<History, HistoryError> {
@@ -192,7 +211,9 @@ impl History {
 
     /// The clients' records in order, without the fault injector's.
     pub fn client_ops(&self) -> impl Iterator<Item = &Op> {
-        self.ops().iter().filter(|op| op.process != Process::Nemesis)
+        let ops = self.ops();
+        let (whole, part) = self.part().map_or((ops, &[][..]), |part| (&[], part));
+        whole.iter().chain(part.iter().map(|index| &ops[*index])).filter(|op| op.process != Process::Nemesis)
     }
 
     /// The clients' invocations in order.

@@ -101,6 +101,7 @@ impl Op {
         let natural = |key: &str| match record.get(key)? {
             Value::Int(integer) => u64::try_from(*integer).ok(),
             Value::Float(float) => (0.0..9e18).contains(float).then_some(*float as u64),
+            Value::Str(text) => text.trim().parse::<i64>().ok()?.try_into().ok(),
             _ => None,
         };
         let kind = record.get("type").ok_or_else(|| without_type(&record))?;

@@ -1,16 +1,15 @@
 //! Histories in files: records of judged histories, our own `history.jsonl`, Jepsen's `history.edn`, and what other
 //! tools make of them; each plain or compressed with gzip or LZ4. Which it is shows in the content, not in the name.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 
 use super::Value;
 use super::keys::Keys;
 use super::source::{Notation, Place, ReadError, Source};
+use super::times::Times;
 use super::unnamed::{Unnamed, begun_before, invoked};
-use super::{History, HistoryError, Op, Sharing};
-
-/// Eleven days in seconds, a millisecond in nanoseconds: what a history lasts says which of them its times are.
-const LONGEST_S: f64 = 1e6;
+use super::{History, HistoryError, Kind, Op, Sharing, log_line};
 
 /// A history and what was recorded with it.
 #[derive(Clone, Debug, Default)]
@@ -42,11 +41,25 @@ pub struct Lacks {
     pub beginning: bool,
 }
 
+/// What the reader noticed in a file, beyond its operations.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FileNotes {
+    /// The names of processes that have one in the file, by the numbers that they were given.
+    pub process_names: BTreeMap<u64, String>,
+    /// The first `time` that is neither a number nor a date.
+    pub unreadable_time: Option<Value>,
+    /// Whether reads succeeded, but none of them has a `value` field: their results are missing, or have another name.
+    pub lacks_results: bool,
+}
+
 /// Reads one history after the other from `input`, which holds JSON or EDN values, several a line or one over several
 /// lines, alone or all of them in one array, vector or list:
 ///
 /// * maps with a `history`: each is such a record, with `id`, `workload`, `options` and `expect`;
 /// * any other maps: each is one operation of one history (`history.jsonl`, `history.edn`).
+///
+/// Any other text is read as Jepsen's log or `history.txt`, with one operation in a line.
 ///
 /// What operations may lack is described at [`Op::from_value`]. They may also lack `f` and `process`: an operation
 /// without `f` is a `txn` if its value is a list of micro-operations, and a completion without it has that of its
@@ -56,7 +69,7 @@ pub struct Lacks {
 /// one before, or at the beginning. Of a history that was cut off at its beginning, so were the operations that are completed
 /// there and not invoked.
 ///
-/// Times are nanoseconds, or seconds where some have a fraction. An operation without one has that of the one before.
+/// Times are nanoseconds, seconds where some have a fraction, or dates. An operation without one has that of the one before.
 ///
 /// White space and comments do not count; an input of nothing else holds no history.
 pub fn read_histories<'r>(input: impl Read + 'r) -> Recordings<'r> {
@@ -102,15 +115,13 @@ impl Recordings<'_> {
     fn first(&mut self) -> Result<Option<Recorded>, ReadError> {
         self.source.begin()?;
         self.closing = match self.source.peek()? {
+            Some(_) if log_line::operation(self.source.line()).is_some_and(|op| op.is_ok()) => {
+                return self.log().map(Some);
+            }
             Some(b'[') => Some(b']'),
             Some(b'(') => Some(b')'),
             Some(b'{' | b'#') | None => None,
-            Some(_) if self.source.line().contains("\t:") => {
-                return Err(self
-                    .source
-                    .error("this is Jepsen's history.txt, made for people; name its history.edn"));
-            }
-            Some(_) => return Err(self.source.error("neither a JSON nor an EDN history begins like this")),
+            Some(_) => return self.log().map(Some),
         };
         if self.closing.is_some() {
             self.source.pass();
@@ -119,7 +130,7 @@ impl Recordings<'_> {
         if first.get("history").is_some() {
             return self.record(first, place).map(Some);
         }
-        self.operations(first, place).map(Some)
+        self.operations(first, place, Self::next_value).map(Some)
     }
 
     /// The next value and where it begins.
@@ -159,15 +170,45 @@ impl Recordings<'_> {
         }
     }
 
-    /// One history of which every value is one operation.
-    fn operations(&mut self, first: Value, place: Place) -> Result<Recorded, ReadError> {
+    /// The history in a log.
+    fn log(&mut self) -> Result<Recorded, ReadError> {
+        let foreign = self.source.error(
+            "this is no history: it is not JSON or EDN, and no line is an operation as Jepsen logs it",
+        );
+        let (first, place) = self.next_line(true)?.ok_or(foreign)?;
+        self.operations(first, place, |this| this.next_line(false))
+    }
+
+    /// The next operation in a log, and where it is.
+    fn next_line(&mut self, is_first: bool) -> Result<Option<(Value, Place)>, ReadError> {
+        while self.source.peek()?.is_some() {
+            let (place, line) = (self.source.place(), self.source.line());
+            let record = log_line::operation(line);
+            if record.is_none() && !is_first && log_line::starts_test(line) {
+                return Err(self.source.error("a second test begins here; check each test's log by itself"));
+            }
+            self.source.pass_line();
+            if let Some(record) = record {
+                return Ok(Some((record.map_err(|reason| ReadError { place, reason })?, place)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// One history of the first operation and all that `following` yields.
+    fn operations(
+        &mut self,
+        first: Value,
+        place: Place,
+        following: impl Fn(&mut Self) -> Result<Option<(Value, Place)>, ReadError>,
+    ) -> Result<Recorded, ReadError> {
         let mut operations = Operations::default();
         let mut places = Vec::new();
         let mut next = Some((first, place));
         while let Some((record, place)) = next {
             operations.add(record).map_err(|reason| ReadError { place, reason })?;
             places.push(place);
-            next = self.next_value()?;
+            next = following(self)?;
         }
         operations.require_order().map_err(|(at, reason)| ReadError { place: places[at], reason })?;
         operations
@@ -214,56 +255,42 @@ struct Operations {
     unnamed: Unnamed,
     /// Whether some index was not higher than the one before.
     is_disordered: bool,
-    /// The time of each as the file has it, if that is a number.
-    times: Vec<Option<f64>>,
+    times: Times,
+    /// Whether any successful read has a `value` field; `None` before the first.
+    has_results: Option<bool>,
 }
 
 impl Operations {
     fn add(&mut self, mut record: Value) -> Result<(), String> {
         self.unnamed.name(&mut record, &self.ops)?;
-        let time = match record.get("time") {
-            Some(Value::Int(time)) => Some(*time as f64),
-            Some(Value::Float(time)) => Some(*time),
-            _ => None,
-        };
-        // Where there is none, Jepsen writes -1.
-        let time = time.filter(|time| (0.0..9e18).contains(time));
+        let time_ns = self.times.add(record.take("time"));
         self.keys.add(self.ops.len(), record.take("key"));
+        let has_value = record.get("value").is_some();
         let before = self.ops.last();
         let mut op = Op::from_value(record, before.map_or(self.ops.len(), |before| before.index + 1))?;
         self.is_disordered |= before.is_some_and(|before| op.index <= before.index);
-        if time.is_none() {
-            op.time_ns = before.map_or(0, |before| before.time_ns);
+        op.time_ns = time_ns.unwrap_or_else(|| before.map_or(0, |before| before.time_ns));
+        if op.kind == Kind::Ok && matches!(&*op.f, "read" | "get") {
+            *self.has_results.get_or_insert(false) |= has_value;
         }
-        self.times.push(time);
         op.value = self.sharing.share(op.value);
         self.ops.push(op);
         Ok(())
     }
 
-    /// Reads times as seconds if they must be: some have a fraction, and in nanoseconds all would be over in a moment.
-    fn heed_seconds(&mut self) {
-        let known = || self.times.iter().flatten().copied();
-        let lasted = known().fold(0.0, f64::max) - known().fold(f64::MAX, f64::min);
-        if lasted > LONGEST_S || known().all(|time| time.fract() == 0.0) {
-            return;
-        }
-        let mut time_ns = 0;
-        for (op, time) in self.ops.iter_mut().zip(&self.times) {
-            // Since 1970 a float is exact to the microsecond.
-            time_ns = time.map_or(time_ns, |seconds| ((seconds * 1e6).round() as u64).saturating_mul(1_000));
-            op.time_ns = time_ns;
-        }
-    }
-
     /// The history, with its keys and what it lacks. Errors name places as they were added.
     fn matched(mut self) -> Result<Recorded, HistoryError> {
-        self.heed_seconds();
+        self.times.apply(&mut self.ops);
+        let notes = FileNotes {
+            process_names: self.unnamed.names.renumber(&mut self.ops),
+            unreadable_time: self.times.unreadable,
+            lacks_results: self.has_results == Some(false),
+        };
         let times = self.ops.iter().all(|op| op.time_ns == 0);
         let invocations = begun_before(&mut self.ops);
         let keys = self.keys.after(invocations);
         let history = History::new(invoked(self.ops)).map_err(|error| error.without_first(invocations))?;
-        let history = History { is_untimed: times, ..history };
+        let history = History { is_untimed: times, notes, ..history };
         let lacks = Lacks { pairs: self.unnamed.is_guessed, times, beginning: invocations > 0 };
         Ok(Recorded { history, keys, lacks, ..Recorded::default() })
     }

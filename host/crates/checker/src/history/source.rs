@@ -156,6 +156,12 @@ impl<'r> Source<'r> {
         self.text[self.at..].lines().next().unwrap_or_default()
     }
 
+    /// Passes the rest of the line. From here on, only white space is skipped between tokens.
+    pub fn pass_line(&mut self) {
+        self.at += self.line().len();
+        self.notation = Notation::Json;
+    }
+
     /// Passes the byte that [`Source::peek`] found.
     pub fn pass(&mut self) {
         self.at += 1;
@@ -238,7 +244,8 @@ impl<'r> Source<'r> {
         let columns = |text: &str| text.chars().count() as u32;
         match passed.rfind('\n') {
             Some(last) => {
-                self.place.line += passed.bytes().filter(|byte| *byte == b'\n').count() as u32;
+                let lines = passed.bytes().filter(|byte| *byte == b'\n').count();
+                self.place.line = self.place.line.saturating_add(lines as u32);
                 self.place.column = 1 + columns(&passed[last + 1..]);
             }
             None => self.place.column += columns(passed),
@@ -265,7 +272,7 @@ impl<'r> Source<'r> {
                 false => last_line_end.map_or(0, |at| at + 1),
             };
             if before + self.unfinished.len() > MAX_VALUE_BYTES {
-                return Err(self.error("a single value is longer than 1 GiB"));
+                return Err(self.error("a single line or value passes the limit of 1 GiB"));
             }
             let rest = self.unfinished.split_off(whole);
             let lines = std::mem::replace(&mut self.unfinished, rest);

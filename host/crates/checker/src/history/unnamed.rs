@@ -6,6 +6,7 @@ use std::collections::{HashMap, VecDeque};
 use rustc_hash::FxHashSet;
 
 use super::Value;
+use super::process_names::ProcessNames;
 use super::{Kind, Op, Process};
 
 /// The operations that are open, as far as completions without a process need them.
@@ -17,9 +18,7 @@ pub(super) struct Unnamed {
     has_only_completions: bool,
     /// Invocations without a process that have no completion yet, oldest first.
     open: Vec<Invocation>,
-    /// The numbers of processes that are given by name.
-    numbers: HashMap<String, u64>,
-    taken: FxHashSet<u64>,
+    pub names: ProcessNames,
     /// Whether a completion could have been of another open invocation as well.
     pub is_guessed: bool,
 }
@@ -35,7 +34,7 @@ impl Unnamed {
     /// them from.
     pub fn name(&mut self, record: &mut Value, ops: &[Op]) -> Result<(), String> {
         let name = record.get("process").and_then(Value::as_str).filter(|name| *name != "nemesis");
-        if let Some(number) = name.map(|name| self.number_of(name)) {
+        if let Some(number) = name.map(|name| self.names.number(name)) {
             set(record, "process", Value::Int(number as i64));
         }
         let field = |key: &str| record.get(key).filter(|value| !value.is_null());
@@ -96,19 +95,6 @@ impl Unnamed {
         set(record, "process", process);
         set(record, "f", f);
         Ok(())
-    }
-
-    /// The number of a process that has a name: that at its end if no other has it.
-    fn number_of(&mut self, name: &str) -> u64 {
-        if let Some(number) = self.numbers.get(name) {
-            return *number;
-        }
-        let digits = name.rsplit(|letter: char| !letter.is_ascii_digit()).next();
-        let own = digits.and_then(|digits| digits.parse::<u32>().ok()).map(u64::from);
-        let mut free = own.into_iter().chain(self.numbers.len() as u64..);
-        let number = free.find(|number| self.taken.insert(*number)).expect("numbers do not end");
-        self.numbers.insert(name.to_owned(), number);
-        number
     }
 
     /// The open invocation that a completion fits best, as a place in the list, and whether no other fits as well.

@@ -176,7 +176,10 @@ fn damage_is_reported_with_its_line() {
     assert_eq!(reason(&format!("\n{first}\n{{\"type\"")), "line 3, column 8: in this JSON, expected `:`");
     let cut = "line 1, column 15: in this EDN, the text ends inside a collection";
     assert_eq!(reason("{:type :invoke"), cut);
-    assert_eq!(reason("hello"), "line 1, column 1: neither a JSON nor an EDN history begins like this");
+    assert_eq!(
+        reason("hello"),
+        "line 1, column 1: this is no history: it is not JSON or EDN, and no line is an operation as Jepsen logs it"
+    );
     assert_eq!(reason("[1]"), "line 1, column 2: an operation must be a map");
     assert_eq!(reason("{}"), "line 1, column 1: an operation must have a `type`");
     assert_eq!(reason(r#"{"history":7}"#), "line 1, column 1: `history` must be a list of operations");
@@ -203,7 +206,7 @@ fn times_are_in_seconds_where_one_has_a_fraction() {
         ops(&times.map(line).join("\n")).iter().map(|op| op.time_ns).collect::<Vec<_>>()
     };
     assert_eq!(times(["7", "-1", "1.25e9", "null"]), [7, 7, 1_250_000_000, 1_250_000_000]);
-    assert_eq!(times(["0", "0.25", "1.0", "\"2026\""]), [0, 250_000_000, 1_000_000_000, 1_000_000_000]);
+    assert_eq!(times(["0", "0.25", "1.0", "\"soon\""]), [0, 250_000_000, 1_000_000_000, 1_000_000_000]);
     assert_eq!(
         times(["0.5", "1e300", "8e18", "8e18"]),
         [0, 0, 8_000_000_000_000_000_000, 8_000_000_000_000_000_000]
@@ -212,6 +215,17 @@ fn times_are_in_seconds_where_one_has_a_fraction() {
         times(["1520.25", "5e6", "4999999999.5", "5e9"])[1..],
         [5_000_000, 4_999_999_999, 5_000_000_000]
     );
+    assert_eq!(
+        times(["\"0\"", "\"0.25\"", "\" 1 \"", "\"\""])[1..],
+        [250_000_000, 1_000_000_000, 1_000_000_000]
+    );
+    let dates = [
+        "\"2026-01-01T00:00:00Z\"",
+        "\"2026-01-01T01:00:00.5+01:00\"",
+        "\"2026-01-01 00:00:01,250\"",
+        "null",
+    ];
+    assert_eq!(times(dates), [0, 500_000_000, 1_250_000_000, 1_250_000_000]);
     let epoch = times(["1735026000", "1735026000.12", "1735026000.13", "1735026001.0"]);
     assert_eq!(epoch[1..], [1_735_026_000_120_000_000, 1_735_026_000_130_000_000, 1_735_026_001_000_000_000]);
 }
@@ -247,7 +261,6 @@ fn files_that_hold_no_text_are_called_what_they_are() {
         let error = read(&[begin.as_bytes(), b"\xff\xff"].concat()).unwrap_err();
         assert!(error.contains(told), "{error}");
     }
-    assert!(read(b"0\t:invoke\t:write\t3\n").unwrap_err().contains("name its history.edn"));
 }
 
 #[test]

@@ -3,16 +3,38 @@
 use std::borrow::Cow;
 
 use super::ParseError;
+use crate::input::memory;
+
+/// A value in a file is checked against the memory limit after this many bytes of it.
+const CHECK_INTERVAL_BYTES: usize = 1 << 18;
 
 pub(super) struct Cursor<'t> {
     pub text: &'t str,
     /// Bytes read so far; always at a character boundary.
     pub at: usize,
+    /// Where the memory limit is checked next.
+    next_check: usize,
 }
 
 impl<'t> Cursor<'t> {
     pub fn new(text: &'t str) -> Cursor<'t> {
-        Cursor { text, at: 0 }
+        Cursor { text, at: 0, next_check: usize::MAX }
+    }
+
+    /// A cursor in a piece of a file, where a value may be of any size.
+    pub fn in_file(text: &'t str, at: usize) -> Cursor<'t> {
+        Cursor { text, at, next_check: at + CHECK_INTERVAL_BYTES }
+    }
+
+    /// Fails if what was parsed of a file has reached the memory limit.
+    pub fn ensure_room(&mut self) -> Result<(), ParseError> {
+        if self.at < self.next_check {
+            return Ok(());
+        }
+        // An error at the end of the text would only ask for more text.
+        let offset = self.text.floor_char_boundary(self.at - 1);
+        self.next_check = self.at + CHECK_INTERVAL_BYTES;
+        memory::ensure_room(0).map_err(|error| ParseError { offset, reason: error.to_string() })
     }
 
     pub fn peek(&self) -> Option<u8> {

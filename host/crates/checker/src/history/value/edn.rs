@@ -19,14 +19,14 @@ pub(super) fn parse(text: &str) -> Result<Value, ParseError> {
 
 /// The value that begins at a place, and where it ends.
 pub(in super::super) fn value_at(text: &str, at: usize) -> Result<(Value, usize), ParseError> {
-    let mut parser = Parser { cursor: Cursor { text, at } };
+    let mut parser = Parser { cursor: Cursor::in_file(text, at) };
     let value = parser.value(0)?;
     Ok((value, parser.cursor.at))
 }
 
 /// Where the next token begins, at or after a place.
 pub(in super::super) fn token_at(text: &str, at: usize) -> Result<usize, ParseError> {
-    let mut parser = Parser { cursor: Cursor { text, at } };
+    let mut parser = Parser { cursor: Cursor::in_file(text, at) };
     parser.peek_token(0)?;
     Ok(parser.cursor.at)
 }
@@ -38,6 +38,7 @@ struct Parser<'t> {
 impl<'t> Parser<'t> {
     /// `depth` counts everything that recurses: collections, tags and discarded values.
     fn value(&mut self, depth: usize) -> Result<Value, ParseError> {
+        self.cursor.ensure_room()?;
         if depth > MAX_DEPTH {
             return Err(self.cursor.error("nested too deeply"));
         }

@@ -25,14 +25,14 @@ pub(super) fn parse(text: &str, sharing: Option<&mut Sharing>) -> Result<Value, 
 
 /// The value that begins at a place, and where it ends.
 pub(in super::super) fn value_at(text: &str, at: usize) -> Result<(Value, usize), ParseError> {
-    let mut parser = Parser { cursor: Cursor { text, at }, sharing: None };
+    let mut parser = Parser { cursor: Cursor::in_file(text, at), sharing: None };
     let value = parser.value(0)?;
     Ok((value, parser.cursor.at))
 }
 
 /// Where the next token begins, at or after a place.
 pub(in super::super) fn token_at(text: &str, at: usize) -> usize {
-    let mut parser = Parser { cursor: Cursor { text, at }, sharing: None };
+    let mut parser = Parser { cursor: Cursor::in_file(text, at), sharing: None };
     parser.peek_token();
     parser.cursor.at
 }
@@ -44,6 +44,7 @@ struct Parser<'t, 's> {
 
 impl Parser<'_, '_> {
     fn value(&mut self, depth: usize) -> Result<Value, ParseError> {
+        self.cursor.ensure_room()?;
         match self.peek_token() {
             None => Err(self.cursor.error("the text ends where a value should be")),
             Some(b'[' | b'{') if depth == MAX_DEPTH => Err(self.cursor.error("nested too deeply")),
