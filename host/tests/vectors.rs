@@ -38,7 +38,9 @@ fn txn_list_append_is_judged_as_by_elle() {
 
 #[test]
 fn txn_rw_register_is_judged_as_by_elle() {
-    agree("txn-rw-register", &[], |recorded| txn::differences(recorded, rw_register::check));
+    agree("txn-rw-register", txn::REGISTER_DEVIATIONS, |recorded| {
+        txn::differences(recorded, rw_register::check)
+    });
 }
 
 #[test]

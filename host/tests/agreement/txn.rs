@@ -25,12 +25,23 @@ const NAMED_OTHERWISE: &[(&str, &str)] = &[
     ("rw-lost-update-077", "Elle overlooks a G-single-item-realtime beside the G2-item"),
 ];
 
-/// Where we disagree on purpose about the verdict.
-pub const DEVIATIONS: &[Deviation] = &[(
-    "la-hand-179",
-    "Elle's assertion fails on a read of an element that nobody appended, and the verdict is unknown. That is proof enough: \
+/// Why we find more cases of `internal` than the version of Elle that labelled the vectors.
+const NULL_THEN_VALUE: &str =
+    "a transaction reads null and then a value from one key, which is `internal` since Elle 0.2.7";
+
+/// Where we disagree on purpose about lists.
+pub const DEVIATIONS: &[Deviation] = &[
+    (
+        "la-hand-179",
+        "Elle's assertion fails on a read of an element that nobody appended, and the verdict is unknown. That is proof enough: \
      invalid, as `unwritten-read`.",
-)];
+    ),
+    ("la-iso-rc-127", NULL_THEN_VALUE),
+];
+
+/// Where we disagree on purpose about registers. Only the first changes a verdict.
+pub const REGISTER_DEVIATIONS: &[Deviation] =
+    &[("rw-internal-065", NULL_THEN_VALUE), ("rw-iso-rc-203", NULL_THEN_VALUE)];
 
 /// What differs between Elle's results and those of one of our two checkers.
 pub fn differences(recorded: &Recorded, check: fn(&History, &Options) -> TxnResult) -> Vec<String> {

@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 
 use super::verdict::{Explain, Finding, Unjudgeable, keep_first};
 use super::{Checked, Valid};
-use crate::history::{History, Op, Process, Value};
+use crate::history::{History, Value};
 
 /// How many findings of each sort are kept; `results` has the rest.
 const TOLD: usize = 1000;
@@ -53,8 +53,9 @@ pub fn check(history: &History, judge: impl Fn(&History) -> Checked) -> Independ
         unjudged,
         warnings: Vec::new(),
     };
-    for (number, key) in keys.names.iter().enumerate() {
-        let of_key = judge(&keys.history_of(history, number));
+    let mut names = keys.names.iter();
+    history.for_each_part(keys.ops, without_key, |part| {
+        let (key, of_key) = (names.next().expect("each part has a key"), judge(part));
         result.valid = result.valid.max(of_key.valid);
         if of_key.valid == Valid::False {
             result.failures.push((*key).clone());
@@ -64,7 +65,7 @@ pub fn check(history: &History, judge: impl Fn(&History) -> Checked) -> Independ
         result.unjudged.extend(told(&of_key.unjudged));
         result.warnings.extend(told(&of_key.warnings));
         result.results.push(((*key).clone(), of_key.result));
-    }
+    });
     for findings in [&mut result.violations, &mut result.unjudged, &mut result.warnings] {
         findings.sort_by_key(|finding| finding.op_index.unwrap_or(usize::MAX));
         keep_first(findings, TOLD);
@@ -84,15 +85,15 @@ fn of(key: &Value, finding: &Finding) -> Finding {
 
 struct Keys<'h> {
     names: Vec<&'h Value>,
-    /// By operation, the number of its key.
-    of: Vec<Option<usize>>,
+    /// For each key the indices of its records, in order.
+    ops: Vec<Vec<usize>>,
     /// The invocations without a key.
     strays: Vec<Unjudgeable>,
 }
 
 impl<'h> Keys<'h> {
     fn of(history: &'h History) -> Keys<'h> {
-        let mut keys = Keys { names: Vec::new(), of: vec![None; history.ops().len()], strays: Vec::new() };
+        let mut keys = Keys { names: Vec::new(), ops: Vec::new(), strays: Vec::new() };
         let mut number_of: HashMap<&Value, usize> = HashMap::new();
         for invocation in history.invocations() {
             let Some([key, _]) = invocation.value.as_list() else {
@@ -102,33 +103,13 @@ impl<'h> Keys<'h> {
             };
             let number = *number_of.entry(key).or_insert_with(|| {
                 keys.names.push(key);
+                keys.ops.push(Vec::new());
                 keys.names.len() - 1
             });
-            let completion = history.completion_of(invocation.index).map(|completion| completion.index);
-            for index in [Some(invocation.index), completion].into_iter().flatten() {
-                keys.of[index] = Some(number);
-            }
+            keys.ops[number].extend([invocation.index].into_iter().chain(history.partner(invocation.index)));
         }
+        keys.ops.iter_mut().for_each(|ops| ops.sort_unstable());
         keys
-    }
-
-    /// One key's operations without their key. The others stay in their places, as records that are no client's, so that
-    /// indices mean the same.
-    fn history_of(&self, history: &History, number: usize) -> History {
-        let part = |op: &Op| match self.of[op.index] == Some(number) {
-            true => Op { value: without_key(&op.value), ..op.clone() },
-            false => Op {
-                process: Process::Nemesis,
-                value: Value::Null,
-                error: None,
-                exception: None,
-                f: op.f.clone(),
-                ..*op
-            },
-        };
-        history
-            .derive(history.ops().iter().map(part).collect())
-            .expect("a client's operations stay as they were, or none of a pair does")
     }
 }
 
@@ -190,6 +171,38 @@ mod tests {
             (&true.into(), &serde_json::json!(["b"]))
         );
         assert_eq!(json.pointer(finding.evidence.as_ref().unwrap()).unwrap()["op"]["index"], 5);
+    }
+
+    #[test]
+    fn a_key_s_checker_walks_only_through_that_key_s_operations() {
+        let lines: Vec<String> =
+            (0..200).map(|n| format!("0 {} write [{},1]", ["invoke", "ok"][n % 2], n / 2)).collect();
+        let history = written(&lines.iter().map(String::as_str).collect::<Vec<_>>());
+        let result = check(&history, |part| {
+            let indices: Vec<usize> = part.client_ops().map(|op| op.index).collect();
+            assert_eq!((part.part(), indices.len()), (Some(&indices[..]), 2));
+            assert_eq!(part.ops().iter().filter(|op| op.f == "write").count(), 2);
+            Checked::found(Vec::new())
+        });
+        assert_eq!(result.results.len(), 100);
+    }
+
+    #[test]
+    fn a_cycle_within_one_key_names_the_operations_of_the_whole_history() {
+        let checked = judged(
+            "list-append",
+            &[
+                r#"0 invoke txn ["a",[["append",1,1]]]"#,
+                r#"0 ok txn ["a",[["append",1,1]]]"#,
+                r#"0 invoke txn ["b",[["append",1,1]]]"#,
+                r#"0 ok txn ["b",[["append",1,1]]]"#,
+                r#"1 invoke txn ["b",[["r",1,null]]]"#,
+                r#"1 ok txn ["b",[["r",1,null]]]"#,
+            ],
+        );
+        let mut ops: Vec<usize> = checked.violations[0].involved.iter().map(|part| part.op_index).collect();
+        ops.sort_unstable();
+        assert_eq!((checked.valid, ops), (Valid::False, vec![3, 5]));
     }
 
     #[test]

@@ -171,7 +171,7 @@ impl<'h> Reader<'h> {
     fn record(&mut self, op: &'h Op) -> Result<Record<'h>, String> {
         let mut record = Record { op, sends: ByKey::new(), polls: ByKey::new() };
         let steps = match &op.value {
-            Value::Null => &[],
+            Value::Null if op.kind != Kind::Ok => &[],
             value => value.as_list().ok_or("the value must be a list of sends and polls")?,
         };
         for step in steps {
@@ -180,6 +180,11 @@ impl<'h> Reader<'h> {
                     let key = self.key(key);
                     let placed = self.sent(key, sent)?;
                     under(&mut record.sends, key).push(placed);
+                }
+                [f] if f.as_str() == Some("poll") && op.kind == Kind::Ok => {
+                    let reason = "this poll succeeded, but its result was not recorded; Maelstrom 0.2.3 writes the \
+                                  results of its final polls only to history.txt";
+                    return Err(reason.to_owned());
                 }
                 [f] if f.as_str() == Some("poll") => {}
                 [f, polled] if f.as_str() == Some("poll") => self.polled(polled, &mut record.polls)?,

@@ -26,7 +26,6 @@ use crate::checker::cycles::existence::REQUIREMENTS;
 use crate::checker::cycles::graph::GraphBuilder;
 use crate::checker::cycles::isolation::{AnomalySet, Strength};
 use crate::checker::cycles::model::{Model, UnknownModel, boundary, forbidden_by, ruled_out_by};
-use crate::checker::cycles::search::find_cycles;
 use crate::history::History;
 use phenomena::Cases;
 
@@ -70,6 +69,11 @@ impl Options {
     /// The models alone.
     pub fn of(consistency_models: Vec<Model>) -> Options {
         Options { consistency_models, anomalies: AnomalySet::default(), registers: Assumptions::default() }
+    }
+
+    /// Whether no history of transactions can violate these options.
+    pub fn forbids_nothing(&self) -> bool {
+        self.forbidden() == AnomalySet::default()
     }
 
     /// Everything that must not occur.
@@ -174,6 +178,7 @@ impl TxnResult {
     /// Keeps what the models forbid of the anomalies found, and what leaves the question open.
     fn of(anomalies: Anomalies, forbidden: AnomalySet, history: &History) -> TxnResult {
         let present = anomalies.kinds();
+        let warnings = anomalies.permitted_contradictions(forbidden, history);
         let Anomalies { found: mut reported, others } = anomalies;
         reported.retain(|anomaly, _| forbidden.contains(*anomaly) || anomaly.is_inconclusive());
         let named = reported.keys().copied().filter(|anomaly| !anomaly.is_cycle_exists()).collect();
@@ -203,7 +208,7 @@ impl TxnResult {
             others: others.into_iter().filter(|(anomaly, _)| forbidden.contains(*anomaly)).collect(),
             findings: Vec::new(),
             unjudged: Vec::new(),
-            warnings: Vec::new(),
+            warnings,
         };
         if forbidden == AnomalySet::default() {
             let text = "the consistency models that were asked for forbid nothing that transactions can show, so nothing was judged";
@@ -267,6 +272,21 @@ impl Anomalies {
         self.found.keys().copied().collect()
     }
 
+    /// Warnings about transactions that contradict themselves, where the models do not forbid it. Elle says nothing then.
+    fn permitted_contradictions(&self, forbidden: AnomalySet, history: &History) -> Vec<Finding> {
+        let permitted =
+            [Anomaly::Internal, Anomaly::FutureRead].into_iter().filter(|kind| !forbidden.contains(*kind));
+        let warning = |kind: Anomaly| {
+            let (first, others) = self.found.get(&kind)?.split_first()?;
+            let finding = first.finding(kind, history);
+            let text = format!("{}; the requested consistency models do not check for this", finding.text);
+            // Below repeatable read, a second read may really differ from the first.
+            let is_strict = forbidden.contains(Anomaly::G2Item);
+            Some(Finding { text, others: others.len(), is_strict, ..finding })
+        };
+        permitted.filter_map(warning).collect()
+    }
+
     /// Adds process or real-time order to the data dependencies if a forbidden class needs it, and searches for cycles.
     /// `is_linked` says that data dependencies were found, even if only from transactions to themselves.
     fn add_cycles(
@@ -280,7 +300,7 @@ impl Anomalies {
         if dependencies.is_empty() && !is_linked {
             self.add(Anomaly::EmptyTransactionGraph, Evidence::EmptyGraph);
         }
-        let found = find_cycles(&dependencies.build(), explainer.naming());
+        let found = dependencies.find_cycles(explainer.naming());
         for cycle in found.cycles {
             self.add(cycle.anomaly, Evidence::Cycle(explain_cycle(cycle, explainer)));
         }
@@ -302,7 +322,7 @@ impl Anomalies {
     ) {
         add_order(&mut dependencies, forbidden);
         let known = self.kinds();
-        let found = find_cycles(&dependencies.build(), explainer.naming());
+        let found = dependencies.find_cycles(explainer.naming());
         for mut cycle in found.cycles.into_iter().filter(|cycle| !known.contains(cycle.anomaly)) {
             cycle.anomaly = cycle.anomaly.by_predicate();
             self.add(cycle.anomaly, Evidence::Cycle(explain_cycle(cycle, explainer)));

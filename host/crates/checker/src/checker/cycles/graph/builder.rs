@@ -3,6 +3,7 @@
 use rustc_hash::FxHashMap;
 
 use super::{Dependency, Edge, Graph, PASSAGE, Relations};
+use crate::checker::cycles::search::{Found, Naming, find_cycles};
 use crate::history::{History, Kind, Op, Process};
 
 /// Collects dependencies between the operations of one history.
@@ -145,6 +146,25 @@ impl<'h> GraphBuilder<'h> {
             self.push(previous, moment, PASSAGE);
         }
         moment
+    }
+
+    /// Searches all that was added for cycles. For a part of a history, the graph has nodes only for that part.
+    pub(crate) fn find_cycles(mut self, naming: Naming) -> Found {
+        let Some(part) = self.history.part() else { return find_cycles(&self.build(), naming) };
+        let others = self.history.len() - part.len();
+        let node = |index: u32| {
+            part.binary_search(&(index as usize)).unwrap_or_else(|_| index as usize - others) as u32
+        };
+        for edge in &mut self.edges {
+            (edge.from, edge.to) = (node(edge.from), node(edge.to));
+        }
+        let mut found =
+            find_cycles(&Graph::from_edges(self.node_count - others, part.len(), self.edges), naming);
+        let in_cycles = found.cycles.iter_mut().flat_map(|cycle| &mut cycle.ops);
+        in_cycles
+            .chain(found.existing.iter_mut().flat_map(|cycle| &mut cycle.scc))
+            .for_each(|op| *op = part[*op]);
+        found
     }
 
     /// The graph of all that was added.

@@ -366,3 +366,10 @@ fn an_answer_without_the_steps_that_were_asked_is_a_warning_that_counts_when_str
         assert!(warning.is_strict && warning.text.ends_with(told), "{}", warning.text);
     }
 }
+
+#[test]
+fn a_read_of_null_binds_the_rest_of_its_transaction() {
+    let found = |reads| List.found(&[(0, 10, 0, "ok", reads), (1, 9, 1, "ok", "append 1 1")], "read-atomic");
+    assert_eq!(found("r 1 null; r 1 [1]"), "internal");
+    assert_eq!(found("r 1 null; r 1 []"), "");
+}

@@ -136,10 +136,10 @@ impl Known {
         }
     }
 
-    /// Whether a read may show this. Elle lets anything follow a `null`.
+    /// Whether a read may show this.
     fn allows(&self, seen: Seen, shown: &[Version]) -> bool {
         match self {
-            Known::Nothing => true,
+            Known::Nothing => shown.is_empty(),
             Known::Whole(versions) => seen != Seen::Nothing && versions == shown,
             Known::Ending(versions) => shown.ends_with(versions),
         }
@@ -148,7 +148,7 @@ impl Known {
     /// In Elle's notation, and in words.
     fn told(&self, transactions: &Transactions) -> (Value, String) {
         let (unknown, versions): (&[&str], &[Version]) = match self {
-            Known::Nothing => (&[], &[]),
+            Known::Nothing => return (Value::Null, "null".to_owned()),
             Known::Whole(versions) => (&[], versions),
             Known::Ending(versions) => (&["..."], versions),
         };

@@ -1,6 +1,7 @@
 //! Transactions that write and read registers (spec §9.10, §13.4). A read shows only one version, so little is known of
 //! the order of versions: the initial state came first, and the rest is what may be [assumed](super::Assumptions).
 
+mod stale;
 mod versions;
 
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -27,7 +28,7 @@ pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
     let forbidden = options.forbidden();
     let (mut transactions, mut obstacles) = Transactions::read(history, Shape::Register);
     let (is_whole, altered) = (obstacles.is_empty(), transactions.altered());
-    let (attempts, _) = transactions.attempts();
+    let (attempts, repeated) = transactions.attempts();
     let mut externals = Externals::of(&transactions);
     let ambiguous = ambiguous_keys(&transactions, &externals, &mut obstacles);
     if !ambiguous.is_empty() {
@@ -45,6 +46,12 @@ pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
     let (dependencies, is_linked) = registers.dependencies();
     anomalies.add_cycles(dependencies, is_linked, forbidden, &registers);
     let mut result = TxnResult::of(anomalies, forbidden, history).beside(obstacles, history);
+    let misses_stale_reads =
+        forbidden.contains(Anomaly::GSingleItemRealtime) && !options.registers.are_linearizable;
+    if misses_stale_reads && result.valid != Valid::False {
+        let repeated = repeated.into_iter().map(|(key, _)| key).collect();
+        result.warnings.extend(stale::warning(&transactions, &externals, &repeated));
+    }
     if is_whole {
         result.warnings.extend(unwritten_reads(&transactions, &attempts));
         result.warnings.extend(future_reads(&transactions));
@@ -170,22 +177,20 @@ fn future_reads(transactions: &Transactions) -> Vec<Finding> {
 /// Committed transactions with a read that contradicts their own earlier reads and writes; the first such read each.
 fn internal_contradictions(transactions: &Transactions) -> Vec<Case> {
     let contradiction = |micro_ops: &[MicroOp], op: usize| {
-        let mut known: FxHashMap<Key, Version> = FxHashMap::default();
+        let mut known: FxHashMap<Key, Option<Version>> = FxHashMap::default();
         for micro_op in micro_ops {
             let seen = match micro_op.action {
                 Action::Write(version) => Some(version).filter(|_| !transactions.value(version).is_null()),
                 Action::Read(seen) => transactions.elements(seen).first().copied(),
             };
-            let before = known.get(&micro_op.key).copied();
-            if let (Action::Read(_), Some(expected), true) = (micro_op.action, before, before != seen) {
-                let expected = transactions.value(expected).clone();
+            let before = known.insert(micro_op.key, seen);
+            if let (Action::Read(_), Some(expected)) =
+                (micro_op.action, before.filter(|before| *before != seen))
+            {
+                let expected = expected.map_or(Value::Null, |version| transactions.value(version).clone());
                 let should = expected.told().to_string();
                 return Some(phenomena::internal(transactions, op, *micro_op, expected, &should));
             }
-            match seen {
-                Some(version) => known.insert(micro_op.key, version),
-                None => known.remove(&micro_op.key),
-            };
         }
         None
     };

@@ -269,3 +269,36 @@ fn reads_that_never_find_what_was_written_judge_nothing() {
     assert!(!is_doubted(&[write, (2, 3, 1, "ok", "r 1 null"), (4, 5, 1, "ok", "r 1 1")]), "one has");
     assert!(!is_doubted(&[(0, 4, 0, "ok", "w 1 1"), (2, 3, 1, "ok", "r 1 null")]), "it need not");
 }
+
+#[test]
+fn a_read_of_null_binds_the_rest_of_its_transaction() {
+    let lines: &[Line] = &[(0, 10, 0, "ok", "r 6 null; r 6 40"), (1, 9, 1, "ok", "w 6 40")];
+    assert_eq!(Register.found(lines, "strict-serializable"), "internal");
+    assert_eq!(Register.found(&[(0, 10, 0, "ok", "r 6 null; r 6 null"), lines[1]], "serializable"), "");
+}
+
+#[test]
+fn an_internal_anomaly_that_the_model_ignores_is_a_warning() {
+    let lines: &[Line] = &[(0, 1, 0, "ok", "w 1 1"), (2, 3, 1, "ok", "r 1 1; w 2 9; r 2 null")];
+    for (model, is_strict) in [("read-committed", false), ("repeatable-read", true)] {
+        let result = Register.judge(lines, model);
+        let warnings: Vec<_> =
+            result.warnings.iter().map(|warning| (warning.kind, warning.is_strict)).collect();
+        assert_eq!((result.valid, warnings), (Valid::True, vec![(Anomaly::Internal, is_strict)]));
+    }
+}
+
+#[test]
+fn a_read_of_an_overwritten_value_is_a_warning_where_real_time_counts() {
+    let stale_ops = |lines: &[Line], model: &str| {
+        let result = Register.judge(lines, model);
+        assert_eq!(result.valid, Valid::True);
+        result.warnings.iter().filter_map(|warning| warning.op_index).collect::<Vec<_>>()
+    };
+    let [first, second, read]: [Line; 3] =
+        [(0, 1, 0, "ok", "w 1 1"), (2, 3, 1, "ok", "w 1 2"), (4, 5, 2, "ok", "r 1 1")];
+    assert_eq!(stale_ops(&[first, second, read], "strict-serializable"), [5]);
+    assert_eq!(stale_ops(&[first, second, read], "serializable"), [0; 0]);
+    assert_eq!(stale_ops(&[first, (2, 6, 1, "ok", "w 1 2"), read], "strict-serializable"), [0; 0]);
+    assert_eq!(stale_ops(&[first, second, (4, 5, 2, "ok", "w 1 1")], "strict-serializable"), [0; 0]);
+}

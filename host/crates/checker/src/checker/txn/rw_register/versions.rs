@@ -178,7 +178,9 @@ impl Source {
         match self {
             Source::WritesFollowReads => within_transactions(transactions, externals),
             Source::Sequential => along_processes(transactions, externals),
-            Source::Linearizable => in_real_time(transactions, externals),
+            Source::Linearizable => {
+                in_real_time(transactions, externals).iter().map(|step| (step.before, step.after)).collect()
+            }
         }
     }
 }
@@ -286,9 +288,18 @@ fn along_processes(transactions: &Transactions, externals: &Externals) -> Vec<(S
     order
 }
 
+/// Two states of a key: one transaction ended with the first before another began that has the second.
+pub(super) struct Succession {
+    pub before: State,
+    pub after: State,
+    /// The completions of the two transactions.
+    pub earlier_op: usize,
+    pub later_op: usize,
+}
+
 /// Each transaction that touched a key comes after those that had ended when it began, but for those that another of them
 /// had already followed.
-fn in_real_time(transactions: &Transactions, externals: &Externals) -> Vec<(State, State)> {
+pub(super) fn in_real_time(transactions: &Transactions, externals: &Externals) -> Vec<Succession> {
     let mut order = Vec::new();
     // Completions with the state that each left.
     type Ended = Vec<(usize, State)>;
@@ -304,7 +315,12 @@ fn in_real_time(transactions: &Transactions, externals: &Externals) -> Vec<(Stat
             continue;
         }
         for (touch, before) in open.remove(&op.index).unwrap_or_default() {
-            order.extend(before.iter().map(|(_, last)| (*last, touch.first)));
+            order.extend(before.iter().map(|&(earlier_op, before)| Succession {
+                before,
+                after: touch.first,
+                earlier_op,
+                later_op: op.index,
+            }));
             if op.kind == Kind::Ok {
                 let ended = ended.entry(touch.key).or_default();
                 ended.retain(|earlier| !before.contains(earlier));

@@ -1,0 +1,54 @@
+//! Stale reads that the dependency graph misses. Blind writes have no known order unless keys are assumed to be
+//! linearizable, so Elle lets a read of an overwritten value pass even under strict serializability, which implies
+//! that assumption.
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::super::transaction::{Key, Transactions, Version};
+use super::versions::{Externals, Succession, in_real_time};
+use crate::checker::Anomaly;
+use crate::checker::cycles::evidence::named;
+use crate::checker::cycles::graph::Graph;
+use crate::checker::verdict::Finding;
+
+/// A warning if real time orders the versions of some key in a cycle. `ambiguous` keys had a value written twice.
+pub(super) fn warning(
+    transactions: &Transactions,
+    externals: &Externals,
+    ambiguous: &FxHashSet<Key>,
+) -> Option<Finding> {
+    let count = transactions.version_count();
+    let mut successions = in_real_time(transactions, externals);
+    // The graph already finds stale reads of the initial state.
+    successions.retain(|step| {
+        step.before != step.after
+            && (step.before.max(step.after) as usize) < count
+            && !ambiguous.contains(&transactions.key_of_version(step.after))
+    });
+    let pairs: Vec<(Version, Version)> = successions.iter().map(|step| (step.before, step.after)).collect();
+    let cycles = Graph::of_pairs(count, &pairs).components();
+    let step = closing(&successions, cycles.iter().min_by_key(|versions| versions.iter().min())?)?;
+    let (history, value) = (transactions.history, |version| transactions.value(version).told());
+    let text = format!(
+        "stale read: {} has {} in key {}, but {} had already completed with {}, which real time shows to be \
+         newer. The consistency model forbids this, but it counts only with --strict or --linearizable-keys",
+        named(history, step.later_op),
+        value(step.after),
+        transactions.key_value(transactions.key_of_version(step.after)).told(),
+        named(history, step.earlier_op),
+        value(step.before),
+    );
+    let finding = Finding::at(Anomaly::GSingleItemRealtime, &history.ops()[step.later_op], text)
+        .involving([(step.earlier_op, "newer value"), (step.later_op, "stale value")]);
+    Some(Finding { others: cycles.len() - 1, ..finding }.strictly())
+}
+
+/// The first succession that completes a cycle among these versions.
+fn closing<'s>(successions: &'s [Succession], versions: &[Version]) -> Option<&'s Succession> {
+    let node_of: FxHashMap<Version, u32> = versions.iter().copied().zip(0..).collect();
+    let pair = |step: &Succession| Some((*node_of.get(&step.before)?, *node_of.get(&step.after)?));
+    let (steps, pairs): (Vec<&Succession>, Vec<(u32, u32)>) =
+        successions.iter().filter_map(|step| Some((step, pair(step)?))).unzip();
+    let is_acyclic = |last: &usize| Graph::of_pairs(versions.len(), &pairs[..=*last]).components().is_empty();
+    steps.get((0..steps.len()).collect::<Vec<_>>().partition_point(is_acyclic)).copied()
+}
