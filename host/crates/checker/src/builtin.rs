@@ -4,6 +4,8 @@ use std::io::Read;
 
 use crate::checker::Checked;
 use crate::checker::catalog::{self, Options};
+use crate::checker::skipped::Vocabulary;
+use crate::checker::verdict::NO_RESULTS;
 use crate::error::Error;
 use crate::history::{History, Kind, Op, Recorded, is_transaction, read_histories};
 
@@ -59,7 +61,15 @@ impl Checker {
                 self.entry.telling.join("` or `")
             )));
         }
-        Ok(self.entry.check(history, &self.options))
+        if history.file_notes().lacks_results {
+            return Ok(Checked::inconclusive(NO_RESULTS));
+        }
+        let mut result = self.entry.check(history, &self.options);
+        result.allow_for_skipped(
+            history,
+            Vocabulary { operations: expected, has_keys: self.entry.has_keys(&self.options) },
+        );
+        Ok(result)
     }
 
     /// Reads one history in JSON or EDN, plain or compressed, and checks it. If the start of the history is missing,
@@ -77,7 +87,7 @@ impl Checker {
         if histories.next().transpose()?.is_some() {
             return Err(Error::MultipleHistories);
         }
-        if self.options.is_independent || self.entry.name == "g2" {
+        if self.entry.has_keys(&self.options) {
             recorded.history = recorded.history.keyed(&recorded.keys);
         } else if self.entry.has_one_object() && has_multiple_keys(&recorded) {
             return Err(Error::MultipleKeys);

@@ -56,6 +56,7 @@ checkers! {
     "comments" ["write": "read"] |history, _| comments::check(history);
     "counter" ["add": "read"] |history, _| counter_reads::check(history);
     "g2" [: "insert"] |history, _| phantoms::check(history);
+    "kv" ["put" "append": "get"] |history, _| linear::kv::check(history, &Budget::default());
     "list-append" [: "txn"] |history, options| txn::list_append::check(history, &options.txn);
     "long-fork" ["write": "txn" "read"] |history, _| txn::long_fork::check(history);
     "mutex" [: "acquire" "release"] |history, _| linear::check_one(history, &Object::Mutex, &Budget::default());
@@ -82,7 +83,12 @@ impl Checker {
 
     /// Whether it takes all operations for those on one object. The others know keys, or transactions.
     pub fn has_one_object(&self) -> bool {
-        !self.operations.contains(&"txn") && !["g2", "sequential"].contains(&self.name)
+        !self.operations.contains(&"txn") && !["g2", "kv", "sequential"].contains(&self.name)
+    }
+
+    /// Whether it expects each value as `[key, value]`.
+    pub fn has_keys(&self, options: &Options) -> bool {
+        options.is_independent || ["g2", "kv"].contains(&self.name)
     }
 
     /// Judges a history.

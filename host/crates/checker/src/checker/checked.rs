@@ -144,8 +144,6 @@ impl Checked {
         if lacks.beginning {
             let text = "the history begins in the middle of a run, and what was written before is unknown";
             self.leave_open(Anomaly::needs_all_writes, text);
-            let warnings = self.warnings.iter_mut().filter(|warning| warning.kind.needs_all_writes());
-            warnings.for_each(|warning| warning.is_strict = false);
             self.warnings.push(Finding::overall(Anomaly::CutHistory, text.to_owned()));
         }
         if lacks.pairs {
@@ -156,16 +154,26 @@ impl Checked {
 
     /// Takes violations back that may be none, for this reason.
     fn leave_open(&mut self, is_doubtful: fn(Anomaly) -> bool, why: &str) {
-        if self.violations.is_empty() {
-            return;
+        self.withdraw(|finding| is_doubtful(finding.kind).then(|| why.to_owned()));
+    }
+
+    /// Turns each violation for which `doubt` gives a reason into an open question. If none is left, the verdict is
+    /// unknown. A warning for which it gives a reason no longer counts under `--strict`.
+    pub fn withdraw(&mut self, doubt: impl Fn(&Finding) -> Option<String>) {
+        for warning in &mut self.warnings {
+            warning.is_strict = warning.is_strict && doubt(warning).is_none();
         }
-        for mut doubtful in self.violations.extract_if(.., |finding| is_doubtful(finding.kind)) {
-            doubtful.text = format!("{}; but {why}", doubtful.text.trim_end_matches('.'));
-            self.summary = None;
-            self.unjudged.push(doubtful);
+        for finding in std::mem::take(&mut self.violations) {
+            let Some(why) = doubt(&finding) else {
+                self.violations.push(finding);
+                continue;
+            };
+            let text = format!("{}; but {why}", finding.text.trim_end_matches('.'));
+            self.unjudged.push(Finding { text, ..finding });
+            (self.summary, self.valid) = (None, Valid::Unknown);
         }
-        if self.violations.is_empty() {
-            self.valid = Valid::Unknown;
+        if !self.violations.is_empty() {
+            self.valid = Valid::False;
         }
     }
 

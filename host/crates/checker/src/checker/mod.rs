@@ -18,6 +18,9 @@
 //! | kafka | a polled message that nobody tried to send | unknown | invalid: `unwritten-read` |
 //! | kafka | errors, and polls that list a key without messages, a negative offset, or a malformed operation | unknown | invalid |
 //!
+//! One correction follows Elle 0.2.7 rather than the version that labelled the vectors: a transaction that reads `null`
+//! and then a value from one key has the anomaly `internal`.
+//!
 //! Two more differences do not affect the verdict:
 //!
 //! | Checker | Difference |
@@ -45,6 +48,7 @@ pub mod queue;
 pub mod sequential;
 pub mod set;
 pub mod set_full;
+pub mod skipped;
 pub mod stats;
 #[cfg(test)]
 mod twins;

@@ -141,6 +141,9 @@ impl fmt::Display for Problem {
 /// Why a history without clients proves nothing.
 pub const NO_CLIENTS: &str = "no client did anything, so nothing was judged";
 
+/// Why a history whose reads have no results proves nothing.
+pub const NO_RESULTS: &str = "no successful read has a `value` field; put each read's result there";
+
 /// Bytes of a finding. What they quote is short already; this is for those that quote many things.
 const MAX_TEXT_BYTES: usize = 8_000;
 

@@ -2,8 +2,9 @@
 //! return. What cannot matter to the verdict is left out here. A mutex is a register as well: to acquire it is to set it
 //! from free to held, to release it the opposite.
 
-use std::collections::{HashMap, HashSet};
+use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::prefixes::{Prefixes, SuffixId};
 use crate::checker::verdict::Unjudgeable;
 use crate::history::{History, Kind, Op, Value};
 
@@ -41,6 +42,8 @@ pub(super) enum Effect {
         from: ValueId,
         to: ValueId,
     },
+    /// Appends to a string; see [`Calls::prefixes`].
+    Append(SuffixId),
 }
 
 impl Effect {
@@ -48,14 +51,14 @@ impl Effect {
     pub fn needs(self) -> Option<ValueId> {
         match self {
             Effect::Read(value) | Effect::Cas { from: value, .. } => Some(value),
-            Effect::Write(_) => None,
+            Effect::Write(_) | Effect::Append(_) => None,
         }
     }
 
-    /// What the register holds after the call, if the call can change it.
+    /// What the register holds after the call, if the call sets it.
     pub fn leaves(self) -> Option<ValueId> {
         match self {
-            Effect::Read(_) => None,
+            Effect::Read(_) | Effect::Append(_) => None,
             Effect::Write(value) | Effect::Cas { to: value, .. } => Some(value),
         }
     }
@@ -89,20 +92,39 @@ pub(super) struct Calls {
     pub slots: usize,
     /// What the value numbers stand for.
     pub values: Vec<Value>,
+    /// What they stand for instead, if calls append.
+    pub prefixes: Option<Prefixes>,
     /// Writes of unknown outcome that nobody has read, which are no calls here: index of the invocation, and what they leave.
     pub unread: Vec<(usize, ValueId)>,
     /// History indices of all `ok` completions on this key, reads of null included.
     pub oks: Vec<usize>,
+    /// History indices of the `fail` completions on this key.
+    pub failed: Vec<usize>,
     /// Why these are not calls on a register, if something in them is not.
     pub malformed: Option<Unjudgeable>,
 }
 
 impl Calls {
+    /// Puts calls on a timeline.
+    pub fn of(mut calls: Vec<Call>) -> Calls {
+        let mut timeline: Vec<(usize, Event)> = Vec::with_capacity(2 * calls.len());
+        for (id, call) in calls.iter().enumerate() {
+            timeline.push((call.invoked, Event::Invoke(id)));
+            timeline.extend(call.returned.map(|index| (index, Event::Return(id))));
+        }
+        timeline.sort_unstable_by_key(|(index, _)| *index);
+        let returns = timeline.iter().filter(|(_, event)| matches!(event, Event::Return(_)));
+        let oks = returns.map(|(index, _)| *index).collect();
+        let events: Vec<Event> = timeline.into_iter().map(|(_, event)| event).collect();
+        let slots = assign_slots(&mut calls, &events);
+        Calls { calls, events, slots, oks, ..Calls::default() }
+    }
+
     /// Sorts the operations of `history` by key, keys in order of appearance. Fails on an operation whose key cannot be
     /// determined.
     pub fn by_key(history: &History) -> Result<Vec<(Value, Calls)>, Unjudgeable> {
         let mut keys: Vec<(Value, Builder)> = Vec::new();
-        let mut place_of: HashMap<Value, usize> = HashMap::new();
+        let mut place_of: FxHashMap<Value, usize> = FxHashMap::default();
         let parts = parts_of(history);
         for invocation in history.invocations() {
             let (key, argument) = parts(invocation)?;
@@ -136,7 +158,7 @@ impl Calls {
         let mut is_obtainable = vec![false; self.values.len().max(1)];
         is_obtainable[INITIAL as usize] = true;
         // By the value that they wait for, what compare-and-sets would put there.
-        let mut waiting: HashMap<ValueId, Vec<ValueId>> = HashMap::new();
+        let mut waiting: FxHashMap<ValueId, Vec<ValueId>> = FxHashMap::default();
         for event in &self.events {
             let call = match *event {
                 Event::Invoke(id) => id,
@@ -214,7 +236,8 @@ struct Builder {
     object: Object,
     calls: Vec<Call>,
     oks: Vec<usize>,
-    ids: HashMap<Value, ValueId>,
+    failed: Vec<usize>,
+    ids: FxHashMap<Value, ValueId>,
     values: Vec<Value>,
     malformed: Option<Unjudgeable>,
 }
@@ -225,7 +248,7 @@ impl Builder {
             Object::Register(value) => value.clone(),
             Object::Mutex => Value::Name("free".into()),
         };
-        let ids = HashMap::from([(initial.clone(), INITIAL)]);
+        let ids = FxHashMap::from_iter([(initial.clone(), INITIAL)]);
         Builder { object, ids, values: vec![initial], ..Builder::default() }
     }
 
@@ -252,7 +275,8 @@ impl Builder {
         parts: impl Fn(&'h Op) -> Result<(&'h Value, &'h Value), Unjudgeable>,
     ) -> Result<(), Unjudgeable> {
         let completion = completion.filter(|op| op.kind != Kind::Info);
-        if completion.is_some_and(|op| op.kind == Kind::Fail) {
+        if let Some(failure) = completion.filter(|op| op.kind == Kind::Fail) {
+            self.failed.push(failure.index);
             return Ok(());
         }
         self.oks.extend(completion.map(|op| op.index));
@@ -311,24 +335,17 @@ impl Builder {
     fn finish(mut self) -> Calls {
         let unread = self.drop_useless();
         self.oks.sort_unstable();
-        let mut timeline: Vec<(usize, Event)> = Vec::with_capacity(2 * self.calls.len());
-        for (id, call) in self.calls.iter().enumerate() {
-            timeline.push((call.invoked, Event::Invoke(id)));
-            timeline.extend(call.returned.map(|index| (index, Event::Return(id))));
-        }
-        timeline.sort_unstable_by_key(|(index, _)| *index);
-        let events: Vec<Event> = timeline.into_iter().map(|(_, event)| event).collect();
-        let slots = assign_slots(&mut self.calls, &events);
-        let Builder { object, calls, values, oks, malformed, .. } = self;
-        Calls { object, calls, events, slots, values, unread, oks, malformed }
+        self.failed.sort_unstable();
+        let Builder { object, calls, values, oks, failed, malformed, .. } = self;
+        Calls { object, values, unread, oks, failed, malformed, ..Calls::of(calls) }
     }
 
     /// Drops the calls without a known outcome whose result no call could ever need: taking such a call to have
     /// never happened is always as good. Returns the writes among them.
     fn drop_useless(&mut self) -> Vec<(usize, ValueId)> {
         let certain = self.calls.iter().filter(|call| call.returned.is_some());
-        let mut needed: HashSet<ValueId> = certain.filter_map(|call| call.effect.needs()).collect();
-        let mut sources: HashMap<ValueId, Vec<ValueId>> = HashMap::new();
+        let mut needed: FxHashSet<ValueId> = certain.filter_map(|call| call.effect.needs()).collect();
+        let mut sources: FxHashMap<ValueId, Vec<ValueId>> = FxHashMap::default();
         for call in self.calls.iter().filter(|call| call.returned.is_none()) {
             if let Effect::Cas { from, to } = call.effect {
                 sources.entry(to).or_default().push(from);

@@ -1,7 +1,7 @@
 //! Writes that were acknowledged and that a later read knows nothing of: it returns `null`, or says that there is no such key.
 //! Maelstrom's checker lets both pass: `null` fits any state of its register, and what failed is left out (spec §9.7).
 
-use std::collections::{HashMap, HashSet};
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::Anomaly;
 use super::super::verdict::{Finding, at_time};
@@ -13,11 +13,11 @@ const NO_KEY: &str = "key-does-not-exist";
 
 /// The first such read, and how many others there are.
 pub(super) fn of(history: &History, parts: Parts) -> Option<Finding> {
-    let mut written: HashMap<&Value, &Op> = HashMap::new();
+    let mut written: FxHashMap<&Value, &Op> = FxHashMap::default();
     // Who writes `null` may read it.
-    let mut emptied = HashSet::new();
+    let mut emptied = FxHashSet::default();
     let (mut first, mut others) = (None, 0);
-    for op in history.ops() {
+    for op in history.client_ops() {
         let Ok((key, argument)) = parts(op) else { continue };
         match (op.kind, &*op.f) {
             (Kind::Invoke, f) if left_by(f, argument).is_some_and(Value::is_null) => _ = emptied.insert(key),

@@ -3,14 +3,16 @@
 //! is a local property (Herlihy & Wing 1990). So can a single register or mutex, as Knossos' models are.
 //!
 //! `calls` prepares one key's operations, `distinct` decides where every value is written once, `search` elsewhere; `report`
-//! says what was found in Maelstrom's terms. `object` judges whatever has a model.
+//! says what was found in Maelstrom's terms. `kv` adds appends. `object` judges whatever has a model.
 
 mod calls;
 mod detour;
 mod distinct;
 mod forgotten;
 mod frontier;
+pub mod kv;
 pub mod object;
+mod prefixes;
 mod report;
 mod search;
 mod set;
@@ -22,8 +24,8 @@ use std::time::Instant;
 use super::verdict::{Explain, Finding, Unjudgeable};
 use super::{Anomaly, Valid};
 use crate::history::{History, Value};
-use calls::Calls;
 pub use calls::Object;
+use calls::{Call, Calls};
 pub use report::{Configuration, Failure, Model, Transition};
 use search::Outcome;
 
@@ -87,6 +89,16 @@ impl Verdict {
             Verdict::Violated(_) => Valid::False,
             Verdict::Undecided { .. } => Valid::Unknown,
         }
+    }
+
+    fn malformed(error: &Unjudgeable) -> Verdict {
+        Verdict::Undecided { kind: error.kind, op: error.op, reason: error.to_string() }
+    }
+
+    fn gave_up(call: &Call, reason: &str) -> Verdict {
+        let op = call.returned.unwrap_or(call.invoked);
+        let reason = format!("the search gave up at operation {op}: {reason}");
+        Verdict::Undecided { kind: Anomaly::Undecided, op, reason }
     }
 
     fn violation(&self, key: &Value) -> Option<Finding> {
@@ -182,8 +194,7 @@ const CONFIGURATIONS_TO_EXPLAIN: u64 = 100_000;
 
 fn judge(history: &History, key: &Value, calls: &Calls, budget: &Budget) -> Verdict {
     if let Some(malformed) = &calls.malformed {
-        let Unjudgeable { kind, op, .. } = *malformed;
-        return Verdict::Undecided { kind, op, reason: malformed.to_string() };
+        return Verdict::malformed(malformed);
     }
     let impossible = match distinct::judge(calls) {
         Some(distinct::Verdict::Linearizable) => return Verdict::Linearizable,
@@ -199,10 +210,6 @@ fn judge(history: &History, key: &Value, calls: &Calls, budget: &Budget) -> Verd
         (Outcome::Stuck(stuck), _) => Verdict::Violated(Box::new(Failure::new(history, key, calls, &stuck))),
         (_, Some(call)) => Verdict::Violated(Box::new(Failure::impossible(history, key, calls, call))),
         (Outcome::Linearizable, None) => Verdict::Linearizable,
-        (Outcome::GaveUp { call, reason }, None) => {
-            let op = calls.calls[call].returned.unwrap_or(calls.calls[call].invoked);
-            let reason = format!("the search gave up at operation {op}: {reason}");
-            Verdict::Undecided { kind: Anomaly::Undecided, op, reason }
-        }
+        (Outcome::GaveUp { call, reason }, None) => Verdict::gave_up(&calls.calls[call], reason),
     }
 }

@@ -11,7 +11,7 @@ use super::calls::{Call, CallId, Calls, Effect, INITIAL, Object, ValueId, key_an
 use super::frontier::Config;
 use super::search::{Path, SHOWN, Stuck};
 use super::{LinearResult, Verdict};
-use crate::history::{History, Kind, Op, Value};
+use crate::history::{History, Op, Value};
 
 /// Why a key is not linearizable.
 #[derive(Clone, Debug, Serialize)]
@@ -153,13 +153,13 @@ impl<'a> Story<'a> {
     fn unwritten(&self, call: CallId, when: &str) -> Option<(Anomaly, String)> {
         let wanted = self.value(self.calls.calls[call].effect.needs()?);
         let parts = if self.key.is_null() { whole } else { key_and_rest };
-        let refused = self.history.ops().iter().find(|op| {
+        let refused = self.calls.failed.iter().map(|index| &self.history.ops()[*index]).find(|op| {
             let would_write = || {
                 parts(op)
                     .is_ok_and(|(key, argument)| key == self.key && left_by(&op.f, argument) == Some(wanted))
             };
             let began = || self.history.invocation_of(op.index).map(|began| began.index);
-            op.kind == Kind::Fail && would_write() && began() < Some(self.op(call).index)
+            would_write() && began() < Some(self.op(call).index)
         });
         let why = format!(", and no operation that may have happened{when} puts {} there", wanted.told());
         Some(match refused {
@@ -212,6 +212,7 @@ impl<'a> Story<'a> {
             Effect::Read(value) | Effect::Write(value) => {
                 format!("can't read {} from register {}", self.value(value).told(), state.told())
             }
+            Effect::Append(_) => "can't append".to_owned(),
         };
         let end = Transition { op: Some(self.op(stuck).clone()), model: Model::Msg(contradiction) };
         path.iter().map(step).chain([end]).collect()
@@ -269,6 +270,7 @@ impl<'a> Story<'a> {
             Effect::Cas { from, to } => {
                 format!("compare-and-set from {} to {}", self.value(from).told(), self.value(to).told())
             }
+            Effect::Append(_) => op.f.to_string(),
             Effect::Read(value) | Effect::Write(value) => format!("{} of {}", op.f, self.value(value).told()),
         }
     }

@@ -9,6 +9,7 @@
 //! * A call that may take effect, but need not, is never worse than one that must or one that did. Configurations
 //!   that are worse than another in this sense are dropped.
 //! * Of pending calls with the same effect, the one that returns first goes first.
+//! * An append is covered like a write, and is placed early only if some later read begins with the result.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
@@ -17,6 +18,7 @@ use super::Budget;
 use super::calls::{CallId, Calls, Effect, Event, INITIAL, ValueId};
 use super::detour::{Detour, Moment, NARROW, Trail};
 use super::frontier::{Config, Frontier};
+use super::prefixes::{SuffixId, UNOBSERVED};
 use super::set::SlotSet;
 
 /// How a search ended.
@@ -113,17 +115,37 @@ impl<'c> Search<'c> {
             }
             Some(Event::Return(id)) => *id,
         };
-        match self.step(call, &self.now.configs.clone()) {
+        if self.has_place_everywhere(call) {
+            if let Err(reason) = self.spend(self.now.configs.len(), 0) {
+                return Some(Outcome::GaveUp { call, reason });
+            }
+            let configs = std::mem::take(&mut self.now.configs);
+            self.now.configs = configs.into_iter().map(|config| self.returned(config, call)).collect();
+        } else if let Some(outcome) = self.place_returning(call) {
+            return Some(outcome);
+        }
+        self.retire(call);
+        self.now.at += 1;
+        None
+    }
+
+    /// Whether a call is already placed in all configurations, so that its return changes none.
+    fn has_place_everywhere(&self, id: CallId) -> bool {
+        let slot = self.calls.calls[id].slot;
+        self.now.configs.iter().all(|config| !config.owed.contains(slot) && !config.open.contains(slot))
+    }
+
+    /// Gives a returning call its place in every possible way; or says how the search ended.
+    fn place_returning(&mut self, call: CallId) -> Option<Outcome> {
+        let configs = std::mem::take(&mut self.now.configs);
+        match self.step(call, &configs) {
             Err(reason) => return Some(Outcome::GaveUp { call, reason }),
             Ok((next, states)) if next.is_empty() => {
-                let configs = self.now.configs.clone();
                 let paths = self.final_paths(&configs);
                 return Some(Outcome::Stuck(Stuck { call, configs, states, paths }));
             }
             Ok((next, _)) => self.now.configs = next,
         }
-        self.retire(call);
-        self.now.at += 1;
         None
     }
 
@@ -133,14 +155,14 @@ impl<'c> Search<'c> {
         let peers = pending.entry(call.effect).or_default();
         let order = |id: &CallId| (self.calls.calls[*id].returned.unwrap_or(usize::MAX), *id);
         peers.insert(peers.partition_point(|peer| order(peer) < order(&id)), id);
-        if matches!(call.effect, Effect::Write(_)) {
+        if matches!(call.effect, Effect::Write(_) | Effect::Append(_)) {
             pending_writes.insert(call.slot);
         }
         for config in configs {
             match call.effect {
                 Effect::Read(value) if value == config.state => continue,
                 Effect::Read(_) => {}
-                Effect::Write(_) | Effect::Cas { .. } => config.open.insert(call.slot),
+                Effect::Write(_) | Effect::Cas { .. } | Effect::Append(_) => config.open.insert(call.slot),
             }
             if call.returned.is_some() {
                 config.owed.insert(call.slot);
@@ -167,7 +189,7 @@ impl<'c> Search<'c> {
         configs: &[Config],
     ) -> Result<(Vec<Config>, Vec<ValueId>), &'static str> {
         let slot = self.calls.calls[returning].slot;
-        let is_write = matches!(self.calls.calls[returning].effect, Effect::Write(_));
+        let is_write = matches!(self.calls.calls[returning].effect, Effect::Write(_) | Effect::Append(_));
         let mut after = Frontier::new(self.width);
         let mut visited = Frontier::new(self.width);
         let mut unexplored: VecDeque<(Config, bool)> = VecDeque::new();
@@ -244,6 +266,7 @@ impl<'c> Search<'c> {
         match call.effect {
             Effect::Read(_) => {}
             Effect::Cas { to, .. } => next.state = to,
+            Effect::Append(suffix) => next.state = self.appended(config.state, suffix),
             Effect::Write(value) => {
                 next.state = value;
                 next.owed.subtract(&self.now.pending_writes);
@@ -279,7 +302,8 @@ impl<'c> Search<'c> {
         for (effect, peers) in &self.now.pending {
             let is_useful = match *effect {
                 Effect::Read(_) => false,
-                Effect::Write(value) => needed.contains(&value),
+                Effect::Write(value) => needed.contains(&value) || self.is_read_later(value),
+                Effect::Append(suffix) => self.is_read_later(self.appended(config.state, suffix)),
                 Effect::Cas { from, to } => {
                     from == config.state && (needed.contains(&to) || self.is_any_owed(config, peers))
                 }
@@ -289,6 +313,17 @@ impl<'c> Search<'c> {
             }
         }
         candidates
+    }
+
+    fn appended(&self, state: ValueId, suffix: SuffixId) -> ValueId {
+        self.calls.prefixes.as_ref().map_or(UNOBSERVED, |prefixes| prefixes.appended(state, suffix))
+    }
+
+    /// Whether appends could turn this state into the result of a read that has not returned yet.
+    fn is_read_later(&self, state: ValueId) -> bool {
+        let Some(prefixes) = &self.calls.prefixes else { return false };
+        let (Event::Invoke(id) | Event::Return(id)) = self.calls.events[self.now.at];
+        prefixes.is_read_from(state, self.calls.calls[id].returned.unwrap_or_default())
     }
 
     /// Of calls with the same effect only those that no other is as good as: the first to return, and if that one

@@ -1,0 +1,188 @@
+//! Linearizability of a key-value store with `get`, `put` and `append` on strings: the model of Porcupine's tests and
+//! of MIT's course 6.5840. Every key starts as the empty string, and a `get` of `null` means the same.
+//!
+//! A key without appends is a register. A key with appends goes through the same search, over [`Prefixes`].
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use super::calls::{Call, CallId, Calls, Effect, INITIAL, Object, ValueId, key_and_rest, whole};
+use super::prefixes::{Prefixes, UNOBSERVED};
+use super::search::{self, Outcome};
+use super::{Budget, Failure, LinearResult, Verdict};
+use crate::checker::Anomaly;
+use crate::checker::verdict::{Unjudgeable, at_time};
+use crate::history::{History, Kind, Op, Value};
+
+/// Checks a history of `get [k, v]`, `put [k, v]` and `append [k, v]`, or of one key with plain values. Failed
+/// operations never happened; those without a known outcome may take effect at any time after their invocation.
+pub fn check(history: &History, budget: &Budget) -> LinearResult {
+    let keys = match by_key(history) {
+        Ok(keys) => keys,
+        Err(error) => return LinearResult::unjudged(&error, history),
+    };
+    let results = keys.into_iter().map(|(key, accesses)| {
+        let verdict = check_key(history, key, &accesses, budget);
+        (key.clone(), verdict)
+    });
+    LinearResult::of(results.collect(), None, history)
+}
+
+/// An operation on one key that took effect, or may have.
+struct Access<'h> {
+    invocation: &'h Op,
+    /// Its `ok` completion.
+    completion: Option<&'h Op>,
+    /// What it wrote, appended or read.
+    value: &'h Value,
+}
+
+impl Access<'_> {
+    fn is(&self, f: &str) -> bool {
+        self.invocation.f == f
+    }
+
+    fn call(&self, effect: Effect) -> Call {
+        Call { effect, invoked: self.invocation.index, returned: self.completion.map(|op| op.index), slot: 0 }
+    }
+
+    fn text(&self) -> Result<Arc<str>, Unjudgeable> {
+        match self.value {
+            Value::Str(text) => Ok(text.clone()),
+            Value::Null if !self.is("append") => Ok("".into()),
+            other => {
+                let reason = format!("a key with appends holds strings, not {}", other.told());
+                Err(Unjudgeable::malformed(self.completion.unwrap_or(self.invocation), reason))
+            }
+        }
+    }
+}
+
+/// The operations of each key, keys in order of appearance.
+fn by_key(history: &History) -> Result<Vec<(&Value, Vec<Access<'_>>)>, Unjudgeable> {
+    let has_keys = history.invocations().any(|op| op.f == "get" && op.value.as_list().is_some())
+        || history.invocations().all(|op| op.value.as_list().is_some());
+    let parts = if has_keys { key_and_rest } else { whole };
+    let mut keys: Vec<(&Value, Vec<Access<'_>>)> = Vec::new();
+    let mut place_of: HashMap<&Value, usize> = HashMap::new();
+    for invocation in history.invocations() {
+        let completion = history.completion_of(invocation.index).filter(|op| op.kind != Kind::Info);
+        let is_get = invocation.f == "get";
+        if completion.map_or(is_get, |op| op.kind == Kind::Fail) {
+            continue;
+        }
+        let (key, mut value) = parts(invocation)?;
+        if let Some(result) = completion.filter(|op| is_get && !op.value.is_null()) {
+            value = parts(result)?.1;
+        }
+        let place = *place_of.entry(key).or_insert_with(|| {
+            keys.push((key, Vec::new()));
+            keys.len() - 1
+        });
+        keys[place].1.push(Access { invocation, completion, value });
+    }
+    Ok(keys)
+}
+
+fn check_key(history: &History, key: &Value, accesses: &[Access<'_>], budget: &Budget) -> Verdict {
+    if let Some(other) = accesses.iter().find(|access| !["get", "put", "append"].iter().any(|f| access.is(f)))
+    {
+        let reason = format!("a key-value store has no operation {}", other.invocation.f);
+        return Verdict::malformed(&Unjudgeable::malformed(other.invocation, reason));
+    }
+    if !accesses.iter().any(|access| access.is("append")) {
+        return super::judge(history, key, &register_calls(accesses), budget);
+    }
+    let calls = match string_calls(accesses) {
+        Ok(calls) => calls,
+        Err(error) => return Verdict::malformed(&error),
+    };
+    match search::search(&calls, None, budget).0 {
+        Outcome::Linearizable => Verdict::Linearizable,
+        Outcome::Stuck(stuck) => {
+            Verdict::Violated(Box::new(failure(history, key, accesses, &calls, stuck.call)))
+        }
+        Outcome::GaveUp { call, reason } => Verdict::gave_up(&calls.calls[call], reason),
+    }
+}
+
+fn register_calls(accesses: &[Access<'_>]) -> Calls {
+    let empty = Value::from("");
+    let mut values = vec![empty.clone()];
+    let mut ids: HashMap<&Value, ValueId> = HashMap::from([(&empty, INITIAL), (&Value::Null, INITIAL)]);
+    let calls = accesses.iter().map(|access| {
+        let id = *ids.entry(access.value).or_insert_with(|| {
+            values.push(access.value.clone());
+            values.len() as ValueId - 1
+        });
+        access.call(if access.is("get") { Effect::Read(id) } else { Effect::Write(id) })
+    });
+    let calls = Calls::of(calls.collect());
+    Calls { object: Object::Register(empty.clone()), values, ..calls }
+}
+
+fn string_calls(accesses: &[Access<'_>]) -> Result<Calls, Unjudgeable> {
+    let texts: Vec<Arc<str>> = accesses.iter().map(Access::text).collect::<Result<_, _>>()?;
+    let gets = accesses.iter().zip(&texts).filter(|(access, _)| access.is("get"));
+    let reads = gets.filter_map(|(get, text)| Some((text.clone(), get.completion?.index)));
+    let mut prefixes = Prefixes::of(reads.collect());
+    let calls = accesses.iter().zip(texts).map(|(access, text)| {
+        access.call(match &*access.invocation.f {
+            "get" => Effect::Read(prefixes.state(&text)),
+            "put" => Effect::Write(prefixes.state(&text)),
+            _ => Effect::Append(prefixes.suffix(text)),
+        })
+    });
+    // A put that nobody saw, and that need not have happened, cannot help.
+    let calls = calls.filter(|call| call.returned.is_some() || call.effect != Effect::Write(UNOBSERVED));
+    let calls = Calls::of(calls.collect());
+    Ok(Calls { prefixes: Some(prefixes), ..calls })
+}
+
+/// Only a `get` can be stuck: puts and appends are legal in every state.
+fn failure(history: &History, key: &Value, accesses: &[Access<'_>], calls: &Calls, stuck: CallId) -> Failure {
+    let invoked = calls.calls[stuck].invoked;
+    let get = &accesses[accesses.partition_point(|access| access.invocation.index < invoked)];
+    let op = get.completion.unwrap_or(get.invocation);
+    let cause = match missed_append(accesses, get) {
+        Some((append, index)) => format!(
+            "it lacks {}, although that append (operation {index}) was acknowledged before the get began, and no put \
+             can have replaced it",
+            append.told()
+        ),
+        None => "no order of the puts and appends explains both this and the earlier gets".to_owned(),
+    };
+    let object = if key.is_null() { String::new() } else { format!(" on key {}", key.told()) };
+    let explanation = format!(
+        "get by process {} (operation {}){object} returned {}{}: {cause}.",
+        op.process,
+        op.index,
+        get.value.told(),
+        at_time(history, op.time_ns)
+    );
+    Failure {
+        op: op.clone(),
+        previous_ok: calls.ok_before(op.index).map(|index| history.ops()[index].clone()),
+        last_op: None,
+        configs: Vec::new(),
+        final_paths: Vec::new(),
+        explanation,
+        kind: Anomaly::NotLinearizable,
+    }
+}
+
+/// An append that a `get` must show and does not: its value, and the index of its completion.
+fn missed_append<'h>(accesses: &[Access<'h>], get: &Access<'h>) -> Option<(&'h Value, usize)> {
+    let (result, ended) = (get.text().ok()?, get.completion?.index);
+    let puts = accesses.iter().filter(|put| put.is("put") && put.invocation.index < ended);
+    let last_put = puts.map(|put| put.completion.map_or(usize::MAX, |op| op.index)).max();
+    let appends =
+        accesses.iter().filter(|append| append.is("append") && Some(append.invocation.index) > last_put);
+    let acknowledged = appends.filter_map(|append| Some((append.value, append.completion?.index)));
+    acknowledged
+        .filter(|(_, index)| *index < get.invocation.index)
+        .find(|(value, _)| value.as_str().is_some_and(|text| !result.contains(text)))
+}
+
+#[cfg(test)]
+mod tests;
