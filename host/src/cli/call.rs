@@ -61,7 +61,9 @@ fn with_msg_id(text: &str) -> Result<String, String> {
 
 fn read_body() -> Result<String> {
     let mut bytes = Vec::new();
-    io::stdin().take(MAX_MESSAGE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
+    glomers_checker::input::decoded(io::stdin())
+        .take(MAX_MESSAGE_BYTES as u64 + 1)
+        .read_to_end(&mut bytes)?;
     ensure!(bytes.len() <= MAX_MESSAGE_BYTES, too_large());
     with_msg_id(str::from_utf8(&bytes).context("must be UTF-8")?).map_err(anyhow::Error::msg)
 }

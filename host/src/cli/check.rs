@@ -1,36 +1,39 @@
-//! `host check`: judges histories made elsewhere. Who judges is settled in [`judge`].
+//! `host check`: checks histories made elsewhere. [`input`] finds and checks them, [`judge`] chooses the checker, and
+//! this file prints the results.
 
 mod doubts;
+mod input;
 mod judge;
+mod maelstrom;
+pub(super) mod page;
 
-use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read, Write};
-use std::mem;
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::Args;
 use serde::Serialize;
 
 use crate::checker::verdict::Finding;
 use crate::checker::{Checked, Valid};
-use crate::history::{History, Recorded, read_histories};
-use crate::report::{store, verdict};
+use crate::history::{History, Process, Recorded};
+use crate::protocol::printable;
+use crate::report::verdict;
 use crate::workload::Errors;
 
-use self::judge::{CheckerFlags, Judge, Tested};
+use self::input::Input;
+use self::judge::CheckerFlags;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::terminal::{note, while_saying};
 use super::workload::Judges;
 
 /// Judge histories made elsewhere.
 ///
-/// Reads Jepsen's history.edn, the history.jsonl of `host test`, and what other tools write: operations in EDN or JSON,
-/// in one list or not, or records that each hold a whole history; plain or compressed with gzip, LZ4 or zstd. The
-/// content shows which. Operations may lack their index, time, process and, if they are transactions, f.
+/// Reads the folder of a run of `host test` or Maelstrom; Jepsen's history.edn, history.txt or log; and operations in EDN
+/// or JSON, in one list or not, or records that each hold a whole history. Files may be compressed with gzip, LZ4 or
+/// zstd. Operations may lack their index, time, process and, if they are transactions, f.
 ///
 /// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 damaged or empty input.
 #[derive(Args)]
@@ -39,8 +42,19 @@ pub(super) struct Arguments {
     #[arg(value_name = "HISTORY")]
     history: PathBuf,
 
+    /// Print one line of JSON for each history, and nothing else.
+    #[arg(long)]
+    json: bool,
+
+    #[command(flatten)]
+    options: CheckOptions,
+}
+
+/// How to check a history. `host report` takes these too.
+#[derive(Args)]
+pub(super) struct CheckOptions {
     /// The workload the history comes from, or a checker of Jepsen, Elle or Knossos by its name there. Not needed if the file
-    /// names it, nor for a run of `host test`, which is judged as it was then. A component that is a workload is found as plugins
+    /// names it, nor for a run of `host test` or Maelstrom, which is checked as it was then. A component that is a workload is found as plugins
     /// are; where a checker has its name, say `bank-workload`.
     #[arg(short, long, value_name = "NAME", value_parser = Judges)]
     workload: Option<String>,
@@ -64,22 +78,28 @@ pub(super) struct Arguments {
     #[arg(long)]
     strict: bool,
 
-    /// Print one line of JSON for each history, and nothing else.
-    #[arg(long)]
-    json: bool,
-
     #[command(flatten)]
     checker: CheckerFlags,
 }
 
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
-    let judge = match arguments.workload.as_deref().map(|name| arguments.judge(name)).transpose() {
+    let judge = match arguments.options.named_judge() {
         Ok(judge) => judge,
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
-    match judge_all(arguments, judge) {
-        Ok(valid) => status::of(valid),
-        Err(error) => status::failed(INTERNAL_ERROR, &error),
+    let worst = Input::find(&arguments.history, &arguments.options).and_then(|input| {
+        input.check_each(judge, |recorded, judge, checked| {
+            print(&told(arguments, &recorded, &judge.name, &checked)?)
+        })
+    });
+    worst.map_or_else(|error| status::failed(INTERNAL_ERROR, &error), status::of)
+}
+
+fn print(text: &str) -> Result<()> {
+    match io::stdout().lock().write_all(text.as_bytes()) {
+        // The reader has gone, but the exit status still matters.
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
+        written => Ok(written?),
     }
 }
 
@@ -99,104 +119,35 @@ struct Line<'a> {
     /// By their numbers here, the operations of findings that have another index in the file.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     file_indices: BTreeMap<usize, usize>,
+    /// By their numbers here, the processes of those operations that have a name in the file.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    process_names: BTreeMap<u64, &'a str>,
     #[serde(rename = "valid?")]
     valid: Valid,
-}
-
-/// Judges every history of the file; `judge` is who was named on the command line.
-fn judge_all(arguments: &Arguments, mut judge: Option<Judge>) -> Result<Valid> {
-    let file = match arguments.history.is_dir() {
-        true => history_in(&arguments.history)?,
-        false => arguments.history.clone(),
-    };
-    let name = file.display();
-    let run = Tested::beside(&file)?;
-    if let Some(run) = run.as_ref().filter(|run| run.is_meant_by(arguments.workload.as_deref())) {
-        judge = Some(arguments.judge_of(run)?);
-    }
-    let (mut worst, mut damage) = (None, None);
-    for recorded in read_histories(open(&file)?) {
-        let recorded = recorded.with_context(|| format!("cannot read {name}")).and_then(|recorded| {
-            if arguments.workload.is_none()
-                && let Some(named) = &recorded.workload
-                && judge.as_ref().is_none_or(|judge| judge.name != *named)
-            {
-                let id = recorded.id.as_deref().unwrap_or("a history");
-                judge = Some(arguments.judge(named).with_context(|| format!("cannot judge {id}"))?);
-            }
-            Ok(recorded)
-        });
-        let mut recorded = match recorded {
-            Ok(recorded) => recorded,
-            Err(error) => {
-                // Others may follow.
-                if let Some(earlier) = damage.replace(error) {
-                    note(format_args!("{earlier:#}"));
-                }
-                continue;
-            }
-        };
-        let judge =
-            judge.as_ref().with_context(|| format!("{name} does not name its workload; give it with -w"))?;
-        if let Some(run) = &run {
-            run.is_whole(&recorded.history)?;
-            recorded.history = recorded.history.between(run.contacts());
-        }
-        let checked = judged(&mut recorded, judge, arguments.strict);
-        worst = worst.max(Some(checked.valid));
-        match io::stdout().lock().write_all(told(arguments, &recorded, &judge.name, &checked)?.as_bytes()) {
-            // Nobody reads on, but somebody may still ask for the status.
-            Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {}
-            written => written?,
-        }
-    }
-    match damage {
-        Some(damage) => Err(damage),
-        None => worst.with_context(|| format!("{name} holds no history: it has no operations")),
-    }
-}
-
-fn judged(recorded: &mut Recorded, judge: &Judge, is_strict: bool) -> Checked {
-    if let Some(text) = doubts::unfit(recorded, judge) {
-        return Checked { unjudged: vec![Finding::nothing_judged(&text)], ..Checked::unknown() };
-    }
-    if judge.has_keys() {
-        recorded.history = mem::take(&mut recorded.history).keyed(&recorded.keys);
-    }
-    let mut checked = while_saying("judging", || judge.check(&recorded.history));
-    checked.warnings.extend(doubts::warnings(recorded, judge, checked.valid));
-    checked.heed(recorded.lacks);
-    if is_strict || judge.is_strict() {
-        checked.hold_strictly();
-    }
-    checked
-}
-
-/// The history in the folder of a run, of `host test` or of Jepsen or Maelstrom.
-fn history_in(folder: &Path) -> Result<PathBuf> {
-    let names = [store::HISTORY, "history.edn"];
-    let mut files = names.iter().map(|name| store::file::find(&folder.join(name)));
-    files.find(|file| file.is_file()).with_context(|| {
-        let (names, folder) = (names.join(" or "), folder.display());
-        format!("there is no {names} in {folder}; a history is a file, or the folder of a run such as store/latest")
-    })
-}
-
-fn open(path: &Path) -> Result<Box<dyn Read>> {
-    if path == Path::new("-") {
-        return Ok(Box::new(io::stdin()));
-    }
-    Ok(Box::new(File::open(path).with_context(|| format!("cannot open {}", path.display()))?))
 }
 
 fn told(arguments: &Arguments, recorded: &Recorded, workload: &str, checked: &Checked) -> Result<String> {
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
     let id = recorded.id.as_deref();
     let Checked { valid, violations, unjudged, warnings, .. } = checked;
-    let file_indices = file_indices(&recorded.history, violations.iter().chain(unjudged).chain(warnings));
+    let ops = named_ops(violations.iter().chain(unjudged).chain(warnings));
+    let file_indices: BTreeMap<usize, usize> =
+        ops.iter().filter_map(|op| Some((*op, recorded.history.original_index(*op)?))).collect();
+    let process_names = process_names(&recorded.history, &ops);
     if arguments.json {
         let (result, errors, valid) = (checked, &errors, *valid);
-        let line = Line { id, workload, result, violations, unjudged, errors, warnings, file_indices, valid };
+        let line = Line {
+            id,
+            workload,
+            result,
+            violations,
+            unjudged,
+            errors,
+            warnings,
+            file_indices,
+            process_names,
+            valid,
+        };
         return Ok(serde_json::to_string(&line)? + "\n");
     }
     let id = id.map(|id| format!("{id} ")).unwrap_or_default();
@@ -205,26 +156,41 @@ fn told(arguments: &Arguments, recorded: &Recorded, workload: &str, checked: &Ch
     if let Some(summary) = &checked.summary {
         text += &format!("  {summary}\n");
     }
-    if !file_indices.is_empty() {
-        let told = file_indices.iter().take(INDICES).map(|(op, index)| format!("operation {op} is {index}"));
-        let more = file_indices.len().saturating_sub(INDICES);
-        let others = (more > 0).then(|| format!("and {more} more"));
-        let indices = told.chain(others).collect::<Vec<_>>().join(", ");
-        text += &format!("  in the file's own count, {indices}\n");
-    }
-    Ok(text)
+    text += &legend(
+        "in the file's own count",
+        file_indices.iter().map(|(op, index)| format!("operation {op} is {index}")),
+    );
+    text += &legend(
+        "in the file",
+        process_names.iter().map(|(number, name)| format!("process {number} is {name:?}")),
+    );
+    Ok(printable(&text).into_owned())
 }
 
-/// How many operations are told by the file's own count.
-const INDICES: usize = 16;
+/// How many entries a legend shows.
+const LEGEND_ENTRIES: usize = 16;
 
-/// The operations that findings tell of, each with its index in the file where that is another.
-fn file_indices<'f>(
-    history: &History,
-    findings: impl Iterator<Item = &'f Finding>,
-) -> BTreeMap<usize, usize> {
-    let involved = findings.flat_map(|finding| {
-        finding.op_index.into_iter().chain(finding.involved.iter().map(|involved| involved.op_index))
-    });
-    involved.filter_map(|op| Some((op, history.original_index(op)?))).collect()
+/// A line that maps the numbers in findings to the file's; nothing if there are no entries.
+fn legend(title: &str, entries: impl ExactSizeIterator<Item = String>) -> String {
+    let more = entries.len().saturating_sub(LEGEND_ENTRIES);
+    let entries: Vec<String> =
+        entries.take(LEGEND_ENTRIES).chain((more > 0).then(|| format!("and {more} more"))).collect();
+    if entries.is_empty() { String::new() } else { format!("  {title}, {}\n", entries.join(", ")) }
+}
+
+/// The operations that findings name.
+fn named_ops<'f>(findings: impl Iterator<Item = &'f Finding>) -> BTreeSet<usize> {
+    let ops = |finding: &'f Finding| {
+        finding.op_index.into_iter().chain(finding.involved.iter().map(|part| part.op_index))
+    };
+    findings.flat_map(ops).collect()
+}
+
+/// The names that the processes of these operations have in the file, by their numbers.
+fn process_names<'h>(history: &'h History, ops: &BTreeSet<usize>) -> BTreeMap<u64, &'h str> {
+    let named = |op: &usize| {
+        let Process::Client(number) = history.outline(*op)?.process else { return None };
+        Some((number, history.file_notes().process_names.get(&number)?.as_str()))
+    };
+    ops.iter().filter_map(named).collect()
 }

@@ -1,11 +1,11 @@
-//! `host report`: the report of a stored run, rebuilt from its files.
+//! `host report`: the report of a stored run, rebuilt from its files, or of any history that `host check` reads.
 
 use std::ffi::OsStr;
 use std::io::{self, BufWriter, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
 use serde::{Deserialize, Serialize};
 
@@ -13,20 +13,30 @@ use crate::checker::verdict::seconds as seconds_told;
 use crate::protocol::is_client;
 use crate::report::page;
 use crate::report::recording::Recording;
-use crate::report::store;
+use crate::report::store::{self, edn};
 use crate::report::trace::{self, Shown};
 
-use super::status::{self, INTERNAL_ERROR};
+use super::check::{self, CheckOptions};
+use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::{note, say};
 use super::units::seconds;
 
-/// Rebuild the report of a stored run from the files that `host test` wrote. Exit status: 0 done, 254 bad arguments, 255
-/// damaged files.
+/// Make the report of a run of `host test` or Maelstrom, or of any history that `host check` reads.
+///
+/// Exit status: 0 done, 254 bad arguments, 255 damaged files.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The folder of the run, such as store/latest.
-    #[arg(value_name = "STORE_DIR")]
-    folder: PathBuf,
+    /// The folder of a run, such as store/latest, or a history file.
+    #[arg(value_name = "PATH")]
+    path: PathBuf,
+
+    /// Write only the page, to this file [default: report.html in the folder, or the history's name with .html].
+    #[arg(short, long, value_name = "FILE", conflicts_with_all = ["file", "trace"])]
+    output: Option<PathBuf>,
+
+    /// Write history.edn and results.edn into the folder of a run of `host test`, however long the run is.
+    #[arg(long, conflicts_with_all = ["open", "output", "file", "trace"])]
+    edn: bool,
 
     /// Open the report in the browser.
     #[arg(long, conflicts_with = "trace")]
@@ -42,6 +52,9 @@ pub(super) struct Arguments {
     /// Trace only messages from or to these, comma separated.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "trace", help_heading = "Trace")]
     node: Vec<String>,
+
+    #[command(flatten, next_help_heading = "Checking a history")]
+    check: CheckOptions,
 }
 
 /// What of a run is shown on the terminal, one event a line.
@@ -117,23 +130,47 @@ fn tell_mismatch(recording: &Recording, shown: &Shown) {
 }
 
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
-    make(arguments).unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
+    let is_own_run = arguments.path.join(store::TEST).is_file();
+    let made = match (is_own_run, arguments.check.named_judge()) {
+        (_, Err(error)) => return status::failed(BAD_ARGUMENTS, &error),
+        (true, _) if !arguments.check.words().is_empty() => {
+            let error = anyhow!(
+                "the report of a run shows its stored verdict; to check it differently, name its {}",
+                store::HISTORY
+            );
+            return status::failed(BAD_ARGUMENTS, &error);
+        }
+        (true, _) => make(arguments),
+        (false, Ok(judge)) => ensure_history(arguments)
+            .and_then(|()| {
+                check::page::write(&arguments.path, &arguments.check, judge, arguments.output.as_deref())
+            })
+            .and_then(|page| show(&page, arguments)),
+    };
+    made.unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
+}
+
+/// Fails unless the arguments make sense for a path that is not a run of `host test`.
+fn ensure_history(arguments: &Arguments) -> Result<()> {
+    let path = &arguments.path;
+    let is_there = path.exists() || path == Path::new("-");
+    ensure!(
+        is_there,
+        "{} is not the folder of a run, nor a file; `host runs` lists the runs",
+        path.display()
+    );
+    let needs_run = arguments.edn || arguments.trace.trace || arguments.file.is_some();
+    ensure!(
+        !needs_run,
+        "--trace, --file and --edn need a run of `host test`, but {} holds no {}",
+        path.display(),
+        store::TEST
+    );
+    Ok(())
 }
 
 fn make(arguments: &Arguments) -> Result<ExitCode> {
-    let folder = &arguments.folder;
-    ensure!(
-        folder.is_dir(),
-        "{} is not the folder of a run; `host runs` lists those there are",
-        folder.display()
-    );
-    ensure!(
-        folder.join(store::TEST).is_file(),
-        "{} holds no {}: it is not the folder of a run, or one of an older version; `host runs` lists those there are",
-        folder.display(),
-        store::TEST
-    );
-    let folder = dunce::canonicalize(folder)?;
+    let folder = dunce::canonicalize(&arguments.path)?;
     if let Some(name) = &arguments.file {
         let path = folder.join(name);
         let mut file = store::file::open(&path).with_context(|| format!("cannot read {}", path.display()))?;
@@ -150,11 +187,25 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
         arguments.trace.print(&recording, &arguments.node)?;
         return Ok(ExitCode::SUCCESS);
     }
-    let page = page::write(&recording, &folder)
-        .with_context(|| format!("cannot write the report into {}", folder.display()))?;
-    say(&page.display().to_string())?;
+    if arguments.edn {
+        edn::write_results(&folder, &recording.results)
+            .and_then(|()| edn::write_history(&folder, &recording.history))
+            .with_context(|| format!("cannot write into {}", folder.display()))?;
+        return show(&folder.join(edn::HISTORY), arguments);
+    }
+    let page = match &arguments.output {
+        Some(file) => check::page::write_page(&recording, file)?,
+        None => page::write(&recording, &folder)
+            .with_context(|| format!("cannot write the report into {}", folder.display()))?,
+    };
+    show(&page, arguments)
+}
+
+/// Prints the path of what was written, and opens it on request.
+fn show(file: &Path, arguments: &Arguments) -> Result<ExitCode> {
+    say(&file.display().to_string())?;
     if arguments.open {
-        open(&page);
+        open(file);
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -67,7 +67,7 @@ fn runs(store: &Path) -> Result<Vec<Stored>> {
     for workload in folders(store)? {
         for folder in folders(&workload)? {
             // What has no such file is not of ours, or is just being written.
-            let Ok(text) = fs::read_to_string(folder.join(store::TEST)) else { continue };
+            let Ok(text) = store::file::read_json(&folder.join(store::TEST)) else { continue };
             runs.extend(serde_json::from_str(&text).ok().map(|about| Stored { folder, about }));
         }
     }
@@ -101,7 +101,7 @@ fn list(runs: &[Stored]) -> Result<()> {
 }
 
 fn verdict(folder: &Path) -> String {
-    let text = fs::read_to_string(folder.join(store::RESULTS)).unwrap_or_default();
+    let text = store::file::read_json(&folder.join(store::RESULTS)).unwrap_or_default();
     match serde_json::from_str(&text) {
         Ok(Verdict { valid: Value::Bool(true), .. }) => "valid".to_owned(),
         Ok(Verdict { valid, violations }) => {

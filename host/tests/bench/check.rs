@@ -2,7 +2,10 @@
 
 mod doubts;
 mod files;
+mod limits;
+mod misread;
 mod others;
+mod stores;
 
 use std::io::Write;
 use std::path::Path;

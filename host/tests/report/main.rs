@@ -4,6 +4,7 @@ mod browser;
 mod chromium;
 mod desk;
 mod files;
+mod imported;
 mod inside;
 #[path = "../support/process.rs"]
 mod process;

@@ -4,14 +4,21 @@
 use rustc_hash::FxHashMap;
 
 use super::judge::Judge;
-use crate::checker::verdict::{Finding, NO_CLIENTS};
-use crate::checker::{Anomaly, Valid};
-use crate::history::{History, Kind, Op, Recorded, Value, is_transaction};
+use crate::checker::skipped::Vocabulary;
+use crate::checker::verdict::{Finding, NO_CLIENTS, NO_RESULTS};
+use crate::checker::{Anomaly, Checked, Valid};
+use crate::history::{History, Kind, Op, Recorded, Value};
 use crate::protocol::quote;
+
+/// How many names of unknown operations a warning lists.
+const MAX_NAMES: usize = 16;
 
 /// Why the judge can say nothing of the history, if it cannot.
 pub(super) fn unfit(recorded: &Recorded, judge: &Judge) -> Option<String> {
-    foreign(&recorded.history, &judge.operations()).or_else(|| on_many_objects(recorded, judge))
+    let no_results = || recorded.history.file_notes().lacks_results.then(|| NO_RESULTS.to_owned());
+    foreign(&recorded.history, &judge.operations())
+        .or_else(|| on_many_objects(recorded, judge))
+        .or_else(no_results)
 }
 
 /// What makes this verdict on the history doubtful.
@@ -23,20 +30,52 @@ pub(super) fn warnings(recorded: &Recorded, judge: &Judge, verdict: Valid) -> Ve
     };
     let others = [
         silence.map(|text| Finding::nothing_judged(&text)),
-        passed_over(history, &judge.operations()),
+        passed_over(history, &judge.understood_operations()),
         ignored_keys(recorded, judge),
         disorder(history),
+        unreadable_time(history),
     ];
     others.into_iter().flatten().collect()
+}
+
+/// Leaves open the violations that may only be due to skipped operations, or to the order of the file.
+pub(super) fn withdraw_unproven(checked: &mut Checked, history: &History, judge: &Judge) {
+    let operations = judge.understood_operations();
+    checked.allow_for_skipped(history, Vocabulary { operations: &operations, has_keys: judge.has_keys() });
+    if checked.warnings.iter().any(|warning| warning.kind == Anomaly::DisorderedHistory) {
+        checked.withdraw(|Finding { kind, .. }| {
+            let needs_order =
+                kind.needs_real_time() || kind.needs_all_writes() || *kind == Anomaly::PrematureRead;
+            needs_order.then(|| "the file may not have the operations in their real order".to_owned())
+        });
+    }
+}
+
+/// Makes a named checker's verdict unknown if it had nothing to check. A workload keeps Maelstrom's verdict.
+pub(super) fn require_evidence(checked: &mut Checked, history: &History, judge: &Judge) {
+    if checked.valid == Valid::True
+        && judge.is_named_checker()
+        && (judge.forbids_nothing() || judge.silence(history).is_some())
+    {
+        checked
+            .unjudged
+            .extend(checked.warnings.extract_if(.., |warning| warning.says_that_nothing_was_judged()));
+        checked.valid = Valid::of(&[], &checked.unjudged);
+    }
+}
+
+fn unreadable_time(history: &History) -> Option<Finding> {
+    let time = history.file_notes().unreadable_time.as_ref()?.told();
+    let text = format!(
+        "the `time` {time} is neither a number nor a date, so the order of the file could not be verified"
+    );
+    Some(Finding::overall(Anomaly::MalformedOperation, text))
 }
 
 /// That there is nothing but operations of another workload.
 fn foreign(history: &History, operations: &[&str]) -> Option<String> {
     let first = history.client_ops().next()?;
-    // What a transaction does stands in it; other tools give it other names.
-    let is_known =
-        |op: &Op| operations.contains(&&*op.f) || operations.contains(&"txn") && is_transaction(&op.value);
-    if history.client_ops().any(is_known) {
+    if history.client_ops().any(|op| Vocabulary { operations, has_keys: false }.knows(op)) {
         return None;
     }
     let (wanted, found) = (operations.join("`, `"), quote(&first.f));
@@ -80,8 +119,8 @@ fn ignored_keys(recorded: &Recorded, judge: &Judge) -> Option<Finding> {
 /// Operations that a checker does not know: they may have changed what it judges.
 fn passed_over(history: &History, operations: &[&str]) -> Option<Finding> {
     let mut strange: Vec<&Op> = Vec::new();
-    for op in history.invocations().filter(|op| !operations.contains(&&*op.f) && !is_transaction(&op.value)) {
-        if strange.iter().all(|known| known.f != op.f) {
+    for op in history.invocations().filter(|op| !Vocabulary { operations, has_keys: false }.knows(op)) {
+        if strange.len() < MAX_NAMES && strange.iter().all(|known| known.f != op.f) {
             strange.push(op);
         }
     }
@@ -108,7 +147,8 @@ fn disorder(history: &History) -> Option<Finding> {
         }
         match op.kind {
             Kind::Invoke => {
-                let Some(later) = ended.filter(|ended| ended.time_ns > op.time_ns + slack_ns) else {
+                let Some(later) = ended.filter(|ended| ended.time_ns > op.time_ns.saturating_add(slack_ns))
+                else {
                     continue;
                 };
                 let text = format!(

@@ -1,16 +1,18 @@
 //! Who judges a history: a workload, a checker by its name in Jepsen, Elle or Knossos, or, for a run of `host test`, whoever
 //! judged it then.
 
-use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
 
-use super::Arguments;
-use crate::checker::availability::{self, Availability};
+use super::CheckOptions;
+use super::maelstrom::MaelstromRun;
+use crate::checker::availability::{self, Availability, AvailabilityResult};
 use crate::checker::catalog::{self, Checker};
 use crate::checker::cycles::isolation::AnomalySet;
+use crate::checker::skipped::Vocabulary;
+use crate::checker::stats::{self, StatsResult};
 use crate::checker::verdict::{Explain, Finding};
 use crate::checker::{Anomaly, Checked, Valid, bank, txn};
 use crate::cli;
@@ -59,10 +61,10 @@ pub(super) struct CheckerFlags {
 }
 
 /// Who judges a history.
-pub(super) struct Judge {
+pub(in crate::cli) struct Judge {
     pub name: String,
     kind: Kind,
-    /// What else a run of `host test` is held to.
+    /// What else a run of `host test` or Maelstrom is held to.
     run: Option<Run>,
 }
 
@@ -89,11 +91,47 @@ impl Judge {
         }
     }
 
+    /// The operations that it checks, and those of Jepsen's tests that it reads or may safely ignore.
+    pub fn understood_operations(&self) -> Vec<&str> {
+        let others: &[&str] = match &*self.name {
+            "kafka" => &["txn", "debug-topic-partitions"],
+            "register" => &["cas"],
+            _ => &[],
+        };
+        [&self.operations(), others].concat()
+    }
+
+    /// Whether it is a checker by name, and not a workload with Maelstrom's verdict.
+    pub fn is_named_checker(&self) -> bool {
+        matches!(self.kind, Kind::Checker(..))
+    }
+
+    /// Whether it is a checker that was given only consistency models that transactions cannot violate.
+    pub fn forbids_nothing(&self) -> bool {
+        matches!(&self.kind, Kind::Checker(_, options) if options.txn.forbids_nothing())
+    }
+
+    /// Whether it also applies the checks of a whole run.
+    pub fn has_run(&self) -> bool {
+        self.run.is_some()
+    }
+
+    /// How many operations succeeded, by kind and overall.
+    pub fn success(&self, history: &History) -> (StatsResult, AvailabilityResult) {
+        let stats = match &self.kind {
+            Kind::Workload(workload) => workload::stats(&**workload, history),
+            Kind::Checker(..) => stats::check(history, &[]),
+        };
+        (stats, availability::check(history, self.run.as_ref().and_then(|run| run.availability)))
+    }
+
     /// Why a history with the right operations may still say nothing.
     pub fn silence(&self, history: &History) -> Option<String> {
         match self.kind {
             Kind::Checker(checker, _) => {
-                let is_silent = !checker.telling.iter().any(|f| history.oks(f).next().is_some());
+                let telling = Vocabulary { operations: checker.telling, has_keys: false };
+                let is_silent =
+                    !history.completions().any(|op| op.kind == history::Kind::Ok && telling.knows(op));
                 is_silent
                     .then(|| format!("nothing was judged: no `{}` succeeded", checker.telling.join("` or `")))
             }
@@ -108,7 +146,7 @@ impl Judge {
     pub fn has_keys(&self) -> bool {
         match &self.kind {
             Kind::Workload(_) => self.name == "lin-kv",
-            Kind::Checker(checker, options) => options.is_independent || checker.name == "g2",
+            Kind::Checker(checker, options) => checker.has_keys(options),
         }
     }
 
@@ -126,9 +164,8 @@ impl Judge {
         match &self.kind {
             Kind::Workload(workload) => {
                 let mut checked = workload.check(history);
-                if let Some(Run { availability, wrong, .. }) = &self.run {
-                    let stats = workload::stats(&**workload, history);
-                    let availability = availability::check(history, *availability);
+                if let Some(Run { wrong, .. }) = &self.run {
+                    let (stats, availability) = self.success(history);
                     let nodes = Valid::from(wrong.is_empty());
                     checked.valid =
                         Valid::worst([checked.valid, stats.total.valid, availability.valid, nodes]);
@@ -156,17 +193,17 @@ impl Tested {
     pub fn beside(history: &Path) -> Result<Option<Tested>> {
         let path = history.with_file_name(store::TEST);
         let name = history.file_name().unwrap_or_default().to_string_lossy();
-        if !name.starts_with(store::HISTORY) || !path.is_file() {
+        if !(name.starts_with(store::HISTORY) || name == store::edn::HISTORY) || !path.is_file() {
             return Ok(None);
         }
         let read = || {
-            let about: About = serde_json::from_str(&fs::read_to_string(&path)?)?;
+            let about: About = serde_json::from_str(&store::file::read_json(&path)?)?;
             let mut spec: TestSpec = about.flags.parse()?;
             // An older version wrote no flags.
             if !spec.is_set("workload") {
                 spec.workload.clone_from(&about.workload);
             }
-            let results = fs::read_to_string(history.with_file_name(store::RESULTS)).unwrap_or_default();
+            let results = store::file::read_json(&history.with_file_name(store::RESULTS)).unwrap_or_default();
             let results: serde_json::Value = serde_json::from_str(&results).unwrap_or_default();
             let completed = results["stats"]["count"].as_u64().map(|count| count as usize);
             let wrong = wrong_with_nodes(&results);
@@ -202,7 +239,43 @@ fn wrong_with_nodes(results: &serde_json::Value) -> Vec<Finding> {
     results["violations"].as_array().into_iter().flatten().filter_map(finding).collect()
 }
 
-impl Arguments {
+impl CheckOptions {
+    /// The judge that `-w` names, if it is given.
+    pub(in crate::cli) fn named_judge(&self) -> Result<Option<Judge>> {
+        self.workload.as_deref().map(|name| self.judge(name)).transpose()
+    }
+
+    /// The options that are set, as words of a command line.
+    pub(in crate::cli) fn words(&self) -> Vec<String> {
+        let flags = &self.checker;
+        let anomalies = flags.anomalies.map(|set| {
+            let names = Anomaly::ALL.iter().filter(|kind| set.contains(**kind)).map(|kind| kind.name());
+            names.collect::<Vec<_>>().join(",")
+        });
+        let values = [
+            ("--workload", self.workload.clone()),
+            ("--consistency-models", self.consistency_models.clone()),
+            ("--anomalies", anomalies),
+            ("--total-amount", flags.total_amount.map(|total| total.to_string())),
+            ("--initial", (!flags.initial.is_null()).then(|| store::edn::text(&flags.initial))),
+        ];
+        let settings = self.options.iter().map(|(name, value)| ("--option", Some(format!("{name}={value}"))));
+        let switches = [
+            ("--independent", self.independent),
+            ("--strict", self.strict),
+            ("--wfr-keys", flags.wfr_keys),
+            ("--sequential-keys", flags.sequential_keys),
+            ("--linearizable-keys", flags.linearizable_keys),
+            ("--linearizable", flags.linearizable),
+            ("--negative-balances", flags.negative_balances),
+        ];
+        let values =
+            values.into_iter().chain(settings).filter_map(|(flag, value)| Some(format!("{flag}={}", value?)));
+        values
+            .chain(switches.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()))
+            .collect()
+    }
+
     /// Refuses what this checker, or the workload if it is none, would not look at.
     fn require(&self, name: &str, checker: Option<&Checker>) -> Result<()> {
         let flags = &self.checker;
@@ -244,13 +317,7 @@ impl Arguments {
             let kind = Kind::Checker(checker, Box::new(self.checker_options()?));
             return Ok(Judge { name: name.to_owned(), kind, run: None });
         }
-        let options = workload::Options {
-            nodes: vec!["n1".to_owned()],
-            concurrency: 2,
-            latency_ms: 0,
-            flags: workload::Flags::default(),
-        };
-        Ok(Judge { name: name.to_owned(), kind: self.begun(name, options)?, run: None })
+        Ok(Judge { name: name.to_owned(), kind: self.begun(name, plain_options())?, run: None })
     }
 
     /// The judge that a run had, with its options.
@@ -271,6 +338,20 @@ impl Arguments {
                 is_strict: flags.strict.is_some(),
                 wrong: wrong.clone(),
             }),
+        })
+    }
+
+    /// The checks that Maelstrom applied to a run.
+    pub(super) fn judge_of_maelstrom(&self, run: &MaelstromRun) -> Result<Judge> {
+        self.require(&run.workload, None)?;
+        let mut options = plain_options();
+        if let Some(models) = run.consistency_models().filter(|_| run.has_transactions()) {
+            options.flags.txn.consistency_models = models;
+        }
+        Ok(Judge {
+            name: run.workload.clone(),
+            kind: self.begun(&run.workload, options)?,
+            run: Some(Run { availability: run.availability(), is_strict: false, wrong: Vec::new() }),
         })
     }
 
@@ -306,5 +387,15 @@ impl Arguments {
             is_linearizable: flags.linearizable,
             is_independent: self.independent,
         })
+    }
+}
+
+/// The options of a workload that only checks, and generates nothing.
+fn plain_options() -> workload::Options {
+    workload::Options {
+        nodes: vec!["n1".to_owned()],
+        concurrency: 2,
+        latency_ms: 0,
+        flags: workload::Flags::default(),
     }
 }

@@ -160,7 +160,7 @@ fn a_history_without_reads_is_not_silently_valid() {
     let (status, stdout) = judged(&["-", "-w", "counter"], &history(&[("add", "1", "1")]));
     assert_eq!(
         (status, &*stdout),
-        (0, "counter: valid\n  warning: nothing was judged: no `read` succeeded\n")
+        (2, "counter: UNKNOWN\n  could not be judged: nothing was judged: no `read` succeeded\n")
     );
     assert_eq!(judged(&["-", "-w", "counter", "--strict"], &history(&[("add", "1", "1")])).0, 1);
 }

@@ -122,7 +122,7 @@ impl Access {
             options = read.with_context(|| format!("cannot use the credentials in {}", file.display()))?;
         }
         if let Some(file) = &self.nkey {
-            let seed = std::fs::read_to_string(file);
+            let seed = glomers_checker::input::read_text(file);
             let seed = seed.with_context(|| format!("cannot read the key in {}", file.display()))?;
             options = options.nkey(seed.trim().to_owned());
         }

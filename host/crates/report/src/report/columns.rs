@@ -90,7 +90,8 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         reasons: recording.messages.reasons(),
         functions: functions.all(),
         faults: &recording.faults,
-        story: story::of(recording),
+        // A story names the node of each operation.
+        story: if recording.about.nodes.is_empty() { Vec::new() } else { story::of(recording) },
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
         series,
         why: recording.why.as_ref(),

@@ -2,10 +2,11 @@
 //! of an old one, and is the same either way.
 
 use std::fs::{self, File};
-use std::io::BufRead;
+use std::io::{BufRead, BufReader};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use glomers_checker::input::{decoded, memory};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
@@ -20,6 +21,9 @@ use super::counted::Counted;
 use super::spans::{Exchanges, Spans};
 use super::store;
 use super::why::Why;
+
+/// The memory that one line of a log takes while the page is made, apart from its text.
+const LOG_LINE_BYTES: usize = 100;
 
 /// `test.json`: what was tested, and how to do it again.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -103,17 +107,17 @@ impl Recording {
 
     /// The recording of a run whose files are in `folder`. Fails with what is missing or damaged, and where.
     pub fn read(folder: &Path) -> Result<Recording> {
-        let about = read_text(folder, store::TEST)?;
+        let about = read_json(folder, store::TEST)?;
         let about: About = serde_json::from_str(&about).with_context(|| damaged(folder, store::TEST))?;
         if about.concurrency == 0 || about.nodes.is_empty() {
             return Err(anyhow!("there must be clients and nodes")).context(damaged(folder, store::TEST));
         }
-        let results = read_text(folder, store::RESULTS)?;
+        let results = read_json(folder, store::RESULTS)?;
         let counted = Counted::of(&results).with_context(|| damaged(folder, store::RESULTS))?;
         let (history, messages) = (read_history(folder)?, read_journal(folder)?);
         counted.compare(history.completed().count(), messages.len())?;
         let Spans { faults, exchanges } = read_spans(folder, &history, &messages)?;
-        let logs = about.nodes.iter().map(|node| read_text(folder, &store::log_name(node)).map(Log::Text));
+        let logs = about.nodes.iter().map(|node| read_log(folder, node));
         let (faults, logs) = (faults.into_owned(), logs.collect::<Result<_>>()?);
         let turns = read_turns(folder, about.nodes.len(), messages.len())?;
         let why = Why::read(folder)?;
@@ -133,7 +137,7 @@ fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<Sp
         return Ok(Spans::default());
     }
     let spans: Spans =
-        serde_json::from_str(&read_text(folder, name)?).with_context(|| damaged(folder, name))?;
+        serde_json::from_str(&read_json(folder, name)?).with_context(|| damaged(folder, name))?;
     let is_invocation = |index: usize| history.outline(index).is_some_and(|op| op.is_request());
     for (message, operation) in spans.exchanges.iter() {
         let is_there = (message as usize) < messages.len() && is_invocation(operation);
@@ -152,9 +156,10 @@ fn read_turns(folder: &Path, nodes: usize, messages: usize) -> Result<Vec<Turn>>
     if !store::file::find(&path).exists() {
         return Ok(Vec::new());
     }
-    let file = store::file::open(&path).with_context(|| damaged(folder, store::TURNS))?;
+    let file = open_lines(folder, store::TURNS)?;
     let read = |(number, line): (usize, std::io::Result<String>)| {
         let turn = line.map_err(anyhow::Error::new).and_then(|line| {
+            store::file::ensure_parsable(&line)?;
             let turn: Turn = serde_json::from_str(&line)?;
             let known = |message: MessageId| (message as usize) < messages;
             let is_cause_known = !matches!(turn.cause, Cause::Message(message) | Cause::Sync(Some(message)) if !known(message));
@@ -171,10 +176,23 @@ fn damaged(folder: &Path, name: &str) -> String {
     format!("cannot read {}", folder.join(name).display())
 }
 
-fn read_text(folder: &Path, name: &str) -> Result<String> {
+fn open_lines(folder: &Path, name: &str) -> Result<impl BufRead> {
+    let file = store::file::open(&folder.join(name)).with_context(|| damaged(folder, name))?;
+    Ok(BufReader::new(decoded(file)))
+}
+
+fn read_json(folder: &Path, name: &str) -> Result<String> {
+    store::file::read_json(&folder.join(name)).with_context(|| damaged(folder, name))
+}
+
+pub(super) fn read_log(folder: &Path, node: &str) -> Result<Log> {
+    let name = &store::log_name(node);
     let bytes = store::file::read(&folder.join(name)).with_context(|| damaged(folder, name))?;
+    // The page sorts the lines of all logs, however short they are.
+    let lines = bytes.iter().filter(|byte| **byte == b'\n').count();
+    memory::ensure_room(LOG_LINE_BYTES * lines + bytes.len()).with_context(|| damaged(folder, name))?;
     // A native node's log may hold anything.
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    Ok(Log::Text(String::from_utf8_lossy(&bytes).into_owned()))
 }
 
 fn read_history(folder: &Path) -> Result<History> {
@@ -204,7 +222,7 @@ struct Line<'a> {
 
 fn read_journal(folder: &Path) -> Result<Journal> {
     let name = store::JOURNAL;
-    let mut lines = store::file::open(&folder.join(name)).with_context(|| damaged(folder, name))?;
+    let mut lines = open_lines(folder, name)?;
     let mut messages = Journal::default();
     let mut line = String::new();
     for number in 1.. {

@@ -5,19 +5,31 @@ use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use super::recording::About;
-use super::store::{self, HISTORY, JOURNAL, RESULTS, SCHEDULE, SPANS, TEST, TURNS};
+use super::store::{self, HISTORY, JOURNAL, RESULTS, SCHEDULE, SPANS, TEST, TURNS, edn};
 use super::{page, why};
 
 /// Deletes a run's files, and its folder if that leaves it empty. Returns whether the folder is gone.
 pub fn remove_run(folder: &Path) -> io::Result<bool> {
-    let about: About = serde_json::from_slice(&fs::read(folder.join(TEST))?)?;
+    let about: About = serde_json::from_str(&store::file::read_json(&folder.join(TEST))?)?;
     let logs = folder.join(store::LOGS);
     if logs.symlink_metadata().is_ok_and(|logs| logs.is_dir()) {
         about.nodes.iter().try_for_each(|node| remove_file(&folder.join(store::log_name(node))))?;
         remove_if_empty(&logs)?;
     }
     // `test.json` goes last, so that a failed removal can be repeated.
-    let data = [page::NAME, why::NAME, HISTORY, JOURNAL, RESULTS, SCHEDULE, SPANS, TURNS, TEST];
+    let data = [
+        page::NAME,
+        why::NAME,
+        edn::HISTORY,
+        edn::RESULTS,
+        HISTORY,
+        JOURNAL,
+        RESULTS,
+        SCHEDULE,
+        SPANS,
+        TURNS,
+        TEST,
+    ];
     for name in page::DRAWINGS.map(|(name, _)| name).into_iter().chain(data) {
         remove_file(&folder.join(name))?;
     }

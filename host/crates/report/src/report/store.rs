@@ -1,5 +1,6 @@
 //! `store/<workload>/<time>/`: everything about a run, on disk (spec §14).
 
+pub mod edn;
 pub mod file;
 
 use std::fs;
@@ -69,11 +70,16 @@ pub fn keep<E: From<io::Error>>(
 /// Writes what happened in a run into its folder.
 ///
 /// `results.json`, `history.jsonl` (one operation a line), `journal.jsonl` (one event of a message a line),
-/// `spans.json`, `turns.jsonl`, `node-logs/<node>.log`; long ones [compressed](mod@file).
+/// `spans.json`, `turns.jsonl`, `node-logs/<node>.log`; long ones [compressed](mod@file). Also the [`edn`] files.
 pub fn write(folder: &Path, nodes: &[String], run: &Run, results: &Results) -> io::Result<()> {
-    fs::write(folder.join(RESULTS), serde_json::to_string_pretty(results)? + "\n")?;
+    let results = serde_json::to_string_pretty(results)? + "\n";
+    fs::write(folder.join(RESULTS), &results)?;
+    edn::write_results(folder, &results)?;
     let (history, journal) = rayon::join(
-        || write_file(folder, HISTORY, |out| write_history(&run.history, out)),
+        || {
+            write_file(folder, HISTORY, |out| write_history(&run.history, out))?;
+            edn::write_short_history(folder, &run.history)
+        },
         || {
             write_file(folder, JOURNAL, |out| run.journal.write(out))?;
             write_file(folder, SPANS, |out| write_line(out, &Spans::from(run)))

@@ -280,7 +280,8 @@ fn harmless(test: &Test, run: &Run) -> Option<Finding> {
 }
 
 impl Perf {
-    fn of(history: &History) -> Perf {
+    /// The latencies of a history's successful operations.
+    pub fn of(history: &History) -> Perf {
         let mut latencies: BTreeMap<String, Vec<u64>> = BTreeMap::new();
         for (invocation, completion) in history.completed().filter(|(_, end)| end.kind == Kind::Ok) {
             let latency_ns = completion.time_ns.saturating_sub(invocation.time_ns);

@@ -84,7 +84,7 @@ function explanation(finding) {
 
 function linearization(evidence) {
   const previous = evidence['previous-ok'], content = [];
-  content.push(make('h3', {}, 'Longest linearizable prefix'), make('p', {}, previous ? `Everything up to operation ${previous.index}, at ${seconds(previous.time / 1e6)}.` : 'Nothing: it is the first operation on its key.'));
+  content.push(make('h3', {}, 'Longest linearizable prefix'), make('p', {}, previous ? `Everything up to operation ${previous.index}${run.imported ? '' : `, at ${seconds(previous.time / 1e6)}`}.` : 'Nothing: it is the first operation on its key.'));
   const paths = evidence['final-paths'].slice(0, 4);
   if (paths.length) content.push(make('h3', {}, `Ways to go on, each ending in a contradiction${evidence['final-paths'].length > paths.length ? ` (${paths.length} of ${evidence['final-paths'].length})` : ''}`));
   for (const path of paths) {

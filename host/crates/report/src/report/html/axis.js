@@ -85,7 +85,7 @@ function makeOverview() {
 }
 
 function density(slots) {
-  const counts = new Array(slots).fill(0), { time, count } = run.events, span = view.most - view.least;
+  const counts = new Array(slots).fill(0), { time, count } = run.imported ? { time: run.ops.invoked, count: run.ops.count } : run.events, span = view.most - view.least;
   for (let e = 0; e < count; e++) counts[Math.min(slots - 1, Math.max(0, (time[e] - view.least) / span * slots | 0))]++;
   return counts;
 }
@@ -126,14 +126,14 @@ function makeAxis() {
     paintFaultLabels(context, area);
     if (marks.length) paintPins(context, area, run.faultLanes * FAULT_LANE + 11);
     context.font = `11px ${colours.sans}`;
-    const step = niceStep(view.to - view.from, (width - LEFT - RIGHT) / 90), y = height - 11;
+    const step = Math.max(run.hasTimes ? 0 : 1, niceStep(view.to - view.from, (width - LEFT - RIGHT) / 90)), y = height - 11;
     context.textAlign = 'center';
     for (let time = Math.ceil(view.from / step) * step; time <= view.to; time += step) {
       context.fillStyle = colours.line; context.fillRect(Math.round(x(time)), height - 5, 1, 5);
       if (x(time) > LEFT + 20) { context.fillStyle = colours.muted; context.fillText(tick(time, step), x(time), y - 1); }
     }
     context.textAlign = 'right'; context.fillStyle = colours.muted; context.font = `11px ${colours.sans}`;
-    context.fillText('time', LEFT - 10, y - 1);
+    context.fillText(run.hasTimes ? 'time' : 'index', LEFT - 10, y - 1);
   });
   strip.canvas.addEventListener('wheel', event => wheel(event, strip.area.time(event.offsetX)), { passive: false });
   // A label may be cut; the whole of it is under the pointer.
@@ -146,6 +146,7 @@ function makeAxis() {
 }
 
 function tick(time, step) {
+  if (!run.hasTimes) return String(Math.round(time) || 0);
   const places = Math.max(0, -Math.floor(Math.log10(step / 1000) + 1e-9));
   if (step >= 0.1) return `${(Math.abs(time) < step / 2 ? 0 : time / 1000).toFixed(Math.min(4, places))} s`;
   return `${(time / 1000).toFixed(Math.min(9, places))} s`;
@@ -154,6 +155,7 @@ function tick(time, step) {
 // Whom a fault hits; of a partition who can still talk, of everything else the nodes.
 function aboutBand({ family, effect, nodes }) {
   if (typeof effect === 'number') return `${+(effect * 100).toFixed(1)} %`;
+  if (run.imported) return effect && run.about.nodes.length ? aboutCut(effect[1]) : '';
   return family === 'partition' ? aboutCut(Array.isArray(effect) ? effect[1] ?? {} : {}) : [...nodes].join(' ');
 }
 

@@ -13,7 +13,7 @@ function makeCharts() {
   new Pane('rate', 'Rate', {
     height: 110, paint: paintRate, legend: [['ok', 'ok-ink'], ['fail', 'fail-ink'], ['info', 'info-ink']],
   });
-  makeMessageRate();
+  if (!run.imported) makeMessageRate();
 }
 
 function axisLabels(context, { width }, top, bottom, labels) {

@@ -90,6 +90,9 @@ async function readRun(text) {
   const read = run.columns.map(async ([name, size]) => [name, await unpack(bytes.subarray(at, at += size))]);
   const columns = Object.fromEntries(await Promise.all(read));
   const load = run.about['load-began-ns'] / 1e6;
+  // A history from another tool has no messages, and may have no times: then a record's index stands for its time.
+  run.imported = run.results.imported;
+  run.hasTimes = run.imported?.['has-times'] ?? true;
   run.begin = -load;
   run.end = run.about['ended-ns'] / 1e6 - load;
   run.messages = readMessages(run, columns);

@@ -16,6 +16,7 @@ function makeFilters() {
   key.addEventListener('change', () => { filterByKey(key.value.trim()); key.classList.toggle('on', filter.key !== ''); draw(); });
   const setUp = $('#filter-setup');
   setUp.parentElement.title = 'Also init and topology, and the clients that send them';
+  if (run.imported) for (const control of [$('#filter-node'), $('#filter-type'), setUp]) control.parentElement.remove();
   setUp.addEventListener('change', () => { filter.setUp = setUp.checked; layRows(); draw(); });
 }
 function fill(menu, items, choose) {
@@ -23,7 +24,7 @@ function fill(menu, items, choose) {
   menu.addEventListener('change', () => { choose(+menu.value); menu.classList.toggle('on', menu.value !== '-1'); draw(); });
 }
 
-const inFocus = () => panes.find(pane => pane.name && pane.name === document.activeElement?.dataset?.pane) ?? panes.find(pane => pane.name === 'messages');
+const inFocus = () => panes.find(pane => pane.name && pane.name === document.activeElement?.dataset?.pane) ?? panes.find(pane => pane.name === (run.imported ? 'operations' : 'messages'));
 
 const KEYS = {
   n: () => stepFinding(1), p: () => stepFinding(-1), '+': () => zoom(0.5), '=': () => zoom(0.5), '-': () => zoom(2), ArrowLeft: () => pan(-0.2), ArrowRight: () => pan(0.2), 0: showAll,
@@ -77,12 +78,14 @@ async function begin() {
   makeOverview();
   makeAxis();
   makeProspects();
-  makeMessages();
-  makeFields();
-  makeState();
+  if (!run.imported) {
+    makeMessages();
+    makeFields();
+    makeState();
+  }
   makeOperations();
-  makeCharts();
-  makeLogs();
+  if (run.hasTimes) makeCharts();
+  if (!run.imported || run.logs.count) makeLogs();
   makeStable();
   makeFilters();
   listen();

@@ -2,7 +2,7 @@
 // outcome is followed by another one of the same worker, in the same lane.
 
 function makeOperations() {
-  const lanes = Math.min(run.about.concurrency, 1 + run.ops.process.reduce((most, process) => Math.max(most, process), 0));
+  const lanes = run.about.concurrency ? Math.min(run.about.concurrency, 1 + run.ops.process.reduce((most, process) => Math.max(most, process), 0)) : assignLanes();
   const tall = Math.min(22, Math.max(7, 330 / Math.max(lanes, 1)));
   run.lanes = { count: lanes, tall, top: 4 };
   return new Pane('operations', 'Operations', {
@@ -12,7 +12,23 @@ function makeOperations() {
   });
 }
 
-const laneOf = o => run.ops.process[o] % run.about.concurrency;
+// Where the workers are unknown, each process has its own lane; if there are many, one that has ended hands its lane on.
+// Returns the number of lanes.
+const MOST_OWN_LANES = 16;
+function assignLanes() {
+  const { ops } = run, spans = new Map(), ends = [];
+  for (let o = 0; o < ops.count; o++) spans.set(ops.process[o], { from: spans.get(ops.process[o])?.from ?? ops.invoked[o], to: ops.completed[o] });
+  const areFew = spans.size <= MOST_OWN_LANES;
+  run.laneOfProcess = new Map();
+  for (const [process, { from, to }] of areFew ? [...spans].sort(([a], [b]) => a - b) : spans) {
+    const free = areFew ? -1 : ends.findIndex(end => end < from), lane = free < 0 ? ends.length : free;
+    ends[lane] = to;
+    run.laneOfProcess.set(process, lane);
+  }
+  return ends.length;
+}
+
+const laneOf = o => run.laneOfProcess?.get(run.ops.process[o]) ?? run.ops.process[o] % run.about.concurrency;
 const nameOfOp = o => `${run.functions[run.ops.f[o]]}`;
 const endOfOp = o => Math.min(run.ops.completed[o], run.end);
 
@@ -98,7 +114,8 @@ function paintLanes(context, area) {
     context.font = `${Math.min(11.5, Math.max(9, lanes.tall * 0.62))}px ${colours.sans}`;
     context.fillStyle = colours.muted;
     const node = run.about.nodes[lane % run.about.nodes.length];
-    context.fillText(`process ${processesOf(lane)}${run.about.nodes.length > 1 ? ` · ${clipped(node, 6)}` : ''}`, LEFT - 8, y + lanes.tall / 2, LEFT - 12);
+    const process = processesOf(lane), name = run.imported?.['process-names'][process];
+    context.fillText(name ? `${process}: ${clipped(name, 12)}` : `process ${process}${run.about.nodes.length > 1 ? ` · ${clipped(node, 6)}` : ''}`, LEFT - 8, y + lanes.tall / 2, LEFT - 12);
   }
 }
 

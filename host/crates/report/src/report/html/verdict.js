@@ -14,7 +14,7 @@ function promise(workload, options) {
     broadcast: 'no acknowledged value is missing from the latest reads (set-full)', 'g-set': 'no acknowledged element is missing from the latest reads (set-full)',
     'lin-kv': 'every key is linearizable (Knossos)', kafka: 'no message is lost, reordered or repeated (kafka)', 'unique-ids': 'no id is handed out twice',
     echo: 'every echo is what was sent', 'g-counter': 'every final read is a possible sum', 'pn-counter': 'every final read is a possible sum',
-  }[workload] ?? 'the workload’s own checker';
+  }[workload] ?? (run.imported ? `the history satisfies the checker ${workload}` : 'the workload’s own checker');
 }
 
 function showVerdict() {
@@ -22,7 +22,8 @@ function showVerdict() {
   const lastWords = doubt ? `No anomalies found, but ${doubt}. ಠ~ಠ` : usual;
   $('#verdict').className = doubt ? 'unknown' : name;
   $('#verdict').textContent = word;
-  $('#headline h1').textContent = `${about.workload} · ${about.subject} on ${counted(about.nodes.length, 'node')} · ${duration(run.end - run.begin)} · seed ${about.seed}`;
+  const subject = about.nodes.length ? `${about.subject} on ${counted(about.nodes.length, 'node')}` : about.subject;
+  $('#headline h1').textContent = [about.workload, subject, run.hasTimes && duration(run.end - run.begin), !run.imported && `seed ${about.seed}`].filter(Boolean).join(' · ');
   $('#headline p').textContent = name !== 'valid' && findings.length && (!findings[0].isWarning || findings[0].isUnjudged) ? findings[0].text : lastWords;
   document.title = `${about.workload}: ${word.toLowerCase()}`;
   showFigures(results);
@@ -35,21 +36,23 @@ function showFigures({ stats, availability, net, perf, workload, nodes, warnings
   const tiles = [
     tile('operations', (stats.count - staged).toLocaleString('en'), others.join(', ') || 'all ok'),
     tile('availability', `${+(availability['ok-fraction'] * 100).toFixed(2)} %`),
-    tile('messages', net.all['msg-count'].toLocaleString('en'), `${net.servers['msg-count'].toLocaleString('en')} between servers`),
-    tile('messages per op', (net.servers['msgs-per-op'] ?? 0).toFixed(2), 'between servers'),
   ];
+  if (net) tiles.push(
+    tile('messages', net.all['msg-count'].toLocaleString('en'), `${net.servers['msg-count'].toLocaleString('en')} between servers`),
+    tile('messages per op', Number(net.servers['msgs-per-op'] ?? 0).toFixed(2), 'between servers'));
   const stable = workload['stable-latencies'];
   if (stable) tiles.push(tile('stable latency', `${stable['0.5']} ms`, `median, max ${stable['1']} ms`));
-  if (workload['lost-count'] !== undefined) tiles.push(tile('lost', workload['lost-count'].toLocaleString('en'), `of ${workload['attempt-count'].toLocaleString('en')}`));
-  const latencies = Object.entries(perf.latencies);
+  if (workload['lost-count'] !== undefined && workload['attempt-count'] !== undefined) tiles.push(tile('lost', workload['lost-count'].toLocaleString('en'), `of ${workload['attempt-count'].toLocaleString('en')}`));
+  const latencies = Object.entries(perf?.latencies ?? {});
   const table = latencies.length ? make('table', {},
     make('tr', {}, ...['latency in ms', 'median', '95 %', '99 %', 'max'].map(name => make('th', {}, name))),
     ...latencies.map(([f, quantiles]) => make('tr', {}, make('td', {}, f), ...['0.5', '0.95', '0.99', '1'].map(q => make('td', {}, quantiles[q].toFixed(1)))))) : null;
-  const { workload: name, options } = run.about, isJudged = !warnings.some(({ kind, strict }) => kind === 'nothing-judged' && strict);
+  const { workload: name, options } = run.about, isOpen = run.imported && run.results['valid?'] === 'unknown';
+  const isJudged = !isOpen && !warnings.some(({ kind, strict }) => kind === 'nothing-judged' && strict);
   const parts = [
-    [isJudged ? workload['valid?'] : 'unknown', promise(name, options)], [nodes['valid?'], 'no node died'],
+    [isJudged ? workload['valid?'] : 'unknown', promise(name, options)], ...nodes ? [[nodes['valid?'], 'no node died']] : [],
     ...options.availability === undefined ? [] : [[availability['valid?'], 'enough requests succeeded']],
-    [stats['valid?'], 'every kind of operation succeeded at least once'],
+    ...run.imported?.['requires-success'] === false ? [] : [[stats['valid?'], 'every kind of operation succeeded at least once']],
   ];
   const checks = make('ul', { class: 'checks', 'aria-label': 'What was checked' }, ...parts.map(([valid, what]) => {
     const [name, word] = verdictOf(valid);
@@ -64,10 +67,13 @@ function showRun(about) {
     copy.textContent = await copied(about.replay) ? 'Copied' : 'Select it';
     setTimeout(() => { copy.textContent = 'Copy'; }, 1500);
   });
-  const options = Object.entries({ nodes: about.nodes.length > 8 ? `${about.nodes.length}: ${about.nodes[0]} to ${about.nodes.at(-1)}` : about.nodes.join(' '), concurrency: about.concurrency, ...about.options });
+  const cluster = { nodes: about.nodes.length > 8 ? `${about.nodes.length}: ${about.nodes[0]} to ${about.nodes.at(-1)}` : about.nodes.join(' '), concurrency: about.concurrency };
+  const options = Object.entries({ ...about.nodes.length ? cluster : {}, ...about.options });
+  const seed = run.imported ? [] : [make('dt', {}, 'seed'), make('dd', { id: 'seed' }, String(about.seed))];
+  if (run.imported) run.notes.push(run.hasTimes ? 'This report was made from a history, so it shows no messages.' : 'This report was made from a history without usable times, so it shows operations in the order of the file.');
   $('#run').append(
-    make('p', { class: 'note', style: 'margin:0 0 4px' }, 'To replay this run:'), make('div', { class: 'command' }, about.replay, copy),
-    make('dl', { class: 'options' }, make('dt', {}, 'seed'), make('dd', { id: 'seed' }, String(about.seed)), ...options.flatMap(([name, value]) => [make('dt', {}, name), make('dd', {}, String(value))])),
+    make('p', { class: 'note', style: 'margin:0 0 4px' }, run.imported ? 'To check this history again:' : 'To replay this run:'), make('div', { class: 'command' }, about.replay, copy),
+    make('dl', { class: 'options' }, ...seed, ...options.flatMap(([name, value]) => [make('dt', {}, name), make('dd', {}, String(value))])),
     ...run.notes.map(note => make('p', { class: 'note' }, note)));
 }
 

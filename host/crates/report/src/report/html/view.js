@@ -26,8 +26,9 @@ function make(tag, attributes = {}, ...children) {
 // Numbers and times, as people write them.
 const counted = (count, one, many = one + 's') => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 // Cut, not rounded, as everywhere in the host. What is added makes up for binary fractions.
-const seconds = ms => `${(Math.floor(ms + 1e-6) / 1000).toFixed(3)} s`;
+const seconds = ms => run?.hasTimes === false ? `index ${Math.max(0, Math.round(ms))}` : `${(Math.floor(ms + 1e-6) / 1000).toFixed(3)} s`;
 function duration(ms) {
+  if (run?.hasTimes === false) return counted(Math.round(ms), 'record');
   if (ms >= 10000) return `${(ms / 1000).toFixed(1)} s`;
   if (ms >= 1000) return `${(ms / 1000).toFixed(2)} s`;
   if (ms >= 1) return `${+ms.toFixed(ms < 10 ? 2 : 1)} ms`;
@@ -303,7 +304,7 @@ function passes(m) {
   return !filter.hits || filter.hits.messages[m] === 1;
 }
 const opPasses = o => (filter.node < 0 || run.names[filter.node] === nodeOfOp(o)) && (!filter.hits || filter.hits.ops[o] === 1);
-const nodeOfOp = o => run.about.nodes[run.ops.process[o] % run.about.concurrency % run.about.nodes.length];
+const nodeOfOp = o => run.about.nodes[run.ops.process[o] % run.about.concurrency % run.about.nodes.length] ?? null;
 
 // A key in any of the forms the workloads give it: `"key": 5`, `[5, …]` as a register's operation, `["r", 5, …]` in a
 // transaction, `"5": …` in a map of logs.

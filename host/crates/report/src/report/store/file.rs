@@ -92,12 +92,18 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 /// Reads a JSON file as [text](input::read_text). Fails if parsing it would pass the [memory limit](input::memory).
 pub fn read_json(path: &Path) -> io::Result<String> {
     let text = input::read_text(find(path))?;
-    // A parser allocates for each element and each collection, however short their text is.
-    if text.len() > SHORT_BYTES {
-        let cost = |byte: u8| usize::from(byte == b',') * 40 + usize::from(matches!(byte, b'[' | b'{')) * 128;
-        input::memory::ensure_room(text.bytes().map(cost).sum())?;
-    }
+    ensure_parsable(&text)?;
     Ok(text)
+}
+
+/// Fails if parsing this JSON would pass the memory limit.
+pub(crate) fn ensure_parsable(json: &str) -> io::Result<()> {
+    if json.len() <= SHORT_BYTES {
+        return Ok(());
+    }
+    // A parser allocates for each element and each collection, however short their text is.
+    let cost = |byte: u8| usize::from(byte == b',') * 40 + usize::from(matches!(byte, b'[' | b'{')) * 128;
+    input::memory::ensure_room(json.bytes().map(cost).sum())
 }
 
 pub(crate) fn compressed(path: &Path) -> PathBuf {

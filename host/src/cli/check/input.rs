@@ -1,0 +1,158 @@
+//! Finds the file that `host check` or `host report` was given, and checks each history in it with what the files
+//! beside it say about the run.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::mem;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+use super::judge::{Judge, Tested};
+use super::maelstrom::{self, MaelstromRun};
+use super::{CheckOptions, doubts};
+use crate::checker::verdict::Finding;
+use crate::checker::{Checked, Valid};
+use crate::cli::terminal::{note, while_saying};
+use crate::history::{Contacts, Recorded, read_histories};
+use crate::report::store::{self, edn};
+
+/// A file of histories, and the run that wrote it.
+pub(in crate::cli) struct Input<'o> {
+    pub file: PathBuf,
+    options: &'o CheckOptions,
+    tested: Option<Tested>,
+    pub maelstrom: Option<MaelstromRun>,
+}
+
+impl<'o> Input<'o> {
+    /// `path` is a file, the folder of a run, or `-`.
+    pub fn find(path: &Path, options: &'o CheckOptions) -> Result<Input<'o>> {
+        let file = if path.is_dir() { history_in(path)? } else { path.to_owned() };
+        let tested = Tested::beside(&file)?;
+        let is_meant =
+            |run: &MaelstromRun| options.workload.as_ref().is_none_or(|name| *name == run.workload);
+        let maelstrom = tested.is_none().then(|| MaelstromRun::beside(&file)).flatten().filter(is_meant);
+        Ok(Input { file, options, tested, maelstrom })
+    }
+
+    /// Which process talked to which node, if that is known.
+    pub fn contacts(&self) -> Option<Contacts> {
+        self.tested.as_ref().map(Tested::contacts).or_else(|| self.maelstrom.as_ref()?.contacts())
+    }
+
+    /// Checks every history and passes it to `visit`; returns the worst verdict. `judge` is the one that `-w` names.
+    pub fn check_each(
+        &self,
+        judge: Option<Judge>,
+        mut visit: impl FnMut(Recorded, &Judge, Checked) -> Result<()>,
+    ) -> Result<Valid> {
+        let name = self.file.display();
+        let mut judge = self.judge_of_run()?.or(judge);
+        let (mut worst, mut damage) = (None, None);
+        for recorded in read_histories(self.open()?) {
+            let recorded = recorded.with_context(|| format!("cannot read {name}"));
+            let mut recorded = match recorded.and_then(|it| self.follow_record(&it, &mut judge).map(|()| it))
+            {
+                Ok(recorded) => recorded,
+                Err(error) => {
+                    // Others may follow.
+                    if let Some(earlier) = damage.replace(error) {
+                        note(format_args!("{earlier:#}"));
+                    }
+                    continue;
+                }
+            };
+            let judge = judge
+                .as_ref()
+                .with_context(|| format!("{name} does not name its workload; give it with -w"))?;
+            self.complete(&mut recorded, judge)?;
+            let checked = self.check(&mut recorded, judge);
+            worst = worst.max(Some(checked.valid));
+            visit(recorded, judge, checked)?;
+        }
+        match damage {
+            Some(damage) => Err(damage),
+            None => worst.with_context(|| format!("{name} holds no history: it has no operations")),
+        }
+    }
+
+    fn open(&self) -> Result<Box<dyn Read>> {
+        if self.file == Path::new("-") {
+            return Ok(Box::new(io::stdin()));
+        }
+        Ok(Box::new(File::open(&self.file).with_context(|| format!("cannot open {}", self.file.display()))?))
+    }
+
+    /// The checks that the run had, unless `-w` names others.
+    fn judge_of_run(&self) -> Result<Option<Judge>> {
+        if let Some(run) = &self.maelstrom {
+            note(format_args!("this is a run of Maelstrom, with {}", run.flags()));
+            return self.options.judge_of_maelstrom(run).map(Some);
+        }
+        let run = self.tested.as_ref().filter(|run| run.is_meant_by(self.options.workload.as_deref()));
+        run.map(|run| self.options.judge_of(run)).transpose()
+    }
+
+    /// Switches to the workload that a record names, unless `-w` names one.
+    fn follow_record(&self, recorded: &Recorded, judge: &mut Option<Judge>) -> Result<()> {
+        if self.options.workload.is_none()
+            && let Some(named) = &recorded.workload
+            && judge.as_ref().is_none_or(|judge| judge.name != *named)
+        {
+            let id = recorded.id.as_deref().unwrap_or("a history");
+            *judge = Some(self.options.judge(named).with_context(|| format!("cannot judge {id}"))?);
+        }
+        Ok(())
+    }
+
+    /// Adds what the other files of the run know. Fails if they show that operations are missing.
+    fn complete(&self, recorded: &mut Recorded, judge: &Judge) -> Result<()> {
+        let history = &mut recorded.history;
+        self.tested.iter().try_for_each(|run| run.is_whole(history))?;
+        self.maelstrom.iter().try_for_each(|run| run.ensure_whole(history))?;
+        if judge.name == "kafka"
+            && let Some(restored) = maelstrom::with_final_polls(history, &self.file)
+        {
+            *history = restored;
+        }
+        if let Some(contacts) = self.contacts() {
+            *history = mem::take(history).between(contacts);
+        }
+        Ok(())
+    }
+
+    fn check(&self, recorded: &mut Recorded, judge: &Judge) -> Checked {
+        if let Some(text) = doubts::unfit(recorded, judge) {
+            return Checked { unjudged: vec![Finding::nothing_judged(&text)], ..Checked::unknown() };
+        }
+        if judge.has_keys() {
+            recorded.history = mem::take(&mut recorded.history).keyed(&recorded.keys);
+        }
+        let mut checked = while_saying("judging", || judge.check(&recorded.history));
+        checked.warnings.extend(doubts::warnings(recorded, judge, checked.valid));
+        checked.heed(recorded.lacks);
+        // Nothing in a run of `host test` was misunderstood, and its verdict must stay what it was.
+        if self.tested.as_ref().is_none_or(|run| !run.is_meant_by(Some(&judge.name))) {
+            doubts::withdraw_unproven(&mut checked, &recorded.history, judge);
+        }
+        if let Some(run) = &self.maelstrom {
+            run.qualify(&mut checked, self.options.consistency_models.is_some());
+        }
+        if self.options.strict || judge.is_strict() {
+            checked.hold_strictly();
+        }
+        doubts::require_evidence(&mut checked, &recorded.history, judge);
+        checked
+    }
+}
+
+/// The history in the folder of a run, of `host test` or of Jepsen or Maelstrom.
+fn history_in(folder: &Path) -> Result<PathBuf> {
+    let names = [store::HISTORY, edn::HISTORY, maelstrom::HISTORY_TEXT, maelstrom::LOG];
+    let mut files = names.iter().map(|name| store::file::find(&folder.join(name)));
+    files.find(|file| file.is_file()).with_context(|| {
+        let (names, folder) = (names[..2].join(" or "), folder.display());
+        format!("there is no {names} in {folder}; a history is a file, or the folder of a run such as store/latest")
+    })
+}
