@@ -130,7 +130,9 @@ fn tell_mismatch(recording: &Recording, shown: &Shown) {
 }
 
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
-    let is_own_run = arguments.path.join(store::TEST).is_file();
+    let is_own_run = [store::TEST, store::JOURNAL, store::SPANS]
+        .iter()
+        .any(|name| store::file::find(&arguments.path.join(name)).is_file());
     let made = match (is_own_run, arguments.check.named_judge()) {
         (_, Err(error)) => return status::failed(BAD_ARGUMENTS, &error),
         (true, _) if !arguments.check.words().is_empty() => {
@@ -171,6 +173,13 @@ fn ensure_history(arguments: &Arguments) -> Result<()> {
 
 fn make(arguments: &Arguments) -> Result<ExitCode> {
     let folder = dunce::canonicalize(&arguments.path)?;
+    ensure!(
+        store::file::find(&folder.join(store::TEST)).is_file(),
+        "{} holds no {}; to draw only its history, name its {}",
+        folder.display(),
+        store::TEST,
+        store::HISTORY
+    );
     if let Some(name) = &arguments.file {
         let path = folder.join(name);
         let mut file = store::file::open(&path).with_context(|| format!("cannot read {}", path.display()))?;
