@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::{BufRead, BufReader};
+use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
@@ -19,8 +19,8 @@ use crate::workload::NAMES;
 pub(super) const LOG: &str = "jepsen.log";
 pub(super) const HISTORY_TEXT: &str = "history.txt";
 
-/// The test's options end well before this line of the log.
-const HEADER_LINES: usize = 10_000;
+/// The test's options end well within this much of the log.
+const HEADER_BYTES: u64 = 1 << 20;
 
 /// The options that are read from the log.
 const OPTIONS: [&str; 9] = [
@@ -173,7 +173,7 @@ fn results(folder: &Path) -> Option<Value> {
 /// The options in a log. Jepsen logs its command line, and then the test as a map with all defaults filled in.
 fn logged_options(log: &Path) -> BTreeMap<&'static str, Value> {
     let Ok(file) = store::file::open(log) else { return BTreeMap::new() };
-    let lines = BufReader::new(input::decoded(file)).split(b'\n').take(HEADER_LINES).map_while(Result::ok);
+    let lines = BufReader::new(input::decoded(file).take(HEADER_BYTES)).split(b'\n').map_while(Result::ok);
     let header: Vec<String> = lines.map(|line| message(&String::from_utf8_lossy(&line))).collect();
     let header = header.join("\n");
     let command = header.split_once("Command line:\n").and_then(|(_, rest)| rest.lines().next());

@@ -40,6 +40,7 @@ fn input_beyond_the_memory_limit_is_refused() {
             "check -w register h",
             bomb("", &pair("write", "[[] [1] [2] [3] [4] [5] [6] [7] [8]]", "1"), 900, ""),
         ),
+        ("h", "check -w register h", bomb("{:process 0 :type :invoke :f :write :value \"", "x", 12, "\"}")),
         ("node-logs/n1.log", "report .", bomb("", "\n", 16, "")),
         ("journal.jsonl", "report .", bomb("", "x", 900, "")),
         ("test.json", "report .", bomb(r#"{"options":{"a":["#, "[0],", 16, "0]}}")),

@@ -10,6 +10,7 @@ use super::source::{Notation, Place, ReadError, Source};
 use super::times::Times;
 use super::unnamed::{Unnamed, begun_before, invoked};
 use super::{History, HistoryError, Kind, Op, Sharing, log_line};
+use crate::input::memory;
 
 /// A history and what was recorded with it.
 #[derive(Clone, Debug, Default)]
@@ -246,6 +247,29 @@ fn history_of(field: Option<Value>) -> Result<Recorded, String> {
     operations.matched().map_err(|error| error.to_string())
 }
 
+/// Fails if a checker's result, which may quote an operation many times, would pass the memory limit.
+fn ensure_quotable(record: &Value) -> Result<(), String> {
+    const SMALL_BYTES: usize = 1 << 20;
+    const QUOTES: usize = 32;
+    let bytes = approximate_bytes(record);
+    if bytes <= SMALL_BYTES {
+        return Ok(());
+    }
+    memory::ensure_room(bytes.saturating_mul(QUOTES)).map_err(|error| error.to_string())
+}
+
+/// About how long a value is as text.
+fn approximate_bytes(value: &Value) -> usize {
+    4 + match value {
+        Value::Str(text) | Value::Name(text) => text.len(),
+        Value::List(elements) => elements.iter().map(approximate_bytes).sum(),
+        Value::Map(entries) => {
+            entries.iter().map(|(key, it)| approximate_bytes(key) + approximate_bytes(it)).sum()
+        }
+        _ => 0,
+    }
+}
+
 /// The operations of one history as they come.
 #[derive(Default)]
 struct Operations {
@@ -262,6 +286,7 @@ struct Operations {
 
 impl Operations {
     fn add(&mut self, mut record: Value) -> Result<(), String> {
+        ensure_quotable(&record)?;
         self.unnamed.name(&mut record, &self.ops)?;
         let time_ns = self.times.add(record.take("time"));
         self.keys.add(self.ops.len(), record.take("key"));
