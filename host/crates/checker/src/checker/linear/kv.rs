@@ -1,7 +1,8 @@
 //! Linearizability of a key-value store with `get`, `put` and `append` on strings: the model of Porcupine's tests and
 //! of MIT's course 6.5840. Every key starts as the empty string, and a `get` of `null` means the same.
 //!
-//! A key without appends is a register. A key with appends goes through the same search, over [`Prefixes`].
+//! A key without appends is a register. A key with appends goes through the same search, over prefixes of
+//! what was read.
 
 use std::collections::HashMap;
 use std::sync::Arc;
