@@ -34,10 +34,12 @@ impl Deadlines {
         self.by_ticket.remove(&ticket);
     }
 
-    /// Moves the usual round trip towards the current one. Called once per tick.
-    pub(crate) fn observe_rtt(&mut self, rtt_ms: Millis) {
-        let usual_us = self.usual_rtt_us.unwrap_or(rtt_ms * 1000);
-        self.usual_rtt_us = Some((rtt_ms * 1000).clamp(usual_us - usual_us / 16, usual_us + 100));
+    /// Moves the usual round trip towards the current one. It takes one step per tick.
+    pub(crate) fn observe_rtt(&mut self, rtt_ms: Millis, ticks: u64) {
+        for _ in 0..ticks {
+            let usual_us = self.usual_rtt_us.unwrap_or(rtt_ms * 1000);
+            self.usual_rtt_us = Some((rtt_ms * 1000).clamp(usual_us - usual_us / 16, usual_us + 100));
+        }
     }
 
     /// Removes and returns the overdue tickets. At least `tick_ms` have passed since the last call, whatever the clock

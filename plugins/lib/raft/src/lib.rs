@@ -47,7 +47,8 @@
 //!   A large state keeps a longer log, and is sent and stored in chunks.
 //! * Appends and forwarded commands are bounded by bytes, as is the unacknowledged data per follower.
 //! * Each client gets a reply by a deadline on the node's clock, even while the disk is stalled. Election timeouts count
-//!   ticks instead, so a node that was not scheduled does not suspect its leader.
+//!   ticks instead, so a node that was not scheduled does not suspect its leader. An idle server sleeps until the next tick
+//!   that has something to do.
 //! * What an input changes (term, vote, entries, now and then a snapshot) is saved as one atomic batch. While a sync is under way,
 //!   further changes and outputs gather and go with the next one.
 //!
@@ -63,11 +64,11 @@
 // A module imports only those in lines above its own:
 //   machine, members, timing
 //   log, replicated, message, interface, saved
-//   deadlines, transfer
+//   deadlines, ticker, transfer
 //   ballot, leader, requests: what a candidate, a leader and every server remember
 //   core
 //   compaction, clients, replication, snapshots, election: what servers do
-//   promises, standing, persistence
+//   idle, promises, standing, persistence
 //   step, storage, server, testing
 mod ballot;
 mod clients;
@@ -75,6 +76,7 @@ mod compaction;
 mod core;
 mod deadlines;
 mod election;
+mod idle;
 mod interface;
 mod leader;
 mod log;
@@ -94,6 +96,7 @@ mod step;
 mod storage;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
+mod ticker;
 mod timing;
 mod transfer;
 

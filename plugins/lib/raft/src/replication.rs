@@ -64,16 +64,19 @@ impl<M: StateMachine> Raft<M> {
         self.send_heartbeats();
     }
 
-    /// The round trip to the nearest majority.
     fn learn_round_trip(&mut self) {
-        let quorum = self.log.members().quorum();
         let Role::Leader(leadership) = &self.role else { return };
+        if let Some(rtt_ms) = self.quorum_rtt(leadership) {
+            self.timing.learn(rtt_ms);
+        }
+    }
+
+    /// The round trip to the nearest majority.
+    pub(crate) fn quorum_rtt(&self, leadership: &Leadership) -> Option<u64> {
         let mut measured: Vec<u64> =
             leadership.followers.iter().filter_map(|follower| follower.rtt_ms).collect();
         measured.sort_unstable();
-        if let Some(&rtt_ms) = quorum.checked_sub(2).and_then(|nearest| measured.get(nearest)) {
-            self.timing.learn(rtt_ms);
-        }
+        measured.get(self.log.members().quorum().checked_sub(2)?).copied()
     }
 
     fn send_heartbeats(&mut self) {

@@ -5,6 +5,9 @@
 //! leaves the disk as it was after one input or another.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
 use std::time::Duration;
 
 use guest_sdk::size::{self, MAX_BATCH_BYTES};
@@ -18,10 +21,8 @@ use crate::machine::StateMachine;
 use crate::message::Message;
 use crate::saved::Changes;
 use crate::storage::{self, Storage};
+use crate::ticker::{TICK_MS, Ticker};
 use crate::timing::Millis;
-
-/// Protocol time is counted in timers, because the clock of a node may be wrong and may even go backwards.
-const TICK_MS: Millis = 10;
 
 /// A server and the clients that wait for it.
 #[derive(Serialize, Deserialize)]
@@ -43,6 +44,8 @@ pub struct Server<M: StateMachine, R> {
     ready: VecDeque<Output<M>>,
     #[serde(default)]
     deadlines: Deadlines,
+    #[serde(skip)]
+    ticker: Ticker,
 }
 
 /// What servers send each other, as a body of type `raft`.
@@ -103,6 +106,7 @@ where
             is_syncing: false,
             ready: VecDeque::new(),
             deadlines: Deadlines::default(),
+            ticker: Ticker::default(),
         })
     }
 
@@ -123,11 +127,30 @@ where
         self.next_ticket
     }
 
+    /// Advances protocol time.
+    fn pass(&mut self, passed_ms: Millis) {
+        self.now += passed_ms;
+        if let Some(rtt_ms) = self.raft.timing.measured_rtt() {
+            self.deadlines.observe_rtt(rtt_ms, passed_ms / TICK_MS);
+        }
+    }
+
+    /// Counts the ticks that the server has slept through.
+    fn catch_up(&mut self, clock: Duration) {
+        let passed_ms = self.ticker.catch_up(clock);
+        if passed_ms > 0 {
+            self.pass(passed_ms);
+            self.raft.idle_until(self.now);
+        }
+    }
+
+    /// The time until a tick has something to do.
+    fn idle_ms(&self) -> Millis {
+        if self.clients.is_empty() { self.raft.idle_ms() } else { 0 }
+    }
+
     /// Fails the requests that have missed their deadlines. These errors promise nothing, so they wait for no sync.
     fn enforce_deadlines(&mut self, reading: Millis) {
-        if let Some(rtt_ms) = self.raft.timing.measured_rtt() {
-            self.deadlines.observe_rtt(rtt_ms);
-        }
         for ticket in self.deadlines.take_overdue(reading, TICK_MS) {
             let refusal = self.raft.requests.time_out(ticket);
             self.answer(ticket, Err(error_of(refusal)));
@@ -184,12 +207,41 @@ fn begin<H: HasServer>(node: &Node<H>) {
 }
 
 async fn tick<H: HasServer>(node: Node<H>) {
+    // Timers stand still until the cluster is up, so the clock says nothing about this first tick.
+    node.sleep(Duration::from_millis(TICK_MS)).await;
+    node.state().server().ticker.plan(TICK_MS);
     loop {
-        node.sleep(Duration::from_millis(TICK_MS)).await;
-        node.state().server().now += TICK_MS;
+        let clock = node.now();
+        {
+            let mut state = node.state();
+            let server = state.server();
+            let passed_ms = server.ticker.finish(clock);
+            server.pass(passed_ms);
+            if passed_ms > TICK_MS {
+                server.raft.idle_until(server.now - TICK_MS);
+            }
+        }
         step(&node, Input::Tick);
-        node.state().server().enforce_deadlines(clock_ms(&node));
+        {
+            let mut state = node.state();
+            let server = state.server();
+            server.enforce_deadlines(clock.as_millis() as Millis);
+            server.ticker.plan(server.idle_ms());
+        }
+        while !sleep(&node).await {}
     }
+}
+
+/// Sleeps until the next tick that has something to do. Returns false if an input has moved that tick forward.
+async fn sleep<H: HasServer>(node: &Node<H>) -> bool {
+    let mut shortened = pin!(node.state().server().ticker.shortened.changed());
+    let wait = node.state().server().ticker.wait(node.now());
+    let mut timer = pin!(node.sleep(wait));
+    poll_fn(|context| match shortened.as_mut().poll(context) {
+        Poll::Ready(()) => Poll::Ready(false),
+        Poll::Pending => timer.as_mut().poll(context).map(|()| true),
+    })
+    .await
 }
 
 fn clock_ms<H>(node: &Node<H>) -> Millis {
@@ -235,8 +287,14 @@ fn step<H: HasServer>(node: &Node<H>, input: Input<H::Machine>) {
     let is_syncing = {
         let mut state = node.state();
         let server = state.server();
+        if server.ticker.skips_ticks() {
+            server.catch_up(node.now());
+        }
         let outputs = server.raft.step(server.now, input);
         server.outputs.extend(outputs);
+        if server.ticker.skips_ticks() {
+            server.ticker.shorten(server.idle_ms());
+        }
         server.is_syncing
     };
     if is_syncing {
