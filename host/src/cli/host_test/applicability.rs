@@ -21,6 +21,7 @@ impl Arguments {
         }
         let mut options = self.spec.changed_by(|spec, default| {
             spec.settings.clear();
+            spec.vary.clear();
             spec.swap_fresh = false;
             spec.cluster_wait = default.cluster_wait;
             spec.request_timeout = default.request_timeout;
@@ -49,6 +50,7 @@ impl Arguments {
     pub(super) fn check_real_time(&self) -> Result<()> {
         let options = self.spec.changed_by(|spec, _| {
             (spec.scheduling_jitter, spec.swarm, spec.invariant, spec.invariants) = Default::default();
+            (spec.strategies, spec.vary, spec.slow_timers, spec.final_invariant) = Default::default();
         });
         match options.first() {
             Some(name) => {

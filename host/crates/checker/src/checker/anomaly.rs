@@ -314,6 +314,13 @@ anomalies! {
     NotRestarted "not-restarted" "Node did not come back",
     /// A node left every request unanswered to the end.
     Mute "mute" "Node answers nothing",
+
+    // Liveness, after all faults have ended.
+
+    /// A node did not complete a request within the recovery time.
+    NoProgress "no-progress" "No progress",
+    /// Nodes still returned different values at the end of the recovery time.
+    NotConverged "not-converged" "Replicas do not converge",
 }
 
 impl Anomaly {

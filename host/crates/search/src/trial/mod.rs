@@ -138,7 +138,9 @@ impl Trial {
         let nodes = test.options.nodes.len();
         let mut cluster: Box<dyn Cluster + '_> = match &self.subject {
             Subject::Plugin { plugin, successor, setup, .. } => {
-                let cluster = SimulatedCluster::new(plugin, nodes, setup.clone(), test.seed);
+                let mut setup = setup.clone();
+                setup.settings.extend_from_slice(&test.variation.settings);
+                let cluster = SimulatedCluster::new(plugin, nodes, setup, test.seed);
                 Box::new(cluster.with_successor(successor.as_deref()))
             }
             Subject::Program(program) => processes::cluster(program, &test.options.nodes),

@@ -109,9 +109,7 @@ struct Decisions<'a> {
 impl Scenario {
     /// Reads a file. Fails with the line where it is no scenario.
     pub fn read(path: &Path) -> Result<Scenario> {
-        let text = store::file::read(path).and_then(|bytes| {
-            String::from_utf8(bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
-        });
+        let text = store::file::read_json(path);
         let text = text.with_context(|| format!("cannot read {}", path.display()))?;
         let wrong = |error: serde_json::Error| nonsense(path, error.line(), &complaint(&error));
         let mut header: Header = serde_json::from_str(&text).map_err(wrong)?;

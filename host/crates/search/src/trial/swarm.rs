@@ -1,15 +1,19 @@
 //! Swarm testing: each run has a configuration of its own (Groce et al., "Swarm Testing", 2012). With everything at once one
 //! fault hides what another would show; and what shows in three nodes on a fast network may never show in five on a slow one.
 
+mod fixed;
+mod strategies;
+
 use std::fmt;
 use std::str::FromStr;
 
 use rand::seq::IndexedRandom;
 use rand::{Rng, RngExt};
 
+use self::fixed::Dimension;
 use crate::bench::Test;
 use crate::bench::nemesis::{Fault, Faults};
-use crate::bench::network::{Distribution, Latency};
+use crate::bench::network::Distribution;
 use crate::bench::random::{Probability, Seed, Stream};
 
 const NS_PER_MS: u64 = 1_000_000;
@@ -74,35 +78,44 @@ impl Swarm {
     pub fn test(&self, base: &Test, seed: Seed) -> Test {
         let mut test = Test { seed, ..base.clone() };
         let rng = &mut seed.stream("swarm", 0);
+        if self.has_rounds(&test) {
+            self.choose_rounds(&mut test, rng);
+        } else {
+            self.choose_steady_load(&mut test, base, rng);
+        }
+        self.choose_variation(&mut test);
+        test
+    }
+
+    fn choose_steady_load(&self, test: &mut Test, base: &Test, rng: &mut Stream) {
         if self.parts.configurations {
-            self.choose_cluster(&mut test, rng);
-            self.choose_rest(&mut test, rng);
-            slow_disks(&mut test, base, &mut seed.stream("swarm-disks", 0));
+            self.choose_configuration(test, rng);
+            slow_disks(test, base, &mut test.seed.stream("swarm-disks", 0));
         }
         if self.parts.delays && rng.random_ratio(4, 5) {
             test.adversary.delays = Probability::percent(one_of(&[5, 20, 50], rng));
         }
         test.adversary.bursts = self.parts.bursts && rng.random_ratio(1, 2);
         if self.parts.ambushes && rng.random_ratio(4, 5) {
-            lay_ambushes(&mut test, rng);
+            lay_ambushes(test, rng);
         }
-        test
     }
 
-    fn is_free(&self, flag: &str) -> bool {
-        !self.fixed.iter().any(|fixed| fixed == flag)
+    /// Makes a choice, and undoes it if the user has fixed the dimension. It is drawn all the same, so that fixing one dimension
+    /// changes no other.
+    fn vary(&self, dimension: Dimension, test: &mut Test, choose: impl FnOnce(&mut Test)) {
+        if self.is_free(dimension) { choose(test) } else { choose(&mut test.clone()) }
     }
 
-    /// Fewer nodes, more clients or fewer.
-    fn choose_cluster(&self, test: &mut Test, rng: &mut Stream) {
-        let (all, concurrency) = (test.options.nodes.len(), test.options.concurrency);
-        let (mut nodes, mut clients) = (one_of(&[3, 3, 4, 5, 5], rng).min(all), one_of(&[1, 2, 2, 4], rng));
-        if ["node-count", "nodes", "node", "nodes-file"].iter().any(|flag| !self.is_free(flag)) {
-            nodes = all;
-        }
-        if !self.is_free("concurrency") {
-            clients = concurrency.div_ceil(all);
-        }
+    /// Gives the test at most `nodes` nodes and `clients` clients for each, unless the user has fixed those numbers.
+    fn resize(&self, test: &mut Test, nodes: usize, clients: usize) {
+        let all = test.options.nodes.len();
+        let nodes = if self.is_free(Dimension::Nodes) { nodes.min(all) } else { all };
+        let clients = if self.is_free(Dimension::Concurrency) {
+            clients
+        } else {
+            test.options.concurrency.div_ceil(all)
+        };
         // Not every workload can work with every number.
         for clients in [clients, 2 * clients] {
             let mut options = test.options.clone();
@@ -115,42 +128,37 @@ impl Swarm {
         }
     }
 
-    /// Everything is drawn, whether it is free or not: what is said of one thing changes nothing in the others.
-    fn choose_rest(&self, test: &mut Test, rng: &mut Stream) {
-        let base = test.clone();
-        let mut free = |flag: &str, choose: &mut dyn FnMut(&mut Test, &mut Stream)| {
-            let before = (!self.is_free(flag)).then(|| test.clone());
-            choose(test, rng);
-            if let Some(before) = before {
-                *test = before;
-            }
-        };
-        free("rate", &mut |test, rng| test.rate = one_of(&[20.0, 50.0, 100.0, 200.0], rng));
-        free("time-limit", &mut |test, rng| {
+    fn choose_configuration(&self, test: &mut Test, rng: &mut Stream) {
+        self.resize(test, one_of(&[3, 3, 4, 5, 5], rng), one_of(&[1, 2, 2, 4], rng));
+        self.vary(Dimension::Rate, test, |test| test.rate = one_of(&[20.0, 50.0, 100.0, 200.0], rng));
+        self.vary(Dimension::TimeLimit, test, |test| {
             test.time_limit_ns = one_of(&[5_000, 10_000, 20_000], rng) * NS_PER_MS;
         });
-        free("latency", &mut |test, rng| {
+        self.vary(Dimension::Latency, test, |test| {
             test.network.latency.mean_ms = one_of(&[0, 1, 5, 10, 30, 100], rng);
             test.options.latency_ms = test.network.latency.mean_ms;
         });
-        free("latency-dist", &mut |test, rng| {
-            let distribution = one_of(&Distribution::ALL, rng);
-            test.network.latency = Latency { distribution, ..test.network.latency };
+        self.vary(Dimension::LatencyDistribution, test, |test| {
+            test.network.latency.distribution = one_of(&Distribution::ALL, rng);
         });
-        free("loss", &mut |test, rng| test.network.loss = seldom(&base, Fault::Loss, rng));
-        free("duplicate", &mut |test, rng| test.network.duplication = seldom(&base, Fault::Duplicate, rng));
-        free("scheduling-jitter", &mut |test, rng| {
+        self.vary(Dimension::Loss, test, |test| test.network.loss = seldom(test, Fault::Loss, rng));
+        self.vary(Dimension::Duplication, test, |test| {
+            test.network.duplication = seldom(test, Fault::Duplicate, rng)
+        });
+        self.vary(Dimension::SchedulingJitter, test, |test| {
             test.scheduling_jitter_ns = one_of(&[0, 0, 0, 2, 20], rng) * NS_PER_MS;
         });
-        free("nemesis-interval", &mut |test, rng| {
+        self.vary(Dimension::NemesisInterval, test, |test| {
             test.nemesis_interval_ns = one_of(&[200, 500, 1_000, 2_000, 5_000], rng) * NS_PER_MS;
         });
-        // What is said of faults is which there may be.
-        free("", &mut |test, rng| {
-            test.faults = some_of(&base.faults.such_that(|fault| fault != Fault::SlowDisk), rng)
+        // `--nemesis` names the faults that a run may have.
+        test.faults = some_of(&test.faults.such_that(|fault| fault != Fault::SlowDisk), rng);
+        self.vary(Dimension::Values, test, |test| {
+            test.options.flags.lin_kv.values = one_of(&[5, 5, 20], rng)
         });
-        free("values", &mut |test, rng| test.options.flags.lin_kv.values = one_of(&[5, 5, 20], rng));
-        free("key-count", &mut |test, rng| test.options.flags.txn.key_count = one_of(&[1, 2, 5, 10], rng));
+        self.vary(Dimension::KeyCount, test, |test| {
+            test.options.flags.txn.key_count = one_of(&[1, 2, 5, 10], rng)
+        });
     }
 }
 

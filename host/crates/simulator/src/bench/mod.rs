@@ -10,6 +10,7 @@ pub mod decisions;
 pub mod disks;
 pub mod inspection;
 pub mod journal;
+pub mod liveness;
 pub mod log;
 pub mod nemesis;
 pub mod network;
@@ -23,6 +24,7 @@ pub mod schedule;
 mod scheduler;
 pub mod simulated;
 pub mod stdio;
+pub mod strategies;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -44,12 +46,14 @@ use self::inspection::coverage::Coverage;
 use self::inspection::turns::Turn;
 use self::inspection::{Breach, Inspection};
 use self::journal::{Journal, MessageId};
+use self::liveness::{Liveness, Recovery};
 use self::log::Log;
 use self::nemesis::{Episode, Faults};
 use self::network::Latency;
 use self::offence::Offence;
 use self::random::Seed;
 use self::schedule::{Entry, Operation, Scripted};
+use self::strategies::{Strategies, Variation};
 
 pub use self::readiness::Aborted;
 
@@ -110,6 +114,12 @@ pub struct Test {
     pub seed: Seed,
     /// What is decided by a schedule and not drawn, if anything is.
     pub script: Option<Arc<Scripted>>,
+    /// What the cluster must do once faults have ended.
+    pub liveness: Liveness,
+    /// The search strategies that the run may use.
+    pub strategies: Strategies,
+    /// How the run's nodes and faults differ from the usual ones.
+    pub variation: Variation,
 }
 
 impl Test {
@@ -137,6 +147,9 @@ impl Test {
             given_up: Arc::default(),
             seed: Seed(1),
             script: None,
+            liveness: Liveness::default(),
+            strategies: Strategies::default(),
+            variation: Variation::default(),
         }
     }
 
@@ -199,6 +212,8 @@ pub struct Run {
     pub events: u64,
     /// Why the run could not begin, if it could not: then there is no load, and nothing to be judged.
     pub aborted: Option<Aborted>,
+    /// What the liveness check observed, if there was one.
+    pub recovery: Option<Recovery>,
 }
 
 impl Run {
@@ -303,5 +318,8 @@ pub fn run(
     cluster: &mut dyn Cluster,
     progress: &mut dyn FnMut(Progress),
 ) -> Run {
-    run::Loop::new(test, workload, cluster, progress).run()
+    // Probes have a workload of their own, so that they are the same in a drawn run and in its replay.
+    let mut prober = test.liveness.scope.and_then(|_| test.workload.begin(&test.options).ok());
+    let prober = prober.as_mut().map(|prober| &mut **prober as &mut dyn workload::Workload);
+    run::Loop::new(test, workload, cluster, progress).probing_with(prober).run()
 }

@@ -15,6 +15,7 @@ use serde::Serialize;
 
 use super::Strict;
 use super::journal::NetStats;
+use super::liveness::LivenessResult;
 use super::nemesis::{Faults, Span};
 use super::{Aborted, Run, Test};
 use crate::checker::availability::{self, AvailabilityResult};
@@ -51,6 +52,9 @@ pub struct Results {
     pub assertions: Assertions,
     /// What was to hold over all nodes at every moment.
     pub invariants: Invariants,
+    /// Whether the cluster recovered from its faults. Only with `--liveness` or `--final-invariant`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub liveness: Option<LivenessResult>,
     /// The errors that nodes answered. Beyond Maelstrom; not part of the verdict.
     pub errors: Errors,
     /// The workload's own checker.
@@ -146,7 +150,9 @@ impl Results {
             checked.hold_strictly();
         }
         let (assertions, invariants) = (Assertions::of(run), Invariants::of(run));
-        let inside = Valid::worst([assertions.valid, invariants.valid]);
+        let liveness = run.recovery.as_ref().map(|recovery| LivenessResult::of(test, recovery));
+        let recovered = liveness.as_ref().map_or(Valid::True, |liveness| liveness.valid);
+        let inside = Valid::worst([assertions.valid, invariants.valid, recovered]);
         let valid = Valid::worst([stats.total.valid, availability.valid, nodes.valid, checked.valid, inside]);
         let (misdeeds, oddities): (Vec<_>, Vec<_>) =
             nodes.offences.iter().partition(|offence| is_all_strict && offence.is_invalid_if_strict);
@@ -155,6 +161,7 @@ impl Results {
         violations.extend(checked.violations.iter().cloned());
         staleness::explain(&mut violations, run, &test.options);
         violations.extend(assertions.findings(run).into_iter().chain(invariants.findings(run, false)));
+        violations.extend(liveness.iter().flat_map(|liveness| liveness.violations.clone()));
         violations.extend_from_slice(availability.violations());
         violations.extend_from_slice(stats.violations());
         let offences = offence_findings(&oddities).chain(nodes.refusals()).chain(harmless(test, run));
@@ -166,7 +173,9 @@ impl Results {
         let errors = Errors::of(history, valid, &nodes.reasons());
         let doubt =
             (valid == Valid::True).then(|| doubt::of(test, run, workload, &stats, &errors, &warnings));
-        let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true)).collect();
+        let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true));
+        let unjudged =
+            unjudged.chain(liveness.iter().flat_map(|liveness| liveness.unjudged.clone())).collect();
         Results {
             perf: Perf::of(history),
             exceptions,
@@ -177,6 +186,7 @@ impl Results {
             nodes,
             assertions,
             invariants,
+            liveness,
             workload: checked,
             aborted: None,
             seed: test.seed.0,

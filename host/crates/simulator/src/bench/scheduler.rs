@@ -64,7 +64,22 @@ impl<E> Scheduler<E> {
     /// Of several, those of the lowest rank come first.
     pub fn plan_first(&mut self, rank: u8, at_ns: u64, event: E) {
         self.planned += 1;
-        let planned = Planned { at_ns, order: u64::from(rank) << 56 | self.planned, event };
+        self.insert(Planned { at_ns, order: u64::from(rank) << 56 | self.planned, event });
+    }
+
+    /// Plans an event as if it had been planned when [`planned`](Self::planned) returned `ticket`. A decision that is made late
+    /// then gives the same order of events as its replay, which knows it from the start.
+    pub fn plan_as_of(&mut self, ticket: u64, at_ns: u64, event: E) {
+        self.insert(Planned { at_ns, order: u64::from(u8::MAX) << 56 | ticket, event });
+    }
+
+    /// Reserves a place in the order of events for [`plan_as_of`](Self::plan_as_of).
+    pub fn reserve(&mut self) -> u64 {
+        self.planned += 1;
+        self.planned
+    }
+
+    fn insert(&mut self, planned: Planned<E>) {
         let fits = |row: &&mut VecDeque<Planned<E>>| row.back().is_none_or(|last| last.key() < planned.key());
         match self.rows.iter_mut().find(fits) {
             Some(row) => row.push_back(planned),

@@ -18,6 +18,7 @@ mod lin_kv;
 pub mod monitor;
 mod operation;
 mod options;
+pub(crate) mod probes;
 mod reply;
 #[cfg(test)]
 mod simulation;

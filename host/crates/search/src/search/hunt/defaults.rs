@@ -1,4 +1,4 @@
-//! The options that a hunt enables unless they are set: strict checks, swarm testing and the usual faults.
+//! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies and the usual faults.
 
 use std::time::Duration;
 
@@ -6,9 +6,10 @@ use anyhow::Result;
 
 use crate::bench::nemesis::Fault;
 use crate::bench::random::Seed;
+use crate::bench::strategies::Strategies;
 use crate::bench::{Strict, Test};
 use crate::trial::Trial;
-use crate::trial::spec::TestSpec;
+use crate::trial::spec::{LivenessMode, TestSpec};
 use crate::trial::swarm::Parts;
 
 /// How long nodes are watched to learn whether they use their disk, in virtual time.
@@ -24,9 +25,13 @@ const USUAL_WITH_DISK: [Fault; 2] = [Fault::Kill, Fault::SlowDisk];
 /// Adds the defaults of a hunt to `spec` and returns its trial, which `build` creates.
 pub fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
     spec.strict.get_or_insert(Strict::Answers);
-    spec.swarm.get_or_insert(Parts::ALL);
+    spec.liveness.get_or_insert(LivenessMode::All);
+    if spec.swarm.is_none() {
+        spec.swarm = Some(Parts::ALL);
+        spec.strategies.get_or_insert_with(Strategies::all);
+    }
     let mut trial = build(spec)?;
-    if spec.nemesis.is_none() && spec.swarm != Some(Parts::NONE) {
+    if spec.nemesis.is_none() && (spec.swarm != Some(Parts::NONE) || spec.strategies.is_some()) {
         let with_disk = remembers(&trial).then_some(USUAL_WITH_DISK).into_iter().flatten();
         trial.test.faults = USUAL.into_iter().chain(with_disk).collect();
         spec.nemesis = Some(trial.test.faults.clone());
@@ -37,6 +42,6 @@ pub fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>
 /// Whether nodes write to their disk, as a short run without faults shows.
 fn remembers(trial: &Trial) -> bool {
     let time_limit_ns = trial.test.time_limit_ns.min(GLANCE.as_nanos() as u64);
-    let test = Test { time_limit_ns, seed: Seed(1), ..trial.test.clone() };
+    let test = Test { time_limit_ns, seed: Seed(1), liveness: Default::default(), ..trial.test.clone() };
     trial.uses_disk(&test)
 }

@@ -6,34 +6,44 @@ use std::sync::Arc;
 use anyhow::{Context, Result, anyhow, ensure};
 use bytesize::ByteSize;
 
-use super::{Concurrency, TestSpec, toml_file};
+use super::{Concurrency, LivenessMode, TestSpec, toml_file};
 use crate::bench::Test;
 use crate::bench::inspection::condition::Condition;
 use crate::bench::inspection::{Inspection, Invariant};
+use crate::bench::liveness::{Liveness, Scope};
 use crate::bench::network::{self, Latency};
 use crate::bench::random::Seed;
 use crate::bench::simulated::Setup;
+use crate::bench::strategies::{Strategies, Variation};
 use crate::guest::{Level, Limits};
 use crate::node::disk::DiskLimits;
 use crate::node::{Otherwise, Timeouts};
-use crate::trial::swarm::Swarm;
+use crate::trial::swarm::{Parts, Swarm};
 use crate::trial::{Subject, Trial};
 use crate::{services, workload};
 
 const NS_PER_MS: u64 = 1_000_000;
 
+fn invariant(name: &str, expression: &str) -> Result<Invariant> {
+    let condition = Condition::parse(expression).map_err(|error| anyhow!("the invariant, {error}"))?;
+    Ok(Invariant { name: name.to_owned(), condition })
+}
+
 impl TestSpec {
     /// Combines a [test](Self::test) of this spec with its subject. Swarm testing varies only unset options.
     pub fn trial(&self, test: Test, subject: Subject) -> Result<Trial> {
         if let Subject::Plugin { name, plugin, .. } = &subject {
-            let is_shown = plugin.can_inspect() || !test.inspection.looks();
+            let is_shown =
+                plugin.can_inspect() || !test.inspection.looks() && test.liveness.invariants.is_empty();
             ensure!(
                 is_shown,
                 "{} shows nothing of its state: it does not export `inspect`, as `export!(…, inspect)` would in Rust",
                 name.name
             );
         }
-        let swarm = self.swarm.map(|parts| Swarm { parts, fixed: self.to_map().keys().cloned().collect() });
+        let is_varied = self.strategies.is_some() || !self.vary.is_empty();
+        let parts = self.swarm.or(is_varied.then_some(Parts::NONE));
+        let swarm = parts.map(|parts| Swarm { parts, fixed: self.to_map().keys().cloned().collect() });
         Ok(Trial { swarm, ..Trial::new(test, subject)? })
     }
 
@@ -57,6 +67,9 @@ impl TestSpec {
         }
         let watches_states = workload.watches().states;
         Ok(Test {
+            liveness: self.liveness()?,
+            strategies: self.strategies()?,
+            variation: self.variation(&options.nodes)?,
             workload,
             options,
             network: network::Options {
@@ -110,19 +123,56 @@ impl TestSpec {
         self.nemesis.as_ref()?.successor()
     }
 
+    fn liveness(&self) -> Result<Liveness> {
+        let mut liveness = Liveness::default();
+        liveness.scope = match self.liveness {
+            None | Some(LivenessMode::Off) => None,
+            Some(LivenessMode::All) => Some(Scope::All),
+            Some(LivenessMode::Majority) => Some(Scope::Majority),
+        };
+        ensure!(self.recovery_time.as_secs() <= 86_400, "--recovery-time must be at most 24h");
+        liveness.recovery_time_ns = self.recovery_time.as_nanos() as u64;
+        let invariants = self.final_invariant.iter().map(|expression| invariant(expression, expression));
+        liveness.invariants = invariants.collect::<Result<_>>()?;
+        Ok(liveness)
+    }
+
+    fn strategies(&self) -> Result<Strategies> {
+        let mut strategies = self.strategies.clone().unwrap_or_default();
+        for (key, values) in &self.vary {
+            let is_set = self.settings.iter().any(|(other, _)| other == key);
+            ensure!(!is_set, "the setting `{key}` has both --set and --vary; pass only one of them");
+            strategies.settings.push((key.clone(), values.split(',').map(str::to_owned).collect()));
+        }
+        Ok(strategies)
+    }
+
+    fn variation(&self, nodes: &[String]) -> Result<Variation> {
+        for (node, _) in &self.slow_timers {
+            ensure!(
+                nodes.contains(node),
+                "--slow-timers: there is no node {node}; there are {}",
+                nodes.join(", ")
+            );
+        }
+        let mut variation = Variation::default();
+        variation.keeps_in_flight = self.keep_in_flight;
+        variation.slow_timers.clone_from(&self.slow_timers);
+        Ok(variation)
+    }
+
     /// What must hold over the states of all nodes.
     fn invariants(&self) -> Result<Vec<Invariant>> {
-        let read = |name: &str, expression: &str| -> Result<Invariant> {
-            let condition =
-                Condition::parse(expression).map_err(|error| anyhow!("the invariant, {error}"))?;
-            Ok(Invariant { name: name.to_owned(), condition })
-        };
-        let mut invariants: Vec<_> =
-            self.invariant.iter().map(|expression| read(expression, expression)).collect::<Result<_>>()?;
+        let mut invariants: Vec<_> = self
+            .invariant
+            .iter()
+            .map(|expression| invariant(expression, expression))
+            .collect::<Result<_>>()?;
         let Some(file) = &self.invariants else { return Ok(invariants) };
         let named: BTreeMap<String, String> = toml_file::read(file)?;
         for (name, expression) in &named {
-            invariants.push(read(name, expression).with_context(|| format!("{}: {name}", file.display()))?);
+            invariants
+                .push(invariant(name, expression).with_context(|| format!("{}: {name}", file.display()))?);
         }
         Ok(invariants)
     }
@@ -133,8 +183,8 @@ impl TestSpec {
         }
         let mut names = [self.nodes.clone(), self.node.clone()].concat();
         if let Some(file) = &self.nodes_file {
-            let text =
-                std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
+            let text = glomers_checker::input::read_text(file)
+                .with_context(|| format!("cannot read {}", file.display()))?;
             ensure!(!text.trim().is_empty(), "{} names no node", file.display());
             names.extend(text.split_whitespace().map(str::to_owned));
         }

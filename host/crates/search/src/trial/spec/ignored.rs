@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::{OptionSet, Options, TestSpec};
+use super::{LivenessMode, OptionSet, Options, TestSpec};
 use crate::workload;
 
 /// An option with a non-default value that has no effect.
@@ -41,6 +41,11 @@ impl TestSpec {
         }
         if self.successor().is_none() {
             ignored.extend(self.ignoring("without --nemesis swap=FILE", |spec, _| spec.swap_fresh = false));
+        }
+        if self.liveness.is_none_or(|mode| mode == LivenessMode::Off) && self.final_invariant.is_empty() {
+            ignored.extend(self.ignoring("without --liveness or --final-invariant", |spec, default| {
+                spec.recovery_time = default.recovery_time
+            }));
         }
         if self.node_count.is_some() {
             ignored.extend(self.ignoring("with --node-count", |spec, _| spec.clear_node_names()));

@@ -18,7 +18,7 @@ pub mod units;
 
 pub use self::ignored::Ignored;
 pub use self::option_set::{OptionSet, Options, Schema};
-pub use self::options::{Concurrency, TestOptions, setting};
+pub use self::options::{Concurrency, LivenessMode, TestOptions, setting};
 pub use self::shell::SpecError;
 
 /// The configuration of a test. Its fields are those of [`TestOptions`].

@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::units;
 use crate::bench::nemesis::Faults;
 use crate::bench::random::Probability;
+use crate::bench::strategies::Strategies;
 use crate::checker::availability::Availability;
 use crate::trial::swarm::Parts;
 
@@ -113,6 +114,16 @@ impl Notation for Faults {
 }
 
 impl Notation for Parts {
+    fn write(&self) -> Value {
+        self.to_string().into()
+    }
+
+    fn read(text: &str) -> Result<Self, String> {
+        text.parse()
+    }
+}
+
+impl Notation for Strategies {
     fn write(&self) -> Value {
         self.to_string().into()
     }

@@ -6,8 +6,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -18,6 +18,7 @@ use crate::bench::Strict;
 use crate::bench::nemesis::{Fault, Faults};
 use crate::bench::network::Distribution;
 use crate::bench::random::Probability;
+use crate::bench::strategies::Strategies;
 use crate::checker::availability::Availability;
 use crate::trial::swarm::Parts;
 use crate::workload;
@@ -179,6 +180,27 @@ pub struct TestOptions {
     #[serde(with = "notation")]
     pub swarm: Option<Parts>,
 
+    /// Let each seed use these search strategies: rounds (one fault after another without healing, under sparse load), triggers
+    /// (a round ends on a rare message, a sync, an acknowledgement or an assertion), restarts (instant, and in-flight messages survive), holds
+    /// (messages and copies arrive when a round ends), timers (one node's are slow), or none. Without a list, all of them.
+    #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
+        default_missing_value = "rounds,triggers,restarts,holds,timers", help_heading = "Faults")]
+    #[serde(with = "notation")]
+    pub strategies: Option<Strategies>,
+
+    /// Let each seed choose one of these values for a plugin setting, such as batch-size=1,4,1000. May be repeated.
+    #[arg(long, value_name = "KEY=V1,V2", value_parser = choices, help_heading = "Cluster")]
+    pub vary: Vec<(String, String)>,
+
+    /// Deliver a message between nodes even if its receiver restarted while it was in flight. Replies to the previous
+    /// incarnation's calls are still lost.
+    #[arg(long, help_heading = "Faults")]
+    pub keep_in_flight: bool,
+
+    /// Make a node's timers take FACTOR times as long. Its clock stays right. May be repeated.
+    #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
+    pub slow_timers: Vec<(String, u32)>,
+
     /// With swap=FILE: where what a plugin knows cannot be handed over, start FILE from nothing.
     #[arg(long, help_heading = "Faults")]
     pub swap_fresh: bool,
@@ -207,6 +229,22 @@ pub struct TestOptions {
     #[arg(long, value_name = "FILE", help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub invariants: Option<PathBuf>,
+
+    /// After the load, end all faults and require that every node completes requests again and that replicas converge. With
+    /// =majority, first end only the faults within a majority, which must make progress alone. `host hunt` has this on unless
+    /// you pass =off.
+    #[arg(long, value_enum, value_name = "MODE", num_args = 0..=1, require_equals = true, default_missing_value = "all",
+        help_heading = "Verdict")]
+    pub liveness: Option<LivenessMode>,
+
+    /// How long each stage of --liveness and --final-invariant waits before it reports a failure.
+    #[arg(long, value_name = "TIME", default_value = "5m", value_parser = duration, help_heading = "Verdict")]
+    #[serde(with = "notation")]
+    pub recovery_time: Duration,
+
+    /// Like --invariant, but it only has to become true after all faults have ended. May be repeated.
+    #[arg(long, value_name = "EXPRESSION", help_heading = "Verdict")]
+    pub final_invariant: Vec<String>,
 }
 
 impl Options for TestOptions {
@@ -220,6 +258,18 @@ impl Default for TestOptions {
     fn default() -> Self {
         Self::clone(&OptionSet::<Self>::default())
     }
+}
+
+/// `--liveness`: which faults end before the cluster has to make progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LivenessMode {
+    /// All faults.
+    All,
+    /// First those within a majority, then all.
+    Majority,
+    /// Liveness is not checked.
+    Off,
 }
 
 /// `--concurrency`: a number, or a multiple of the number of nodes.
@@ -263,6 +313,21 @@ impl Notation for Concurrency {
 pub fn setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = text.split_once('=').ok_or("must have the form KEY=VALUE")?;
     Ok((key.to_owned(), value.to_owned()))
+}
+
+fn choices(text: &str) -> Result<(String, String), String> {
+    setting(text)
+        .ok()
+        .filter(|(key, values)| !key.is_empty() && !values.is_empty())
+        .ok_or_else(|| "must have the form KEY=V1,V2, such as batch-size=1,4,1000".to_owned())
+}
+
+fn slow_timers(text: &str) -> Result<(String, u32), String> {
+    let parsed =
+        text.rsplit_once('=').and_then(|(node, factor)| Some((node.to_owned(), factor.parse().ok()?)));
+    parsed.filter(|(_, factor)| (1..=1_000).contains(factor)).ok_or_else(|| {
+        "must have the form NODE=FACTOR with a whole factor from 1 to 1000, such as n1=3".to_owned()
+    })
 }
 
 /// What `--nemesis` takes, with every fault there is.

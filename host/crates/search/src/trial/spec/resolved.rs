@@ -36,6 +36,12 @@ impl TestSpec {
             node_count: None,
             concurrency: default.concurrency,
             swarm: None,
+            strategies: None,
+            vary: Vec::new(),
+            settings: [&self.settings[..], &test.variation.settings].concat(),
+            keep_in_flight: test.variation.keeps_in_flight,
+            slow_timers: test.variation.slow_timers.clone(),
+            sync_latency: test.sync_latency.mean_ms,
             rate: test.rate,
             time_limit: test.time_limit_ns as f64 / 1e9,
             scheduling_jitter: test.scheduling_jitter_ns / 1_000_000,
@@ -48,6 +54,16 @@ impl TestSpec {
             ..TestOptions::clone(self)
         };
         options.clear_node_names();
+        options.slow_timers.retain(|(node, _)| test.options.nodes.contains(node));
+        if test.liveness.scope.is_some() {
+            // Probes are generated with these.
+            options.workload_flags = test.options.flags.clone();
+        } else if test.script.is_some()
+            && options.liveness.take().is_some()
+            && options.final_invariant.is_empty()
+        {
+            options.recovery_time = default.recovery_time;
+        }
         if test.script.is_some() {
             options.reset_random_choices(default);
             // A schedule records when to swap, but not the plugin to swap in.
@@ -77,13 +93,18 @@ impl TestSpec {
         spec.workload_flags = test.options.flags.clone();
         spec.latency_dist = test.network.latency.distribution;
         let is_random = test.script.is_none();
+        let is_steady = is_random && test.variation.rounds.is_none();
+        if !is_steady {
+            let default = TestOptions::default();
+            (spec.rate, spec.nemesis_interval) = (default.rate, default.nemesis_interval);
+        }
         for (name, is_relevant) in [
-            ("rate", is_random),
+            ("rate", is_steady),
             ("latency", true),
             ("latency-dist", spec.latency > 0),
             ("topology", spec.workload == "broadcast"),
             ("consistency-models", spec.workload.starts_with("txn")),
-            ("nemesis-interval", is_random && spec.nemesis.is_some()),
+            ("nemesis-interval", is_steady && spec.nemesis.is_some()),
         ] {
             if is_relevant {
                 spec.pin(name);
@@ -121,4 +142,5 @@ fn adversary_options(test: &Test) -> impl Iterator<Item = (String, Value)> {
         .filter(|(_, probability)| *probability > 0.0)
         .map(|(name, probability)| (name.to_owned(), json!(probability)))
         .chain(adversary.bursts.then(|| ("bursts".to_owned(), json!(true))))
+        .chain(test.variation.rounds.map(|scale_ms| ("rounds-ms".to_owned(), json!(scale_ms))))
 }

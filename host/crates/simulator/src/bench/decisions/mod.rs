@@ -7,6 +7,7 @@
 
 pub mod adversary;
 mod drawn;
+pub(in crate::bench) mod rounds;
 mod script;
 
 use std::ops::RangeInclusive;
@@ -133,8 +134,28 @@ impl Decisions {
 
     /// What was decided and is not plain, but for operations and faults; and the entries of the schedule that decided
     /// nothing, by their places.
-    pub fn into_noted(self) -> (Vec<Entry>, Vec<usize>) {
+    pub fn into_noted(mut self) -> (Vec<Entry>, Vec<usize>) {
+        self.noted
+            .retain(|entry| !matches!(entry, Entry::Message(message) if message.fate == Fate::default()));
         (self.noted, self.script.map(Script::into_idle).unwrap_or_default())
+    }
+
+    /// Keeps a place among the noted decisions for the message that was sent last between these ends, so that its fate can be
+    /// [amended](Self::amend) later.
+    pub(in crate::bench) fn bookmark(&mut self, (src, dest): (u32, u32)) -> usize {
+        let name = MessageName { src, dest, nth: self.sent[&(src, dest)] };
+        if !matches!(self.noted.last(), Some(Entry::Message(last)) if last.name == name) {
+            self.noted.push(Entry::Message(Message { name, fate: Fate::default() }));
+        }
+        self.noted.len() - 1
+    }
+
+    /// The fate of a bookmarked message.
+    pub(in crate::bench) fn amend(&mut self, bookmark: usize) -> &mut Fate {
+        match &mut self.noted[bookmark] {
+            Entry::Message(message) => &mut message.fate,
+            other => unreachable!("a bookmark is a message's place, not that of {other:?}"),
+        }
     }
 
     // Questions
@@ -192,9 +213,14 @@ impl Decisions {
         self.ask(Drawn::next_fault, Script::next_fault)
     }
 
+    /// Stops the adversary from delaying messages.
+    pub(in crate::bench) fn end_adversary(&mut self) {
+        self.drawn.adversary.give_up();
+    }
+
     /// What makes everything work again.
     pub fn heal(&mut self) -> Vec<Action> {
-        self.drawn.adversary.give_up();
+        self.end_adversary();
         std::mem::take(&mut self.healing)
     }
 

@@ -162,6 +162,8 @@ pub struct Network {
     cut: Links,
     loss: Probability,
     duplication: Probability,
+    /// Whether a message to a node that is down travels all the same.
+    keeps_in_flight: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -186,7 +188,26 @@ impl Network {
             place_of: servers.map(str::to_owned).zip(0..).collect(),
             nodes: vec![Node::default(); count],
             options,
+            keeps_in_flight: false,
         }
+    }
+
+    /// Lets messages between nodes travel while their receiver is down. They are meant for its previous life.
+    pub(in crate::bench) fn keeping_in_flight(self, keeps_in_flight: bool) -> Network {
+        Network { keeps_in_flight, ..self }
+    }
+
+    /// The current life of the receiver of a message between nodes, if the message may outlast a restart.
+    pub(in crate::bench) fn surviving(&self, src: &str, dest: &str) -> Option<u32> {
+        let (_, dest) = self.keeps_in_flight.then(|| self.link(src, dest))??;
+        Some(self.nodes[dest].incarnation)
+    }
+
+    /// Removes the flaws that the options give the network for the whole run.
+    pub(in crate::bench) fn mend(&mut self) {
+        self.cut_for_good = Links::none(self.nodes.len());
+        self.slow_for_good = Links::none(self.nodes.len());
+        (self.options.loss, self.loss) = (Probability::NEVER, Probability::NEVER);
     }
 
     /// Sends a message: when it will arrive, or why it will not. Ask [`Network::arrive`] again when it is
@@ -202,7 +223,8 @@ impl Network {
         if let Some(ends) = ends {
             chance.sent(ends);
         }
-        let incarnation = self.receiver(dest)?;
+        let previous_life = |reason| self.surviving(src, dest).map(|life| life - 1).ok_or(reason);
+        let incarnation = self.receiver(dest).or_else(previous_life)?;
         let link = self.link(src, dest);
         if !self.options.head_of_line && link.is_some_and(|link| self.is_cut(link)) {
             return Err(DropReason::Partition);

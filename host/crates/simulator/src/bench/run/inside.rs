@@ -7,7 +7,7 @@ use crate::bench::cluster::Cluster;
 use crate::bench::inspection::condition::Seen;
 use crate::bench::inspection::coverage::Coverage;
 use crate::bench::inspection::turns::{Cause, Turn};
-use crate::bench::inspection::{Breach, Inspection, difference};
+use crate::bench::inspection::{Breach, Inspection, Invariant, difference};
 use crate::bench::journal::MessageId;
 
 /// Bytes of all states that are looked at to remember how they change: some seconds of work.
@@ -134,6 +134,26 @@ impl Loop<'_> {
             self.inside.coverage.add_turn(cause, first, &self.world.shapes);
         }
         self.look(node, cause, first);
+    }
+
+    /// The first of these invariants that does not hold now.
+    pub(super) fn first_breach(&mut self, invariants: &[Invariant]) -> Option<Breach> {
+        let now_ns = self.world.now_ns;
+        let shown = |(node, name): (usize, &String)| {
+            let text = self.nodes.cluster.inspect(node, now_ns)?;
+            Some((name.clone(), serde_json::from_str(&text).unwrap_or(Value::String(text))))
+        };
+        let states: Vec<(String, Value)> = self.nodes.names.iter().enumerate().filter_map(shown).collect();
+        self.collect_outputs(Cause::End);
+        let seen: Vec<Seen> = states.iter().map(|(name, state)| Seen::new(name, state)).collect();
+        let seconds = self.world.since_load_ns() as f64 / 1e9;
+        let (name, undecided) = invariants.iter().find_map(|invariant| {
+            match invariant.condition.holds(seen.iter(), seconds) {
+                Ok(true) => None,
+                outcome => Some((invariant.name.clone(), outcome.err())),
+            }
+        })?;
+        Some(Breach { name, node: String::new(), time_ns: now_ns, cause: Cause::End, states, undecided })
     }
 
     /// Notes what a node has done since there was a message `first`, and what it holds now.

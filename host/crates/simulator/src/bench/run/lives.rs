@@ -27,10 +27,16 @@ impl Loop<'_> {
     }
 
     pub(super) fn plan_alarm(&mut self, node: usize) {
-        let Some(alarm_ns) = self.nodes.cluster.next_alarm_ns(node) else { return };
+        let Some(wanted_ns) = self.nodes.cluster.next_alarm_ns(node) else { return };
         let state = &mut self.nodes.all[node];
+        if state.alarm_ns.is_some() && wanted_ns >= state.wanted_alarm_ns {
+            return;
+        }
+        let slowness = self.test.variation.timer_slowness(&self.nodes.names[node]);
+        let alarm_ns = wanted_ns
+            .saturating_add(wanted_ns.saturating_sub(self.world.now_ns).saturating_mul(slowness - 1));
         if state.alarm_ns.is_none_or(|planned_ns| alarm_ns < planned_ns) {
-            state.alarm_ns = Some(alarm_ns);
+            (state.alarm_ns, state.wanted_alarm_ns) = (Some(alarm_ns), wanted_ns);
             self.world.plan(alarm_ns, Event::Alarm { node });
         }
     }

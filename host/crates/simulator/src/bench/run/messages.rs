@@ -5,11 +5,14 @@ use super::world::World;
 use super::{Incidents, Loop};
 use crate::bench::clients::Clients;
 use crate::bench::cluster::{Delivery, Output};
+use crate::bench::decisions::rounds::Sign;
+use crate::bench::inspection::assertions::Outcome;
 use crate::bench::inspection::turns::Cause;
 use crate::bench::journal::MessageId;
 use crate::bench::network::DropReason;
 use crate::bench::offence::Kind as Offending;
 use crate::checker::verdict::seconds;
+use crate::guest::Claim;
 use crate::history::Value;
 use crate::protocol::Body;
 use crate::services;
@@ -38,6 +41,9 @@ impl Loop<'_> {
             Output::Sync(call) => syncs.push((node, call)),
         });
         for (node, assertion) in said {
+            if assertion.outcome == Outcome::Seen && assertion.name.0 != Claim::Always {
+                world.notice(Sign::Assertion { node });
+            }
             let state = || cluster.inspect(node, world.now_ns);
             incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
         }
@@ -51,6 +57,12 @@ impl Loop<'_> {
 
     pub(super) fn arrive(&mut self, message: MessageId, incarnation: u32) {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
+        // A reply is lost with its caller: the next life numbers its calls from 1 again.
+        let is_reply =
+            || Body::scan(&self.world.journal.body(message)).is_ok_and(|body| body.in_reply_to.is_some());
+        let next_life =
+            self.world.network.surviving(src, dest).filter(|life| *life != incarnation && !is_reply());
+        let incarnation = next_life.unwrap_or(incarnation);
         if let Err(reason) = self.world.network.arrive(src, dest, incarnation) {
             self.world.lose(message, reason);
         } else if let Some(node) = self.world.network.node(dest) {

@@ -10,7 +10,9 @@ mod lives;
 mod messages;
 mod nodes;
 mod operations;
+mod recovery;
 mod requests;
+mod rounds;
 #[cfg(test)]
 pub mod tests;
 mod world;
@@ -25,6 +27,7 @@ use self::operations::Operations;
 use self::world::World;
 use crate::bench::clients::{self, Clients, Owner};
 use crate::bench::cluster::Cluster;
+use crate::bench::decisions::rounds::Step;
 use crate::bench::inspection::turns::Cause;
 use crate::bench::journal::MessageId;
 use crate::bench::nemesis::Action;
@@ -78,6 +81,8 @@ enum Event {
     /// A fault of the adversary begins or ends, unless another seed has taken over since. Boxed, for hundreds of thousands of
     /// time-outs may wait, and each event is as large as the largest.
     Strike { action: Box<Action>, forks: u32 },
+    /// A step of a round is due.
+    Round(Box<Step>),
     /// A seed takes over from the schedule.
     Fork,
     /// A worker looks for its next final operation.
@@ -120,6 +125,10 @@ pub(super) struct Loop<'t> {
     nodes: Nodes<'t>,
     clients: Clients,
     operations: Operations<'t>,
+    /// The workload that generates liveness probes, until they begin.
+    prober: Option<&'t mut dyn Workload>,
+    /// The operations that are checked, once probes have taken their place in `operations`.
+    checked: Option<Operations<'t>>,
     incidents: Incidents,
     inside: Inside<'t>,
     /// What the nemesis does next, and when, in nanoseconds since the load began.
@@ -145,6 +154,8 @@ impl<'t> Loop<'t> {
             nodes: Nodes::new(&test.options.nodes, cluster),
             clients: Clients::default(),
             operations: Operations::new(workload, test.options.concurrency),
+            prober: None,
+            checked: None,
             incidents: Incidents::default(),
             inside: Inside::new(&test.inspection, test.options.nodes.len()),
             next_fault: None,
@@ -153,13 +164,21 @@ impl<'t> Loop<'t> {
         }
     }
 
+    /// The same run, with a second instance of the workload for liveness probes.
+    pub fn probing_with(self, prober: Option<&'t mut dyn Workload>) -> Loop<'t> {
+        Loop { prober, ..self }
+    }
+
     pub fn run(mut self) -> Run {
         self.prepare();
+        let mut recovery = None;
         if self.incidents.aborted.is_none() {
             self.load();
+            let lasting = self.incidents.faults.lasting();
             if self.operations.workload.has_final_phase() {
                 self.finish();
             }
+            recovery = self.check_recovery(&lasting);
         }
         (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
         self.name_mute_nodes();
@@ -198,6 +217,7 @@ impl<'t> Loop<'t> {
             load_ended_ns: test.time_limit_ns,
             ended_ns: world.now_ns,
             events,
+            recovery,
             journal: world.journal,
         }
     }
@@ -264,22 +284,30 @@ impl<'t> Loop<'t> {
         if let Some(after_ns) = self.world.decisions.fork_ns() {
             self.world.plan_first(0, after_ns, Event::Fork);
         }
-        if self.test.rate > 0.0 || self.test.script.is_some() {
-            self.plan_operation(0);
+        if !self.world.begin_rounds(self.test) {
+            if self.test.rate > 0.0 || self.test.script.is_some() {
+                self.plan_operation(0);
+            }
+            self.plan_fault();
         }
-        self.plan_fault();
         self.advance(self.world.now_ns + self.test.time_limit_ns, |_| false);
+        self.world.end_rounds();
         self.phase = Phase::Quiet;
         self.advance(u64::MAX, |this| this.operations.are_done());
     }
 
-    /// Heals everything, waits a while, and does the final operations.
-    fn finish(&mut self) {
+    /// Ends all faults.
+    fn heal(&mut self) {
         for action in self.world.decisions.heal() {
             self.act(action);
         }
         self.nodes.cluster.settle();
         self.world.now_ns = self.nodes.cluster.wait(self.world.now_ns).max(self.world.now_ns);
+    }
+
+    /// Heals everything, waits a while, and does the final operations.
+    fn finish(&mut self) {
+        self.heal();
         self.advance(self.world.now_ns + QUIET_NS, |_| false);
         self.phase = Phase::Final { since_ns: self.world.now_ns };
         for worker in self.world.decisions.final_order(self.operations.workers.len()) {
@@ -377,6 +405,7 @@ impl<'t> Loop<'t> {
                     self.act(*action);
                 }
             }
+            Event::Round(step) => self.take_step(*step),
             Event::Fork => self.fork(),
             Event::Final { worker } => self.next_final(worker),
             Event::BeginFinal { worker } => {

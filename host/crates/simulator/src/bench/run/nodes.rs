@@ -67,6 +67,8 @@ pub(super) struct Node {
     pub has_slow_disk: bool,
     /// The earliest alarm that is planned.
     pub alarm_ns: Option<u64>,
+    /// When the node wanted that alarm. It differs if the node's timers are slow.
+    pub wanted_alarm_ns: u64,
     /// When the system lets it run again, if it waits for that (`--scheduling-jitter`).
     pub turn_ns: Option<u64>,
     pub answers: Answers,

@@ -2,8 +2,10 @@
 
 use std::{fmt, mem};
 
+use super::recovery::{Probed, is_refusal};
 use super::{Event, Loop, NS_PER_MS, Phase};
 use crate::bench::clients::{InHand, Outcome, Owner, Worker};
+use crate::bench::decisions::rounds::Sign;
 use crate::bench::journal::MessageId;
 use crate::history::{Kind, Op, Process, Records, Sharing, Value};
 use crate::sandbox::Trap;
@@ -14,7 +16,7 @@ pub(super) struct Operations<'t> {
     pub workload: &'t mut dyn Workload,
     pub workers: Vec<Worker>,
     /// Workers that have no operation in hand, in their order.
-    free: Vec<usize>,
+    pub free: Vec<usize>,
     /// The history.
     pub records: Records,
     /// What the records share.
@@ -28,6 +30,10 @@ pub(super) struct Operations<'t> {
     planned_loads: usize,
     /// An operation that would never end, which is the workload's failure.
     pub endless: Option<Trap>,
+    /// How probes have ended since the liveness check last looked. `None` outside that check.
+    pub probed: Option<Vec<Probed>>,
+    /// For each worker, whether its operation has a request that no node has served.
+    is_unserved: Vec<bool>,
 }
 
 /// Requests of one operation after which nobody believes in its end.
@@ -47,6 +53,8 @@ impl<'t> Operations<'t> {
             is_behind: false,
             planned_loads: 0,
             endless: None,
+            probed: None,
+            is_unserved: vec![false; concurrency],
         }
     }
 
@@ -154,6 +162,9 @@ impl Loop<'_> {
 
     /// Gives an operation to a random free worker that has one to do.
     pub(super) fn next_operation(&mut self) {
+        if self.checked.is_some() {
+            return; // It was planned for the load, and probes have taken over.
+        }
         self.operations.planned_loads -= 1;
         let since_load_ns = self.world.since_load_ns();
         if self.phase != Phase::Load || since_load_ns >= self.test.time_limit_ns {
@@ -220,6 +231,7 @@ impl Loop<'_> {
             Step::Info(reason) => self.complete(worker, Outcome::Info(Value::from(&*reason))),
             Step::Crash => self.complete(worker, Outcome::Crash),
             Step::Request(body) => {
+                self.operations.is_unserved[worker] = true;
                 if let Some(endless) = self.operations.count_request(worker) {
                     self.operations.endless.get_or_insert(endless);
                     return;
@@ -235,6 +247,7 @@ impl Loop<'_> {
     pub(super) fn replied(&mut self, worker: usize, body: Value) {
         let node = self.node_of(worker);
         self.nodes.all[node].answers.answered(self.world.now_ns);
+        self.operations.is_unserved[worker] = is_refusal(&body);
         if body.get("type").and_then(Value::as_str) == Some("error") {
             if let Some(step) = self.operations.refuse(worker, &body) {
                 return self.follow(worker, step);
@@ -260,6 +273,7 @@ impl Loop<'_> {
     }
 
     pub(super) fn complete(&mut self, worker: usize, outcome: Outcome) {
+        let is_served = !mem::take(&mut self.operations.is_unserved[worker]);
         let Some(in_hand) = self.operations.let_go(worker) else { return };
         let (is_final, is_planned) = (in_hand.is_final, matches!(outcome, Outcome::Crash));
         let op = self.operations.complete(worker, self.world.since_load_ns(), in_hand, outcome);
@@ -269,7 +283,12 @@ impl Loop<'_> {
         if op.kind == Kind::Info {
             self.crash_process(worker, is_planned);
         }
-        if is_final {
+        if op.kind == Kind::Ok && self.world.has_rounds() && self.is_write(&op) {
+            self.world.notice(Sign::Acknowledgement { node: self.node_of(worker) });
+        }
+        if let Some(probed) = &mut self.operations.probed {
+            probed.push(Probed { worker, op, is_served });
+        } else if is_final {
             self.world.plan_after(0, Event::Final { worker });
         } else if mem::take(&mut self.operations.is_behind) {
             // After all that happens now, so that others may get free too.

@@ -4,9 +4,11 @@
 use smol_str::SmolStr;
 
 use super::Event;
+use super::rounds::Director;
 use crate::bench::Test;
 use crate::bench::decisions::Decisions;
 use crate::bench::decisions::adversary::Strike;
+use crate::bench::decisions::rounds::Sign;
 use crate::bench::journal::{Journal, MessageId};
 use crate::bench::network::{DropReason, HeadOfLine, Network};
 use crate::bench::offence::Kind as Offending;
@@ -22,7 +24,9 @@ pub(super) struct World {
     pub decisions: Decisions,
     pub network: Network,
     pub journal: Journal,
-    scheduler: Scheduler<Event>,
+    pub scheduler: Scheduler<Event>,
+    /// The rounds in progress, if the load consists of rounds.
+    pub director: Option<Director>,
     services: Services,
     has_adversary: bool,
     has_shapes: bool,
@@ -44,13 +48,15 @@ impl World {
         World {
             now_ns: 0,
             load_began_ns: 0,
-            network: Network::new(test.network.clone(), &test.options.nodes, flawed),
+            network: Network::new(test.network.clone(), &test.options.nodes, flawed)
+                .keeping_in_flight(test.variation.keeps_in_flight),
+            director: None,
             decisions,
             journal: Journal::default(),
             scheduler: Scheduler::default(),
             forks: 0,
             has_adversary,
-            has_shapes: has_adversary || test.inspection.covers,
+            has_shapes: has_adversary || test.inspection.covers || test.variation.rounds.is_some(),
             shapes: Vec::new(),
             services: Services::new(test.lww_replicas, test.lww_merge),
             queues: test.network.head_of_line.then(HeadOfLine::default),
@@ -99,8 +105,14 @@ impl World {
     pub fn post(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
         let message = self.accept(src, dest, body);
         self.provoke(src, dest, message);
+        if self.has_rounds()
+            && let (Some(node), Some(_)) = (self.network.node(src), self.network.ends(src, dest))
+        {
+            self.notice(Sign::Message { node, shape: self.shapes[message as usize] });
+        }
         match self.network.send(self.now_ns, src, dest, &mut self.decisions) {
             Err(reason) => self.lose(message, reason),
+            Ok(transit) if self.has_rounds() && self.intercept(message, transit) => {}
             Ok(transit) => {
                 self.dispatch(dest, transit.due_ns, message, transit.incarnation);
                 if let Some(due_ns) = transit.duplicate_due_ns {

@@ -1,0 +1,66 @@
+//! The options that a swarm varies, and whether the user has fixed them.
+
+use std::sync::LazyLock;
+
+use super::Swarm;
+use crate::bench::network::Distribution;
+use crate::bench::random::Probability;
+use crate::trial::spec::{Concurrency, TestOptions, TestSpec};
+
+/// Something that a swarm varies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Dimension {
+    Nodes,
+    Concurrency,
+    Rate,
+    TimeLimit,
+    Latency,
+    LatencyDistribution,
+    SyncLatency,
+    Loss,
+    Duplication,
+    SchedulingJitter,
+    NemesisInterval,
+    Values,
+    KeyCount,
+    SlowTimers,
+}
+
+/// Changes the fields that fix a dimension.
+type Change = fn(&mut TestOptions);
+
+/// The flags of each dimension. They are derived from the fields, so that the compiler notices a renamed option.
+static FLAGS: LazyLock<Vec<(Dimension, Vec<String>)>> = LazyLock::new(|| {
+    let changes: [(Dimension, Change); 14] = [
+        (Dimension::Nodes, |spec| {
+            (spec.node_count, spec.nodes_file) = (Some(1), Some("file".into()));
+            (spec.nodes, spec.node) = (vec![String::new()], vec![String::new()]);
+        }),
+        (Dimension::Concurrency, |spec| spec.concurrency = Concurrency::Workers(1)),
+        (Dimension::Rate, |spec| spec.rate += 1.0),
+        (Dimension::TimeLimit, |spec| spec.time_limit += 1.0),
+        (Dimension::Latency, |spec| spec.latency += 1),
+        (Dimension::LatencyDistribution, |spec| spec.latency_dist = Distribution::Exponential),
+        (Dimension::SyncLatency, |spec| spec.sync_latency += 1),
+        (Dimension::Loss, |spec| spec.loss = Probability::percent(1)),
+        (Dimension::Duplication, |spec| spec.duplicate = Probability::percent(1)),
+        (Dimension::SchedulingJitter, |spec| spec.scheduling_jitter += 1),
+        (Dimension::NemesisInterval, |spec| spec.nemesis_interval += 1.0),
+        (Dimension::Values, |spec| spec.workload_flags.lin_kv.values += 1),
+        (Dimension::KeyCount, |spec| spec.workload_flags.txn.key_count += 1),
+        (Dimension::SlowTimers, |spec| spec.slow_timers.push((String::new(), 2))),
+    ];
+    let default = TestSpec::default();
+    changes
+        .into_iter()
+        .map(|(dimension, change)| (dimension, default.changed_by(|spec, _| change(spec))))
+        .collect()
+});
+
+impl Swarm {
+    /// Whether the user has set none of a dimension's flags.
+    pub(super) fn is_free(&self, dimension: Dimension) -> bool {
+        let flags = FLAGS.iter().filter(|(other, _)| *other == dimension).flat_map(|(_, flags)| flags);
+        !flags.into_iter().any(|flag| self.fixed.contains(flag))
+    }
+}

@@ -1,0 +1,82 @@
+//! Chooses which strategies a run uses, and configures the runs that consist of rounds.
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use super::fixed::Dimension;
+use super::{NS_PER_MS, Swarm, one_of, seldom};
+use crate::bench::Test;
+use crate::bench::nemesis::Fault;
+use crate::bench::network::Distribution;
+use crate::bench::random::Stream;
+use crate::bench::strategies::Strategy;
+
+/// The lengths of a long round, in milliseconds. A round should outlast the system's timeouts, which are unknown.
+const SCALES_MS: [u64; 16] =
+    [300, 300, 700, 700, 700, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 2_000, 2_000, 5_000];
+
+impl Swarm {
+    /// Whether a run consists of rounds. Most do, because they cost a fraction of a run under steady load. Rounds have no
+    /// rate and no nemesis interval, so they cannot honour those flags.
+    pub(super) fn has_rounds(&self, test: &Test) -> bool {
+        // The first seeds have more steady load, so that a short hunt tries it too.
+        let steady_one_in = if test.seed.0 <= 64 { 4 } else { 24 };
+        test.strategies.contain(Strategy::Rounds)
+            && self.is_free(Dimension::Rate)
+            && self.is_free(Dimension::NemesisInterval)
+            && test.seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) > 0
+    }
+
+    /// A small cluster with enough clients for bursts, few keys, and values that are all but unique.
+    pub(super) fn choose_rounds(&self, test: &mut Test, rng: &mut Stream) {
+        let scale_ms = one_of(&SCALES_MS, rng);
+        test.variation.rounds = Some(scale_ms);
+        // A final phase costs an operation per client.
+        let has_final_phase =
+            test.workload.begin(&test.options).is_ok_and(|workload| workload.has_final_phase());
+        self.resize(test, one_of(&[3, 3, 3, 3, 3, 3, 3, 3, 4, 5], rng), if has_final_phase { 2 } else { 8 });
+        self.vary(Dimension::TimeLimit, test, |test| {
+            test.time_limit_ns = rng.random_range(3 * scale_ms..6 * scale_ms) * NS_PER_MS;
+        });
+        self.vary(Dimension::Latency, test, |test| {
+            test.network.latency.mean_ms = one_of(&[0, 1, 2, 5, 5, 10, 10, 25], rng);
+            test.options.latency_ms = test.network.latency.mean_ms;
+        });
+        self.vary(Dimension::LatencyDistribution, test, |test| {
+            let varied = one_of(&Distribution::ALL, rng);
+            test.network.latency.distribution = if rng.random() { Distribution::Constant } else { varied };
+        });
+        let has_disk = test.faults.contain(Fault::SlowDisk) || test.faults.contain(Fault::Kill);
+        self.vary(Dimension::SyncLatency, test, |test| {
+            test.sync_latency.mean_ms = one_of(if has_disk { &[1, 2, 2, 10, 40] } else { &[2] }, rng);
+        });
+        self.vary(Dimension::Loss, test, |test| {
+            if rng.random_ratio(1, 3) {
+                test.network.loss = seldom(test, Fault::Loss, rng);
+            }
+        });
+        self.vary(Dimension::Values, test, |test| test.options.flags.lin_kv.values = 1_000);
+        self.vary(Dimension::KeyCount, test, |test| {
+            test.options.flags.txn.key_count = one_of(&[1, 1, 2, 3], rng)
+        });
+        // What continues a forked run.
+        (test.rate, test.nemesis_interval_ns) = (10.0, scale_ms * NS_PER_MS);
+    }
+
+    /// The choices that suit any run. They have a random stream of their own, so they change no other choice.
+    pub(super) fn choose_variation(&self, test: &mut Test) {
+        let rng = &mut test.seed.stream("swarm-variation", 0);
+        for (key, values) in &test.strategies.settings {
+            test.variation.settings.extend(values.choose(rng).map(|value| (key.clone(), value.clone())));
+        }
+        let can_restart =
+            test.strategies.contain(Strategy::Restarts) && test.all_faults().contain(Fault::Kill);
+        test.variation.keeps_in_flight |= rng.random_ratio(3, 4) && can_restart;
+        // Late timers are a kind of pause.
+        let can_stall = test.strategies.contain(Strategy::Timers) && test.all_faults().contain(Fault::Pause);
+        if rng.random_ratio(1, 5) && can_stall && self.is_free(Dimension::SlowTimers) {
+            let node = test.options.nodes.choose(rng).expect("a cluster has nodes");
+            test.variation.slow_timers.push((node.clone(), one_of(&[2, 3, 5], rng)));
+        }
+    }
+}

@@ -1,0 +1,317 @@
+//! Plans a run as a sequence of short rounds (Bano et al., "Twins", 2021). Each round disrupts a node, and the next begins
+//! without healing. Clients write little, because steady load repairs a bad state before a read can see it.
+//!
+//! This only plans; `run/rounds` carries the steps out. They are recorded as ordinary operations, faults and message fates.
+
+mod faults;
+mod style;
+mod triggers;
+
+use std::mem;
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use self::faults::Disruption;
+use self::style::Style;
+pub(in crate::bench) use self::triggers::Sign;
+use self::triggers::{Cue, Listener, Trigger};
+use crate::bench::Test;
+use crate::bench::nemesis::{Action, Targets};
+use crate::bench::random::Stream;
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// Something to do.
+#[derive(Debug)]
+pub(in crate::bench) enum Step {
+    /// A client of this node reads or writes.
+    Operation { node: usize, is_write: bool },
+    /// A fault begins.
+    Begin(Action),
+    /// The fault that this action began ends.
+    End(Action),
+    /// The held messages are delivered.
+    Release,
+    /// Copies of the last `count` messages that this node received before `before_ns` are delivered.
+    Repeat { node: usize, before_ns: u64, count: usize },
+    /// This round ends, unless it has already.
+    Finish { round: u32 },
+}
+
+/// The round in progress.
+#[derive(Debug)]
+struct Round {
+    number: u32,
+    began_ns: u64,
+    disruption: Disruption,
+    victims: Vec<usize>,
+    faults: Vec<Action>,
+    /// What ends it early, and from when on.
+    trigger: Option<(Trigger, u64)>,
+    /// The node that set off the trigger.
+    actor: Option<usize>,
+    /// Messages sent by each node.
+    traffic: Vec<u32>,
+}
+
+/// The planner of one run.
+#[derive(Debug)]
+pub(in crate::bench) struct Rounds {
+    rng: Stream,
+    nodes: usize,
+    style: Style,
+    listener: Listener,
+    round: Round,
+    /// New steps, each with its time on the run's clock.
+    steps: Vec<(u64, Step)>,
+    /// The time of the last step that was planned to happen at once.
+    cursor_ns: u64,
+}
+
+fn one_of<T: Copy>(choices: &[T], rng: &mut Stream) -> T {
+    *choices.choose(rng).expect("there is a choice")
+}
+
+impl Rounds {
+    /// Plans the first round, which has no faults and wakes every node.
+    pub fn begin(test: &Test, scale_ms: u64, now_ns: u64) -> Rounds {
+        let (mut rng, nodes) = (test.seed.stream("rounds", 0), test.options.nodes.len());
+        let style = Style::draw(test, scale_ms, &mut rng);
+        let round = Round {
+            number: 0,
+            began_ns: now_ns,
+            disruption: Disruption::None,
+            victims: Vec::new(),
+            faults: Vec::new(),
+            trigger: None,
+            actor: None,
+            traffic: vec![0; nodes],
+        };
+        let listener = Listener::new(style.scale_ns / 2);
+        let mut rounds = Rounds { rng, nodes, style, listener, round, steps: Vec::new(), cursor_ns: now_ns };
+        if let Some(node) = rounds.style.slow_disk {
+            rounds.at_once(Step::Begin(Action::StartSlowDisk(Targets { share: None, nodes: vec![node] })));
+        }
+        (0..nodes).for_each(|node| rounds.at_once(Step::Operation { node, is_write: node == 0 }));
+        let length_ns = rounds.rng.random_range(rounds.style.scale_ns / 10..rounds.style.scale_ns * 3 / 4);
+        rounds.after(length_ns, Step::Finish { round: 0 });
+        rounds
+    }
+
+    /// The steps that have been planned since the last call.
+    pub fn take_steps(&mut self) -> Vec<(u64, Step)> {
+        mem::take(&mut self.steps)
+    }
+
+    /// Takes note of what a node does, which may end the round or restart the node.
+    pub fn notice(&mut self, now_ns: u64, sign: Sign) {
+        let (node, cue) = self.listener.hear(now_ns, sign);
+        if self.round.victims.contains(&node) && !self.round.disruption.lets_speak() {
+            return;
+        }
+        self.round.traffic[node] += u32::from(matches!(sign, Sign::Message { .. }));
+        let Some(cue) = cue else { return };
+        self.cursor_ns = self.cursor_ns.max(now_ns);
+        if cue == Cue::RareMessage && self.style.flaky == Some(node) && self.percent(60) {
+            self.restart(vec![node]);
+        }
+        let Some((trigger, armed_ns)) = &mut self.round.trigger else { return };
+        trigger.nth -= u32::from(trigger.cue == cue && now_ns >= *armed_ns);
+        if trigger.nth == 0 {
+            (self.round.trigger, self.round.actor) = (None, Some(node));
+            let is_prompt = self.percent(if cue == Cue::Assertion { 90 } else { 55 });
+            let late_ns = if is_prompt { 0 } else { self.rng.random_range(0..8 * self.style.hop_ns) };
+            self.after(late_ns, Step::Finish { round: self.round.number });
+        }
+    }
+
+    /// Whether to hold a message between these servers until a round ends.
+    pub fn holds(&mut self, src: usize, dest: usize) -> bool {
+        let Round { disruption, victims, .. } = &self.round;
+        let is_cut_off = *disruption == Disruption::Hold && victims.contains(&src) != victims.contains(&dest);
+        is_cut_off || self.style.holds > 0 && self.percent(self.style.holds)
+    }
+
+    /// Whether messages may be repeated later.
+    pub fn repeats(&self) -> bool {
+        self.style.repeats > 0
+    }
+
+    /// Ends this round, if it is the current one, and plans the next.
+    pub fn finish(&mut self, now_ns: u64, round: u32) {
+        if round != self.round.number {
+            return;
+        }
+        self.cursor_ns = self.cursor_ns.max(now_ns);
+        let (victims, disruption) = (self.choose_victims(), self.choose_disruption());
+        let faults = disruption.actions(&victims, self.nodes, &mut self.rng);
+        let traffic = vec![0; self.nodes];
+        let next = Round {
+            number: round + 1,
+            began_ns: now_ns,
+            disruption,
+            victims,
+            faults,
+            trigger: None,
+            actor: None,
+            traffic,
+        };
+        let last = mem::replace(&mut self.round, next);
+        self.hand_over(last);
+        let length_ns = self.plan_end();
+        self.plan_load(length_ns);
+    }
+
+    fn choose_disruption(&mut self) -> Disruption {
+        let any = one_of(&self.style.disruptions, &mut self.rng);
+        match (
+            self.round.disruption,
+            if self.percent(self.style.focus) { self.style.usual_disruption } else { any },
+        ) {
+            // Twice in a row would be one long round.
+            (Disruption::Shatter, Disruption::Shatter) => Disruption::None,
+            (_, disruption) => disruption,
+        }
+    }
+
+    /// Mostly the node that has just acted or that sends most, which is the leader if there is one.
+    fn choose_victims(&mut self) -> Vec<usize> {
+        let Round { actor, traffic, .. } = &self.round;
+        let busiest = (0..self.nodes).max_by_key(|node| traffic[*node]).expect("a cluster has nodes");
+        let (likeliest, any) = (actor.unwrap_or(busiest), self.rng.random_range(0..self.nodes));
+        let other = one_of(&[busiest, any, any], &mut self.rng);
+        let mut victims = vec![if self.percent(self.style.focus) { likeliest } else { other }];
+        let minority = (self.nodes - 1) / 2;
+        let more = self.rng.random_range(0..minority.max(1));
+        victims.extend((0..more).map(|_| self.rng.random_range(0..self.nodes)));
+        victims.sort_unstable();
+        victims.dedup();
+        victims
+    }
+
+    /// Begins the new faults before the old ones end, so that the cluster is never whole.
+    fn hand_over(&mut self, last: Round) {
+        for &node in &last.victims {
+            if self.percent(70) {
+                self.at_once(Step::Operation { node, is_write: false });
+            }
+        }
+        self.round.faults.clone().into_iter().for_each(|fault| self.at_once(Step::Begin(fault)));
+        last.faults.into_iter().for_each(|fault| self.at_once(Step::End(fault)));
+        if self.percent(self.style.restarts) {
+            let is_all = self.percent(30);
+            self.restart(
+                (0..self.nodes).filter(|node| is_all || !self.round.victims.contains(node)).collect(),
+            );
+        }
+        if last.disruption == Disruption::Hold || self.percent(60) {
+            let late_ns =
+                if self.percent(50) { 0 } else { self.rng.random_range(0..self.style.scale_ns / 2) };
+            self.after(late_ns, Step::Release);
+        }
+        if self.percent(self.style.repeats) {
+            let returning = last.victims.first().copied().filter(|_| self.percent(70));
+            let node = returning.unwrap_or_else(|| self.rng.random_range(0..self.nodes));
+            let count = one_of(&[2, 8, 32], &mut self.rng);
+            self.at_once(Step::Repeat { node, before_ns: last.began_ns, count });
+        }
+    }
+
+    /// Plans what ends the round. Returns its expected length.
+    fn plan_end(&mut self) -> u64 {
+        let scale_ns = self.style.scale_ns;
+        let mut length_ns = match self.percent(15) {
+            true => self.rng.random_range(0..scale_ns / 5),
+            false => self.rng.random_range(scale_ns * 2 / 5..scale_ns),
+        };
+        let trigger = if self.percent(self.style.focus) {
+            self.style.usual_trigger
+        } else {
+            Trigger::draw(&mut self.rng)
+        };
+        if self.round.disruption == Disruption::Shatter {
+            // Long enough for every node to time out.
+            length_ns = length_ns.max(scale_ns * 3 / 4);
+        }
+        let mut timeout_ns = length_ns;
+        if let Some(mut trigger) = trigger.filter(|_| self.style.has_triggers) {
+            if trigger.cue == Cue::Assertion {
+                trigger.nth = one_of(&[1, 1, 2, 2, 3], &mut self.rng);
+            }
+            let mut armed_ns = 0;
+            if trigger.needs_writes() {
+                let others: Vec<usize> =
+                    (0..self.nodes).filter(|node| !self.round.victims.contains(node)).collect();
+                let node = others.choose(&mut self.rng).copied().unwrap_or_default();
+                self.write(node, length_ns, trigger.nth);
+                armed_ns = length_ns;
+            } else {
+                length_ns = scale_ns;
+            }
+            timeout_ns = length_ns + scale_ns / 3;
+            self.round.trigger = Some((trigger, self.cursor_ns + armed_ns));
+        }
+        self.after(timeout_ns, Step::Finish { round: self.round.number });
+        length_ns
+    }
+
+    /// A few writes and reads. A victim is likelier to get writes, which no other node sees.
+    fn plan_load(&mut self, length_ns: u64) {
+        for node in 0..self.nodes {
+            if self.round.victims.contains(&node) && self.percent(self.style.victim_writes) {
+                let least = one_of(&[1, 5], &mut self.rng);
+                self.write(node, 0, least);
+            }
+            if self.percent(self.style.writes) {
+                let after_ns = self.moment_in(length_ns);
+                self.write(node, after_ns, 1);
+            }
+            if self.percent(self.style.writes + 15) {
+                let after_ns = self.moment_in(length_ns);
+                self.after(after_ns, Step::Operation { node, is_write: false });
+            }
+        }
+    }
+
+    /// A moment in a round, often near its start or its end.
+    fn moment_in(&mut self, length_ns: u64) -> u64 {
+        let near_ns = self.rng.random_range(0..4 * self.style.hop_ns);
+        match self.rng.random_range(0..4) {
+            0 => near_ns,
+            1 => length_ns.saturating_sub(near_ns),
+            _ => self.rng.random_range(0..=length_ns),
+        }
+    }
+
+    /// A burst of at least `least` writes, which overlap.
+    fn write(&mut self, node: usize, after_ns: u64, least: u32) {
+        let count = one_of(&[1, 1, 2, 3, 6, 8], &mut self.rng).max(least);
+        let gap_ns = self.style.hop_ns / one_of(&[1, 2, 8], &mut self.rng);
+        for nth in 0..u64::from(count) {
+            self.after(after_ns + nth * gap_ns, Step::Operation { node, is_write: true });
+        }
+    }
+
+    fn restart(&mut self, nodes: Vec<usize>) {
+        if !nodes.is_empty() {
+            let kill = Action::Kill(Targets { share: None, nodes });
+            self.at_once(Step::Begin(kill.clone()));
+            self.at_once(Step::End(kill));
+        }
+    }
+
+    /// Plans a step right after the previous such step. Every step has a moment of its own, so that a replay knows their order.
+    fn at_once(&mut self, step: Step) {
+        self.cursor_ns += self.rng.random_range(1..10_000);
+        self.steps.push((self.cursor_ns, step));
+    }
+
+    fn after(&mut self, after_ns: u64, step: Step) {
+        self.steps.push((self.cursor_ns + after_ns + self.rng.random_range(1..100_000), step));
+    }
+
+    fn percent(&mut self, percent: u32) -> bool {
+        self.rng.random_ratio(percent, 100)
+    }
+}

@@ -1,0 +1,102 @@
+//! What all rounds of one run have in common. A deep bug needs several accidents in a row, and independent random choices
+//! seldom line up. So most runs follow one theme and leave out everything else.
+
+use rand::RngExt;
+
+use super::faults::Disruption;
+use super::triggers::{Cue, Trigger};
+use super::{NS_PER_MS, one_of};
+use crate::bench::Test;
+use crate::bench::nemesis::Fault;
+use crate::bench::random::Stream;
+use crate::bench::strategies::Strategy;
+
+/// The choices of one run. Fields that are `u32` are percentages.
+#[derive(Debug)]
+pub(super) struct Style {
+    /// The length of a long round.
+    pub scale_ns: u64,
+    /// About the time of one message and one sync.
+    pub hop_ns: u64,
+    /// Of rounds that have the usual disruption, the usual trigger, and the likeliest victim.
+    pub focus: u32,
+    pub usual_disruption: Disruption,
+    pub disruptions: Vec<Disruption>,
+    pub has_triggers: bool,
+    pub usual_trigger: Option<Trigger>,
+    /// Of nodes that get writes in a round.
+    pub writes: u32,
+    /// Of victims that get writes as the round begins.
+    pub victim_writes: u32,
+    /// Of rounds that begin by restarting the other nodes.
+    pub restarts: u32,
+    /// Of messages that are held.
+    pub holds: u32,
+    /// Of rounds after which old messages are repeated.
+    pub repeats: u32,
+    /// A node that often restarts right after a rare message.
+    pub flaky: Option<usize>,
+    pub slow_disk: Option<usize>,
+}
+
+impl Style {
+    pub fn draw(test: &Test, scale_ms: u64, rng: &mut Stream) -> Style {
+        let (nodes, faults) = (test.options.nodes.len(), &test.faults);
+        let can_hold = test.strategies.contain(Strategy::Holds) && !test.network.head_of_line;
+        let can_restart = test.strategies.contain(Strategy::Restarts) && faults.contain(Fault::Kill);
+        let can_cut = faults.contain(Fault::Partition);
+        let disruptions = Disruption::choose(faults, can_hold, rng);
+        let mut percent = |is_possible: bool, choices: &[u32]| u32::from(is_possible) * one_of(choices, rng);
+        let mixed = Style {
+            scale_ns: scale_ms * NS_PER_MS,
+            hop_ns: (test.network.latency.mean_ms + test.sync_latency.mean_ms).max(1) * NS_PER_MS,
+            focus: 60,
+            writes: percent(true, &[5, 15, 40]),
+            victim_writes: percent(true, &[0, 30, 80]),
+            restarts: percent(can_restart, &[0, 0, 20, 60]),
+            holds: percent(can_hold, &[0, 0, 0, 2, 8]),
+            repeats: percent(can_hold && faults.contain(Fault::Duplicate), &[0, 70]),
+            usual_disruption: one_of(&disruptions, rng),
+            disruptions,
+            has_triggers: test.strategies.contain(Strategy::Triggers),
+            usual_trigger: Trigger::draw(rng),
+            flaky: (can_restart && rng.random_ratio(1, 4)).then(|| rng.random_range(0..nodes)),
+            slow_disk: (faults.contain(Fault::SlowDisk) && rng.random_ratio(1, 4))
+                .then(|| rng.random_range(0..nodes)),
+        };
+        match rng.random_range(0..20) {
+            0..6 if can_cut => mixed.succession(rng),
+            6..9 if can_cut => mixed.comeback(faults.contain(Fault::Pause), rng),
+            9..12 if can_cut && can_restart => mixed.contention(rng.random_range(0..nodes)),
+            _ => mixed,
+        }
+    }
+
+    fn focused(self) -> Style {
+        Style { focus: 95, writes: 5, restarts: 0, holds: 0, flaky: None, slow_disk: None, ..self }
+    }
+
+    /// Each node that takes the initiative is cut off, with writes that only it has.
+    fn succession(self, rng: &mut Stream) -> Style {
+        let trigger = match rng.random() {
+            true => Trigger { cue: Cue::Assertion, nth: 1 },
+            false => Trigger { cue: Cue::RareBroadcast, nth: one_of(&[1, 2, 2, 3, 3, 3], rng) },
+        };
+        let (usual_disruption, usual_trigger) = (Disruption::Isolate, Some(trigger));
+        Style { usual_disruption, usual_trigger, victim_writes: 85, repeats: 0, ..self.focused() }
+    }
+
+    /// A node returns just after the others have acknowledged a write, and is read.
+    fn comeback(self, can_pause: bool, rng: &mut Stream) -> Style {
+        let usual_disruption =
+            if can_pause && rng.random() { Disruption::Freeze } else { Disruption::Isolate };
+        let usual_trigger = Some(Trigger { cue: Cue::Acknowledgement, nth: 1 });
+        Style { usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
+    }
+
+    /// All nodes time out together and then compete, while one of them keeps restarting.
+    fn contention(self, flaky: usize) -> Style {
+        let (usual_disruption, flaky) = (Disruption::Shatter, Some(flaky));
+        Style { usual_disruption, usual_trigger: None, victim_writes: 0, repeats: 0, flaky, ..self.focused() }
+    }
+}

@@ -1,0 +1,110 @@
+//! The strategies by which a search varies its runs beyond swarm testing, and what they choose for one run. None of them
+//! knows a protocol.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// A way to steer runs towards bugs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Strategy {
+    /// Short runs in which one fault follows another without healing, under sparse load.
+    Rounds,
+    /// A round ends when a node sends a rare message, syncs its disk, acknowledges a write or reaches an assertion.
+    Triggers,
+    /// Nodes restart at once, and receive the messages that were in flight.
+    Restarts,
+    /// Messages, or copies of them, arrive when a round ends.
+    Holds,
+    /// The timers of some nodes are slow.
+    Timers,
+}
+
+impl Strategy {
+    /// Every strategy.
+    pub const ALL: [Strategy; 5] =
+        [Strategy::Rounds, Strategy::Triggers, Strategy::Restarts, Strategy::Holds, Strategy::Timers];
+
+    /// Its name on the command line.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Strategy::Rounds => "rounds",
+            Strategy::Triggers => "triggers",
+            Strategy::Restarts => "restarts",
+            Strategy::Holds => "holds",
+            Strategy::Timers => "timers",
+        }
+    }
+}
+
+/// A set of strategies, and the plugin settings to vary. As text, a comma list of the strategies.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Strategies {
+    enabled: Vec<Strategy>,
+    /// Plugin settings, each with the values that a run chooses from.
+    pub settings: Vec<(String, Vec<String>)>,
+}
+
+impl Strategies {
+    /// Every strategy.
+    pub fn all() -> Strategies {
+        Strategies { enabled: Strategy::ALL.into(), settings: Vec::new() }
+    }
+
+    /// Whether a strategy is enabled.
+    pub fn contain(&self, strategy: Strategy) -> bool {
+        self.enabled.contains(&strategy)
+    }
+}
+
+impl FromStr for Strategies {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Strategies, String> {
+        let known = Strategy::ALL.map(Strategy::as_str);
+        let names: Vec<&str> = text.split(',').filter(|name| *name != "none").collect();
+        if let Some(unknown) = names.iter().find(|name| !known.contains(name)) {
+            return Err(format!("`{unknown}` is not one of {}, none", known.join(", ")));
+        }
+        let enabled =
+            Strategy::ALL.into_iter().filter(|strategy| names.contains(&strategy.as_str())).collect();
+        let strategies = Strategies { enabled, settings: Vec::new() };
+        match [Strategy::Triggers, Strategy::Holds].into_iter().find(|strategy| strategies.contain(*strategy))
+        {
+            Some(strategy) if !strategies.contain(Strategy::Rounds) => {
+                Err(format!("`{}` only acts in rounds; add `rounds`", strategy.as_str()))
+            }
+            _ => Ok(strategies),
+        }
+    }
+}
+
+impl fmt::Display for Strategies {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names: Vec<&str> = self.enabled.iter().map(|strategy| strategy.as_str()).collect();
+        if names.is_empty() { f.write_str("none") } else { f.write_str(&names.join(",")) }
+    }
+}
+
+/// What strategies or flags have chosen for one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Variation {
+    /// If rounds replace the steady load and the nemesis, the length of a long round in milliseconds.
+    pub rounds: Option<u64>,
+    /// Whether a message between nodes that is due after its receiver's restart arrives.
+    pub keeps_in_flight: bool,
+    /// Nodes whose timers are late, each with the factor by which its waits are longer.
+    pub slow_timers: Vec<(String, u32)>,
+    /// Plugin settings in addition to those of every run.
+    pub settings: Vec<(String, String)>,
+}
+
+impl Variation {
+    /// The factor by which a node's waits are longer.
+    pub(in crate::bench) fn timer_slowness(&self, node: &str) -> u64 {
+        let slow = self.slow_timers.iter().rfind(|(name, _)| name == node);
+        slow.map_or(1, |(_, factor)| u64::from(*factor).max(1))
+    }
+}
