@@ -4,19 +4,22 @@
 //! go.
 
 mod aim;
+mod drops;
+mod prelude;
 mod simpler;
 
+use std::mem;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use rayon::iter::{IndexedParallelIterator, IntoParallelIterator, ParallelIterator};
 
-use self::aim::Counted;
+use self::aim::{Counted, Letter};
 use super::MAX_EVENTS;
 use crate::bench::Test;
 use crate::bench::random::Seed;
 use crate::bench::schedule::{Entry, Schedule, Scripted};
-use crate::checker::Problem;
+use crate::checker::{Anomaly, Problem};
 use crate::trial::{Outcome, Subject, Trial};
 
 /// A load is not cut more finely than this: 1 ms.
@@ -24,6 +27,16 @@ const LEAST_NS: u64 = 1_000_000;
 
 /// Seeds with which nodes may do with less.
 const OTHER_SEEDS: u64 = 32;
+
+/// How often a candidate's messages are aimed before it is given up. Each hit changes the messages that follow it.
+const MAX_AIMS: usize = 4;
+
+/// A run with more entries than this is tried without its prelude, in so many variants per entry.
+const LONG_RUN: usize = 12;
+const VARIANTS_PER_ENTRY: usize = 100;
+
+/// The recovery time while a liveness failure is shrunk, since each attempt has to wait it out.
+const SHORT_RECOVERY_NS: u64 = 20_000_000_000;
 
 /// A run that can be done again: a test, and what is decided in it.
 #[derive(Clone, Debug)]
@@ -128,6 +141,7 @@ impl Candidate {
             && self.size() == other.size()
             && ours.options.concurrency == theirs.options.concurrency
             && ours.network == theirs.network
+            && ours.variation == theirs.variation
     }
 
     /// How large it is.
@@ -188,9 +202,34 @@ impl<'a> Shrinker<'a> {
 
     /// Shrinks until nothing can be taken out, or until the search is ended.
     pub fn shrink(mut self) -> Shrunk {
+        if matches!(self.problem.kind, Anomaly::NoProgress | Anomaly::NotConverged) {
+            self.reduce_impatiently();
+        }
+        let is_minimal = self.reduce();
+        Shrunk { candidate: self.best, runs: self.runs.into_inner(), is_minimal }
+    }
+
+    /// Shrinks with a short recovery time. The result only counts if it also fails with the full one: it may be merely slow.
+    fn reduce_impatiently(&mut self) {
+        let first = self.best.clone();
+        let recovery_time_ns = first.test.liveness.recovery_time_ns;
+        if recovery_time_ns <= SHORT_RECOVERY_NS {
+            return;
+        }
+        self.best.test.liveness.recovery_time_ns = SHORT_RECOVERY_NS;
+        self.reduce();
+        self.best.test.liveness.recovery_time_ns = recovery_time_ns;
+        if !self.run(&self.best).results.problems().contains(&self.problem) {
+            self.best = first;
+        }
+    }
+
+    /// Applies every reduction until none helps. Returns whether no single entry can be taken out.
+    fn reduce(&mut self) -> bool {
         if self.attempts.are_parallel() {
             self.take(self.best.clone());
         }
+        self.take_if_possible(self.best.without_liveness());
         self.shorten();
         self.plain_network();
         loop {
@@ -199,24 +238,51 @@ impl<'a> Shrinker<'a> {
             self.simplify();
             self.shorten();
             self.neaten();
-            if (self.best.is(&before) && !self.try_other_seeds()) || (self.is_over)() {
+            let is_stuck = self.best.is(&before)
+                && !self.skip_prelude()
+                && !self.replace_faults()
+                && !self.try_other_seeds();
+            if is_stuck || (self.is_over)() {
                 break;
             }
         }
         // What was made neat last may have made something needless.
-        let is_minimal = self.take_out_singly();
-        Shrunk { candidate: self.best, runs: self.runs.into_inner(), is_minimal }
+        self.take_out_singly()
     }
 
     /// The run as it shows the anomaly, if it does: as it is, or aimed at the same messages and writes as before.
     fn shown(&self, candidate: Candidate) -> Option<(Candidate, Counted)> {
-        let (is_shown, counted) = self.try_out(&candidate)?;
-        if is_shown {
-            return Some((candidate, counted));
+        let letters = self.counted.letters(&candidate);
+        self.shown_aiming(&candidate, &letters)
+    }
+
+    /// The same, for entries that are meant to disturb the messages `letters`.
+    fn shown_aiming(
+        &self,
+        candidate: &Candidate,
+        letters: &[Option<Letter>],
+    ) -> Option<(Candidate, Counted)> {
+        let aims = match letters.iter().flatten().count() {
+            _ if !self.attempts.are_parallel() => 0,
+            // So many will not all be hit.
+            count if count > 2 * MAX_AIMS => 1,
+            count => count.clamp(1, MAX_AIMS),
+        };
+        let mut aimed = candidate.clone();
+        for _ in 0..=aims {
+            let (is_shown, counted) = self.try_out(&aimed)?;
+            if is_shown {
+                return Some((aimed, counted));
+            }
+            let next = self.counted.aim(candidate, letters, &counted);
+            aimed = (next.entries != aimed.entries).then_some(next)?;
         }
-        let aimed = self.counted.aim(&candidate, &counted).filter(|_| self.attempts.are_parallel())?;
-        let (is_shown, counted) = self.try_out(&aimed)?;
-        is_shown.then_some((aimed, counted))
+        None
+    }
+
+    fn run(&self, candidate: &Candidate) -> Outcome {
+        self.runs.fetch_add(1, Ordering::Relaxed);
+        self.trial.run_as(&Test { max_events: MAX_EVENTS, ..candidate.scripted() }, &mut |_| {})
     }
 
     /// Whether a run shows the anomaly, and what its schedule names by counting. `None` if the search is over.
@@ -225,11 +291,9 @@ impl<'a> Shrinker<'a> {
             return None;
         }
         let Attempts { needed, of } = self.attempts;
-        let test = Test { max_events: MAX_EVENTS, ..candidate.scripted() };
         let (mut shown, mut missed, mut counted) = (0, 0, Counted::default());
         while shown < needed && missed <= of - needed {
-            self.runs.fetch_add(1, Ordering::Relaxed);
-            let outcome = self.trial.run_as(&test, &mut |_| {});
+            let outcome = self.run(candidate);
             let is_whole = outcome.run.events < MAX_EVENTS;
             let is_shown = is_whole && outcome.results.problems().contains(&self.problem);
             shown += usize::from(is_shown);
@@ -339,11 +403,52 @@ impl<'a> Shrinker<'a> {
         })
     }
 
+    /// Tries the end of a long run on a fresh cluster. Returns whether that shows the anomaly.
+    fn skip_prelude(&mut self) -> bool {
+        let entries = self.best.entries.len();
+        if entries <= LONG_RUN || !self.attempts.are_parallel() {
+            return false;
+        }
+        let letters = self.counted.letters(&self.best);
+        let variant = |nth: usize| {
+            let rng = &mut Seed(entries as u64).stream("prelude", nth as u64);
+            let (variant, letters) = self.best.without_prelude(&letters, rng)?;
+            self.shown_aiming(&variant, &letters)
+        };
+        let variants = (0..entries * VARIANTS_PER_ENTRY).into_par_iter().by_uniform_blocks(64);
+        let Some((best, counted)) = variants.find_map_first(variant) else { return false };
+        (self.best, self.counted) = (best, counted);
+        true
+    }
+
+    /// Replaces a fault with the losses that it caused, if the run then gets by with no more entries. Returns whether it did.
+    fn replace_faults(&mut self) -> bool {
+        if self.best.size().is_small() || !self.attempts.are_parallel() {
+            return false;
+        }
+        let before = self.best.clone();
+        let run = self.run(&before).run;
+        for replaced in (0..before.entries.len()).rev().filter_map(|place| before.with_drops_for(place, &run))
+        {
+            // The new entries name messages that the current aim does not know.
+            let Some((true, counted)) = self.try_out(&replaced) else { continue };
+            let known = mem::replace(&mut self.counted, counted);
+            self.best = replaced;
+            self.take_out();
+            if self.best.entries.len() <= before.entries.len() {
+                return true;
+            }
+            (self.best, self.counted) = (before.clone(), known);
+        }
+        false
+    }
+
     /// Fewer nodes, workers, targets of faults, steps of transactions.
     fn simplify(&mut self) {
         for node in (0..self.best.test.options.nodes.len()).rev() {
             self.take_if_possible(self.best.without_node(node));
         }
+        while self.take_first(self.best.with_less_variation()).is_some() {}
         self.take_if_possible(self.best.with_one_worker_a_node());
         self.take_if_possible(self.best.without_idle_workers());
         for place in (0..self.best.entries.len()).rev() {

@@ -1,16 +1,19 @@
 //! A schedule names a message by count: the third from n1 to n2. Where an operation is gone that sent one of them, the same message is
-//! the second. Here it is found again, by what it is and when it was sent; and so are the writes that a crash keeps, by when they
-//! were made.
+//! the second. Here it is found again by its type, its content and its time, as in DEMi (Scott et al., "Minimizing Faulty
+//! Executions of Distributed Systems", 2016). The writes that a crash keeps are found again by their times.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::hash::BuildHasher;
 
+use rustc_hash::FxBuildHasher;
 use smol_str::SmolStr;
 
 use super::Candidate;
 use crate::bench::disks::Kept;
 use crate::bench::journal::Link;
-use crate::bench::schedule::{Entry, Message, server};
+use crate::bench::schedule::{Entry, Message, MessageName, server};
 use crate::bench::{DiskCrash, Run, Test};
+use crate::protocol::shape;
 
 /// What a schedule names by counting, as it was in its run.
 #[derive(Default)]
@@ -31,10 +34,15 @@ struct Crash {
 }
 
 /// A message that was sent.
-struct Letter {
+#[derive(Clone)]
+pub(super) struct Letter {
     kind: SmolStr,
+    /// Its keys and names without its numbers, which tells apart the messages of a protocol that has a single `type`.
+    shape: u64,
+    /// A hash of its body.
+    content: u64,
     /// In nanoseconds since the load began, or before it.
-    time_ns: i64,
+    pub time_ns: i64,
     /// How many of its kind were sent at the same time before it.
     rank: usize,
 }
@@ -61,43 +69,63 @@ impl Counted {
                 let time_ns = moment.time_ns as i64 - run.load_began_ns as i64;
                 let alike = letters.iter().rev().take_while(|letter| letter.time_ns == time_ns);
                 let rank = alike.filter(|letter| letter.kind == kind).count();
-                letters.push(Letter { kind: kind.into(), time_ns, rank });
+                let body = run.journal.body(moment.message);
+                let (shape, content) = (shape(&body), FxBuildHasher.hash_one(&*body));
+                letters.push(Letter { kind: kind.into(), shape, content, time_ns, rank });
             }
             counted.sent.insert(link, letters);
         }
         counted
     }
 
-    /// A candidate that disturbs the same messages and keeps the same writes as the run of which this tells, after all, though `now`
-    /// there were others. `None` if it does already.
-    pub fn aim(&self, candidate: &Candidate, now: &Counted) -> Option<Candidate> {
-        let mut aimed = candidate.clone();
-        aimed.entries.retain_mut(|entry| {
-            match entry {
-                Entry::Message(message) => {
-                    let link = link(&candidate.test, message);
-                    message.name.nth =
-                        self.same_message(now, &link, message.name.nth).unwrap_or(message.name.nth);
-                }
-                Entry::Crash { node, nth, kept } => {
-                    // Where the crash is gone, another one has its number.
-                    let Some(same) = self.same_crash(now, *node, *nth, kept) else { return false };
-                    (*nth, *kept) = same;
-                }
-                _ => {}
-            }
-            true
-        });
-        (aimed.entries != candidate.entries).then_some(aimed)
+    /// For each entry of a candidate, the message that it disturbed in this run, if any.
+    pub fn letters(&self, candidate: &Candidate) -> Vec<Option<Letter>> {
+        let letter = |entry| {
+            let message = disturbed(entry)?;
+            let sent = self.sent.get(&link(&candidate.test, message))?;
+            sent.get((message.name.nth as usize).checked_sub(1)?).cloned()
+        };
+        candidate.entries.iter().map(letter).collect()
     }
 
-    /// The how manyth a message is now.
-    fn same_message(&self, now: &Counted, link: &Link, nth: u32) -> Option<u32> {
-        let letter = self.sent.get(link)?.get((nth as usize).checked_sub(1)?)?;
-        let alike = now.sent.get(link)?.iter().enumerate().filter(|(_, other)| other.kind == letter.kind);
-        let distance =
-            |other: &Letter| (other.time_ns.abs_diff(letter.time_ns), other.rank.abs_diff(letter.rank));
-        alike.min_by_key(|(_, other)| distance(other)).map(|(place, _)| place as u32 + 1)
+    /// Renumbers a candidate's entries for the run `now`, so that they disturb the messages `letters` and keep the same writes
+    /// as in this run.
+    pub fn aim(&self, candidate: &Candidate, letters: &[Option<Letter>], now: &Counted) -> Candidate {
+        let (mut aimed, mut letters) = (candidate.clone(), letters.iter());
+        let mut taken: HashSet<MessageName> = HashSet::new();
+        aimed.entries.retain_mut(|entry| match (entry, letters.next().and_then(Option::as_ref)) {
+            (Entry::Message(message), letter) => {
+                let (link, name) = (link(&candidate.test, message), message.name);
+                let is_free = |nth| !taken.contains(&MessageName { nth, ..name });
+                message.name.nth =
+                    letter.and_then(|letter| now.find(&link, letter, is_free)).unwrap_or(name.nth);
+                taken.insert(message.name)
+            }
+            (Entry::Crash { node, nth, kept }, _) => {
+                // Where the crash is gone, another one has its number.
+                let Some(same) = self.same_crash(now, *node, *nth, kept) else { return false };
+                (*nth, *kept) = same;
+                true
+            }
+            _ => true,
+        });
+        aimed
+    }
+
+    /// The number of the message on a link that is most like `letter`.
+    fn find(&self, link: &Link, letter: &Letter, is_free: impl Fn(u32) -> bool) -> Option<u32> {
+        let alike =
+            (1..).zip(self.sent.get(link)?).filter(|(nth, other)| other.kind == letter.kind && is_free(*nth));
+        let distance = |other: &Letter| {
+            let apart_ns = other.time_ns.abs_diff(letter.time_ns);
+            (
+                other.shape != letter.shape,
+                apart_ns,
+                other.content != letter.content,
+                other.rank.abs_diff(letter.rank),
+            )
+        };
+        alike.min_by_key(|(_, other)| distance(other)).map(|(nth, _)| nth)
     }
 
     /// The how manyth a node's crash is now, and the places that the writes have which it keeps.

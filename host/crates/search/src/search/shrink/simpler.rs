@@ -5,6 +5,7 @@ use crate::bench::disks::Kept;
 use crate::bench::nemesis::{Action, Episode, Targets};
 use crate::bench::network::{Distribution, Latency, Links};
 use crate::bench::schedule::{Entry, Message, MessageName, Operation};
+use crate::bench::strategies::Variation;
 use crate::workload::Invocation;
 
 const NS_PER_MS: u64 = 1_000_000;
@@ -84,6 +85,25 @@ impl Candidate {
         let mut faster = self.clone();
         faster.test.scheduling_jitter_ns = 0;
         faster
+    }
+
+    /// Without the liveness check, if there is one.
+    pub(super) fn without_liveness(&self) -> Option<Candidate> {
+        let mut shorter = self.clone();
+        shorter.test.liveness.scope.take().map(|_| shorter)
+    }
+
+    /// Without one of the things that a strategy has varied, in each way.
+    pub(super) fn with_less_variation(&self) -> Vec<Candidate> {
+        let with = |change: &dyn Fn(&mut Variation)| {
+            let mut simpler = self.clone();
+            change(&mut simpler.test.variation);
+            simpler
+        };
+        let settings = (0..self.test.variation.settings.len())
+            .map(|place| with(&|less| _ = less.settings.remove(place)));
+        let others = [with(&|less| less.keeps_in_flight = false), with(&|less| less.slow_timers.clear())];
+        settings.chain(others).filter(|simpler| !simpler.is(self)).collect()
     }
 
     /// Without a node, its workers and all that concerns it; `None` if the workload cannot do without.
