@@ -29,10 +29,13 @@ use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, say};
-use super::{host_test, terminal};
+use super::{host_test, junit, terminal};
 
 /// Seeds that are tried until faults hit somebody.
 const MAX_TRIES: u64 = 8;
+
+/// The name of the JUnit test suite.
+const SUITE: &str = "host challenges";
 
 /// Run the Gossip Glomers challenges on the plugins, with their flags and targets.
 ///
@@ -73,6 +76,10 @@ pub(super) struct Arguments {
     #[arg(long)]
     json: bool,
 
+    /// Also write the results to FILE as JUnit XML, for CI.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+
     /// Build the plugins first.
     #[arg(long)]
     build: bool,
@@ -103,6 +110,9 @@ fn ids() -> PossibleValuesParser {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
+    if let Err(error) = junit::begin(arguments.junit.as_deref(), SUITE) {
+        return Ok(status::failed(BAD_ARGUMENTS, &error));
+    }
     if arguments.build {
         toolchains::workspace(Path::new("."))?;
     }
@@ -110,6 +120,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         Ok(rows) => rows,
         Err(error) => return Ok(status::failed(BAD_ARGUMENTS, &error)),
     };
+    if !rows.is_empty() {
+        junit::write(arguments.junit.as_deref(), SUITE, &rows.iter().map(Row::case).collect::<Vec<_>>())?;
+    }
     if arguments.json {
         say(&serde_json::to_string_pretty(&rows)?)?;
     } else if !rows.is_empty() {

@@ -9,16 +9,17 @@ use serde::{Deserialize, Serialize};
 
 use super::host_test;
 use super::host_test::scenarios::{self, Ready};
+use super::host_test::smaller::counted;
 use super::terminal::say;
 use crate::checker::{Problem, Valid};
 use crate::report::store;
-use crate::search::hunt::Tally;
+use crate::search::hunt::{Shard, Tally};
 use crate::toolchains::replace_file;
 use crate::trial::Trial;
 use crate::trial::spec::TestSpec;
 
-/// The file that says how far the hunt has come. All that ends with `.json` there is a scenario.
-const PROGRESS: &str = "hunt.progress";
+/// The extension of the files that say how far each shard has come. Every `.json` file is a scenario.
+const PROGRESS: &str = "progress";
 
 pub(super) struct Corpus {
     folder: PathBuf,
@@ -28,6 +29,7 @@ pub(super) struct Corpus {
     plugin: Option<String>,
     /// The seed with which it was told to begin.
     seed: Option<u64>,
+    shard: Shard,
     /// What this hunt has written: where, and what.
     written: BTreeMap<Problem, (PathBuf, Vec<u8>)>,
 }
@@ -38,6 +40,9 @@ struct Progress {
     plugin: Option<String>,
     #[serde(default)]
     seed: Option<u64>,
+    /// The number of shards. Absent in an unsharded hunt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    shards: Option<u64>,
     #[serde(flatten)]
     tally: Tally,
 }
@@ -51,6 +56,7 @@ impl Corpus {
         typed: &host_test::Arguments,
         flags: &host_test::Arguments,
         trial: &Trial,
+        shard: Shard,
         fresh: Tally,
     ) -> Result<(Corpus, Tally)> {
         fs::create_dir_all(folder).with_context(|| format!("cannot write to {}", folder.display()))?;
@@ -61,22 +67,44 @@ impl Corpus {
             spec: typed.spec.clone(),
             plugin,
             seed: typed.seed.map(|seed| seed.0),
+            shard,
             written: BTreeMap::new(),
         };
         let mut tally = corpus.go_on(fresh)?;
+        corpus.skip_other_shards(&mut tally, flags.quiet || flags.json)?;
         for problem in corpus.replay(flags)? {
             tally.known.entry(problem).or_default();
         }
         Ok((corpus, tally))
     }
 
-    /// How far the hunt has come.
-    fn go_on(&mut self, fresh: Tally) -> Result<Tally> {
-        let file = self.folder.join(PROGRESS);
-        if !file.exists() {
-            return Ok(fresh);
-        }
-        let text = fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+    /// What this shard adds to the names of its files, so that corpora can be copied together.
+    fn suffix(&self) -> String {
+        self.shards().map(|count| format!("-shard-{}-of-{count}", self.shard.index())).unwrap_or_default()
+    }
+
+    fn shards(&self) -> Option<u64> {
+        Some(self.shard.count()).filter(|count| *count > 1)
+    }
+
+    fn progress_file(&self) -> PathBuf {
+        self.folder.join(format!("hunt{}.{PROGRESS}", self.suffix()))
+    }
+
+    /// The files of the corpus with this extension, sorted by name.
+    fn files(&self, extension: &str) -> Result<Vec<PathBuf>> {
+        let entries =
+            fs::read_dir(&self.folder).with_context(|| format!("cannot read {}", self.folder.display()))?;
+        let mut files: Vec<PathBuf> = entries.map(|entry| Ok(entry?.path())).collect::<Result<_>>()?;
+        files.retain(|file| file.extension().is_some_and(|its| its == extension));
+        files.sort();
+        Ok(files)
+    }
+
+    /// Reads a progress file, which must be of a hunt with the same flags.
+    fn read_progress(&self, file: &Path) -> Result<Progress> {
+        let text = glomers_checker::input::read_text(file)
+            .with_context(|| format!("cannot read {}", file.display()))?;
         let before: Progress = serde_json::from_str(&text)
             .with_context(|| format!("{} is no progress of a hunt", file.display()))?;
         ensure!(
@@ -85,6 +113,39 @@ impl Corpus {
             self.folder.display(),
             before.flags
         );
+        Ok(before)
+    }
+
+    /// Continues behind the seeds that hunts with another number of shards have tried, unless `--seed` says where.
+    fn skip_other_shards(&self, tally: &mut Tally, is_quiet: bool) -> Result<()> {
+        let mut runs = 0;
+        for file in self.files(PROGRESS)?.into_iter().filter(|file| *file != self.progress_file()) {
+            let other = self.read_progress(&file)?;
+            if other.plugin != self.plugin {
+                continue;
+            }
+            runs += other.tally.runs;
+            if other.shards != self.shards() && self.seed.is_none_or(|seed| other.seed == Some(seed)) {
+                tally.next = tally.next.max(other.tally.next);
+            }
+        }
+        if runs > 0 && !is_quiet {
+            say(&format!(
+                "{} also records {} by other shards",
+                self.folder.display(),
+                counted(runs as usize, "run")
+            ))?;
+        }
+        Ok(())
+    }
+
+    /// How far the hunt has come.
+    fn go_on(&mut self, fresh: Tally) -> Result<Tally> {
+        let file = self.progress_file();
+        if !file.exists() {
+            return Ok(fresh);
+        }
+        let before = self.read_progress(&file)?;
         if before.plugin != self.plugin {
             return Ok(fresh);
         }
@@ -101,8 +162,7 @@ impl Corpus {
     /// Runs every scenario, and returns what is still wrong, or wrong again.
     fn replay(&self, flags: &host_test::Arguments) -> Result<Vec<String>> {
         let mut known = Vec::new();
-        let pattern = self.folder.join("*.json");
-        for file in glob::glob(&pattern.to_string_lossy())?.filter_map(Result::ok) {
+        for file in self.files("json")? {
             let mut typed = host_test::Arguments::default();
             typed.plugin.clone_from(&flags.plugin);
             let Ready { scenario, trial, .. } = scenarios::prepare(&typed, &file)?;
@@ -147,6 +207,7 @@ impl Corpus {
     fn free_place(&self, problem: &Problem) -> PathBuf {
         let letters = |c: char| if c.is_ascii_alphanumeric() { c } else { '-' };
         let name: String = problem.to_string().chars().map(letters).take(80).collect();
+        let name = name + &self.suffix();
         let others = (2..).map(|nth| format!("{name}-{nth}.json"));
         let mut places =
             [format!("{name}.json")].into_iter().chain(others).map(|name| self.folder.join(name));
@@ -156,10 +217,15 @@ impl Corpus {
     /// Notes how far the hunt has come.
     pub fn save(&self, tally: &Tally) -> Result<()> {
         let Corpus { spec, plugin, seed, .. } = self;
-        let progress =
-            Progress { flags: spec.to_string(), plugin: plugin.clone(), seed: *seed, tally: tally.clone() };
+        let progress = Progress {
+            flags: spec.to_string(),
+            plugin: plugin.clone(),
+            seed: *seed,
+            shards: self.shards(),
+            tally: tally.clone(),
+        };
         let text = serde_json::to_string(&progress)?;
-        let file = self.folder.join(PROGRESS);
+        let file = self.progress_file();
         // Whole or not at all: a second Ctrl-C must not lose what was there.
         replace_file(&file, text.as_bytes())
     }

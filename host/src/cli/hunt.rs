@@ -1,5 +1,6 @@
 //! `host hunt`: a search for runs that go wrong.
 
+use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::mem;
 use std::path::PathBuf;
@@ -14,13 +15,14 @@ use super::corpus::Corpus;
 use super::host_test;
 use super::host_test::coverage::Coverage;
 use super::host_test::smaller::{counted, shrink};
+use super::junit::{self, Case};
 use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::say;
 use super::units::duration;
 use crate::bench::nemesis::{Fault, Faults};
 use crate::checker::{Problem, Valid};
-use crate::search::hunt::{Found, Hunt, Tally, Wanted, defaults};
+use crate::search::hunt::{Found, Hunt, Shard, Tally, Wanted, defaults};
 use crate::trial::Trial;
 
 /// The first seed, unless another one is said: a hunt finds the same again.
@@ -32,11 +34,14 @@ const SHRINKING: Duration = Duration::from_secs(20);
 /// Findings that are made small. Of a plugin that is wrong in more ways the others are only named.
 const MAX_SHRUNK: usize = 5;
 
+/// The name of the JUnit test suite.
+const SUITE: &str = "host hunt";
+
 /// Look for runs that go wrong, where seeds alone find nothing.
 ///
-/// Takes the flags of `host test`; what they leave open each run has of its own, as with --swarm. Every kind of anomaly is told
-/// once, with the smallest run that shows it; at the end it is said what was covered, so that silence has a meaning. Ctrl-C
-/// ends the search with what it has. Exit status: 0 nothing found, 1 something found, 2 no run proved
+/// Accepts the flags of `host test` and randomizes the rest for each run, as --swarm and --strategies do. Every run ends with a
+/// liveness check. Each kind of anomaly is reported once, with the smallest run that shows it, and a summary says what was
+/// covered. Ctrl-C ends the search and keeps its results. Exit status: 0 nothing found, 1 something found, 2 no run proved
 /// anything, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
@@ -64,6 +69,11 @@ pub(super) struct Arguments {
     /// already is done again first.
     #[arg(long, value_name = "DIR", help_heading = "Hunt")]
     corpus: Option<PathBuf>,
+
+    /// Try only every N-th seed, starting with the I-th, so that N machines can share one hunt. Their corpora merge by copying
+    /// them into one folder.
+    #[arg(long, value_name = "I/N", default_value = "1/1", help_heading = "Hunt")]
+    shard: Shard,
 
     #[command(flatten)]
     pub test: host_test::Arguments,
@@ -102,6 +112,7 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Trial)> {
     if let Some((flag, _)) = others.into_iter().find(|(_, is_said)| *is_said) {
         bail!("{flag} is for `host test`: a hunt draws its own runs; --runs says how many");
     }
+    junit::begin(test.junit.as_deref(), SUITE)?;
     let mut flags = test.clone();
     let trial = defaults::apply(&mut flags.spec, |spec| {
         host_test::Arguments { spec: spec.clone(), ..test.clone() }.trial()
@@ -115,7 +126,8 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
     let fresh = Tally { next: first, ..Tally::default() };
     let (mut corpus, tally) = match &arguments.corpus {
         Some(folder) => {
-            let (corpus, tally) = Corpus::open(folder, &arguments.test, flags, trial, fresh)?;
+            let (corpus, tally) =
+                Corpus::open(folder, &arguments.test, flags, trial, arguments.shard, fresh)?;
             (Some(corpus), tally)
         }
         None => (None, fresh),
@@ -128,7 +140,9 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
     let bar = progress(is_quiet);
     let mut limit = Limit::new(arguments.budget)?;
     let mut coverage = Coverage::default();
-    let (mut hunt, mut all, mut shrunk) = (Hunt::new(trial, tally), Vec::new(), 0);
+    let (mut hunt, mut all, mut shrunk) = (Hunt::new(trial, tally).sharded(arguments.shard), Vec::new(), 0);
+    // For each problem, how to reproduce it.
+    let mut details: BTreeMap<String, String> = BTreeMap::new();
     loop {
         let is_enough = arguments.runs.is_some_and(|runs| hunt.tally.runs - runs_before >= runs)
             || arguments.events.is_some_and(|events| hunt.tally.events - events_before >= events)
@@ -152,6 +166,9 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
             all.push(serde_json::json!({
                 "problem": problem.to_string(), "seed": seed, "runs": run, "events": events,
             }));
+            let replay = format!("replay: {}", one_run(flags, seed));
+            details
+                .extend(others.iter().chain([&problem]).map(|problem| (problem.to_string(), replay.clone())));
             if flags.json {
                 continue;
             }
@@ -167,6 +184,7 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
                     small.or_else(|error| see_it().and(Err(error)))?.expect("there is none to compare");
                 say("")?;
                 corpus.as_mut().map(|corpus| corpus.keep(&problem, &small.schedule())).transpose()?;
+                details.insert(problem.to_string(), format!("{}\n{replay}", small.narrative()));
                 let known = small.shrunk.candidate.size();
                 if !known.is_small() {
                     hunt.wanted.push(Wanted { problem, known, others: Vec::new() });
@@ -198,6 +216,7 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
         }
         say("")?;
     }
+    junit::write(flags.junit.as_deref(), SUITE, &cases(arguments, &hunt.tally, details, wall))?;
     if flags.json {
         let Tally { runs, events, operations, invalid, undecided, endless, faults, .. } = &hunt.tally;
         say(&serde_json::to_string(&serde_json::json!({
@@ -213,6 +232,35 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
         tally if is_futile(tally) => Valid::Unknown,
         _ => Valid::True,
     }))
+}
+
+/// A JUnit test case for each problem, or one for the hunt if it has found none.
+fn cases(
+    arguments: &Arguments,
+    tally: &Tally,
+    mut details: BTreeMap<String, String>,
+    seconds: f64,
+) -> Vec<Case> {
+    let shard =
+        if arguments.shard == Shard::WHOLE { String::new() } else { format!(" shard {}", arguments.shard) };
+    let name = format!("{}{shard}", arguments.test.spec.workload);
+    if tally.known.is_empty() {
+        let reason = tally.why_futile.as_ref().filter(|_| is_futile(tally));
+        let problem = reason
+            .map(|reason| junit::Problem::error("unknown", format!("no run proves anything: {reason}")));
+        return vec![Case { name, seconds, problem }];
+    }
+    let failure = |(kind, runs): (&String, &u64)| {
+        let message = match runs {
+            0 => format!("{kind} in a scenario of the corpus"),
+            _ => format!("{kind} in {runs} of {}", counted(tally.runs as usize, "run")),
+        };
+        let details =
+            details.remove(kind).unwrap_or_else(|| "an earlier hunt found it; see the corpus".to_owned());
+        let problem = Some(junit::Problem { is_failure: true, kind: kind.clone(), message, details });
+        Case { name: format!("{name}: {kind}"), seconds: seconds / tally.known.len() as f64, problem }
+    };
+    tally.known.iter().map(failure).collect()
 }
 
 fn progress(is_quiet: bool) -> ProgressBar {

@@ -22,6 +22,7 @@ mod figure;
 mod host_test;
 mod hunt;
 mod inspect;
+mod junit;
 mod limit;
 mod load_limit;
 mod man;

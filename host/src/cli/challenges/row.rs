@@ -10,6 +10,7 @@ use crate::checker::verdict::Finding;
 use crate::checker::{Anomaly, Valid};
 use crate::cli::host_test;
 use crate::cli::host_test::coverage::Coverage;
+use crate::cli::junit::{self, Case};
 
 /// The verdict on a challenge, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -155,6 +156,18 @@ impl Row {
             }
             _ => Row { figures: self.figures, ..busy },
         }
+    }
+
+    /// The row as a JUnit test case.
+    pub fn case(&self) -> Case {
+        let figures: Vec<_> = self.figures.iter().map(|figure| format!("{}\n", figure.told)).collect();
+        let problem = self.reason.as_ref().map(|reason| junit::Problem {
+            is_failure: matches!(self.verdict, Verdict::Invalid | Verdict::Missed),
+            kind: self.verdict.word().0.to_lowercase(),
+            message: reason.clone(),
+            details: format!("{}replay: {}", figures.concat(), self.replay),
+        });
+        Case { name: format!("{} {}", self.challenge, self.title), seconds: self.wall_seconds, problem }
     }
 
     /// What there is to say below the table.

@@ -81,7 +81,8 @@ impl Coverage {
                 (0, _) => "never happened".to_owned(),
                 _ => format!("in {count} of {} runs", self.runs),
             };
-            writeln!(told, "  {what}: {name}").expect("a string takes everything");
+            writeln!(told, "  {what}: {}", crate::protocol::excerpt(name, usize::MAX))
+                .expect("a string takes everything");
         }
         let mut warnings: Vec<_> = self.warnings.values().collect();
         warnings.sort_by_key(|(count, ..)| std::cmp::Reverse(*count));

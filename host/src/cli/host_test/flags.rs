@@ -142,6 +142,11 @@ pub(in crate::cli) struct RunOptions {
     #[arg(long, conflicts_with = "trace", help_heading = "Output")]
     pub json: bool,
 
+    /// Also write the results to FILE as JUnit XML, for CI.
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
+    #[serde(with = "notation")]
+    pub junit: Option<PathBuf>,
+
     /// The least important log lines of nodes to keep.
     #[arg(long, value_name = "LEVEL", default_value = "info", help_heading = "Output")]
     pub log_level: LogLevel,

@@ -17,6 +17,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
+use super::junit::{self, Case};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use crate::bench::processes;
 use crate::bench::random::Seed;
@@ -25,8 +26,13 @@ use crate::trial::{self, Keeping, Trial};
 
 pub(super) use self::flags::Arguments;
 
+/// The name of the JUnit test suite.
+const SUITE: &str = "host test";
+
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
-    if let Err(error) = arguments.check_program() {
+    if let Err(error) =
+        arguments.check_program().and_then(|()| junit::begin(arguments.junit.as_deref(), SUITE))
+    {
         return status::failed(BAD_ARGUMENTS, &error);
     }
     if !arguments.schedule.is_empty() {
@@ -52,10 +58,12 @@ fn one_after_the_other(arguments: &Arguments, trial: &Trial) -> Result<ExitCode>
     }
     let keeping = arguments.keeping(trial);
     keeping.prepare()?;
-    let mut worst = Valid::True;
+    let (mut worst, mut cases) = (Valid::True, Vec::new());
     for attempt in 0..arguments.test_count {
         let seed = Seed(trial.test.seed.0.wrapping_add(attempt));
-        match one(arguments, trial, seed, &keeping)? {
+        let verdict = one(arguments, trial, seed, &keeping, &mut cases)?;
+        junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
+        match verdict {
             Some(valid) => {
                 worst = worst.max(valid);
                 if arguments.shrink && valid == Valid::False {
@@ -72,7 +80,13 @@ fn one_after_the_other(arguments: &Arguments, trial: &Trial) -> Result<ExitCode>
 }
 
 /// Runs the test once and tells the verdict; none if it could not begin.
-fn one(arguments: &Arguments, trial: &Trial, seed: Seed, keeping: &Keeping) -> Result<Option<Valid>> {
+fn one(
+    arguments: &Arguments,
+    trial: &Trial,
+    seed: Seed,
+    keeping: &Keeping,
+    cases: &mut Vec<Case>,
+) -> Result<Option<Valid>> {
     let attempt = || {
         let bar = output::progress_bar(arguments, &trial.test);
         let outcome = trial.run(seed, &mut |progress| output::advance(&bar, progress));
@@ -83,5 +97,9 @@ fn one(arguments: &Arguments, trial: &Trial, seed: Seed, keeping: &Keeping) -> R
     if arguments.check_determinism {
         trial::compare(&outcome.run, &attempt().run)?;
     }
-    output::keep_and_tell(arguments, trial, seed, keeping, &arguments.replay(seed), outcome)
+    let replay = arguments.replay(seed);
+    let (name, problem) =
+        (format!("{} seed {seed}", trial.test.workload), junit::Problem::of(&outcome.results, &replay));
+    cases.push(Case { name, seconds: outcome.wall.as_secs_f64(), problem });
+    output::keep_and_tell(arguments, trial, seed, keeping, &replay, outcome)
 }

@@ -13,7 +13,7 @@ impl Arguments {
     /// The flags for a single run of this test, without its seed and without credentials.
     pub(in crate::cli) fn replay_flags(&self) -> String {
         let mut run = self.run.clone();
-        (run.seed, run.seeds, run.no_shrink) = (None, None, false);
+        (run.seed, run.seeds, run.no_shrink, run.junit) = (None, None, false, None);
         run.nats = self.nats.iter().map(|url| without_secrets(url).to_string()).collect();
         run.schedule = self.schedule.iter().map(|file| lasting(file).into_owned()).collect();
         let mut subject = Arguments::default().run;

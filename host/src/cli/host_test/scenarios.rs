@@ -8,12 +8,13 @@ use clap::Args;
 
 use super::flags::RunOptions;
 use super::replay::replay;
-use super::{Arguments, output};
+use super::{Arguments, SUITE, output};
 use crate::bench::nemesis::{Action, Episode};
 use crate::bench::random::Seed;
 use crate::bench::schedule::{Entry, Operation};
 use crate::bench::{Test, processes};
 use crate::checker::{Anomaly, Problem, Valid};
+use crate::cli::junit::{self, Case};
 use crate::cli::terminal::{note, say};
 use crate::cli::{divergence, status};
 use crate::report::store;
@@ -46,6 +47,32 @@ impl Ready {
 
 /// Runs one schedule as any test, or several and sums up.
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
+    let mut cases = Vec::new();
+    let status = run_each(arguments, &mut cases)?;
+    junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
+    Ok(status)
+}
+
+/// The JUnit test case of a scenario's run.
+fn case(scenario: &Scenario, outcome: &Outcome, replay: &str) -> Case {
+    let actual = junit::Problem::of(&outcome.results, replay);
+    let problem = match &scenario.header.expect {
+        None => actual,
+        Some(_) if scenario.header.is_met_by(&outcome.results) => None,
+        Some(expected) => Some(junit::Problem {
+            is_failure: true,
+            kind: "unexpected".to_owned(),
+            message: format!(
+                "expected {expected}, got {}",
+                actual.as_ref().map_or("valid", |actual| &actual.message)
+            ),
+            details: format!("replay: {replay}"),
+        }),
+    };
+    Case { name: scenario.path.display().to_string(), seconds: outcome.wall.as_secs_f64(), problem }
+}
+
+fn run_each(arguments: &Arguments, cases: &mut Vec<Case>) -> Result<ExitCode> {
     let paths = scenario::paths(&arguments.schedule)?;
     if arguments.is_real_time() {
         processes::end_on_signals(output::tell_end)?;
@@ -58,6 +85,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             Ok(ready) => ready,
             Err(error) if paths.len() > 1 => {
                 note(format_args!("{error:#}"));
+                let problem = Some(junit::Problem::error("unreadable", format!("{error:#}")));
+                cases.push(Case { name: path.display().to_string(), seconds: 0.0, problem });
                 failures += 1;
                 continue;
             }
@@ -69,6 +98,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         if !arguments.is_real_time() {
             divergence::warn(&scenario, &outcome.run);
         }
+        cases.push(case(&scenario, &outcome, &command));
         let Some(expected) = &scenario.header.expect else {
             let seed = trial.test.seed;
             let valid = output::keep_and_tell(

@@ -12,9 +12,10 @@ use indicatif::ProgressBar;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::coverage::Coverage;
-use super::{Arguments, smaller};
+use super::{Arguments, SUITE, smaller};
 use crate::bench::random::Seed;
 use crate::checker::{Problem, Valid};
+use crate::cli::junit::{self, Case};
 use crate::cli::limit::Limit;
 use crate::cli::status::{self, INTERNAL_ERROR, INTERRUPTED};
 use crate::cli::terminal::{bar, note, say};
@@ -44,6 +45,8 @@ struct Failure {
     operations: usize,
     /// Its files, if they were kept.
     folder: Option<PathBuf>,
+    /// Its JUnit test case.
+    case: Option<Case>,
 }
 
 /// What the threads of a sweep share.
@@ -83,6 +86,21 @@ pub(super) fn run(arguments: &Arguments, trial: &Trial, seeds: u64) -> Result<Ex
     let wall = began.elapsed().as_secs_f64();
     let Shared { coverage, telling, .. } = shared.into_inner().expect("nobody panics while adding a run");
     let is_futile = coverage.runs > 0 && telling == 0 && failures.is_empty();
+    let mut cases: Vec<Case> = failures.iter_mut().filter_map(|failure| failure.case.take()).collect();
+    let problem = match (limit.is_over(), is_futile) {
+        (true, _) => {
+            Some(junit::Problem::error("interrupted", format!("ended after {} runs", coverage.runs)))
+        }
+        (false, true) => Some(junit::Problem::error("unknown", "no run proves anything".to_owned())),
+        (false, false) => None,
+    };
+    if problem.is_some() || failures.len() < coverage.runs {
+        let others = if failures.is_empty() { "" } else { "other " };
+        let name =
+            format!("{} {others}seeds {first} to {}", trial.test.workload, first.wrapping_add(seeds - 1));
+        cases.push(Case { name, seconds: wall, problem });
+    }
+    junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
     if !arguments.quiet {
         let fine = match (is_futile, &trial.swarm) {
             (true, _) => "no run proves anything",
@@ -147,6 +165,11 @@ fn one(
     let problem = results.gravest().or(results.unjudged.first()).map(|finding| finding.problem());
     let kind = problem.as_ref().map_or_else(|| "unknown".to_owned(), |problem| problem.to_string());
     let operations = outcome.run.history.requests().count();
+    let case = arguments.junit.is_some().then(|| Case {
+        name: format!("{} seed {seed}", trial.test.workload),
+        seconds: outcome.wall.as_secs_f64(),
+        problem: junit::Problem::of(results, &arguments.replay(seed)),
+    });
     let place = {
         let mut shared = lock();
         let count = shared.kinds.entry(kind.clone()).or_default();
@@ -172,7 +195,7 @@ fn one(
             }
         }
     }
-    Ok(Some(Failure { seed, valid, kind, problem, operations, folder }))
+    Ok(Some(Failure { seed, valid, kind, problem, operations, folder, case }))
 }
 
 fn summary(seeds: u64, done: u64, first: u64, failures: &[Failure], wall_seconds: f64, fine: &str) -> String {

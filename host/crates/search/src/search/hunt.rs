@@ -2,6 +2,7 @@
 //! wrong. Runs are learnt from in the order of their seeds, so that the same seeds find the same on any number of processors.
 
 pub mod defaults;
+mod shard;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +10,7 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
+pub use self::shard::Shard;
 use super::MAX_EVENTS;
 use super::shrink::{Candidate, Size};
 use crate::bench::inspection::assertions::Assertions;
@@ -26,6 +28,7 @@ const MAX_OTHERS: usize = 4;
 /// A hunt in progress.
 pub struct Hunt<'a> {
     trial: &'a Trial,
+    shard: Shard,
     /// What has been done so far.
     pub tally: Tally,
     /// Of what a smaller run would be welcome.
@@ -124,7 +127,13 @@ struct Lesson {
 impl<'a> Hunt<'a> {
     /// A hunt that goes on from there.
     pub fn new(trial: &'a Trial, tally: Tally) -> Hunt<'a> {
-        Hunt { trial, tally, wanted: Vec::new() }
+        Hunt { trial, shard: Shard::WHOLE, tally, wanted: Vec::new() }
+    }
+
+    /// The same hunt on the seeds of one shard.
+    pub fn sharded(mut self, shard: Shard) -> Hunt<'a> {
+        self.tally.next = shard.first_from(self.tally.next);
+        Hunt { shard, ..self }
     }
 
     /// Tries some more runs, `most` at the most, and returns what they show that is new. `each` hears of what every run
@@ -142,7 +151,8 @@ impl<'a> Hunt<'a> {
             !known.contains_key(&problem.to_string())
                 || wanted.iter().any(|wanted| wanted.problem == *problem)
         };
-        let seeds = (0..ROUND.min(most)).map(|place| Seed(self.tally.next.wrapping_add(place)));
+        let seeds =
+            (0..ROUND.min(most)).map(|place| Seed(self.tally.next.wrapping_add(place * self.shard.count())));
         let lessons: Vec<_> = seeds
             .collect::<Vec<_>>()
             .into_par_iter()
@@ -163,7 +173,7 @@ impl<'a> Hunt<'a> {
     fn learn(&mut self, lesson: Lesson) -> Option<Found> {
         let tally = &mut self.tally;
         let seed = tally.next;
-        (tally.next, tally.runs) = (tally.next.wrapping_add(1), tally.runs + 1);
+        (tally.next, tally.runs) = (tally.next.wrapping_add(self.shard.count()), tally.runs + 1);
         tally.events += lesson.events;
         tally.operations += lesson.operations;
         lesson.faults.into_iter().for_each(|fault| *tally.faults.entry(fault).or_default() += 1);
@@ -218,7 +228,9 @@ impl Lesson {
         let Outcome { run, results, .. } = outcome;
         // Some of so many runs are too short for faults, and what was cut off is not over.
         let is_news = |doubt: &&Finding| doubt.kind != Anomaly::NothingJudged && run.events < MAX_EVENTS;
-        let doubts = results.doubts().filter(is_news);
+        // Under the sparse load of rounds, it means nothing that some operation did not succeed.
+        let is_sparse = |doubt: &&Finding| test.variation.rounds.is_some() && doubt.kind.is_mere_unavailability();
+        let doubts = results.doubts().filter(is_news).filter(|doubt| !is_sparse(doubt));
         let futile = (wrong.is_empty() && !results.is_telling()).then(|| results.reason());
         Lesson {
             events: run.events,
@@ -235,7 +247,8 @@ impl Lesson {
     }
 }
 
-/// What is wrong in a run, the gravest first. That nothing succeeded under too many faults is no mistake of the plugin.
+/// What is wrong in a run, the gravest first. That nothing succeeded under too many faults is no bug, unless
+/// `--availability` asks for more.
 fn wrong(outcome: &Outcome) -> Vec<Problem> {
     if outcome.results.aborted.is_some() || outcome.results.valid != Valid::False {
         return Vec::new();
@@ -243,5 +256,6 @@ fn wrong(outcome: &Outcome) -> Vec<Problem> {
     let gravest = outcome.results.gravest().map(|finding| finding.problem());
     let others = outcome.results.problems().into_iter().filter(|problem| Some(problem) != gravest.as_ref());
     let all = gravest.iter().cloned().chain(others);
-    all.filter(|problem| !problem.kind.is_mere_unavailability()).collect()
+    all.filter(|problem| !problem.kind.is_mere_unavailability() || problem.kind == Anomaly::NotAvailable)
+        .collect()
 }
