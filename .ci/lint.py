@@ -65,6 +65,9 @@ def python(file: Path) -> bool:
     # Imports may be exempt files, or bindings that exist only while a plugin is built.
     imports = ["--follow-imports=silent", "--ignore-missing-imports", "--explicit-package-bases"]
     options = ["--check-untyped-defs", "--no-error-summary", f"--cache-dir={TOOLS / 'mypy-cache'}"]
+    if "guest-sdk" in file.parts:
+        # Guests run on the Python of componentize-py, whose syntax the Python of mypy cannot parse.
+        options += ["--python-version=3.14", "--native-parser"]
     return run(tool("mypy"), *imports, *options, file) and passed
 
 

@@ -18,6 +18,7 @@ mod packages;
 mod patient;
 #[path = "../support/process.rs"]
 mod process;
+mod programs;
 mod projects;
 mod python;
 mod remembering;

@@ -76,7 +76,7 @@ impl Process {
 
     /// Runs one thread until it blocks or yields. Returns false if no thread can run.
     fn step(&mut self) -> bool {
-        let Some((id, depth)) = self.main.kernel().scheduler.next() else { return false };
+        let Some(id) = self.main.kernel().scheduler.choose_runnable() else { return false };
         let fiber = self.fibers.get_mut(&id).expect("every thread has a fiber");
         match fiber.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Pending => {}
@@ -88,7 +88,7 @@ impl Process {
             }
         }
         let mut kernel = self.main.kernel();
-        kernel.scheduler.stepped(id, depth);
+        kernel.scheduler.stepped(id);
         for (id, argument) in kernel.spawned.drain(..) {
             self.fibers.insert(id, self.launcher.launch(self.main.sibling(id), Some(argument)));
         }

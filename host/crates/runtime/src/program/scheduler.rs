@@ -78,7 +78,10 @@ struct Thread {
     was_notified: bool,
     /// The polls that it made since it last blocked.
     polls: u32,
+    /// How many threads in a row were woken only by the activity of another, up to this one.
     wake_depth: u8,
+    /// The depth of activity that happened while it was not waiting for any. It may have been about to.
+    missed_activity: Option<u8>,
 }
 
 /// The threads of one process.
@@ -115,7 +118,10 @@ impl Scheduler {
     pub fn add(&mut self) -> ThreadId {
         let id = self.next_id;
         self.next_id += 1;
-        self.threads.insert(id, Thread { wait: None, was_notified: false, polls: 0, wake_depth: 0 });
+        self.threads.insert(
+            id,
+            Thread { wait: None, was_notified: false, polls: 0, wake_depth: 0, missed_activity: None },
+        );
         id
     }
 
@@ -136,7 +142,8 @@ impl Scheduler {
         for thread in self.threads.values_mut() {
             if let Some(wait) = thread.wait.take_if(|wait| wait.until_ns.is_some_and(|until| until <= now_ns))
             {
-                thread.wake_depth = u8::from(wait.activity);
+                let is_delay = wait.is_forced && !wait.activity;
+                thread.wake_depth = if is_delay { thread.wake_depth } else { u8::from(wait.is_forced) };
             }
         }
     }
@@ -144,25 +151,43 @@ impl Scheduler {
     /// Wakes the threads that wait for input.
     pub fn input_arrived(&mut self) {
         (self.locks_since_input, self.delays_since_input) = (0, 0);
-        self.wake(0, |_, wait| wait.input);
+        self.wake(|wait| wait.input);
     }
 
     /// Wakes the thread that waits for a sync.
     pub fn synced(&mut self, call: u64) {
-        self.wake(0, |_, wait| wait.sync == Some(call));
+        self.wake(|wait| wait.sync == Some(call));
     }
 
     /// Wakes the threads that poll for the work of others, after a step of thread `id`.
-    pub fn stepped(&mut self, id: ThreadId, depth: u8) {
-        if depth < MAX_WAKE_DEPTH {
-            self.wake(depth + 1, |other, wait| wait.activity && other != id);
+    pub fn stepped(&mut self, id: ThreadId) {
+        let is_polling = |thread: &&Thread| thread.wait.is_none_or(|wait| wait.activity || wait.is_forced);
+        let depth = 1 + self.threads.get(&id).filter(is_polling).map_or(0, |thread| thread.wake_depth);
+        if depth > MAX_WAKE_DEPTH {
+            return;
+        }
+        for (_, thread) in self.threads.iter_mut().filter(|(other, _)| **other != id) {
+            if thread.wait.take_if(|wait| wait.activity).is_some() {
+                (thread.wake_depth, thread.missed_activity) = (depth, None);
+            } else {
+                thread.missed_activity =
+                    Some(thread.missed_activity.map_or(depth, |missed| missed.min(depth)));
+            }
         }
     }
 
-    fn wake(&mut self, depth: u8, is_woken: impl Fn(ThreadId, &Wait) -> bool) {
-        for (id, thread) in &mut self.threads {
-            if thread.wait.take_if(|wait| is_woken(*id, wait)).is_some() {
-                thread.wake_depth = depth;
+    /// Whether another thread has run since thread `id` last asked. A wake-up may have been meant for it.
+    pub fn take_missed_activity(&mut self, id: ThreadId) -> bool {
+        let thread = self.thread(id);
+        let Some(depth) = thread.missed_activity.take() else { return false };
+        thread.wake_depth = thread.wake_depth.min(depth);
+        true
+    }
+
+    fn wake(&mut self, is_woken: impl Fn(&Wait) -> bool) {
+        for thread in self.threads.values_mut() {
+            if thread.wait.take_if(|wait| is_woken(wait)).is_some() {
+                thread.wake_depth = 0;
             }
         }
     }
@@ -181,10 +206,9 @@ impl Scheduler {
         woken
     }
 
-    /// The next thread to run, with the depth to pass to [`Scheduler::stepped`].
-    pub fn next(&mut self) -> Option<(ThreadId, u8)> {
-        let id = self.choose_thread(|thread| thread.wait.is_none())?;
-        Some((id, std::mem::take(&mut self.thread(id).wake_depth)))
+    /// The next thread to run.
+    pub fn choose_runnable(&mut self) -> Option<ThreadId> {
+        self.choose_thread(|thread| thread.wait.is_none())
     }
 
     fn choose_thread(&mut self, qualifies: impl Fn(&Thread) -> bool) -> Option<ThreadId> {

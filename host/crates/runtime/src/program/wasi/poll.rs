@@ -55,8 +55,9 @@ async fn poll(mut caller: Caller<'_, Guest>, list: u32, events: u32, count: u32,
     if is_ready() {
         thread.count_polls(IDLE_CALL).await;
     }
+    let is_interrupted = wait.activity && thread.kernel().scheduler.take_missed_activity(thread.id);
     // Another thread may take the input before this one runs.
-    while !is_ready() {
+    while !is_interrupted && !is_ready() {
         thread.block(wait).await;
         if wait.activity {
             break;

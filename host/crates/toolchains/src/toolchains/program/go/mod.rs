@@ -142,7 +142,10 @@ impl Build {
         let work: serde_json::Value = serde_json::from_str(&json)?;
         let list = |key: &str| work[key].as_array().cloned().unwrap_or_default();
         let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
-        let absolute = |path: &serde_json::Value| serde_json::json!(root.join(text(path)).to_string_lossy());
+        let absolute = |path: &serde_json::Value| {
+            let path = root.join(text(path));
+            serde_json::json!(dunce::canonicalize(&path).unwrap_or(path).to_string_lossy())
+        };
         let mut lines = vec![format!("go {}", work["Go"].as_str().unwrap_or("1.18"))];
         lines.extend(work["Toolchain"].as_str().map(|name| format!("toolchain {name}")));
         lines.extend(

@@ -19,6 +19,8 @@ const CALLS: &[(&str, &str, &str)] = &[
     ("runtime/chan.go", "func chansend(", "simulatorPoll()"),
     ("runtime/chan.go", "func chanrecv(", "simulatorPoll()"),
     ("runtime/select.go", "func selectgo(", "simulatorPoll()"),
+    // A handler that decodes JSON outgrows the default stack several times, which costs a tenth of its time.
+    ("runtime/stack.go", "func gcComputeStartingStackSize(", "return"),
     // No signal ever arrives, and the stock implementation spins while it waits.
     ("runtime/sigqueue.go", "func signal_recv(", "block()"),
     ("sync/mutex.go", "func (m *Mutex) Lock(", "simulatorLock()"),
@@ -36,8 +38,10 @@ const CALLS: &[(&str, &str, &str)] = &[
 ];
 
 /// Text to insert after other text: the file, the text to find, and the addition.
-const ADDITIONS: &[(&str, &str, &str)] =
-    &[("runtime/runtime2.go", "\n\tgcAssistBytes int64", "; simulatorOwner uint64; simulatorPolls uint32")];
+const ADDITIONS: &[(&str, &str, &str)] = &[
+    ("runtime/stack.go", "\nvar startingStackSize uint32 = fixedStack", " * 8"),
+    ("runtime/runtime2.go", "\n\tgcAssistBytes int64", "; simulatorOwner uint64; simulatorPolls uint32"),
+];
 
 /// The functions of the runtime that other packages call: the package, and the function's name and signature.
 const DECLARATIONS: &[(&str, &str, &str)] = &[

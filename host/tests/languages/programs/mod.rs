@@ -1,0 +1,75 @@
+//! `--program`: ordinary stdio programs in the simulator. The programs are in `tests/programs`.
+
+mod go;
+mod refusals;
+mod rust;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::support::{host, root, when_installed};
+
+/// A program of `tests/programs`.
+fn source(name: &str) -> PathBuf {
+    root().join("host/tests/programs").join(name)
+}
+
+/// A directory in which to run `host`.
+struct Session(tempfile::TempDir);
+
+impl Session {
+    fn new() -> Session {
+        Session(tempfile::tempdir().unwrap())
+    }
+
+    fn path(&self) -> &Path {
+        self.0.path()
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        let path = self.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+
+    /// Runs `host` and checks its exit status. `{}` in `words` stands for `program`. Returns both output streams.
+    fn expect(&self, status: i32, words: &str, program: &Path) -> String {
+        let words: Vec<_> = words
+            .split(' ')
+            .map(|word| if word == "{}" { program.to_str().unwrap() } else { word })
+            .collect();
+        let output = host(self.path(), &words);
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        assert_eq!(output.status.code(), Some(status), "host {words:?}\n{text}");
+        text
+    }
+
+    /// A file of the latest run.
+    fn latest(&self, name: &str) -> String {
+        let path = self.path().join("store/latest").join(name);
+        String::from_utf8(host::report::store::file::read(&path).unwrap()).unwrap()
+    }
+}
+
+/// Every file below a directory, with its contents.
+fn snapshot(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let entries = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
+    entries
+        .flat_map(|path| {
+            if path.is_dir() { snapshot(&path) } else { [(path.clone(), fs::read(path).unwrap())].into() }
+        })
+        .collect()
+}
+
+#[test]
+fn a_c_program_runs_as_a_wasi_command() {
+    when_installed("c", |language| {
+        let session = Session::new();
+        let wasm = session.path().join("echo.wasm");
+        let mut zig = language.require(language.tools[0]).unwrap().command();
+        zig.args(["cc", "-target", "wasm32-wasi", "-Os", "-o"]).arg(&wasm).arg(source("c/echo.c"));
+        assert!(zig.status().unwrap().success());
+        session.expect(0, "test -w echo --time-limit 5 --check-determinism --program {}", &wasm);
+    });
+}

@@ -1,0 +1,86 @@
+//! Rust programs: a plain loop, threads and tokio.
+
+use super::{Session, snapshot, source};
+
+const COUNTER: &str = "-w g-counter --node-count 1 --concurrency 8 --rate 100 --time-limit 3";
+
+#[test]
+fn a_plain_loop_runs_without_shared_memory_and_the_project_is_unchanged() {
+    let (project, plain) = (source("rust"), source("rust/src/bin/plain.rs"));
+    let before = snapshot(&project);
+    Session::new().expect(
+        0,
+        "test -w unique-ids --rate 500 --time-limit 2 --check-determinism --seed 1 --program {}",
+        &plain,
+    );
+    assert_eq!(snapshot(&project), before);
+    assert!(!host::toolchains::program::build(&plain).unwrap().executable.has_shared_memory());
+}
+
+#[test]
+fn threads_repeat_for_a_seed_even_in_a_busy_loop() {
+    for mode in ["correct", "busy"] {
+        let test = format!(
+            "test {COUNTER} --scheduling-jitter 5 --seed 1 --check-determinism --program {{}} -- {mode}"
+        );
+        Session::new().expect(0, &test, &source("rust/src/bin/threads.rs"));
+    }
+}
+
+#[test]
+fn a_race_between_threads_is_found() {
+    let hunt = format!("hunt {COUNTER} --first --runs 100 --for 10m --program {{}} -- lost-update");
+    assert!(Session::new().expect(1, &hunt, &source("rust/src/bin/threads.rs")).contains("impossible-sum"));
+}
+
+#[test]
+fn tokio_timers_run_in_virtual_time() {
+    let test = "test -w echo --time-limit 5 --check-determinism --seed 1 --program {}";
+    let text = Session::new().expect(0, test, &source("rust/src/bin/tasks.rs"));
+    assert!(text.contains("echo 100"), "each reply takes a second: {text}");
+}
+
+#[test]
+fn tokio_loses_no_wake_up_in_any_interleaving() {
+    for jitter in [0, 5] {
+        let test = format!(
+            "test -w echo --concurrency 4n --rate 20 --time-limit 5 --scheduling-jitter {jitter} --seeds 40"
+        );
+        Session::new().expect(
+            0,
+            &format!("{test} --no-shrink --program {{}}"),
+            &source("rust/src/bin/tasks.rs"),
+        );
+    }
+}
+
+#[test]
+fn differences_from_a_native_build_give_no_verdict() {
+    for (file, flags, cause) in [
+        ("threads", "-- panic", "panicked at src/bin/threads.rs:"),
+        ("threads", "--max-memory 9MiB", "(--max-memory)"),
+        ("plain", "-- socket", "a feature that WASI lacks"),
+    ] {
+        let program = source(&format!("rust/src/bin/{file}.rs"));
+        let text =
+            Session::new().expect(255, &format!("test {COUNTER} --seed 1 --program {{}} {flags}"), &program);
+        assert!(text.contains(cause) && text.contains(&format!("--bin {file} && host test ")), "{text}");
+    }
+}
+
+#[test]
+fn an_edit_of_a_path_dependency_outside_the_workspace_is_built() {
+    let session = Session::new();
+    let manifest =
+        |name: &str, rest: &str| format!("[package]\nname = \"{name}\"\nedition = \"2021\"\n{rest}");
+    session
+        .write("node/Cargo.toml", &manifest("node", "[dependencies]\nshared = { path = \"../shared\" }\n"));
+    session.write("node/src/main.rs", "fn main() { std::process::exit(shared::STATUS) }");
+    session.write("shared/Cargo.toml", &manifest("shared", ""));
+    for status in [7, 8] {
+        session.write("shared/src/lib.rs", &format!("pub const STATUS: i32 = {status};"));
+        let text = session.expect(255, "test -w echo --program {}", "node".as_ref());
+        assert!(text.contains(&format!("exited with status {status}")), "{text}");
+    }
+    assert_eq!(snapshot(&session.path().join("node")).len(), 2, "no lock file and no target directory");
+}
