@@ -64,7 +64,7 @@ impl Capture {
     pub fn last_words(&self, prefix: &str) -> LastWords {
         let mut words = LastWords::default();
         for (_, line) in &self.error_tail {
-            let line = excerpt(line);
+            let line = String::from_utf8_lossy(line);
             words.add(line.strip_prefix(prefix).unwrap_or(&line));
         }
         words
