@@ -189,7 +189,7 @@ fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
     let frames: String = frames.iter().map(|frame| format!("\n    at {frame}")).collect();
     match stop {
         Stop::Status(status) => Ok(ExitCode::from(u8::try_from(status).unwrap_or(u8::MAX))),
-        Stop::Unsupported(_) | Stop::ThreadAbort => bail!("the program {stop}. {ADVICE}{frames}"),
+        _ if stop.is_limitation() => bail!("the program {stop}. {ADVICE}{frames}"),
         _ => bail!("the program {stop}{frames}"),
     }
 }

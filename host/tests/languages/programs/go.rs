@@ -120,6 +120,7 @@ fn a_limit_of_the_simulator_gives_no_verdict_and_names_the_native_command() {
             ("--nemesis skew,partition", "socket", "uses sockets"),
             ("--event-timeout 100ms", "endless", "computed for 100ms"),
             ("--max-memory 32MiB", "memory", "more than 32 MiB of memory (--max-memory)"),
+            ("--rate 10", "configured", "could not open \"/settings.json\""),
             ("--max-disk 100KiB", "files", "for its files (--max-disk)"),
         ] {
             let text = session.expect(

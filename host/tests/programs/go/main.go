@@ -56,7 +56,11 @@ func serveEcho(n *node, mode string) {
 				all = append(all, make([]byte, 1<<20))
 			}
 		case "files":
-			if err := os.WriteFile("large", make([]byte, 1<<20), 0o600); err != nil {
+			if err := os.WriteFile("/var/log/node/large", make([]byte, 1<<20), 0o600); err != nil {
+				log.Fatal(err)
+			}
+		case "configured":
+			if _, err := os.ReadFile("settings.json"); err != nil {
 				log.Fatal(err)
 			}
 		case "surroundings":

@@ -25,6 +25,8 @@ pub enum Stop {
     Abort,
     /// A thread or task aborted. A native Rust program would have unwound it and continued.
     ThreadAbort,
+    /// The program failed right after it could not open this file, which may exist outside the sandbox.
+    MissingFile(String),
     /// The program trapped for another reason.
     Trap(String),
     /// The program exceeded a limit, or used a feature that the simulator lacks. The text follows "the program".
@@ -39,6 +41,9 @@ impl fmt::Display for Stop {
             Stop::ThreadAbort => f.write_str(
                 "panicked in a thread or task. A native build may survive that, but Rust cannot unwind on WebAssembly",
             ),
+            Stop::MissingFile(path) => {
+                write!(f, "failed after it could not open {path:?}. A simulated program sees no files of the real machine")
+            }
             Stop::Trap(reason) => write!(f, "crashed: {reason}"),
             Stop::Unsupported(reason) => f.write_str(reason),
         }
@@ -48,6 +53,11 @@ impl fmt::Display for Stop {
 impl std::error::Error for Stop {}
 
 impl Stop {
+    /// Whether a native build might have continued, so that this is no evidence of a bug.
+    pub fn is_limitation(&self) -> bool {
+        matches!(self, Stop::Unsupported(_) | Stop::ThreadAbort | Stop::MissingFile(_))
+    }
+
     /// The program uses a feature that the simulator lacks, such as "sockets".
     pub(super) fn missing(feature: impl fmt::Display) -> Stop {
         Stop::Unsupported(format!("uses {feature}, which the simulator does not provide"))

@@ -179,6 +179,16 @@ impl FileSystem {
         Ok(inode)
     }
 
+    /// Creates the missing directories above a path.
+    pub fn create_parents(&mut self, path: &str) -> Result<(), FileError> {
+        for (end, _) in path.match_indices('/').skip(1) {
+            if !self.entries.contains_key(&path[..end]) {
+                self.create_directory(&path[..end])?;
+            }
+        }
+        Ok(())
+    }
+
     pub fn create_directory(&mut self, path: &str) -> Result<(), FileError> {
         self.check_new(path)?;
         let change = self.link(path, Entry::Directory);

@@ -97,6 +97,10 @@ pub(super) struct Kernel {
     pub output: Output,
     /// Threads that were spawned but have not started, each with its argument.
     pub spawned: Vec<(ThreadId, i32)>,
+    /// Whether the disk was empty at the start.
+    is_first_start: bool,
+    /// A file that the current run failed to open, and that may exist on the real machine.
+    pub missing_file: Option<String>,
     /// How often the only thread has yielded since standard input was last empty.
     yields_with_input: u32,
     /// The driver's time.
@@ -133,6 +137,8 @@ impl Kernel {
             is_input_closed: false,
             output: Output::default(),
             spawned: Vec::new(),
+            is_first_start: disk.entries().next().is_none(),
+            missing_file: None,
             yields_with_input: 0,
             time: Time::default(),
             reading_ns: 0,
@@ -144,6 +150,7 @@ impl Kernel {
     /// Begins a run of the process at this time.
     pub fn advance(&mut self, time: Time) {
         self.time = time;
+        self.missing_file = None;
         self.reading_ns = self.reading_ns.max(time.monotonic_ns);
         self.deadline.restart(self.limits.event_timeout);
         self.scheduler.advance(time.monotonic_ns);
@@ -184,6 +191,11 @@ impl Kernel {
         self.input.extend(bytes);
         self.scheduler.input_arrived();
         Ok(())
+    }
+
+    /// Records a failed open. After a restart, a missing file is the result of a crash and so the program's own problem.
+    pub fn note_missing_file(&mut self, path: &str) {
+        self.missing_file = self.is_first_start.then(|| path.to_owned());
     }
 
     /// Counts a yield. Fails if the program spins on yields and never reads its input, as Go's stock runtime does while it waits

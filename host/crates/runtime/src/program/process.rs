@@ -95,7 +95,12 @@ impl Process {
         true
     }
 
-    fn end(&mut self, exit: Exit) {
+    fn end(&mut self, mut exit: Exit) {
+        if let (Stop::Status(1..) | Stop::Abort, Some(path)) =
+            (&exit.stop, self.main.kernel().missing_file.take())
+        {
+            exit.stop = Stop::MissingFile(path);
+        }
         self.exit.get_or_insert(exit);
         self.fibers.clear();
     }

@@ -136,7 +136,13 @@ fn open(kernel: &mut Kernel, path: &str, how: u32, is_writable: bool) -> Result<
     let target = match find(kernel, path, is_writable) {
         Ok(_) if how & (CREATE | EXCLUSIVE) == CREATE | EXCLUSIVE => return Err(FileError::Exists),
         Err(FileError::NotFound) if how & CREATE != 0 => {
+            // The directory of a log may exist on the user's machine.
+            kernel.files.create_parents(path)?;
             Target::File { inode: kernel.files.create_file(path)?, is_writable }
+        }
+        Err(FileError::NotFound) => {
+            kernel.note_missing_file(path);
+            return Err(FileError::NotFound);
         }
         found => found?,
     };

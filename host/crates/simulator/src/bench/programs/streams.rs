@@ -93,7 +93,7 @@ impl Streams {
             _ if is_unported => {
                 format!("uses a feature that WASI lacks, such as sockets or subprocesses{last_words}")
             }
-            stop @ Stop::ThreadAbort => format!("{stop}{last_words}"),
+            stop if stop.is_limitation() => format!("{stop}{last_words}"),
             stop => return (Death { reason: format!("it {stop}{last_words}"), details }, None),
         };
         (Death { reason: format!("{limitation}. {fallback}"), details }, Some(TrapCause::Unsupported))

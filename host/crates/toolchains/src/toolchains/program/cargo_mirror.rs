@@ -40,11 +40,17 @@ impl Mirror {
         }
         let lock = root.join("Cargo.lock");
         files.remove(&lock);
+        // Cargo reads the user's own configuration anyway, and it may hold tokens.
+        files.remove(&dirs::home_dir().unwrap_or_default().join(".cargo/config.toml"));
         for file in &files {
-            update(
-                &mirror.path(file),
-                &fs::read(file).with_context(|| format!("cannot read {}", file.display()))?,
-            )?;
+            let mut bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+            // Cargo would otherwise look for a workspace above the cache.
+            if *file == root.join("Cargo.toml")
+                && parse(file).is_some_and(|manifest| !manifest.contains_key("workspace"))
+            {
+                bytes.extend(b"\n[workspace]\n");
+            }
+            update(&mirror.path(file), &bytes)?;
         }
         let mut kept: BTreeSet<_> = files.iter().map(|file| mirror.path(file)).collect();
         kept.insert(mirror.path(&lock));
@@ -115,7 +121,7 @@ fn is_cache(directory: &Path) -> bool {
 
 /// The directories that a manifest names with `path` keys or as workspace members.
 fn local_paths(manifest: &Path) -> Vec<PathBuf> {
-    let parsed = fs::read_to_string(manifest).ok().and_then(|text| toml::from_str::<toml::Table>(&text).ok());
+    let parsed = parse(manifest);
     let mut tables = Vec::from_iter(parsed.as_ref());
     let mut paths = Vec::new();
     while let Some(table) = tables.pop() {
@@ -126,4 +132,8 @@ fn local_paths(manifest: &Path) -> Vec<PathBuf> {
     }
     let paths = paths.into_iter().filter_map(|path| dunce::canonicalize(manifest.with_file_name(path)).ok());
     paths.filter(|path| path.is_dir()).collect()
+}
+
+fn parse(manifest: &Path) -> Option<toml::Table> {
+    toml::from_str(&fs::read_to_string(manifest).ok()?).ok()
 }

@@ -25,6 +25,7 @@ const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::toolchains::go::COM
 struct Environment {
     goroot: PathBuf,
     goversion: String,
+    #[cfg(unix)]
     gomodcache: PathBuf,
     gowork: String,
     goflags: String,
@@ -109,6 +110,7 @@ impl Build {
         let names = ["GOROOT", "GOVERSION", "GOMODCACHE", "GOWORK", "GOFLAGS"];
         let json = run(self.command().args(["env", "-json"]).args(names))?
             .map_err(|error| compile_error(source, &error))?;
+        #[cfg_attr(not(unix), expect(unused_mut))]
         let mut environment: Environment =
             serde_json::from_str(&json).context("cannot read the output of `go env`")?;
         if environment.goflags.contains("-mod=mod") {
