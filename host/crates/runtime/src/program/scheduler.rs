@@ -26,6 +26,10 @@ pub(super) const BUSY_SLEEP_NS: u64 = 1_000_000;
 const DELAY_POINTS: u32 = 128;
 const MAX_DELAYS: u32 = 4;
 
+/// The most delays in one second. Without a bound, delays would let time creep on while nodes reply to each other forever, and the
+/// simulator would take much longer to recognise that.
+const MAX_DELAYS_PER_SECOND: u32 = 500;
+
 /// How many times in a row threads may wake each other only by having run. The bound lets two pollers come to rest.
 const MAX_WAKE_DEPTH: u8 = 2;
 
@@ -96,6 +100,7 @@ pub(super) struct Scheduler {
     seeded_ns: Option<u64>,
     locks_since_input: u32,
     delays_since_input: u32,
+    delays_this_second: u32,
     allowed_polls: u32,
 }
 
@@ -110,6 +115,7 @@ impl Scheduler {
             seeded_ns: None,
             locks_since_input: 0,
             delays_since_input: 0,
+            delays_this_second: 0,
             allowed_polls: FIRST_POLLS,
         }
     }
@@ -136,6 +142,9 @@ impl Scheduler {
     /// Wakes the threads whose time has come. Choices depend on the time and not on earlier choices, so that a race survives when
     /// the shrinker removes the operations before it.
     pub fn advance(&mut self, now_ns: u64) {
+        if self.seeded_ns.is_some_and(|last_ns| last_ns / 1_000_000_000 != now_ns / 1_000_000_000) {
+            self.delays_this_second = 0;
+        }
         if self.seeded_ns.replace(now_ns) != Some(now_ns) {
             self.choices = mix(self.seed ^ mix(now_ns));
         }
@@ -255,8 +264,10 @@ impl Scheduler {
         self.locks_since_input = self.locks_since_input.saturating_add(1);
         let is_early = self.locks_since_input <= DELAY_POINTS;
         let Preemption { one_in, max_delay_ns } = self.preemption;
-        if is_early && self.delays_since_input < MAX_DELAYS && one_in > 0 && self.choose(one_in.into()) == 0 {
+        let has_budget = self.delays_since_input < MAX_DELAYS && self.delays_this_second < MAX_DELAYS_PER_SECOND;
+        if is_early && has_budget && one_in > 0 && self.choose(one_in.into()) == 0 {
             self.delays_since_input += 1;
+            self.delays_this_second += 1;
             return Switch::Delay { duration_ns: 1 + self.choose(max_delay_ns) };
         }
         match self.choose(if is_early { 4 } else { 64 }) {
