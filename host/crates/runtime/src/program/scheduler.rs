@@ -264,7 +264,8 @@ impl Scheduler {
         self.locks_since_input = self.locks_since_input.saturating_add(1);
         let is_early = self.locks_since_input <= DELAY_POINTS;
         let Preemption { one_in, max_delay_ns } = self.preemption;
-        let has_budget = self.delays_since_input < MAX_DELAYS && self.delays_this_second < MAX_DELAYS_PER_SECOND;
+        let has_budget =
+            self.delays_since_input < MAX_DELAYS && self.delays_this_second < MAX_DELAYS_PER_SECOND;
         if is_early && has_budget && one_in > 0 && self.choose(one_in.into()) == 0 {
             self.delays_since_input += 1;
             self.delays_this_second += 1;
