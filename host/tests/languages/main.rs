@@ -22,6 +22,7 @@ mod programs;
 mod projects;
 mod python;
 mod remembering;
+mod script_programs;
 mod support;
 mod swaps;
 mod values;

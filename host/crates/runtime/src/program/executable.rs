@@ -7,6 +7,7 @@ use anyhow::{Result, anyhow};
 use super::command::{self, Command};
 use super::kernel::Thread;
 use super::process::Fiber;
+use super::script::Script;
 use crate::sandbox::{Cache, Sandbox};
 
 /// A program that is compiled and ready to start.
@@ -16,11 +17,13 @@ pub struct Executable(Format);
 #[derive(Clone)]
 enum Format {
     Command(Command),
+    Script(Script),
 }
 
 /// Starts the threads of one process.
 pub(super) enum Launcher {
     Command(command::Launcher),
+    Script(Script),
 }
 
 impl Executable {
@@ -29,10 +32,17 @@ impl Executable {
         Command::load(cache, wasm).map(|command| Executable(Format::Command(command)))
     }
 
+    /// Compiles an interpreter, or takes it from the cache. It is a component of [`SCRIPT_WORLD`](super::SCRIPT_WORLD), and each
+    /// process passes `source` to it.
+    pub fn script(cache: &Cache, interpreter: &[u8], source: &str) -> Result<Executable> {
+        Script::load(cache, interpreter, source).map(|script| Executable(Format::Script(script)))
+    }
+
     /// Whether the program runs with a shared memory, because it starts threads.
     pub fn has_shared_memory(&self) -> bool {
         match &self.0 {
             Format::Command(command) => command.has_threads(),
+            Format::Script(_) => false,
         }
     }
 
@@ -50,6 +60,7 @@ impl Executable {
     pub(super) fn launcher(&self) -> Launcher {
         match &self.0 {
             Format::Command(command) => Launcher::Command(command.launcher()),
+            Format::Script(script) => Launcher::Script(script.clone()),
         }
     }
 }
@@ -59,6 +70,7 @@ impl Launcher {
     pub(super) fn launch(&self, thread: Thread, argument: Option<i32>) -> Fiber {
         match self {
             Launcher::Command(launcher) => Box::pin(launcher.clone().run(thread, argument)),
+            Launcher::Script(script) => Box::pin(script.clone().run(thread)),
         }
     }
 }

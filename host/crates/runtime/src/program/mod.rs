@@ -13,6 +13,7 @@ mod memory;
 mod process;
 mod rewrite;
 mod scheduler;
+mod script;
 mod threads;
 mod wasi;
 
@@ -22,3 +23,4 @@ pub use self::files::DiskRequest;
 pub use self::kernel::{Options, Output, Time};
 pub use self::process::Process;
 pub use self::scheduler::Preemption;
+pub use self::script::SCRIPT_WORLD;

@@ -81,7 +81,7 @@ impl Cache {
     }
 
     /// The component's compiled form: from the cache, or compiled now and put there.
-    pub(super) fn component(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Component> {
+    pub(crate) fn component(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Component> {
         self.compiled(engine, wasm)
     }
 

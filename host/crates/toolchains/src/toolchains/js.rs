@@ -29,7 +29,7 @@ pub(super) const JS: Language = Language {
 };
 
 /// Bundles modules.
-const ESBUILD: Tool = Tool {
+pub(super) const ESBUILD: Tool = Tool {
     name: "esbuild",
     registry: Registry::Npm,
     package: "esbuild",
@@ -41,7 +41,7 @@ const ESBUILD: Tool = Tool {
 };
 
 /// QuickJS as a component, and what puts a program into it.
-const COMPONENTIZE: Tool = Tool {
+pub(super) const COMPONENTIZE: Tool = Tool {
     name: "componentize-qjs",
     registry: Registry::Npm,
     package: "componentize-qjs",
@@ -85,10 +85,10 @@ const BUNDLE_FLAGS: &[&str] = &[
 
 /// In what esbuild makes of async generators: how one goes on after an `await` when a loop over it was left. Told to return
 /// once more, it would skip the rest of its `finally`.
-const RETURN_AGAIN: &str = r#"k === "return" ? k : "next""#;
+pub(super) const RETURN_AGAIN: &str = r#"k === "return" ? k : "next""#;
 
 /// What it should do: only `yield*` has to be told, or the generator would go on behind it.
-const RETURN_ONCE: &str = r#"k === "return" && v[1] ? k : "next""#;
+pub(super) const RETURN_ONCE: &str = r#"k === "return" && v[1] ? k : "next""#;
 
 /// The runtime without the component model's own async, which this host has switched off.
 const COMPONENT_FLAGS: &[&str] = &["--sync", "--world", WHOLE_WORLD];

@@ -43,7 +43,7 @@ pub(super) const WORKLOAD: Language = Language {
 };
 
 /// CPython 3.14 for WebAssembly, and what links a plugin to it.
-const COMPONENTIZE: Tool = Tool {
+pub(super) const COMPONENTIZE: Tool = Tool {
     name: "componentize-py",
     registry: Registry::PyPi,
     package: "componentize-py",

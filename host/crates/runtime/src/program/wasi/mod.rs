@@ -2,7 +2,7 @@
 
 mod errno;
 mod io;
-mod paths;
+pub(super) mod paths;
 mod poll;
 
 use wasmtime::{Caller, FuncType, Linker, Result, ValType};

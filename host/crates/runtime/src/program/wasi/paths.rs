@@ -11,16 +11,16 @@ use crate::program::kernel::Kernel;
 use crate::program::memory::{Guest, Memory, enter};
 
 /// WASI's `oflags`.
-const CREATE: u32 = 1;
+pub const CREATE: u32 = 1;
 const ONLY_DIRECTORY: u32 = 2;
-const EXCLUSIVE: u32 = 4;
-const TRUNCATE: u32 = 8;
+pub const EXCLUSIVE: u32 = 4;
+pub const TRUNCATE: u32 = 8;
 
 /// The right `fd_write`.
 const WRITE: u64 = 1 << 6;
 
 /// The longest path, as on Linux.
-const MAX_PATH: u32 = 4096;
+pub const MAX_PATH: u32 = 4096;
 
 pub(super) fn link(linker: &mut Linker<Guest>) -> Result<()> {
     define!(linker, "path_open", |kernel,
@@ -121,7 +121,7 @@ fn path(kernel: &mut Kernel, memory: &mut Memory<'_>, fd: u32, name: u32, length
     Ok(files::resolve(directory, &memory.text(name, length)?))
 }
 
-fn find(kernel: &Kernel, path: &str, is_writable: bool) -> Result<Target, FileError> {
+pub fn find(kernel: &Kernel, path: &str, is_writable: bool) -> Result<Target, FileError> {
     if let Some(device) = Target::device(path) {
         return Ok(device);
     }
@@ -132,7 +132,7 @@ fn find(kernel: &Kernel, path: &str, is_writable: bool) -> Result<Target, FileEr
     }
 }
 
-fn open(kernel: &mut Kernel, path: &str, how: u32, is_writable: bool) -> Result<Target, FileError> {
+pub fn open(kernel: &mut Kernel, path: &str, how: u32, is_writable: bool) -> Result<Target, FileError> {
     let target = match find(kernel, path, is_writable) {
         Ok(_) if how & (CREATE | EXCLUSIVE) == CREATE | EXCLUSIVE => return Err(FileError::Exists),
         Err(FileError::NotFound) if how & CREATE != 0 => {

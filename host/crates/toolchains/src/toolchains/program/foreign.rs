@@ -44,13 +44,22 @@ const LANGUAGES: &[Language] = &[
     },
 ];
 
+impl Language {
+    fn is_in(&self, directory: &Path) -> bool {
+        self.project_files.iter().any(|name| directory.join(name).is_file())
+            || self.extensions.iter().any(|extension| has_files(directory, extension))
+    }
+}
+
+/// Whether a directory is a project in such a language. Python and JavaScript files there are only its tools.
+pub(super) fn is_project(directory: &Path) -> bool {
+    LANGUAGES.iter().any(|language| language.is_in(directory))
+}
+
 /// The error for a path that no toolchain recognises. `typed` is the path as the user gave it.
 pub(super) fn explain(source: &Path, typed: &Path) -> anyhow::Error {
     let is_match = |language: &&Language| match source.is_dir() {
-        true => {
-            language.project_files.iter().any(|name| source.join(name).is_file())
-                || language.extensions.iter().any(|extension| has_files(source, extension))
-        }
+        true => language.is_in(source),
         false => {
             source.extension().is_some_and(|found| language.extensions.iter().any(|known| found == *known))
         }

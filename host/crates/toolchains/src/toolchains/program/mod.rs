@@ -4,7 +4,10 @@
 mod cargo_mirror;
 mod foreign;
 mod go;
+mod javascript;
+mod python;
 mod rust;
+mod script;
 
 use std::fmt;
 use std::fs::{self, File};
@@ -82,6 +85,8 @@ pub fn build(path: &Path) -> Result<Program> {
     let Module { wasm, native, notes } = match detect(&source) {
         Some(Kind::Go) => go::build(&source)?,
         Some(Kind::Rust) => rust::build(&source)?,
+        Some(Kind::Python) => return python::build(&source),
+        Some(Kind::JavaScript) => return javascript::build(&source),
         Some(Kind::Wasm) => Module {
             wasm: fs::read(&source).with_context(|| format!("cannot read {}", path.display()))?,
             native: Native::placeholder(),
@@ -100,6 +105,8 @@ pub fn is_program(path: &Path) -> bool {
     match detect(&path) {
         Some(Kind::Go) => !go::is_plugin(&path),
         Some(Kind::Rust) => rust::has_binaries(&path),
+        Some(Kind::Python) => python::is_program(&path),
+        Some(Kind::JavaScript) => javascript::is_program(&path),
         Some(Kind::Wasm) => start_of(&path) == b"\0asm\x01\0\0\0",
         None => false,
     }
@@ -113,6 +120,8 @@ pub fn project_of(path: &Path) -> PathBuf {
             enclosing(directory, "go.work").or_else(|| enclosing(directory, "go.mod")).map(Path::to_owned)
         }
         Some(Kind::Rust) => super::cargo::workspace_root(directory).ok(),
+        Some(Kind::Python) => Some(python::project_of(directory).to_owned()),
+        Some(Kind::JavaScript) => enclosing(directory, "package.json").map(Path::to_owned),
         Some(Kind::Wasm) | None => None,
     };
     project.unwrap_or_else(|| directory.to_owned())
@@ -122,6 +131,8 @@ pub fn project_of(path: &Path) -> PathBuf {
 enum Kind {
     Go,
     Rust,
+    Python,
+    JavaScript,
     Wasm,
 }
 
@@ -133,6 +144,8 @@ fn detect(path: &Path) -> Option<Kind> {
             Some("wasm") => Some(Kind::Wasm),
             _ if name.ends_with(".go") || name == "go.mod" => Some(Kind::Go),
             _ if name.ends_with(".rs") || name == "Cargo.toml" => Some(Kind::Rust),
+            _ if python::LANGUAGE.is_source(path) => Some(Kind::Python),
+            _ if javascript::LANGUAGE.is_source(path) => Some(Kind::JavaScript),
             _ => None,
         };
     }
@@ -141,6 +154,14 @@ fn detect(path: &Path) -> Option<Kind> {
         Some(Kind::Go)
     } else if has("Cargo.toml") || has_files(path, "rs") {
         Some(Kind::Rust)
+    } else if foreign::is_project(path) {
+        None
+    } else if has("package.json") {
+        Some(Kind::JavaScript)
+    } else if !python::LANGUAGE.sources_in(path).is_empty() {
+        Some(Kind::Python)
+    } else if !javascript::LANGUAGE.sources_in(path).is_empty() {
+        Some(Kind::JavaScript)
     } else {
         None
     }

@@ -1,0 +1,231 @@
+//! The interface `files`: the standard streams, and files on the simulated disk.
+
+use std::io::Read;
+
+use wasmtime::Result;
+use wasmtime::component::LinkerInstance;
+
+use super::system;
+use crate::program::descriptors::{Descriptor, Target};
+use crate::program::exit::Stop;
+use crate::program::files::{self, FileError};
+use crate::program::kernel::{Kernel, Thread};
+use crate::program::memory::Guest;
+use crate::program::wasi::paths;
+
+/// Linux's flags for `open`.
+const WRITABLE: u32 = 0o3;
+const CREATE: u32 = 0o100;
+const EXCLUSIVE: u32 = 0o200;
+const TRUNCATE: u32 = 0o1000;
+const APPEND: u16 = 0o2000;
+const SYNC: u16 = 0o10000;
+
+/// The most bytes that one read returns.
+const MAX_READ: usize = 1 << 20;
+
+enum Failure {
+    Errno(&'static str),
+    Stop(Stop),
+}
+
+type Outcome<T = ()> = Result<T, Failure>;
+
+const BAD_DESCRIPTOR: Failure = Failure::Errno("EBADF");
+const INVALID: Failure = Failure::Errno("EINVAL");
+
+impl From<Stop> for Failure {
+    fn from(stop: Stop) -> Failure {
+        Failure::Stop(stop)
+    }
+}
+
+impl From<FileError> for Failure {
+    fn from(error: FileError) -> Failure {
+        Failure::Errno(match error {
+            FileError::NotFound => "ENOENT",
+            FileError::Exists => "EEXIST",
+            FileError::IsDirectory => "EISDIR",
+            FileError::NotDirectory => "ENOTDIR",
+            FileError::NotEmpty => "ENOTEMPTY",
+            FileError::Invalid => "EINVAL",
+            FileError::Unreadable => "EIO",
+            FileError::Limit(stop) => return stop.into(),
+        })
+    }
+}
+
+fn finish<T>(outcome: Outcome<T>) -> Result<(Result<T, String>,)> {
+    match outcome {
+        Ok(value) => Ok((Ok(value),)),
+        Err(Failure::Errno(name)) => Ok((Err(name.to_owned()),)),
+        Err(Failure::Stop(stop)) => Err(stop.into()),
+    }
+}
+
+pub(super) fn link(files: &mut LinkerInstance<'_, Guest>) -> Result<()> {
+    /// Defines an import by the function of the same name, which takes the kernel or, if it may block, the thread.
+    macro_rules! define {
+        (async $name:ident($($parameter:ident: $type:ty),*)) => {
+            files.func_wrap_async(stringify!($name), |context, ($($parameter,)*): ($($type,)*)| {
+                let thread = context.data().thread().clone();
+                Box::new(async move { finish($name(&thread, $($parameter),*).await) })
+            })?
+        };
+        ($name:ident($($parameter:ident: $type:ty),*)) => {
+            files.func_wrap(stringify!($name), |context, ($($parameter,)*): ($($type,)*)| {
+                finish($name(&mut context.data().thread().kernel(), $($parameter),*))
+            })?
+        };
+    }
+    define!(open(path: String, how: u32));
+    define!(close(fd: u32));
+    define!(async read(fd: u32, count: u32));
+    define!(async write(fd: u32, bytes: Vec<u8>));
+    define!(seek(fd: u32, offset: f64, whence: u32));
+    define!(resize(fd: u32, size: f64));
+    define!(async sync(fd: u32));
+    define!(stat(path: String));
+    define!(fstat(fd: u32));
+    define!(names(path: String));
+    define!(mkdir(path: String));
+    define!(remove(path: String, is_directory: bool));
+    define!(rename(from: String, to: String));
+    Ok(())
+}
+
+fn descriptor(kernel: &mut Kernel, fd: u32) -> Outcome<&mut Descriptor> {
+    kernel.descriptors.get(fd).ok_or(BAD_DESCRIPTOR)
+}
+
+fn resolve(path: String) -> Outcome<String> {
+    match path.len() {
+        0 => Err(FileError::NotFound.into()),
+        length if length > paths::MAX_PATH as usize => Err(Failure::Errno("ENAMETOOLONG")),
+        _ => Ok(files::resolve("/", &path)),
+    }
+}
+
+fn open(kernel: &mut Kernel, path: String, how: u32) -> Outcome<u32> {
+    let flags = [(CREATE, paths::CREATE), (EXCLUSIVE, paths::EXCLUSIVE), (TRUNCATE, paths::TRUNCATE)];
+    let flags = flags.iter().filter(|(linux, _)| how & linux != 0).map(|(_, wasi)| wasi).sum();
+    let target = paths::open(kernel, &resolve(path)?, flags, how & WRITABLE != 0)?;
+    Ok(kernel.descriptors.add(target, how as u16)?)
+}
+
+fn close(kernel: &mut Kernel, fd: u32) -> Outcome {
+    if let Target::File { inode, .. } = kernel.descriptors.remove(fd).ok_or(BAD_DESCRIPTOR)?.target {
+        kernel.files.close(inode);
+    }
+    Ok(())
+}
+
+async fn read(thread: &Thread, fd: u32, count: u32) -> Outcome<Vec<u8>> {
+    let Descriptor { target, position, .. } = descriptor(&mut thread.kernel(), fd)?.clone();
+    if target == Target::Stdin {
+        thread.wait_for_input().await;
+        system::forget_polls(thread);
+    }
+    let mut kernel = thread.kernel();
+    let available = if target == Target::Stdin { kernel.input.len() } else { MAX_READ };
+    let mut bytes = vec![0; available.min(count as usize)];
+    let length = match target {
+        Target::Stdin => kernel.input.read_exact(&mut bytes).map_or(0, |()| bytes.len()),
+        Target::File { inode, .. } => kernel.files.read(inode, position, &mut bytes)?,
+        Target::Random => {
+            kernel.fill_random(&mut bytes);
+            bytes.len()
+        }
+        Target::Null => 0,
+        Target::Directory(_) => return Err(FileError::IsDirectory.into()),
+        Target::Output(_) => return Err(BAD_DESCRIPTOR),
+    };
+    descriptor(&mut kernel, fd)?.position = position.saturating_add(length);
+    bytes.truncate(length);
+    Ok(bytes)
+}
+
+async fn write(thread: &Thread, fd: u32, bytes: Vec<u8>) -> Outcome {
+    let Descriptor { target, position, flags } = descriptor(&mut thread.kernel(), fd)?.clone();
+    let inode = match target {
+        Target::File { inode, is_writable: true } => inode,
+        Target::Output(stream) => return Ok(thread.kernel().write(stream, &bytes)?),
+        Target::Null | Target::Random => return Ok(()),
+        _ => return Err(BAD_DESCRIPTOR),
+    };
+    {
+        let mut kernel = thread.kernel();
+        let start = if flags & APPEND != 0 { kernel.files.size(inode) } else { position };
+        kernel.files.write(inode, start, &bytes)?;
+        descriptor(&mut kernel, fd)?.position = start + bytes.len();
+    }
+    if flags & SYNC != 0 {
+        thread.sync_files().await;
+    }
+    Ok(())
+}
+
+fn seek(kernel: &mut Kernel, fd: u32, offset: f64, whence: u32) -> Outcome<f64> {
+    let Descriptor { target, position, .. } = descriptor(kernel, fd)?.clone();
+    let Target::File { inode, .. } = target else { return Err(Failure::Errno("ESPIPE")) };
+    let base = *[0, position, kernel.files.size(inode)].get(whence as usize).ok_or(INVALID)?;
+    let position = base.checked_add_signed(offset as isize).ok_or(INVALID)?;
+    descriptor(kernel, fd)?.position = position;
+    Ok(position as f64)
+}
+
+fn resize(kernel: &mut Kernel, fd: u32, size: f64) -> Outcome {
+    match descriptor(kernel, fd)?.target {
+        Target::File { inode, is_writable: true } if size >= 0.0 => {
+            Ok(kernel.files.resize(inode, size as usize)?)
+        }
+        _ => Err(INVALID),
+    }
+}
+
+async fn sync(thread: &Thread, fd: u32) -> Outcome {
+    if !matches!(descriptor(&mut thread.kernel(), fd)?.target, Target::File { .. } | Target::Directory(_)) {
+        return Err(INVALID);
+    }
+    thread.sync_files().await;
+    Ok(())
+}
+
+fn mode_and_size(kernel: &Kernel, target: &Target) -> (u32, f64) {
+    match target {
+        Target::File { inode, .. } => (0o100_644, kernel.files.size(*inode) as f64),
+        Target::Directory(_) => (0o040_755, 0.0),
+        Target::Stdin | Target::Output(_) => (0o010_600, 0.0),
+        Target::Null | Target::Random => (0o020_666, 0.0),
+    }
+}
+
+fn stat(kernel: &mut Kernel, path: String) -> Outcome<(u32, f64)> {
+    Ok(mode_and_size(kernel, &paths::find(kernel, &resolve(path)?, false)?))
+}
+
+fn fstat(kernel: &mut Kernel, fd: u32) -> Outcome<(u32, f64)> {
+    let target = descriptor(kernel, fd)?.target.clone();
+    Ok(mode_and_size(kernel, &target))
+}
+
+fn names(kernel: &mut Kernel, path: String) -> Outcome<Vec<String>> {
+    match paths::find(kernel, &resolve(path)?, false)? {
+        Target::Directory(path) => {
+            Ok(kernel.files.list(&path).iter().map(|(name, _)| (*name).to_owned()).collect())
+        }
+        _ => Err(FileError::NotDirectory.into()),
+    }
+}
+
+fn mkdir(kernel: &mut Kernel, path: String) -> Outcome {
+    Ok(kernel.files.create_directory(&resolve(path)?)?)
+}
+
+fn remove(kernel: &mut Kernel, path: String, is_directory: bool) -> Outcome {
+    Ok(kernel.files.remove(&resolve(path)?, is_directory)?)
+}
+
+fn rename(kernel: &mut Kernel, from: String, to: String) -> Outcome {
+    Ok(kernel.files.rename(&resolve(from)?, &resolve(to)?)?)
+}

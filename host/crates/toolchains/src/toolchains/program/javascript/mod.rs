@@ -1,0 +1,101 @@
+//! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide a part of Node.js.
+//! It is built once; a program is only its bundle.
+
+mod bundle;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, anyhow};
+use include_dir::{Dir, include_dir};
+
+use super::script::{self, Language};
+use super::{Native, Program, Unsupported, directory_of, enclosing, shown};
+use crate::toolchains::js::{COMPONENTIZE, ESBUILD};
+use crate::toolchains::vendored_sdk;
+
+pub(super) const LANGUAGE: Language = Language {
+    name: "js",
+    title: "JavaScript",
+    extensions: &["js", "mjs", "cjs", "ts", "mts", "cts"],
+    interpreter: "node",
+    entry_points: &["main", "index"],
+};
+
+static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/toolchains/program/javascript/shim");
+
+/// The modules of the plugin SDK that the shim imports.
+const FROM_SDK: &[&str] = &["encoding.js", "places.js", "promise.js", "resident.js", "utf8.js"];
+
+/// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's promises.
+const LOWERING: &[&str] = &[
+    "--target=esnext",
+    "--supported:async-await=false",
+    "--supported:async-generator=false",
+    "--supported:for-await=false",
+    "--supported:dynamic-import=false",
+    "--supported:decorators=false",
+    "--supported:using=false",
+];
+
+const SHIM_FLAGS: &[&str] = &[
+    "main.js",
+    "--bundle",
+    "--format=esm",
+    "--alias:glomers:sdk=./sdk",
+    "--external:glomers:script/*",
+    "--outfile=shim.js",
+];
+
+const COMPONENT_FLAGS: &[&str] =
+    &["--sync", "--wit=script.wit", "--world=script", "--js=shim.js", "--output=interpreter.wasm"];
+
+pub(super) fn build(source: &Path) -> Result<Program> {
+    let entry = entry_point(source)?;
+    let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
+    let source = bundle::make(&esbuild, &entry).map_err(|error| explain(error, &entry))?;
+    let mut inputs = script::inputs(&SHIM, "", "js");
+    let sdk = vendored_sdk::embedded(&["js"])?.into_iter();
+    let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path == Path::new(name)));
+    inputs.extend(sdk.map(|file| {
+        // A plugin dies of an unhandled rejection, but a program may listen for it and continue.
+        let export = if file.path == Path::new("promise.js") { "export { unhandled };" } else { "" };
+        (Path::new("sdk").join(file.path), file.text + export)
+    }));
+    let commands = [(&esbuild, &[SHIM_FLAGS, LOWERING].concat()[..]), (&componentize, COMPONENT_FLAGS)];
+    let interpreter = LANGUAGE.interpreter(&inputs, &commands)?;
+    let is_typescript =
+        entry.extension().is_some_and(|extension| extension.to_string_lossy().ends_with("ts"));
+    let file = entry.to_string_lossy();
+    let native =
+        if is_typescript { script::native("npx", &["tsx", &file]) } else { script::native("node", &[&file]) };
+    script::program(&interpreter, &source, &[source.as_bytes()], native)
+}
+
+/// Adds the likely cause to a failure of the bundler: the program is for Deno, or its packages are not installed.
+fn explain(error: anyhow::Error, entry: &Path) -> anyhow::Error {
+    let directory = directory_of(entry);
+    if ["deno.json", "deno.jsonc", "deno.lock"].iter().any(|name| enclosing(directory, name).is_some()) {
+        let cause = "it is written for Deno, and the simulator provides only a part of Node.js".to_owned();
+        return Unsupported { cause, native: Native::placeholder() }.into();
+    }
+    match enclosing(directory, "package.json").filter(|project| !project.join("node_modules").exists()) {
+        Some(project) => anyhow!("{error:#}\nIf it needs packages, run `npm install` in {}", shown(project)),
+        None => error,
+    }
+}
+
+pub(super) fn is_program(source: &Path) -> bool {
+    !script::is_among_plugins(source) && entry_point(source).is_ok()
+}
+
+/// The file that a directory's `package.json` names, if it exists, or else the conventional one.
+fn entry_point(source: &Path) -> Result<PathBuf> {
+    let declared = || {
+        let manifest: serde_json::Value =
+            serde_json::from_slice(&fs::read(source.join("package.json")).ok()?).ok()?;
+        let files = ["bin", "main"].into_iter().filter_map(|key| Some(source.join(manifest[key].as_str()?)));
+        files.filter_map(|file| dunce::canonicalize(file).ok()).find(|file| file.is_file())
+    };
+    declared().map_or_else(|| LANGUAGE.entry_point(source), Ok)
+}

@@ -1,0 +1,82 @@
+//! Python programs. The interpreter is CPython with the package in `shim/`, which connects the standard library to the
+//! simulator. It is built once; a program is only its source files.
+
+mod modules;
+
+use std::ffi::OsStr;
+use std::fs;
+use std::path::Path;
+
+use anyhow::Result;
+use include_dir::{Dir, include_dir};
+use serde_json::json;
+
+use self::modules::Modules;
+use super::script::{self, Language};
+use super::{Program, directory_of};
+use crate::toolchains::python::COMPONENTIZE;
+
+pub(super) const LANGUAGE: Language = Language {
+    name: "python",
+    title: "Python",
+    extensions: &["py"],
+    interpreter: "python",
+    entry_points: &["__main__", "main"],
+};
+
+static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/toolchains/program/python/shim");
+
+const ARGUMENTS: &[&str] = &[
+    "--quiet",
+    "--wit-path=script.wit",
+    "--world=script",
+    "componentize",
+    "_simulator.main",
+    "--python-path=python",
+    "--output=interpreter.wasm",
+];
+
+pub(super) fn build(source: &Path) -> Result<Program> {
+    let entry = LANGUAGE.entry_point(source)?;
+    let is_unbuffered = script::shebang(&entry).split(' ').any(|word| word == "-u");
+    let flags: &[&str] = if is_unbuffered { &["-u"] } else { &[] };
+    let directory = directory_of(&entry);
+    let root = if is_module(&entry) { above_packages(directory) } else { directory };
+    let package: Vec<_> = directory.strip_prefix(root)?.iter().map(OsStr::to_string_lossy).collect();
+    let native = if package.is_empty() {
+        script::native("python3", &[flags, &[&entry.to_string_lossy()]].concat())
+    } else {
+        let module = format!("{}.{}", package.join("."), entry.file_stem().unwrap_or_default().display());
+        let path = format!("PYTHONPATH={}", root.display());
+        script::native("env", &[&[&path, "python3"], flags, &["-m", &module]].concat())
+    };
+    let Modules { entry, files, .. } = modules::collect(&entry, &native)?;
+    let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
+        .to_string();
+    let shim = script::inputs(&SHIM, "python/_simulator", "py");
+    let interpreter = LANGUAGE.interpreter(&shim, &[(&LANGUAGE.require(&COMPONENTIZE)?, ARGUMENTS)])?;
+    // Each build of the interpreter has its own hash seed, which decides the order of sets.
+    script::program(&interpreter, &source, &[&interpreter, source.as_bytes()], native)
+}
+
+/// Whether a file has relative imports, and so needs `python -m`.
+fn is_module(file: &Path) -> bool {
+    fs::read_to_string(file).is_ok_and(|text| text.lines().any(|line| line.starts_with("from .")))
+}
+
+/// The nearest directory, from `directory` upwards, that is not a package.
+fn above_packages(directory: &Path) -> &Path {
+    directory.ancestors().find(|path| !path.join("__init__.py").is_file()).unwrap_or(directory)
+}
+
+pub(super) fn is_program(source: &Path) -> bool {
+    !script::is_among_plugins(source) && LANGUAGE.entry_point(source).is_ok()
+}
+
+/// The directory below which a program in `directory` may import modules.
+pub(super) fn project_of(directory: &Path) -> &Path {
+    let is_root =
+        |path: &&Path| ["pyproject.toml", "setup.py", ".git"].iter().any(|name| path.join(name).exists());
+    let directory = above_packages(directory);
+    directory.ancestors().find(is_root).unwrap_or(directory)
+}
