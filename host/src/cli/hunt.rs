@@ -11,6 +11,7 @@ use anyhow::{Result, bail, ensure};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 
+use super::code_coverage::CodeCoverage;
 use super::corpus::Corpus;
 use super::host_test;
 use super::host_test::coverage::Coverage;
@@ -80,11 +81,11 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
-    let (flags, trial) = match prepare(arguments) {
+    let (flags, trial, code) = match prepare(arguments) {
         Ok(ready) => ready,
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
-    let hunt = || hunt(arguments, &flags, &trial);
+    let hunt = || hunt(arguments, &flags, &trial, code.as_ref());
     let done = match arguments.jobs {
         None => hunt(),
         Some(jobs) => match rayon::ThreadPoolBuilder::new().num_threads(jobs.into()).build() {
@@ -92,11 +93,12 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
             Err(error) => Err(error.into()),
         },
     };
+    let done = done.and_then(|status| code.as_ref().map_or(Ok(()), CodeCoverage::report).map(|()| status));
     done.unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
 }
 
-/// The flags with what a hunt adds to them, and the trial that they describe.
-fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Trial)> {
+/// The flags with what a hunt adds to them, the trial that they describe, and what measures its code coverage.
+fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Trial, Option<CodeCoverage>)> {
     ensure!(
         !arguments.test.is_real_time(),
         "a hunt needs virtual time, because real time allows too few runs; pass --plugin, or --program with the source of a program"
@@ -117,11 +119,18 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Trial)> {
     let trial = defaults::apply(&mut flags.spec, |spec| {
         host_test::Arguments { spec: spec.clone(), ..test.clone() }.trial()
     })?;
+    let code = CodeCoverage::prepare(&flags, &trial)?;
+    flags.coverage = None;
     flags.warn_ignored_by("host hunt");
-    Ok((flags, trial))
+    Ok((flags, trial, code))
 }
 
-fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> Result<ExitCode> {
+fn hunt(
+    arguments: &Arguments,
+    flags: &host_test::Arguments,
+    trial: &Trial,
+    code: Option<&CodeCoverage>,
+) -> Result<ExitCode> {
     let first = flags.seed.map_or(FIRST_SEED, |seed| seed.0);
     let fresh = Tally { next: first, ..Tally::default() };
     let (mut corpus, tally) = match &arguments.corpus {
@@ -143,6 +152,8 @@ fn hunt(arguments: &Arguments, flags: &host_test::Arguments, trial: &Trial) -> R
     let (mut hunt, mut all, mut shrunk) = (Hunt::new(trial, tally).sharded(arguments.shard), Vec::new(), 0);
     // For each problem, how to reproduce it.
     let mut details: BTreeMap<String, String> = BTreeMap::new();
+    let measure = |test: &_, outcome: &_| code.iter().for_each(|code| code.measure(test, outcome));
+    hunt.observe(&measure);
     loop {
         let is_enough = arguments.runs.is_some_and(|runs| hunt.tally.runs - runs_before >= runs)
             || arguments.events.is_some_and(|events| hunt.tally.events - events_before >= events)

@@ -10,6 +10,7 @@ mod challenges;
 mod check;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
 mod cluster;
+mod code_coverage;
 mod command_line;
 mod completions;
 mod converse;

@@ -89,6 +89,11 @@ impl Arguments {
     /// Like [`Self::warn_ignored`], for another command that accepts the flags of `host test`.
     pub(in crate::cli) fn warn_ignored_by(&self, command: &str) {
         self.warn_ignored();
+        if self.coverage.is_some() {
+            note(format_args!(
+                "warning: --coverage has no effect in `{command}`; use `host test` or `host hunt`"
+            ));
+        }
         warn(self.run.ignoring(&format!("by `{command}`"), |run, default| {
             (run.open, run.trace.trace, run.check_determinism) = Default::default();
             (run.log_stderr, run.log_net_send, run.log_net_recv, run.no_shrink) = Default::default();

@@ -31,6 +31,11 @@ pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     pub run: OptionSet<RunOptions>,
 
+    /// Report which functions and lines of your Rust or Go code never ran, and write them to FILE in lcov format [default:
+    /// coverage.lcov in the store]. Repeats each run on a second build that has probes.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["bin", "real_time", "on", "schedule"], help_heading = "Output")]
+    pub coverage: Option<Option<PathBuf>>,
+
     /// Arguments for the node program.
     #[arg(last = true, value_name = "ARGS", requires = "node_program")]
     pub program_arguments: Vec<OsString>,

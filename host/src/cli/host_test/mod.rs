@@ -17,6 +17,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 
+use super::code_coverage::CodeCoverage;
 use super::junit::{self, Case};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use crate::bench::processes;
@@ -44,15 +45,25 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
     arguments.warn_ignored();
-    let done = match arguments.seeds {
-        Some(seeds) => sweep::run(arguments, &trial, seeds),
-        None => one_after_the_other(arguments, &trial),
+    let code = match CodeCoverage::prepare(arguments, &trial) {
+        Ok(code) => code,
+        Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
+    let code = code.as_ref();
+    let done = match arguments.seeds {
+        Some(seeds) => sweep::run(arguments, &trial, seeds, code),
+        None => one_after_the_other(arguments, &trial, code),
+    };
+    let done = done.and_then(|status| code.map_or(Ok(()), CodeCoverage::report).map(|()| status));
     done.unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
 }
 
 /// Runs as many tests as are wanted, until one fails.
-fn one_after_the_other(arguments: &Arguments, trial: &Trial) -> Result<ExitCode> {
+fn one_after_the_other(
+    arguments: &Arguments,
+    trial: &Trial,
+    code: Option<&CodeCoverage>,
+) -> Result<ExitCode> {
     if !trial.subject.is_deterministic() {
         processes::end_on_signals(output::tell_end)?;
     }
@@ -61,7 +72,7 @@ fn one_after_the_other(arguments: &Arguments, trial: &Trial) -> Result<ExitCode>
     let (mut worst, mut cases) = (Valid::True, Vec::new());
     for attempt in 0..arguments.test_count {
         let seed = Seed(trial.test.seed.0.wrapping_add(attempt));
-        let verdict = one(arguments, trial, seed, &keeping, &mut cases)?;
+        let verdict = one(arguments, trial, seed, code, &keeping, &mut cases)?;
         junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
         match verdict {
             Some(valid) => {
@@ -84,6 +95,7 @@ fn one(
     arguments: &Arguments,
     trial: &Trial,
     seed: Seed,
+    code: Option<&CodeCoverage>,
     keeping: &Keeping,
     cases: &mut Vec<Case>,
 ) -> Result<Option<Valid>> {
@@ -94,6 +106,9 @@ fn one(
         outcome
     };
     let outcome = attempt();
+    if let Some(code) = code {
+        code.measure(&trial.test_of(seed), &outcome);
+    }
     if arguments.check_determinism {
         trial::compare(&outcome.run, &attempt().run)?;
     }

@@ -15,6 +15,7 @@ use super::coverage::Coverage;
 use super::{Arguments, SUITE, smaller};
 use crate::bench::random::Seed;
 use crate::checker::{Problem, Valid};
+use crate::cli::code_coverage::CodeCoverage;
 use crate::cli::junit::{self, Case};
 use crate::cli::limit::Limit;
 use crate::cli::status::{self, INTERNAL_ERROR, INTERRUPTED};
@@ -61,7 +62,12 @@ struct Shared {
 }
 
 /// Runs `seeds` seeds from the first on, tells of each kind of failure as soon as there is one, and sums up.
-pub(super) fn run(arguments: &Arguments, trial: &Trial, seeds: u64) -> Result<ExitCode> {
+pub(super) fn run(
+    arguments: &Arguments,
+    trial: &Trial,
+    seeds: u64,
+    code: Option<&CodeCoverage>,
+) -> Result<ExitCode> {
     let first = arguments.seed.map_or(FIRST_SEED, |seed| seed.0);
     let began = Instant::now();
     let bar = bar(arguments.quiet, seeds, "{bar:30} {pos:>7}/{len} seeds, {eta} to go");
@@ -74,7 +80,7 @@ pub(super) fn run(arguments: &Arguments, trial: &Trial, seeds: u64) -> Result<Ex
         if limit.is_over() {
             return Ok(None);
         }
-        let failure = one(arguments, trial, Seed(first.wrapping_add(offset)), &shared, &bar);
+        let failure = one(arguments, trial, Seed(first.wrapping_add(offset)), code, &shared, &bar);
         bar.inc(1);
         failure
     };
@@ -147,10 +153,14 @@ fn one(
     arguments: &Arguments,
     trial: &Trial,
     seed: Seed,
+    code: Option<&CodeCoverage>,
     shared: &Mutex<Shared>,
     bar: &ProgressBar,
 ) -> Result<Option<Failure>> {
     let mut outcome = trial.run(seed, &mut |_| {});
+    if let Some(code) = code {
+        code.measure(&trial.test_of(seed), &outcome);
+    }
     let lock = || shared.lock().expect("nobody panics while it has the lock");
     lock().coverage.add(&outcome.run.assertions);
     // In runs that all differ some have no chance to do this or that.

@@ -22,6 +22,7 @@ impl Plugin {
         let exports = Exports::from(CONTRACT.exports(engine, &component, "node")?);
         let mut linker = Linker::new(engine);
         let pre = imports::link(&mut linker, engine, &component)
+            .and_then(|()| crate::coverage::link_component(&mut linker))
             .and_then(|()| wasi::link(&mut linker, engine, &component))
             .and_then(|()| linker.instantiate_pre(&component))
             .map_err(|error| CONTRACT.reject_unlinkable(&error))?;

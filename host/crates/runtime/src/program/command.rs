@@ -43,6 +43,7 @@ impl Command {
         let mut linker = Linker::new(engine);
         wasi::link(&mut linker)?;
         threads::link(&mut linker)?;
+        crate::coverage::link_command(&mut linker)?;
         let command = Command { module, linker: Arc::new(linker) };
         command.check_imports()?;
         Ok(command)

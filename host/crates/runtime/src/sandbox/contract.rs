@@ -124,6 +124,7 @@ impl Contract {
                 false => Err(self.wrong_version(version)),
             },
             Some((package, ..)) if package.starts_with("wasi:") => Ok(()),
+            _ if name == crate::coverage::INTERFACE => Ok(()),
             Some(("glomers:workload", ..)) => {
                 let text = "this component is a workload and no node: name it with --workload, and with --plugin what it is to test";
                 Err(self.found(text))

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 pub use self::shard::Shard;
 use super::MAX_EVENTS;
 use super::shrink::{Candidate, Size};
+use crate::bench::Test;
 use crate::bench::inspection::assertions::Assertions;
 use crate::bench::random::Seed;
 use crate::checker::verdict::Finding;
@@ -25,9 +26,13 @@ const ROUND: u64 = 16;
 /// Runs that are kept because they may become smaller than the first: which of them does, only trying tells.
 const MAX_OTHERS: usize = 4;
 
+/// A function that sees each test and its outcome, on the thread that ran it.
+pub type Observer<'a> = &'a (dyn Fn(&Test, &Outcome) + Sync);
+
 /// A hunt in progress.
 pub struct Hunt<'a> {
     trial: &'a Trial,
+    observer: Observer<'a>,
     shard: Shard,
     /// What has been done so far.
     pub tally: Tally,
@@ -127,13 +132,18 @@ struct Lesson {
 impl<'a> Hunt<'a> {
     /// A hunt that goes on from there.
     pub fn new(trial: &'a Trial, tally: Tally) -> Hunt<'a> {
-        Hunt { trial, shard: Shard::WHOLE, tally, wanted: Vec::new() }
+        Hunt { trial, observer: &|_, _| {}, shard: Shard::WHOLE, tally, wanted: Vec::new() }
     }
 
     /// The same hunt on the seeds of one shard.
     pub fn sharded(mut self, shard: Shard) -> Hunt<'a> {
         self.tally.next = shard.first_from(self.tally.next);
         Hunt { shard, ..self }
+    }
+
+    /// Shows all further runs to `observer`.
+    pub fn observe(&mut self, observer: Observer<'a>) {
+        self.observer = observer;
     }
 
     /// Tries some more runs, `most` at the most, and returns what they show that is new. `each` hears of what every run
@@ -156,7 +166,7 @@ impl<'a> Hunt<'a> {
         let lessons: Vec<_> = seeds
             .collect::<Vec<_>>()
             .into_par_iter()
-            .map(|seed| (!is_over()).then(|| Lesson::of(trial, seed, &is_welcome)))
+            .map(|seed| (!is_over()).then(|| Lesson::of(trial, seed, self.observer, &is_welcome)))
             .collect();
         let mut found = Vec::new();
         // What comes after a run that was not done is done again another time.
@@ -219,17 +229,24 @@ impl<'a> Hunt<'a> {
 }
 
 impl Lesson {
-    fn of(trial: &Trial, seed: Seed, is_welcome: &(dyn Fn(&Problem) -> bool + Sync)) -> Lesson {
+    fn of(
+        trial: &Trial,
+        seed: Seed,
+        observer: Observer<'_>,
+        is_welcome: &(dyn Fn(&Problem) -> bool + Sync),
+    ) -> Lesson {
         let mut test = trial.test_of(seed);
         (test.inspection.covers, test.max_events) = (true, MAX_EVENTS);
         let outcome = trial.run_as(&test, &mut |_| {});
+        observer(&test, &outcome);
         let wrong = wrong(&outcome);
         let candidate = wrong.iter().any(is_welcome).then(|| Candidate::of(&trial.test_of(seed), &outcome));
         let Outcome { run, results, .. } = outcome;
         // Some of so many runs are too short for faults, and what was cut off is not over.
         let is_news = |doubt: &&Finding| doubt.kind != Anomaly::NothingJudged && run.events < MAX_EVENTS;
         // Under the sparse load of rounds, it means nothing that some operation did not succeed.
-        let is_sparse = |doubt: &&Finding| test.variation.rounds.is_some() && doubt.kind.is_mere_unavailability();
+        let is_sparse =
+            |doubt: &&Finding| test.variation.rounds.is_some() && doubt.kind.is_mere_unavailability();
         let doubts = results.doubts().filter(is_news).filter(|doubt| !is_sparse(doubt));
         let futile = (wrong.is_empty() && !results.is_telling()).then(|| results.reason());
         Lesson {

@@ -1,12 +1,14 @@
 //! Go: compiled by the ordinary Go compiler for WASI preview 1 as a library, which other toolchains call a reactor, and
 //! made a component.
 
+use std::process::Command;
+
 use anyhow::Result;
 
 use super::compiler::run_for_module;
 use super::files::File;
 use super::language::{Language, Packaging, Place, Source};
-use super::tool::{Registry, Tool};
+use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 
 /// Go, as the rest of the host knows it.
@@ -37,16 +39,23 @@ pub(super) const COMPILER: Tool = Tool {
 /// The SDK, a Go module of its own.
 const FOLDERS: &[&str] = &["go"];
 
+/// The same sources give the same bytes, wherever they lie. Names of functions are kept for backtraces.
+pub(super) const BUILD: [&str; 5] =
+    ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w"];
+
+/// A call of `go` for plugins.
+pub(super) fn command(go: &Found) -> Command {
+    let mut command = go.command();
+    // Settings that the user has for other programs do not count, and no newer toolchain is fetched.
+    command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", "")]);
+    command.envs([("GOTOOLCHAIN", "local"), ("GOWORK", "off"), ("GOEXPERIMENT", "")]);
+    command
+}
+
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let go = GO.require(&COMPILER)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
-    let mut build = go.command();
-    // Settings that the user has for other programs do not count, and no newer toolchain is fetched.
-    build.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", "")]);
-    build.envs([("GOTOOLCHAIN", "local"), ("GOWORK", "off"), ("GOEXPERIMENT", "")]);
-    // The same sources give the same bytes, wherever they lie. Names of functions are kept for backtraces.
-    build.args(["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w"]);
-    run_for_module(build.arg("-o").arg(&module).arg("."), source, &module)
+    run_for_module(command(&go).args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
 }
 
 fn template(place: &Place) -> Result<Vec<File>> {

@@ -6,6 +6,7 @@ mod c;
 mod cargo;
 mod compiler;
 mod component;
+pub mod coverage;
 mod cpp;
 mod files;
 mod go;

@@ -96,6 +96,16 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
 
 /// Builds crates of one workspace with one call of cargo.
 fn cargo_build(root: &Path, crates: &[PathBuf], is_draft: bool) -> Result<Vec<Artefact>> {
+    let artefacts = run_cargo(build_command(root, crates, is_draft)?)?;
+    ensure!(
+        !artefacts.is_empty(),
+        "cargo built no {TARGET} component; does the crate have crate-type = [\"cdylib\"]?"
+    );
+    Ok(artefacts)
+}
+
+/// The call of cargo that builds these crates.
+pub(super) fn build_command(root: &Path, crates: &[PathBuf], is_draft: bool) -> Result<Command> {
     ensure_target(root).map_err(anyhow::Error::msg)?;
     let mut cargo = cargo(root);
     cargo.args(["build", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
@@ -115,12 +125,16 @@ fn cargo_build(root: &Path, crates: &[PathBuf], is_draft: bool) -> Result<Vec<Ar
         // Without the name cargo takes the folder's for it.
         cargo.args(["--package", &format!("{place}#{}", package_name(dir)?)]);
     }
-    let artefacts = run_cargo(cargo)?;
-    ensure!(
-        !artefacts.is_empty(),
-        "cargo built no {TARGET} component; does the crate have crate-type = [\"cdylib\"]?"
-    );
-    Ok(artefacts)
+    Ok(cargo)
+}
+
+/// Reads the last component that the output of a [`build_command`] names. Cargo builds dependencies first.
+pub(super) fn last_component(output: &str) -> Result<Vec<u8>> {
+    let messages = output.lines().filter_map(|line| serde_json::from_str::<CargoMessage>(line).ok());
+    let mut files = messages.flat_map(|message| message.filenames);
+    let wasm = files.rfind(|file| file.extension().is_some_and(|extension| extension == "wasm"));
+    let wasm = wasm.context("cargo built no component")?;
+    fs::read(&wasm).with_context(|| format!("cannot read {}", wasm.display()))
 }
 
 /// A component as cargo made it.

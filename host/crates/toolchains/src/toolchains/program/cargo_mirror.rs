@@ -12,14 +12,19 @@ use super::update;
 const MAX_FILE: u64 = 8 << 20;
 
 /// The copy of one workspace and of the local packages that it depends on.
-pub(super) struct Mirror {
+pub(in crate::toolchains) struct Mirror {
     base: PathBuf,
 }
 
 impl Mirror {
+    /// The place for copies, without copying anything.
+    pub fn empty(cache: &Path) -> Mirror {
+        Mirror { base: cache.join("source") }
+    }
+
     /// Brings the copy of the workspace at `root` up to date. Unchanged files keep their times, so Cargo does not rebuild them.
     pub fn of(root: &Path, cache: &Path) -> Result<Mirror> {
-        let mirror = Mirror { base: cache.join("source") };
+        let mirror = Mirror::empty(cache);
         let (mut pending, mut copied) = (vec![root.to_owned()], Vec::<PathBuf>::new());
         let mut files = BTreeSet::new();
         while let Some(directory) = pending.pop() {
@@ -66,6 +71,12 @@ impl Mirror {
         self.base.join(
             original.components().filter(|part| matches!(part, Component::Normal(_))).collect::<PathBuf>(),
         )
+    }
+
+    /// The file that `copy` is a copy of.
+    pub fn original(&self, copy: &Path) -> PathBuf {
+        let root = self.base.ancestors().last().unwrap_or(&self.base);
+        root.join(copy.strip_prefix(&self.base).unwrap_or(copy))
     }
 
     /// Replaces the copy's paths in a compiler's messages with the original ones.

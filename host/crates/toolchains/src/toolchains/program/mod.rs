@@ -1,9 +1,10 @@
 //! From the source of an ordinary stdio program to an [`Executable`]: detects the language and calls its toolchain. Everything
 //! that a build writes goes into the cache, never into the user's project.
 
-mod cargo_mirror;
+pub(super) mod cargo_mirror;
 mod foreign;
 mod go;
+pub(super) mod instrumented;
 mod javascript;
 mod python;
 mod rust;
@@ -190,13 +191,13 @@ fn enclosing<'p>(directory: &'p Path, name: &str) -> Option<&'p Path> {
 }
 
 /// A directory in the cache for the builds of one source. It is locked for as long as this value lives.
-struct BuildDirectory {
-    path: PathBuf,
+pub(super) struct BuildDirectory {
+    pub path: PathBuf,
     _lock: File,
 }
 
 impl BuildDirectory {
-    fn open(source: &Path) -> Result<BuildDirectory> {
+    pub fn open(source: &Path) -> Result<BuildDirectory> {
         let cache = Cache::for_user();
         let cache =
             cache.directory().context("there is no cache directory to build in; set GLOMERS_CACHE")?;
@@ -215,7 +216,7 @@ impl BuildDirectory {
 }
 
 /// Runs a tool. The inner result is its standard output if it succeeded, and its standard error if it failed.
-fn run(command: &mut Command) -> Result<Result<String, String>> {
+pub(super) fn run(command: &mut Command) -> Result<Result<String, String>> {
     let program = command.get_program().to_string_lossy().into_owned();
     let output = command.stdin(Stdio::null()).output().with_context(|| format!("cannot run {program}"))?;
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
@@ -256,6 +257,6 @@ fn quoted(path: &Path) -> String {
 }
 
 /// Writes a file unless it already has these contents, so that compilers do not see a change.
-fn update(path: &Path, bytes: &[u8]) -> Result<()> {
+pub(super) fn update(path: &Path, bytes: &[u8]) -> Result<()> {
     if fs::read(path).is_ok_and(|old| old == bytes) { Ok(()) } else { super::files::write(path, bytes) }
 }

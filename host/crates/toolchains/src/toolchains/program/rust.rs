@@ -12,6 +12,7 @@ use super::{
     BuildDirectory, Module, Native, Unsupported, compile_error, directory_of, enclosing, only, quoted, run,
 };
 use crate::toolchains::cargo::cargo;
+use crate::toolchains::coverage::{self, Probes};
 use crate::toolchains::files::with_extension;
 use crate::toolchains::wasm32::add_target;
 
@@ -106,13 +107,18 @@ pub(super) fn has_binaries(source: &Path) -> bool {
 }
 
 pub(super) fn build(source: &Path) -> Result<Module> {
+    build_with(source, None)
+}
+
+/// Builds the program, with coverage probes if there is a place to list them.
+pub(super) fn build_with(source: &Path, probes: Option<&mut Probes>) -> Result<Module> {
     if enclosing(directory_of(source), "Cargo.toml").is_none() {
-        return build_file(source);
+        return build_file(source, probes);
     }
     let metadata = metadata(source)?;
     let found = candidates(&metadata, source);
     if found.is_empty() && has_main(source) {
-        return build_file(source);
+        return build_file(source, probes);
     }
     let (package, target) =
         only(source, found.into_iter().map(|found| (found.1.src_path.clone(), found)).collect())?;
@@ -131,11 +137,19 @@ pub(super) fn build(source: &Path) -> Result<Module> {
         command: vec![quoted(&metadata.target_directory.join("release").join(target.output()))],
     };
     let root = &metadata.workspace_root;
-    let cache = BuildDirectory::open(root)?;
+    let cache = BuildDirectory::open(&if probes.is_some() { root.join("coverage") } else { root.clone() })?;
     let mirror = Mirror::of(root, &cache.path)?;
     let project = Project { root: mirror.path(root), output: cache.path.join("target"), selection };
     add_target(&project.root, TARGET).map_err(anyhow::Error::msg)?;
-    if let Err(messages) = project.compile()? {
+    let mut command = project.build_command()?;
+    if let Some(probes) = probes {
+        let mut build = coverage::rust::Build::new(&cache.path, TARGET, probes);
+        let directory = mirror.path(directory_of(&package.manifest_path));
+        build.instrument_packages(&mirror, &directory, &["--features", &features])?;
+        build.configure(&mut command, &project.root, &[])?;
+        run(&mut command)?.map_err(|messages| coverage::compile_error(&mirror.restore_paths(&messages)))?;
+        build.finish()?;
+    } else if let Err(messages) = run(&mut command)? {
         return Err(match run(project.cargo("check").args(&project.selection))? {
             Err(messages) => compile_error(source, &mirror.restore_paths(&messages)),
             Ok(_) => unsupported(&messages, native),
@@ -165,7 +179,7 @@ impl Project<'_> {
         command
     }
 
-    fn compile(&self) -> Result<Result<String, String>> {
+    fn build_command(&self) -> Result<Command> {
         if tokio_version(&self.root).is_some_and(|version| version < TOKIO) {
             // If this fails, the build fails too and says why.
             let _ = run(self.cargo("update").args(["tokio", "--recursive"]))?;
@@ -175,7 +189,8 @@ impl Project<'_> {
         command.arg("--config").arg(format!("target.{TARGET}.rustflags={FLAGS:?}"));
         // These would replace the flags above, and are meant for native builds.
         command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
-        run(command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value))))
+        command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value)));
+        Ok(command)
     }
 }
 
@@ -206,7 +221,7 @@ fn has_main(file: &Path) -> bool {
 }
 
 /// Builds a program that is not part of a Cargo project.
-fn build_file(source: &Path) -> Result<Module> {
+fn build_file(source: &Path, probes: Option<&mut Probes>) -> Result<Module> {
     let files = if source.is_dir() { with_extension(source, "rs")? } else { vec![source.to_owned()] };
     let file = only(
         source,
@@ -214,9 +229,10 @@ fn build_file(source: &Path) -> Result<Module> {
     )?;
     let (directory, cache) = (directory_of(&file), BuildDirectory::open(&file)?);
     add_target(directory, TARGET).map_err(anyhow::Error::msg)?;
-    let rustc = |output: &Path| {
+    let relative = Path::new(".").join(file.file_name().unwrap_or_default());
+    let rustc = |input: &Path, output: &Path| {
         let mut command = Command::new("rustc");
-        command.current_dir(directory).arg(Path::new(".").join(file.file_name().unwrap_or_default()));
+        command.current_dir(directory).arg(input);
         command.args(["--edition=2021", "--crate-name=program", "-o"]).arg(output);
         command
     };
@@ -224,10 +240,15 @@ fn build_file(source: &Path) -> Result<Module> {
     let build = format!("rustc --edition=2021 -O {} -o {binary}", quoted(&file));
     let native = Native { build: Some(build), command: vec![binary] };
     let output = cache.path.join("program.wasm");
-    if let Err(messages) =
-        run(rustc(&output).args(["--target", TARGET, "-Copt-level=1", "-Cstrip=debuginfo"]).args(FLAGS))?
-    {
-        return Err(match run(rustc(&cache.path.join("native")).arg("--emit=metadata"))? {
+    let flags = [&["--target", TARGET, "-Copt-level=1", "-Cstrip=debuginfo"][..], &FLAGS].concat();
+    if let Some(probes) = probes {
+        let mut build = coverage::rust::Build::new(&cache.path, TARGET, probes);
+        let mut command = rustc(&build.instrument_program(&file)?, &output);
+        build.configure_rustc(command.args(flags), directory)?;
+        run(&mut command)?.map_err(|messages| coverage::compile_error(&messages))?;
+        build.finish()?;
+    } else if let Err(messages) = run(rustc(&relative, &output).args(flags))? {
+        return Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
             Err(messages) => compile_error(source, &messages),
             Ok(_) => unsupported(&messages, native),
         });

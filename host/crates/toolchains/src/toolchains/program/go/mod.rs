@@ -13,11 +13,14 @@ use super::{
     BuildDirectory, Module, Native, Unsupported, compile_error, directory_of, has_files, only, quoted, run,
     update,
 };
+use crate::toolchains::coverage::{self, Probes};
 use crate::toolchains::files::with_extension;
 use crate::toolchains::tool::{Found, Missing, Tool};
 
 /// The first version with `GOOS=wasip1`.
 const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::toolchains::go::COMPILER };
+
+const APPENGINE_TAG: &str = "-tags=appengine";
 
 /// The values of `go env` that the build needs.
 #[derive(Deserialize)]
@@ -49,6 +52,11 @@ struct Build {
 }
 
 pub(super) fn build(source: &Path) -> Result<Module> {
+    build_with(source, None)
+}
+
+/// Builds the program, with coverage probes if there is a place to list them.
+pub(super) fn build_with(source: &Path, probes: Option<&mut Probes>) -> Result<Module> {
     let go = COMPILER.find().ok_or_else(|| Missing::new(&COMPILER, "go", "Go programs need".to_owned()))?;
     let cache = BuildDirectory::open(source)?;
     let directory = directory_of(source).to_owned();
@@ -65,6 +73,12 @@ pub(super) fn build(source: &Path) -> Result<Module> {
         }
         match build.compile(attempt, overlay.as_deref(), &output)? {
             Ok(_) => {
+                let output = match probes {
+                    Some(probes) => {
+                        build.compile_with_probes(attempt, overlay.as_deref(), &cache.path, probes)?
+                    }
+                    None => output,
+                };
                 let wasm = fs::read(&output).with_context(|| format!("cannot read {}", output.display()))?;
                 anyhow::ensure!(
                     wasm.starts_with(b"\0asm"),
@@ -102,6 +116,12 @@ impl Build {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory).envs(self.variables.iter().cloned());
         command.env_remove("GOOS").env_remove("GOARCH");
+        command
+    }
+
+    fn wasm_command(&self) -> Command {
+        let mut command = self.command();
+        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("CGO_ENABLED", "0")]);
         command
     }
 
@@ -222,17 +242,34 @@ impl Build {
         overlay: Option<&Path>,
         output: &Path,
     ) -> Result<Result<String, String>> {
-        let mut command = self.command();
-        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("CGO_ENABLED", "0")]);
+        let mut command = self.wasm_command();
         // The same source gives the same bytes wherever it is, so a stored run replays on another machine.
         command.args(["build", "-trimpath", "-buildvcs=false"]).args(&self.flags);
         if let Some(overlay) = overlay.filter(|_| attempt.has_overlay) {
             command.arg("-overlay").arg(overlay);
         }
         if attempt.has_appengine_tag {
-            command.arg("-tags=appengine");
+            command.arg(APPENGINE_TAG);
         }
         run(command.arg("-o").arg(output).args(self.targets()))
+    }
+
+    /// Repeats a successful attempt with coverage probes, and returns the module's path.
+    fn compile_with_probes(
+        &self,
+        attempt: Attempt,
+        overlay: Option<&Path>,
+        cache: &Path,
+        probes: &mut Probes,
+    ) -> Result<PathBuf> {
+        let flags = self.flags.iter().copied().chain(attempt.has_appengine_tag.then_some(APPENGINE_TAG));
+        let selection: Vec<_> = flags.map(str::to_owned).chain(self.targets()).collect();
+        let base = overlay.filter(|_| attempt.has_overlay);
+        let overlay = coverage::go::overlay(&|| self.wasm_command(), &selection, base, cache, probes)?;
+        let output = cache.join("instrumented.wasm");
+        self.compile(Attempt { has_overlay: true, ..attempt }, Some(&overlay), &output)?
+            .map_err(|messages| coverage::compile_error(&messages))?;
+        Ok(output)
     }
 
     /// Tells an error in the program from one that only WebAssembly has, by building it natively.

@@ -1,0 +1,163 @@
+//! Inserts probes into one Rust file: before each statement, match arm and closure body. Line numbers do not change. Code that
+//! may run at compile time gets no probes, and neither do the arguments of macros, which need not be Rust.
+
+use std::mem;
+
+use proc_macro2::{Span, TokenTree};
+use quote::ToTokens;
+use syn::spanned::Spanned;
+use syn::visit::{self, Visit};
+
+use super::{Function, Line, SourceFile};
+
+/// The text with probes, and where they are. `next_probe` is the first free number. Returns `None` if the text does not parse.
+pub(super) fn instrument(text: &str, next_probe: &mut u32) -> Option<(String, SourceFile)> {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let syntax = syn::parse_file(text).ok()?;
+    let start = syntax.shebang.as_ref().map_or(0, String::len);
+    let mut visitor =
+        Visitor { next_probe, insertions: Vec::new(), file: SourceFile::default(), owner: None };
+    visitor.visit_file(&syntax);
+    // The sort is stable: at one offset, an outer probe stays before an inner one.
+    visitor.insertions.sort_by_key(|(offset, _)| *offset);
+    let (mut output, mut copied) = (String::new(), 0);
+    for (offset, insertion) in &visitor.insertions {
+        output.extend([&text[copied..start + offset], insertion]);
+        copied = start + offset;
+    }
+    Some((output + &text[copied..], visitor.file))
+}
+
+struct Visitor<'a> {
+    next_probe: &'a mut u32,
+    /// Text to insert, by byte offset.
+    insertions: Vec<(usize, String)>,
+    file: SourceFile,
+    /// The type or trait whose functions are being visited.
+    owner: Option<String>,
+}
+
+impl Visitor<'_> {
+    /// Inserts `prefix` and a probe before `place`. The probe stands for the line on which `code` starts.
+    fn probe(&mut self, place: Span, prefix: &str, code: Span) -> Line {
+        let line = Line { number: code.start().line as u32, probe: *self.next_probe };
+        *self.next_probe += 1;
+        // Build scripts and their dependencies are compiled for the host, without the probe crate.
+        let text =
+            format!(r#"{prefix}#[cfg(target_family = "wasm")] glomers_coverage::hit!({}); "#, line.probe);
+        self.insertions.push((place.byte_range().start, text));
+        self.file.lines.push(line);
+        line
+    }
+
+    fn function(&mut self, signature: &syn::Signature, body: &syn::Block) {
+        if signature.constness.is_some() {
+            return;
+        }
+        // Inner attributes must stay first in the body.
+        let place = body.stmts.first().map_or(body.brace_token.span.close(), Spanned::span);
+        let entry = self.probe(place, "", signature.ident.span());
+        let owner = self.owner.take();
+        let prefix = owner.as_ref().map_or_else(String::new, |owner| format!("{owner}::"));
+        self.file.functions.push(Function { name: format!("{prefix}{}", signature.ident), entry });
+        self.visit_block(body);
+        self.owner = owner;
+    }
+
+    /// Visits the body of a match arm or closure, and makes it a block if it is not one.
+    fn body(&mut self, body: &syn::Expr) {
+        if matches!(body, syn::Expr::Block(_)) {
+            return self.visit_expr(body);
+        }
+        let span = body.span();
+        self.probe(span, "{ ", span);
+        // Without parentheses, `unsafe { a } == b` would be read as a statement.
+        self.insertions.push((span.byte_range().start, "(".to_owned()));
+        self.visit_expr(body);
+        self.insertions.push((span.byte_range().end, ") }".to_owned()));
+    }
+}
+
+impl Visit<'_> for Visitor<'_> {
+    fn visit_item_fn(&mut self, function: &syn::ItemFn) {
+        self.function(&function.sig, &function.block);
+    }
+
+    fn visit_impl_item_fn(&mut self, function: &syn::ImplItemFn) {
+        self.function(&function.sig, &function.block);
+    }
+
+    fn visit_trait_item_fn(&mut self, function: &syn::TraitItemFn) {
+        if let Some(body) = &function.default {
+            self.function(&function.sig, body);
+        }
+    }
+
+    fn visit_item(&mut self, item: &syn::Item) {
+        let owner = match item {
+            syn::Item::Impl(block) => type_name(&block.self_ty),
+            syn::Item::Trait(definition) => Some(definition.ident.to_string()),
+            syn::Item::Fn(_) | syn::Item::Mod(_) => None,
+            _ => return,
+        };
+        let outer = mem::replace(&mut self.owner, owner);
+        visit::visit_item(self, item);
+        self.owner = outer;
+    }
+
+    fn visit_stmt(&mut self, statement: &syn::Stmt) {
+        let tokens: Vec<_> = statement.to_token_stream().into_iter().collect();
+        let (conditions, code) = split_attributes(&tokens);
+        let is_code = !matches!(statement, syn::Stmt::Item(_) | syn::Stmt::Expr(syn::Expr::Verbatim(_), _));
+        if let Some(first) = code.first().filter(|_| is_code) {
+            self.probe(tokens[0].span(), &conditions, first.span());
+        }
+        visit::visit_stmt(self, statement);
+    }
+
+    fn visit_arm(&mut self, arm: &syn::Arm) {
+        if let Some((_, guard)) = &arm.guard {
+            self.visit_expr(guard);
+        }
+        self.body(&arm.body);
+    }
+
+    fn visit_expr_closure(&mut self, closure: &syn::ExprClosure) {
+        self.body(&closure.body);
+    }
+
+    fn visit_expr_repeat(&mut self, array: &syn::ExprRepeat) {
+        self.visit_expr(&array.expr);
+    }
+
+    // Expressions in these are constants.
+    fn visit_attribute(&mut self, _: &syn::Attribute) {}
+    fn visit_expr_const(&mut self, _: &syn::ExprConst) {}
+    fn visit_generic_argument(&mut self, _: &syn::GenericArgument) {}
+    fn visit_generics(&mut self, _: &syn::Generics) {}
+    fn visit_impl_item_const(&mut self, _: &syn::ImplItemConst) {}
+    fn visit_trait_item_const(&mut self, _: &syn::TraitItemConst) {}
+    fn visit_type(&mut self, _: &syn::Type) {}
+}
+
+/// The `cfg` attributes of a statement, which its probe needs too, and the tokens after all its attributes.
+fn split_attributes(mut tokens: &[TokenTree]) -> (String, &[TokenTree]) {
+    let mut conditions = String::new();
+    while let [TokenTree::Punct(hash), TokenTree::Group(attribute), rest @ ..] = tokens
+        && hash.as_char() == '#'
+    {
+        if matches!(attribute.stream().into_iter().next(), Some(TokenTree::Ident(name)) if name == "cfg") {
+            conditions += &format!("#{attribute} ");
+        }
+        tokens = rest;
+    }
+    (conditions, tokens)
+}
+
+fn type_name(ty: &syn::Type) -> Option<String> {
+    match ty {
+        syn::Type::Path(ty) => ty.path.segments.last().map(|segment| segment.ident.to_string()),
+        syn::Type::Reference(reference) => type_name(&reference.elem),
+        _ => None,
+    }
+}

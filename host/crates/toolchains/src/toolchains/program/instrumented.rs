@@ -1,0 +1,18 @@
+//! Selects the toolchain that builds a program with [coverage](crate::toolchains::coverage) probes.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, bail};
+
+use super::{Kind, detect, go, rust};
+use crate::toolchains::coverage::Probes;
+
+pub(in crate::toolchains) fn build(path: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
+    let source = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
+    let module = match detect(&source) {
+        Some(Kind::Go) => go::build_with(&source, Some(probes))?,
+        Some(Kind::Rust) => rust::build_with(&source, Some(probes))?,
+        _ => bail!("only Rust and Go are supported, and {} is not source in either", path.display()),
+    };
+    Ok(module.wasm)
+}

@@ -1,0 +1,163 @@
+//! `--coverage`: which functions and lines of the user's code ran. Each run is repeated on a second build that has probes, so
+//! verdicts, stored runs and replay commands come from the ordinary build alone.
+
+mod lcov;
+mod summary;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use anyhow::{Context, Result, bail, ensure};
+use glomers_runtime::coverage::was_hit;
+
+use super::host_test::Arguments;
+use super::plugin;
+use super::terminal::{note, say, while_saying};
+use crate::bench::Test;
+use crate::bench::programs::SimulatedProgram;
+use crate::checker::Valid;
+use crate::guest::Cache;
+use crate::program::Executable;
+use crate::toolchains::coverage::{self, Probes, SourceFile};
+use crate::toolchains::replace_file;
+use crate::trial::{self, Outcome, Subject, Trial};
+
+/// The name of the lcov file in the store.
+const DEFAULT_FILE: &str = "coverage.lcov";
+
+/// Measures the code coverage of runs, from any thread.
+pub(super) struct CodeCoverage {
+    instrumented: Trial,
+    probes: Probes,
+    lcov: PathBuf,
+    is_quiet: bool,
+    runs: AtomicU64,
+    /// Runs that went differently on the build with probes.
+    diverged: AtomicU64,
+    /// Runs that were invalid only on that build.
+    failed: AtomicU64,
+}
+
+/// What ran in one file.
+struct FileCoverage<'a> {
+    path: &'a Path,
+    /// The line and name of each function, and whether it ran, in the order of the file.
+    functions: Vec<(u32, &'a str, bool)>,
+    /// Whether each line of code ran.
+    lines: BTreeMap<u32, bool>,
+}
+
+impl CodeCoverage {
+    /// Builds the subject of `trial` with probes, if `--coverage` was given.
+    pub fn prepare(arguments: &Arguments, trial: &Trial) -> Result<Option<CodeCoverage>> {
+        let Some(file) = &arguments.coverage else { return Ok(None) };
+        let lcov = file.clone().unwrap_or_else(|| arguments.store.join(DEFAULT_FILE));
+        check_destination(&lcov).with_context(|| format!("cannot write coverage to {}", lcov.display()))?;
+        let (subject, probes) = instrument(trial).context("cannot measure --coverage")?;
+        for path in &probes.skipped {
+            note(format_args!(
+                "note: coverage leaves out {}, which is not a whole Rust module",
+                path.display()
+            ));
+        }
+        Ok(Some(CodeCoverage {
+            instrumented: Trial::new(trial.test.clone(), subject)?,
+            probes,
+            lcov,
+            is_quiet: arguments.quiet || arguments.json,
+            runs: AtomicU64::new(0),
+            diverged: AtomicU64::new(0),
+            failed: AtomicU64::new(0),
+        }))
+    }
+
+    /// Repeats `test`, whose outcome on the ordinary build is `ordinary`.
+    pub fn measure(&self, test: &Test, ordinary: &Outcome) {
+        let repeated = self.instrumented.run_as(test, &mut |_| {});
+        self.runs.fetch_add(1, Relaxed);
+        self.diverged.fetch_add(trial::compare(&ordinary.run, &repeated.run).is_err().into(), Relaxed);
+        let is_invalid = |outcome: &Outcome| outcome.results.valid == Valid::False;
+        self.failed.fetch_add((is_invalid(&repeated) && !is_invalid(ordinary)).into(), Relaxed);
+    }
+
+    /// Writes the lcov file and prints the summary.
+    pub fn report(&self) -> Result<()> {
+        let files: Vec<_> = self.probes.files.iter().map(FileCoverage::of).collect();
+        let (runs, diverged) = (self.runs.load(Relaxed), self.diverged.load(Relaxed));
+        if !self.is_quiet {
+            say(&format!("\n{}", summary::text(&files, runs)))?;
+        }
+        replace_file(&self.lcov, lcov::text(&files).as_bytes())?;
+        if !self.is_quiet {
+            say(&format!("  lcov file: {}", self.lcov.display()))?;
+        }
+        if diverged > 0 {
+            note(format_args!(
+                "note: {diverged} of {runs} runs went differently on the build with probes, and the coverage describes that build's \
+                 runs. This is normal for Go, where probes shift goroutine timing, and for a plugin that is older than its source"
+            ));
+        }
+        if let failed @ 1.. = self.failed.load(Relaxed) {
+            note(format_args!(
+                "warning: {failed} of {runs} runs were invalid only on the build with probes. If the ordinary build is up to date, \
+                 this may be a rare bug: try more seeds"
+            ));
+        }
+        Ok(())
+    }
+}
+
+impl FileCoverage<'_> {
+    fn of(file: &SourceFile) -> FileCoverage<'_> {
+        let mut lines = BTreeMap::new();
+        for line in &file.lines {
+            *lines.entry(line.number).or_default() |= was_hit(line.probe);
+        }
+        let functions = file.functions.iter();
+        let mut functions: Vec<_> = functions
+            .map(|function| (function.entry.number, &*function.name, was_hit(function.entry.probe)))
+            .collect();
+        functions.sort_unstable();
+        FileCoverage { path: &file.path, functions, lines }
+    }
+
+    fn lines_run(&self) -> usize {
+        self.lines.values().filter(|has_run| **has_run).count()
+    }
+
+    fn functions_run(&self) -> usize {
+        self.functions.iter().filter(|(.., has_run)| *has_run).count()
+    }
+}
+
+/// Fails before any run if the file cannot be written, and leaves an existing file as it is.
+fn check_destination(file: &Path) -> Result<()> {
+    ensure!(!file.is_dir(), "it is a directory; pass the name of a file");
+    let file = std::path::absolute(file)?;
+    let directory = file.parent().unwrap_or(&file);
+    std::fs::create_dir_all(directory)?;
+    tempfile::tempfile_in(directory)?;
+    Ok(())
+}
+
+/// The subject of `trial`, built with probes.
+fn instrument(trial: &Trial) -> Result<(Subject, Probes)> {
+    const ACTIVITY: &str = "building with coverage probes";
+    match &trial.subject {
+        Subject::Plugin { name, successor, setup, .. } => {
+            let path = plugin::find(&name.name)?;
+            let built = while_saying(ACTIVITY, || coverage::plugin(&path))?;
+            let plugin = Box::new(plugin::compile(&path, &built.wasm, trial.test.options.nodes.len())?);
+            let (name, successor, setup) = (name.clone(), successor.clone(), setup.clone());
+            Ok((Subject::Plugin { name, plugin, successor, setup }, built.probes))
+        }
+        Subject::SimulatedProgram { name, program } => while_saying(ACTIVITY, || {
+            let built = coverage::program(Path::new(&name.name))?;
+            let executable = Executable::command(&Cache::for_user(), &built.wasm)?;
+            let program = Box::new(SimulatedProgram { executable, ..SimulatedProgram::clone(program) });
+            Ok((Subject::SimulatedProgram { name: name.clone(), program }, built.probes))
+        }),
+        Subject::Program(_) => bail!("it needs virtual time: --program, or --plugin without --real-time"),
+    }
+}
