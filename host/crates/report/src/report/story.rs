@@ -1,39 +1,83 @@
 //! A short run as a story: who asked what, what was wrong with nodes and network, what came back, and why that cannot be.
-//! A long run has none; `host shrink` makes it short.
+//! The report has none for a long run; a shrunk run always gets one.
 
 use std::collections::BTreeMap;
 
 use super::recording::Recording;
 use crate::bench::journal::{Happening, MessageId};
-use crate::bench::nemesis::Span;
+use crate::bench::nemesis::{Fault, Span};
 use crate::checker::verdict::seconds;
 use crate::history::{Kind, Op, Process, Value};
+use crate::protocol::excerpt;
 use crate::report::participants::is_client;
 
 /// Sentences that people read one after the other.
 const MAX_SENTENCES: usize = 30;
 
 /// Late messages that are told.
-const MAX_LATE: usize = 5;
+const MAX_LATE: usize = 20;
+
+/// The sentences of a timeline. The end of a longer one is kept, because the anomaly shows there.
+const MAX_TIMELINE: usize = 100;
 
 /// Letters of a value that are told.
 const MAX_VALUE: usize = 80;
 
 /// The story of a run, a sentence for each thing that happened, in order of time. Empty if it would be too long.
 pub fn of(recording: &Recording) -> Vec<String> {
-    let history = &recording.history;
-    if history.requests().count() + recording.faults.len() > MAX_SENTENCES {
-        return Vec::new();
+    let load = recording.history.requests().filter(|op| !op.is_final).count();
+    let is_short = load + recording.faults.len() <= MAX_SENTENCES;
+    is_short.then(|| sentences(recording)).filter(|story| story.len() <= MAX_SENTENCES).unwrap_or_default()
+}
+
+/// The story of a run of any length. A very long one begins with the number of events that are left out.
+pub fn timeline(recording: &Recording) -> Vec<String> {
+    let mut story = sentences(recording);
+    if story.len() > MAX_TIMELINE {
+        let omitted = story.len() - MAX_TIMELINE + 1;
+        story.splice(..omitted, [format!("({omitted} earlier events are in the schedule.)")]);
     }
+    story
+}
+
+fn sentences(recording: &Recording) -> Vec<String> {
     let mut sentences: Vec<(u64, String)> = Vec::new();
     sentences.extend(recording.faults.iter().filter_map(|fault| Some((fault.from_ns, told(fault)?))));
-    sentences.extend(history.invocations().map(|op| (op.time_ns, asked(recording, op))));
+    sentences.extend(without_retries(recording).into_iter().map(|op| (op.time_ns, asked(recording, op))));
+    sentences.extend(
+        healed_ns(recording)
+            .map(|time_ns| (time_ns, format!("At {} the liveness check begins.", seconds(time_ns)))),
+    );
     sentences.extend(oddities(recording));
-    if sentences.len() > MAX_SENTENCES {
-        return Vec::new();
-    }
     sentences.sort_by_key(|(time_ns, _)| *time_ns);
-    sentences.into_iter().map(|(_, sentence)| sentence).collect()
+    sentences.into_iter().map(|(_, sentence)| excerpt(&sentence, usize::MAX).to_string()).collect()
+}
+
+/// When the liveness check began, if the run failed it.
+fn healed_ns(recording: &Recording) -> Option<u64> {
+    let results: serde_json::Value = serde_json::from_str(&recording.results).ok()?;
+    let liveness = results.get("liveness").filter(|liveness| liveness["valid?"] == false)?;
+    liveness["healed"].as_u64()
+}
+
+/// The invocations, but of a final operation that a worker had to retry only the last attempt.
+fn without_retries(recording: &Recording) -> Vec<&Op> {
+    let history = &recording.history;
+    let mut told: Vec<Option<&Op>> = Vec::new();
+    let mut failed: BTreeMap<u64, usize> = BTreeMap::new();
+    for op in history.invocations() {
+        if let (Process::Client(process), true) = (op.process, op.is_final) {
+            let worker = process % recording.about.concurrency as u64;
+            if let Some(place) = failed.remove(&worker) {
+                told[place].take_if(|earlier| earlier.f == op.f && earlier.value == op.value);
+            }
+            if history.completion_of(op.index).is_none_or(|end| end.kind != Kind::Ok) {
+                failed.insert(worker, told.len());
+            }
+        }
+        told.push(Some(op));
+    }
+    told.into_iter().flatten().collect()
 }
 
 /// An operation from its question to its answer.
@@ -141,6 +185,15 @@ fn oddities(recording: &Recording) -> Vec<(u64, String)> {
             (_, None) => {}
         }
     }
+    // The pause itself is told, and explains every message that waited for its end.
+    let has_waited = |message: MessageId, letter: &Letter| {
+        let mut pauses = recording.faults.iter().filter(|fault| fault.family == Fault::Pause.as_str());
+        pauses.any(|pause| {
+            pause.to_ns.is_some_and(|to_ns| letter.received_ns == [to_ns])
+                && pause.nodes.iter().any(|node| node == messages.dest(message))
+        })
+    };
+    letters.retain(|message, letter| !has_waited(*message, letter));
     let end_ns = recording.about.load_ns();
     let mut lengths: BTreeMap<u64, usize> = BTreeMap::new();
     letters

@@ -31,7 +31,7 @@ pub fn why_large(problem: &Problem) -> Option<String> {
 pub struct Counterexample {
     /// A description of the anomaly.
     pub text: String,
-    /// The events of the run, one sentence each. Empty if there are too many.
+    /// The events of the run, one sentence each.
     pub story: Vec<String>,
     /// The stored files.
     pub kept: Kept,
@@ -58,12 +58,16 @@ impl Counterexample {
         let answered =
             outcome.results.errors.findings.iter().find(|finding| finding.kind == Anomaly::ErrorReply);
         let answered = answered.map(|finding| format!("\n  {}", finding.text)).unwrap_or_default();
+        let liveness =
+            finding.filter(|finding| matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged));
+        let details = liveness.iter().flat_map(|finding| &finding.details).map(|line| format!("\n  {line}"));
+        let answered = if liveness.is_some() { details.collect() } else { answered };
         keeping.flags = spec.for_schedule(&test).to_string();
         keeping.expect = Some(problem.to_string());
         keeping.is_looked_at = true;
         let kept =
             keeping.keep(&test, test.seed, "host test --schedule schedule.json".to_owned(), outcome)?;
-        let story = kept.recording.as_ref().map(story::of).unwrap_or_default();
+        let story = kept.recording.as_ref().map(story::timeline).unwrap_or_default();
         let text = format!("{}: {text}{answered}", problem.kind.title());
         Ok(Counterexample { text, story, kept, shrunk })
     }
