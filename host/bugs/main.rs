@@ -1,151 +1,111 @@
-//! How fast a search finds mistakes that a good engineer could make: `host hunt` against plain seeds, on plugins with one
-//! mistake each.
+//! How soon `host hunt` finds realistic bugs, on plugins with one bug each.
 //!
 //!     cargo bench --profile dev --bench bugs
 //!
-//! Each campaign is a process with seeds of its own, on one processor, that ends with the first finding or after so many
-//! events. A line tells for each mutant the median over the campaigns: thousands of events and seconds to the first
-//! finding, and how many campaigns found it, if not all did. What was not found counts as the most events there may be.
+//! A campaign is a hunt with seeds of its own, on one core, that ends with its first finding. For each mutant, the output has the
+//! number of campaigns that found it and their median time. Run it on an idle machine, where that time is CPU time.
 
 #[allow(dead_code, reason = "the proofs are for the tests")]
 mod mutant;
 
-use std::collections::BTreeMap;
 use std::process::Command;
-use std::sync::Mutex;
 
 use anyhow::{Context, Result};
 use clap::Parser;
+use host::bench::strategies::Strategy;
+use host::trial::swarm::Parts;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use mutant::Mutant;
 
-/// The flags of a sweep that say what a plugin promises. Everything else a hunt is free to choose.
-const PROMISES: [&str; 3] = ["-w", "--nemesis", "--consistency-models"];
-
-/// The parts of a hunt. Each is left out once, to see what it is worth.
-const PARTS: [&str; 4] = ["configurations", "delays", "bursts", "ambushes"];
+/// The flags of a mutant's sweep that a hunt gets too. It chooses everything else.
+const PROMISES: [&str; 2] = ["-w", "--consistency-models"];
 
 #[derive(Parser)]
 struct Arguments {
-    /// How often each search is begun anew.
-    #[arg(long, default_value_t = 20)]
+    /// Campaigns per mutant.
+    #[arg(long, default_value_t = 5)]
     campaigns: u64,
 
-    /// The most events of a campaign.
-    #[arg(long, default_value_t = 2_000_000)]
-    events: u64,
+    /// The time limit of a campaign.
+    #[arg(long, default_value_t = 60)]
+    seconds: u64,
+
+    /// The event limit of a campaign.
+    #[arg(long)]
+    events: Option<u64>,
 
     /// Only mutants with this in their names.
     #[arg(long, default_value = "")]
     only: String,
 
-    /// Leave out the parts of a hunt one at a time, too.
+    /// Also leave out each strategy and each part of the swarm in turn.
     #[arg(long)]
     parts: bool,
 
-    /// What `cargo bench` says.
+    /// What `cargo bench` passes.
     #[arg(long, hide = true)]
     bench: bool,
 }
 
-/// A way to search.
-struct Strategy {
-    name: String,
-    /// For `--swarm`.
-    parts: String,
-}
-
-/// How a campaign ended.
-#[derive(Clone, Copy)]
-struct Campaign {
-    is_found: bool,
-    events: u64,
-    seconds: f64,
-}
+/// A way to search: its name and its flags.
+type Search = (String, Vec<String>);
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
-    let strategies = strategies(arguments.parts);
-    let mutants = mutant::all()?.into_iter().filter(|mutant| mutant.name.contains(&arguments.only));
-    let mutants: Vec<(Mutant, String)> = mutants
-        .map(|mutant| {
-            let wasm = mutant.build()?.to_string_lossy().into_owned();
-            Ok((mutant, wasm))
-        })
-        .collect::<Result<_>>()?;
-    let names: Vec<String> = strategies.iter().map(|strategy| format!("{:>26}", strategy.name)).collect();
-    println!("{:58}{}", "thousands of events, seconds", names.concat());
-    let all: Mutex<BTreeMap<usize, Vec<f64>>> = Mutex::default();
-    for (mutant, wasm) in &mutants {
+    let searches = searches(arguments.parts);
+    let names: String = searches.iter().map(|(name, _)| format!("{name:>24}")).collect();
+    println!("{:58}{names}", "campaigns that found it, median");
+    for mutant in mutant::all()?.into_iter().filter(|mutant| mutant.name.contains(&arguments.only)) {
+        let wasm = mutant.build()?.to_string_lossy().into_owned();
         let mut line = format!("{:58}", format!("{}/{}", mutant.plugin, mutant.name));
-        for (place, strategy) in strategies.iter().enumerate() {
-            let campaigns: Result<Vec<Campaign>> = (0..arguments.campaigns)
-                .into_par_iter()
-                .map(|nth| campaign(mutant, wasm, strategy, nth, arguments.events))
-                .collect();
-            let campaigns = campaigns?;
-            let events = median(campaigns.iter().map(|campaign| campaign.events as f64));
-            let seconds = median(campaigns.iter().map(|campaign| campaign.seconds));
-            let found = campaigns.iter().filter(|campaign| campaign.is_found).count();
-            let share = if found == campaigns.len() {
-                String::new()
-            } else {
-                format!(" {found}/{}", campaigns.len())
-            };
-            line += &format!("{:>26}", format!("{:.0} k {seconds:.1} s{share}", events / 1e3));
-            all.lock().expect("nobody panics with it").entry(place).or_default().push(events);
+        for (_, flags) in &searches {
+            let campaigns = (0..arguments.campaigns).into_par_iter();
+            let times = campaigns.map(|nth| campaign(&arguments, &mutant, &wasm, flags, nth));
+            let mut times = times.collect::<Result<Vec<f64>>>()?;
+            times.sort_by(f64::total_cmp);
+            let (found, all) = (times.iter().filter(|time| time.is_finite()).count(), times.len());
+            let median = times.get(all / 2).filter(|time| time.is_finite());
+            let median = median.map(|seconds| format!(", {seconds:.1} s")).unwrap_or_default();
+            line += &format!("{:>24}", format!("{found} of {all}{median}"));
         }
         println!("{line}");
     }
-    let all = all.into_inner().expect("nobody panics with it");
-    let medians: Vec<f64> = all.values().map(|events| median(events.iter().copied())).collect();
-    let told = medians.iter().map(|events| format!("{:>26}", format!("{:.0} k", events / 1e3)));
-    println!("{:58}{}", "median over all mutants", told.collect::<String>());
-    let ratios = medians.iter().map(|events| format!("{:>26}", format!("{:.1}", medians[0] / events)));
-    println!("{:58}{}", "times fewer events than with plain seeds", ratios.collect::<String>());
     Ok(())
 }
 
-fn strategies(has_parts: bool) -> Vec<Strategy> {
-    let strategy = |name: &str, parts: &[&str]| Strategy { name: name.to_owned(), parts: parts.join(",") };
-    let mut strategies = vec![strategy("plain seeds", &["none"]), strategy("hunt", &PARTS)];
-    if has_parts {
-        strategies.extend(PARTS.iter().map(|without| {
-            let left: Vec<&str> = PARTS.into_iter().filter(|part| part != without).collect();
-            strategy(&format!("without {without}"), &left)
-        }));
+fn searches(has_parts: bool) -> Vec<Search> {
+    let mut searches = vec![("hunt".to_owned(), Vec::new())];
+    let strategies = Strategy::ALL.map(Strategy::as_str);
+    for without in strategies.into_iter().chain(Parts::NAMES).filter(|_| has_parts) {
+        let needs_it =
+            |name: &str| name == without || without == "rounds" && matches!(name, "triggers" | "holds");
+        let rest = |names: &[&str]| {
+            names.iter().copied().filter(|name| !needs_it(name)).collect::<Vec<_>>().join(",")
+        };
+        let flags =
+            vec![format!("--strategies={}", rest(&strategies)), format!("--swarm={}", rest(&Parts::NAMES))];
+        searches.push((format!("without {without}"), flags));
     }
-    strategies
+    searches
 }
 
-/// A search until something is found.
-fn campaign(mutant: &Mutant, wasm: &str, strategy: &Strategy, nth: u64, most: u64) -> Result<Campaign> {
-    let is_plain = strategy.parts == "none";
-    let flags =
-        mutant.flags.chunks(2).filter(|flag| is_plain || PROMISES.contains(&flag[0].as_str())).flatten();
-    let seed = 1 + nth * 1_000_000;
+/// The seconds until the first finding; infinite if there is none.
+fn campaign(arguments: &Arguments, mutant: &Mutant, wasm: &str, flags: &[String], nth: u64) -> Result<f64> {
+    // A hunt only kills nodes that use their disk, and this plugin keeps its state in a service.
+    let is_diskless = mutant.plugin == "g-counter";
+    let is_passed = |flag: &str| PROMISES.contains(&flag) || is_diskless && flag == "--nemesis";
     let done = Command::new(env!("CARGO_BIN_EXE_host"))
-        .args(["hunt", "--first", "--json", "--jobs", "1", "--for", "1h", "--plugin", wasm])
-        .arg(format!("--events={most}"))
-        .arg(format!("--seed={seed}"))
-        .arg(format!("--swarm={}", strategy.parts))
+        .args(["hunt", "--first", "--json", "--jobs", "1", "--plugin", wasm])
+        .arg(format!("--for={}s", arguments.seconds))
+        .arg(format!("--seed={}", 1 + nth * 1_000_000))
+        .args(arguments.events.map(|events| format!("--events={events}")))
         .args(flags)
+        .args(mutant.flags.chunks(2).filter(|flag| is_passed(&flag[0])).flatten())
         .output()?;
-    let told = String::from_utf8_lossy(&done.stdout);
     let errors = String::from_utf8_lossy(&done.stderr);
-    let told: serde_json::Value =
-        serde_json::from_str(&told).with_context(|| format!("{}: {errors}", mutant.name))?;
-    let first = told["findings"][0]["events"].as_u64();
-    Ok(Campaign {
-        is_found: first.is_some(),
-        events: first.unwrap_or(most),
-        seconds: told["seconds"].as_f64().context("there are seconds")?,
-    })
-}
-
-fn median(figures: impl Iterator<Item = f64>) -> f64 {
-    let mut figures: Vec<f64> = figures.collect();
-    figures.sort_by(f64::total_cmp);
-    figures[figures.len() / 2]
+    let summary: serde_json::Value =
+        serde_json::from_slice(&done.stdout).with_context(|| format!("{}: {errors}", mutant.name))?;
+    let seconds = summary["seconds"].as_f64().context("the summary has seconds")?;
+    Ok(if summary["findings"][0].is_object() { seconds } else { f64::INFINITY })
 }

@@ -26,6 +26,7 @@ fn told(output: &Output) -> String {
 
 /// Its snapshots lack what came last.
 const HOLLOW: &str = "-w g-set --plugin forgetful --set breaks=snapshots --no-report --for 1h \
+                      --strategies=none --liveness=off \
                       --nemesis partition,one-way,kill,pause,loss,duplicate,slow";
 
 #[test]
@@ -195,7 +196,7 @@ const WITHOUT_CAS: &str = "-w lin-kv --plugin lin-kv --values 1000000 --nemesis 
 
 #[test]
 fn where_one_operation_never_succeeds_the_others_still_prove_something() {
-    let output = hunt(&format!("{WITHOUT_CAS} --runs 3"), &[]);
+    let output = hunt(&format!("{WITHOUT_CAS} --strategies=none --runs 3"), &[]);
     assert_eq!(output.status.code(), Some(0), "{}", told(&output));
     assert!(
         told(&output).contains("warning in 3 of 3 runs, such as --seed 1: no `cas`"),

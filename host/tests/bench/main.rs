@@ -19,6 +19,7 @@ mod inspection;
 #[cfg(target_os = "linux")]
 mod kin;
 mod library;
+mod liveness;
 mod machine;
 mod messages;
 mod mutants;
@@ -39,6 +40,7 @@ mod schedules;
 #[path = "../support/servers.rs"]
 mod servers;
 mod shrinking;
+mod strategies;
 mod support;
 mod swap;
 mod sweep;

@@ -1,0 +1,107 @@
+//! Search strategies, shards and JUnit reports, as a user of `host hunt` meets them.
+
+use std::path::Path;
+use std::process::{Command, Output};
+
+use serde_json::Value;
+
+use super::support::{plugins, test, test_with};
+
+fn host(folder: &Path, words: &str) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    command
+        .args(words.split_whitespace())
+        .env("GLOMERS_PLUGINS", plugins())
+        .current_dir(folder)
+        .output()
+        .unwrap()
+}
+
+fn stdout(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+#[test]
+fn runs_with_strategies_replay_byte_for_byte_from_their_schedules() {
+    for (subject, seeds) in [("-w lin-kv --plugin lin-kv", 1..13), ("-w g-counter --plugin g-counter", 1..5)]
+    {
+        for seed in seeds {
+            let first = test(&format!(
+                "{subject} --swarm --strategies --liveness --seed {seed} --no-report \
+                 --nemesis partition,one-way,kill,pause,loss,duplicate,slow,slow-disk"
+            ));
+            let schedule = first.store.path().join("latest/schedule.json");
+            let again = test_with(&["--schedule", schedule.to_str().unwrap(), "--no-report"]);
+            for file in ["journal.jsonl", "history.jsonl", "results.json", "schedule.json"] {
+                assert!(first.file(file) == again.file(file), "{subject}, seed {seed}: {file} differs");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_varied_setting_that_causes_a_bug_is_in_the_shrunk_scenario() {
+    let folder = tempfile::tempdir().unwrap();
+    let flags = "-w lin-kv --plugin lin-kv --nemesis kill --liveness=off --no-report --for 1h --runs 16";
+    let found = host(folder.path(), &format!("hunt {flags} --vary storage=disk,memory --corpus corpus"));
+    assert!(stdout(&found).contains("--set storage=memory"), "{}", stdout(&found));
+    assert_eq!(host(folder.path(), "test --no-report --schedule corpus/*.json").status.code(), Some(0));
+    let both = host(folder.path(), &format!("hunt {flags} --vary storage=disk,memory --set storage=disk"));
+    assert_eq!(both.status.code(), Some(254));
+}
+
+#[test]
+fn a_hunt_honours_the_availability_that_is_asked_for() {
+    let folder = tempfile::tempdir().unwrap();
+    let flags =
+        "-w lin-kv --plugin lin-kv --nemesis partition --availability total --runs 16 --first --for 1h";
+    let found = host(folder.path(), &format!("hunt {flags}"));
+    assert!(stdout(&found).contains(": not-available"), "{}", stdout(&found));
+}
+
+#[test]
+fn shards_try_the_seeds_of_the_whole_hunt_and_their_corpora_merge() {
+    let folder = tempfile::tempdir().unwrap();
+    let hunt = |more: &str| host(folder.path(), &format!("hunt -w g-set --plugin g-set --for 1h {more}"));
+    let events = |more: &str| {
+        let summary: Value = serde_json::from_slice(&hunt(&format!("--json {more}")).stdout).unwrap();
+        summary["events"].as_u64().unwrap()
+    };
+    let shards = events("--runs 3 --shard 1/2 --corpus one") + events("--runs 3 --shard 2/2 --corpus two");
+    assert_eq!(shards, events("--runs 6"));
+    for file in std::fs::read_dir(folder.path().join("two")).unwrap().map(Result::unwrap) {
+        std::fs::rename(file.path(), folder.path().join("one").join(file.file_name())).unwrap();
+    }
+    assert!(stdout(&hunt("--runs 1 --corpus one")).contains("also records 6 runs by other shards"));
+    let progress = std::fs::read(folder.path().join("one/hunt.progress")).unwrap();
+    assert!(serde_json::from_slice::<Value>(&progress).unwrap()["next"].as_u64().unwrap() > 7);
+    for shard in ["0/2", "3/2", "2", "1/0"] {
+        assert_eq!(hunt(&format!("--shard {shard}")).status.code(), Some(254), "{shard}");
+    }
+}
+
+#[test]
+fn junit_reports_count_what_passed_and_what_failed() {
+    let folder = tempfile::tempdir().unwrap();
+    let wrong = "-w unique-ids --plugin echo --time-limit 2 --no-report";
+    for (words, totals) in [
+        ("test -w echo --plugin echo --time-limit 2 --no-report --test-count 2".to_owned(), [2, 0, 0]),
+        (format!("test {wrong} --seeds 2 --no-shrink"), [2, 2, 0]),
+        ("test --no-report --schedule store/echo/latest/schedule.json".to_owned(), [1, 0, 0]),
+        (format!("hunt {wrong} --runs 2"), [1, 0, 1]),
+        (
+            "hunt -w lin-kv --plugin lin-kv --nemesis partition --availability total --first".to_owned(),
+            [1, 1, 0],
+        ),
+        ("challenges 1".to_owned(), [1, 0, 0]),
+        ("test -w echo --plugin missing".to_owned(), [1, 0, 1]),
+    ] {
+        host(folder.path(), &format!("{words} --junit reports/junit.xml"));
+        let xml = std::fs::read_to_string(folder.path().join("reports/junit.xml")).unwrap();
+        let [tests, failures, errors] = totals;
+        assert!(
+            xml.contains(&format!(r#"tests="{tests}" failures="{failures}" errors="{errors}""#)),
+            "{words}: {xml}"
+        );
+    }
+}
