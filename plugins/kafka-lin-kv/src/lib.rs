@@ -15,7 +15,7 @@
 //!
 //! **Costs** two messages for each entry tried or read: 2 for a `send` where nobody else appends, 2 for each key that
 //! is polled and 2 for each message returned, 2 to 4 for each key committed. In challenge 5b, with 2 nodes, that is
-//! about 11 messages per operation, where `kafka` needs 0.1. Keys are handled side by side, but of each log one entry
+//! about 12 messages per operation, where `kafka` needs 0.1. Keys are handled side by side, but of each log one entry
 //! after the other: a poll takes two network latencies for each message of the longest log. A node that restarts tries
 //! a log's entries from the first.
 
