@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::Test;
 use super::inspection::{Breach, Invariant};
 use super::journal::MessageId;
 use crate::checker::verdict::{Finding, InvolvedNode, seconds};
@@ -107,8 +106,8 @@ pub struct LivenessResult {
 }
 
 impl LivenessResult {
-    pub(super) fn of(test: &Test, recovery: &Recovery) -> LivenessResult {
-        let findings = recovery.failure.iter().map(|failure| failure.finding(test, recovery));
+    pub(super) fn of(recovery: &Recovery) -> LivenessResult {
+        let findings = recovery.failure.iter().map(|failure| failure.finding(recovery));
         let (unjudged, violations): (Vec<_>, Vec<_>) =
             findings.partition(|finding| finding.kind == Anomaly::UndecidedInvariant);
         LivenessResult {
@@ -122,9 +121,9 @@ impl LivenessResult {
 }
 
 impl Failure {
-    fn finding(&self, test: &Test, recovery: &Recovery) -> Finding {
-        let (healed, limit) = (seconds(recovery.healed_ns), test.liveness.recovery_time_ns as f64 / 1e9);
-        let after = format!("{limit} s after all faults ended at {healed}");
+    fn finding(&self, recovery: &Recovery) -> Finding {
+        let (healed, waited) = (seconds(recovery.healed_ns), seconds(recovery.ended_ns - recovery.healed_ns));
+        let after = format!("{waited} after all faults ended at {healed}");
         let finding = |kind, nodes: &[&str], text: String, details: Vec<String>| {
             let node =
                 |node: &&str| InvolvedNode { node: (*node).to_owned(), time_ns: recovery.healed_ns as i64 };
@@ -137,7 +136,7 @@ impl Failure {
                 let (names, is_majority) = (nodes.join(", "), matches!(self, Failure::StuckMajority(_)));
                 let text = match is_majority {
                     true => format!(
-                        "the majority {names} still cannot complete a request {limit} s after its own faults ended at \
+                        "the majority {names} still cannot complete a request {waited} after its own faults ended at \
                          {healed}, while the faults of the other nodes last"
                     ),
                     false => format!("{names} still cannot complete a request {after}"),

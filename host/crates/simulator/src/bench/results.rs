@@ -150,7 +150,7 @@ impl Results {
             checked.hold_strictly();
         }
         let (assertions, invariants) = (Assertions::of(run), Invariants::of(run));
-        let liveness = run.recovery.as_ref().map(|recovery| LivenessResult::of(test, recovery));
+        let liveness = run.recovery.as_ref().map(LivenessResult::of);
         let recovered = liveness.as_ref().map_or(Valid::True, |liveness| liveness.valid);
         let inside = Valid::worst([assertions.valid, invariants.valid, recovered]);
         let valid = Valid::worst([stats.total.valid, availability.valid, nodes.valid, checked.valid, inside]);

@@ -24,6 +24,10 @@ use crate::workload::{Definition, Invocation};
 const FIRST_PAUSE_NS: u64 = 100 * NS_PER_MS;
 const LONGEST_PAUSE_NS: u64 = 10_000 * NS_PER_MS;
 
+/// A stage that has taken this many events gives up once a tenth of the recovery time has passed. Nodes in a livelock would
+/// otherwise exceed a search's limit on events, and the whole run would be discarded.
+const MAX_STAGE_EVENTS: u64 = 500_000;
+
 /// Operations drawn for each node to find a read and a write.
 const DRAWS: usize = 8;
 
@@ -85,6 +89,15 @@ struct Check {
     keys: Vec<Value>,
 }
 
+/// When a stage gives up.
+#[derive(Clone, Copy)]
+struct Deadline {
+    at_ns: u64,
+    /// The earliest time at which `events` counts.
+    least_ns: u64,
+    events: u64,
+}
+
 fn pause_ns(attempts: u32) -> u64 {
     (FIRST_PAUSE_NS << attempts.saturating_sub(1).min(10)).min(LONGEST_PAUSE_NS)
 }
@@ -113,6 +126,20 @@ impl Loop<'_> {
         }
         let recovery = Recovery { healed_ns: check.healed_ns, ended_ns: self.world.since_load_ns(), failure };
         (!self.is_cut_short()).then_some(recovery)
+    }
+
+    fn deadline(&self) -> Deadline {
+        let (now_ns, wait_ns) = (self.world.now_ns, self.test.liveness.recovery_time_ns);
+        Deadline {
+            at_ns: now_ns.saturating_add(wait_ns),
+            least_ns: now_ns.saturating_add(wait_ns / 10),
+            events: self.world.planned() + MAX_STAGE_EVENTS,
+        }
+    }
+
+    fn has_passed(&self, deadline: Deadline) -> bool {
+        let now_ns = self.world.now_ns;
+        now_ns >= deadline.at_ns || now_ns >= deadline.least_ns && self.world.planned() >= deadline.events
     }
 
     fn is_cut_short(&self) -> bool {
@@ -248,7 +275,7 @@ impl Loop<'_> {
 
     /// Sends the probes' requests, each until it is served, and stops when `is_enough` or after the recovery time.
     fn retry(&mut self, check: &mut Check, probes: &mut [Probe], is_enough: impl Fn(&[Probe]) -> bool) {
-        let deadline_ns = self.world.now_ns.saturating_add(self.test.liveness.recovery_time_ns);
+        let deadline = self.deadline();
         self.operations.probed = Some(Vec::new());
         while !is_enough(probes) && !self.is_cut_short() {
             let now_ns = self.world.now_ns;
@@ -266,7 +293,7 @@ impl Loop<'_> {
             for probed in self.operations.probed.replace(Vec::new()).unwrap_or_default() {
                 let node = self.node_of(probed.worker);
                 let probe = probes.iter_mut().find(|probe| probe.node == node).expect("a probe has sent it");
-                self.conclude(check, probe, probed, deadline_ns);
+                self.conclude(check, probe, probed, deadline);
             }
         }
         self.advance(u64::MAX, |this| this.operations.are_done());
@@ -291,7 +318,7 @@ impl Loop<'_> {
         }
     }
 
-    fn conclude(&mut self, check: &mut Check, probe: &mut Probe, probed: Probed, deadline_ns: u64) {
+    fn conclude(&mut self, check: &mut Check, probe: &mut Probe, probed: Probed, deadline: Deadline) {
         let now_ns = self.world.now_ns;
         if probed.is_served {
             probe.requests.pop();
@@ -301,7 +328,7 @@ impl Loop<'_> {
         }
         // Retries in lockstep could conflict with each other forever.
         let pause_ns = check.rng.random_range(pause_ns(probe.attempts) / 2..=pause_ns(probe.attempts));
-        probe.due_ns = (now_ns < deadline_ns).then(|| deadline_ns.min(now_ns + pause_ns));
+        probe.due_ns = (!self.has_passed(deadline)).then(|| deadline.at_ns.min(now_ns + pause_ns));
         probe.last_failure = Some(probed.op);
     }
 
@@ -350,15 +377,15 @@ impl Loop<'_> {
 
     /// Repeats a test, with growing pauses, until it passes or the recovery time is over.
     fn eventually(&mut self, mut test: impl FnMut(&mut Self) -> Result<(), Failure>) -> Result<(), Failure> {
-        let deadline_ns = self.world.now_ns.saturating_add(self.test.liveness.recovery_time_ns);
+        let deadline = self.deadline();
         let mut attempts = 0;
         loop {
             let outcome = test(self);
-            if outcome.is_ok() || self.world.now_ns >= deadline_ns || self.is_cut_short() {
+            if outcome.is_ok() || self.has_passed(deadline) || self.is_cut_short() {
                 return outcome;
             }
             attempts += 1;
-            self.advance(deadline_ns.min(self.world.now_ns + pause_ns(attempts)), |_| false);
+            self.advance(deadline.at_ns.min(self.world.now_ns + pause_ns(attempts)), |_| false);
         }
     }
 }
