@@ -16,7 +16,6 @@ from typing import Any
 from componentize_py_types import Err
 from wit_world.imports import files, system
 
-from .modules import PROJECT
 from .patching import ignore, missing, replace
 from .waiting import block
 
@@ -40,9 +39,6 @@ def _call(function: Callable[..., Any], target: Any, *arguments: object) -> Any:
 
 
 def _open_descriptor(path: Any, flags: int, mode: int = 0o777) -> int:
-    # Programs write logs beside their source, which is not on the disk.
-    if flags & os.O_CREAT and os.fsdecode(path).startswith(f"{PROJECT}/"):
-        os.makedirs(os.path.dirname(path), exist_ok=True)
     how = 0
     for flag, linux in LINUX_FLAGS.items():
         how |= linux if flags & flag else 0
