@@ -12,8 +12,10 @@ const NOT_SOURCES: [&str; 7] =
     ["target", "build", "store", "plugins", "scenarios", "node_modules", "__pycache__"];
 
 /// Endings of files that go into a component.
-const SOURCES: [&str; 14] =
-    ["rs", "c", "h", "cc", "cpp", "hpp", "zig", "go", "mod", "js", "mjs", "ts", "py", "wit"];
+const SOURCES: [&str; 17] = [
+    "rs", "c", "h", "cc", "cpp", "hpp", "zig", "go", "mod", "js", "mjs", "cjs", "ts", "mts", "cts", "py",
+    "wit",
+];
 
 /// Other files that do. Of the same kind are a project's own settings and invariants, which do not.
 const MANIFESTS: [&str; 2] = ["Cargo.toml", "pyproject.toml"];
