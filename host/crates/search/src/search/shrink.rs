@@ -5,8 +5,8 @@
 
 mod aim;
 mod drops;
-mod prelude;
 mod simpler;
+mod variants;
 
 use std::mem;
 use std::sync::Arc;
@@ -31,7 +31,7 @@ const OTHER_SEEDS: u64 = 32;
 /// How often a candidate's messages are aimed before it is given up. Each hit changes the messages that follow it.
 const MAX_AIMS: usize = 4;
 
-/// A run with more entries than this is tried without its prelude, in so many variants per entry.
+/// A run with more entries than this is tried in random variants, so many per entry.
 const LONG_RUN: usize = 12;
 const VARIANTS_PER_ENTRY: usize = 100;
 
@@ -239,7 +239,7 @@ impl<'a> Shrinker<'a> {
             self.shorten();
             self.neaten();
             let is_stuck = self.best.is(&before)
-                && !self.skip_prelude()
+                && !self.try_variants()
                 && !self.replace_faults()
                 && !self.try_other_seeds();
             if is_stuck || (self.is_over)() {
@@ -403,16 +403,16 @@ impl<'a> Shrinker<'a> {
         })
     }
 
-    /// Tries the end of a long run on a fresh cluster. Returns whether that shows the anomaly.
-    fn skip_prelude(&mut self) -> bool {
+    /// Tries random smaller variants of a long run. Returns whether one shows the anomaly.
+    fn try_variants(&mut self) -> bool {
         let entries = self.best.entries.len();
         if entries <= LONG_RUN || !self.attempts.are_parallel() {
             return false;
         }
         let letters = self.counted.letters(&self.best);
         let variant = |nth: usize| {
-            let rng = &mut Seed(entries as u64).stream("prelude", nth as u64);
-            let (variant, letters) = self.best.without_prelude(&letters, rng)?;
+            let rng = &mut Seed(entries as u64).stream("variant", nth as u64);
+            let (variant, letters) = self.best.variant(&letters, rng)?;
             self.shown_aiming(&variant, &letters)
         };
         let variants = (0..entries * VARIANTS_PER_ENTRY).into_par_iter().by_uniform_blocks(64);

@@ -1,9 +1,9 @@
-//! Removes a long prelude. Many entries of a run only bring the cluster into some state, such as a certain node leading, and
-//! none of them can go alone. A fresh cluster often reaches that state by itself, with other nodes in the roles and at another
-//! time. So the end of the run is tried without its beginning, with nodes exchanged and times shifted.
+//! Random smaller variants of a run from which no single entry can be removed. Such a run is often a local minimum: an entry
+//! only puts a node into its role, or only makes a message go out at the right time. With other nodes in the roles, or with
+//! another operation in its place, it is not needed.
 
 use rand::RngExt;
-use rand::seq::IndexedRandom;
+use rand::seq::{IndexedRandom, IteratorRandom};
 
 use super::Candidate;
 use super::aim::Letter;
@@ -18,9 +18,49 @@ const NS_PER_MS: u64 = 1_000_000;
 const MAX_LEAD_NS: u64 = 1_500 * NS_PER_MS;
 
 impl Candidate {
-    /// A random variant without the entries before some moment. `letters` describe the message of each entry; those of the
-    /// variant are returned with it. Its messages still have to be aimed.
-    pub(super) fn without_prelude(
+    /// A random variant with fewer entries. `letters` describe the message of each entry; those of the variant are returned
+    /// with it. Its messages still have to be aimed.
+    pub(super) fn variant(
+        &self,
+        letters: &[Option<Letter>],
+        rng: &mut Stream,
+    ) -> Option<(Candidate, Vec<Option<Letter>>)> {
+        if rng.random_ratio(1, 4) {
+            return self.without_prelude(letters, rng);
+        }
+        let (mut variant, mut letters) = (self.clone(), letters.to_vec());
+        for _ in 0..rng.random_range(1..=2) {
+            let place = rng.random_range(0..variant.entries.len());
+            letters.remove(place);
+            let removed = variant.entries.remove(place);
+            variant.make_up_for(removed, rng);
+        }
+        Some((variant, letters))
+    }
+
+    /// Changes something at random that may have the effect of a removed entry. No invocation is copied, because workloads rely
+    /// on unique values.
+    fn make_up_for(&mut self, removed: Entry, rng: &mut Stream) {
+        let (nodes, workers) = (self.test.options.nodes.len(), self.test.options.concurrency);
+        let Entry::Operation(removed) = removed else {
+            let pair = [(); 2].map(|()| rng.random_range(0..nodes));
+            return self.entries.iter_mut().for_each(|entry| exchange(entry, pair, nodes));
+        };
+        let operations = self.entries.iter_mut().filter_map(|entry| match entry {
+            Entry::Operation(operation) => Some(operation),
+            _ => None,
+        });
+        let Some(other) = operations.choose(rng) else { return };
+        match rng.random_range(0..4) {
+            0 => other.invocation = removed.invocation,
+            1 => (other.at_ns, other.worker) = (removed.at_ns, removed.worker),
+            2 => other.worker = rng.random_range(0..workers),
+            _ => {}
+        }
+    }
+
+    /// Without the entries before some moment: a fresh cluster often reaches the same state by itself.
+    fn without_prelude(
         &self,
         letters: &[Option<Letter>],
         rng: &mut Stream,
@@ -35,9 +75,9 @@ impl Candidate {
         });
         let mut timed: Vec<_> = timed.collect();
         timed.sort_by_key(|(time_ns, ..)| *time_ns);
-        let cut_ns = timed.get(timed.len() / 4..timed.len().checked_sub(3)?)?.choose(rng)?.0;
+        let cut_ns = timed.get(1..timed.len().checked_sub(3)?)?.choose(rng)?.0;
         let lead_ns = rng.random_range(0..=cut_ns.min(MAX_LEAD_NS) / NS_PER_MS) * NS_PER_MS;
-        let shift_ns = cut_ns - lead_ns;
+        let shift_ns = if rng.random() { 0 } else { cut_ns - lead_ns };
         let nodes = self.test.options.nodes.len();
         let pair = [(); 2].map(|()| rng.random_range(0..nodes));
 
