@@ -81,7 +81,7 @@ fn programs_in_real_time_are_not_hunted() {
         let output = hunt(words, &[]);
         let error = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(254), "{error}");
-        assert!(error.contains("`host test --seeds 20`"), "{error}");
+        assert!(error.contains("needs virtual time"), "{error}");
     }
 }
 
