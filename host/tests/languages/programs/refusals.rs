@@ -56,6 +56,18 @@ fn a_flood_of_output_ends_at_the_limit() {
 }
 
 #[test]
+fn a_positional_read_of_standard_input_fails_as_on_a_pipe() {
+    let session = Session::new();
+    let exits_with_errno = r#"(module
+        (import "wasi_snapshot_preview1" "fd_pread" (func $read (param i32 i32 i32 i64 i32) (result i32)))
+        (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
+        (memory (export "memory") 1)
+        (func (export "_start") (call $exit (call $read (i32.const 0) (i32.const 0) (i32.const 1) (i64.const 0) (i32.const 8)))))"#;
+    let text = session.expect(255, "test -w echo --program {}", &command(&session, exits_with_errno));
+    assert!(text.contains("exited with status 70"), "ESPIPE is 70: {text}");
+}
+
+#[test]
 fn options_for_plugins_are_refused() {
     for (flags, advice) in [("--set a=b", "--env KEY=VALUE"), ("--invariant true", "need a plugin")] {
         let text = Session::new().expect(254, &format!("test -w echo {flags} --program {{}}"), &source("go"));

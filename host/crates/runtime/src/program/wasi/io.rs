@@ -154,6 +154,14 @@ pub(super) fn write_stat(kernel: &Kernel, memory: &mut Memory<'_>, target: &Targ
     Ok(memory.write(out, fields.map(u64::to_le_bytes).as_flattened())?)
 }
 
+/// A pipe has no positions. Zig tries a positional call first, and relies on this error.
+fn check_offset(target: &Target, offset: Option<usize>) -> CallResult {
+    match (target, offset) {
+        (Target::Stdin | Target::Output(_), Some(_)) => Err(Errno::SPIPE.into()),
+        _ => Ok(()),
+    }
+}
+
 async fn read_or_wait(mut caller: Caller<'_, Guest>, fd: u32, vector: Vector, out: u32) -> Result<u32> {
     let thread = caller.data().thread();
     let stdin_flags = thread
@@ -178,6 +186,7 @@ fn read(
     out: u32,
 ) -> CallResult {
     let Descriptor { target, position, .. } = descriptor(kernel, fd)?.clone();
+    check_offset(&target, offset)?;
     if target == Target::Stdin && !kernel.is_input_ready() {
         return Err(Errno::AGAIN.into());
     }
@@ -232,6 +241,7 @@ fn write(
     out: u32,
 ) -> CallResult<bool> {
     let Descriptor { target, position, flags } = descriptor(kernel, fd)?.clone();
+    check_offset(&target, offset)?;
     let start = match target {
         Target::File { inode, .. } if flags & APPEND != 0 => kernel.files.size(inode),
         _ => offset.unwrap_or(position),
