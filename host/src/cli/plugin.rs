@@ -95,7 +95,7 @@ pub(super) fn find(plugin: &str) -> Result<PathBuf> {
 /// Like [`find`], but looks in the directory of the user's shell before the working directory.
 pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBuf> {
     let groups = search_path(plugin, shell_dir);
-    if !is_bare_name(plugin) {
+    if !is_bare_name(plugin) && !plugin.ends_with(".wasm") {
         program::refuse_as_plugin(Path::new(plugin))?;
     }
     // A user's plugin that is not built yet must not fall back to the host's plugin of the same name.
@@ -184,6 +184,7 @@ pub(super) fn load(path: &Path, nodes: usize) -> Result<Plugin> {
 /// Compiles the bytes of a plugin for so many nodes.
 pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
     while_saying(&format!("compiling {}", path.display()), || load::plugin(path, wasm, nodes))
+        .map_err(|error| program::suggest_flag(error, path))
 }
 
 /// The user's places, and then those above the host's executable.

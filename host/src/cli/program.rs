@@ -83,3 +83,12 @@ pub(super) fn refuse_as_plugin(path: &Path) -> Result<()> {
     }
     Ok(())
 }
+
+/// Adds a pointer to `--program` to the error of a file that did not load as a plugin, if it may be a WASI command.
+pub(super) fn suggest_flag(error: anyhow::Error, path: &Path) -> anyhow::Error {
+    if program::is_program(path) {
+        anyhow!("{error:#}; pass a WASI command to --program instead")
+    } else {
+        error
+    }
+}

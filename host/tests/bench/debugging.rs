@@ -109,14 +109,14 @@ fn whatever_is_changed_is_where_the_runs_part() {
         ("reseed 7", "branch 7: "),
     ];
     let said: String =
-        what_if.iter().map(|(said, _)| format!("branch 0\ngo 1.4\nrun message raft\n{said}\n")).collect();
+        what_if.iter().map(|(said, _)| format!("branch 0\ngo 1.35\nrun message raft\n{said}\n")).collect();
     let answers = answers(&scenario("lin-kv-forgets.json"), &said);
     for ((said, expected), told) in what_if.iter().zip(answers.iter().skip(3).step_by(4)) {
         assert!(told.contains(expected), "{expected}: {told}");
         let (_, at) =
             told.split_once("the first difference is at ").unwrap_or_else(|| panic!("{said}: {told}"));
         let at: f64 = at.split(' ').next().and_then(|at| at.parse().ok()).expect("a time");
-        assert!(at >= 1.4, "{told}");
+        assert!(at >= 1.35, "{told}");
     }
 }
 
@@ -154,7 +154,7 @@ fn a_run_that_cannot_be_debugged_is_refused_in_a_line() {
     for (run, complaint) in [
         (empty.path(), "holds no schedule.json"),
         (&gone, "no plugin gone"),
-        (&native, "only plugins can be debugged"),
+        (&native, "native processes cannot be debugged"),
     ] {
         let output = say(run, "");
         let told = String::from_utf8(output.stderr).expect("it is text");

@@ -101,7 +101,7 @@ fn what_is_no_program_is_called_what_it_is() {
     refused(&run(&std::env::temp_dir()), &["it is a directory; name the program in it"]);
     refused(&run(Path::new("/dev/null")), &["it is not a regular file"]);
     refused(&program(b"", 0o755), &["it is empty"]);
-    refused(&program(b"\0asm\x0d\0\x01\0", 0o755), &["it is WebAssembly; --plugin runs it"]);
+    refused(&program(b"\0asm\x0d\0\x01\0", 0o755), &["it is WebAssembly", "--program", "--plugin"]);
 }
 
 #[cfg(target_os = "linux")]

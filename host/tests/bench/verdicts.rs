@@ -67,13 +67,13 @@ fn a_run_without_operations_cannot_be_judged() {
 fn bad_arguments_are_told_in_one_line_with_their_own_status() {
     for (words, expected) in [
         ("-w echo --plugin nowhere", "no plugin nowhere; "),
-        ("-w echo", "Say --plugin NAME for a plugin, or --bin FILE"),
+        ("-w echo", "--plugin NAME for a plugin, or --bin FILE"),
         ("-w lin-kv --plugin echo --concurrency 3", "concurrency"),
         ("-w echo --plugin echo --nodes a,b,a", "there are two nodes a"),
         ("-w echo --plugin echo --nodes n1,carl", "names that begin with c belong to clients"),
         ("-w echo --plugin echo --nodes lin-kv", "lin-kv is a service"),
         ("-w echo --bin /nonexistent", "cannot find /nonexistent"),
-        ("-w echo --plugin echo --real-time --nemesis skew", "--nemesis skew needs a plugin in virtual time"),
+        ("-w echo --plugin echo --real-time --nemesis skew", "--nemesis skew needs virtual time"),
         ("-w txn-list-append --plugin echo --consistency-models strict", "strict"),
     ] {
         let run = test(words);

@@ -108,9 +108,21 @@ pub fn is_program(path: &Path) -> bool {
         Some(Kind::Rust) => rust::has_binaries(&path),
         Some(Kind::Python) => python::is_program(&path),
         Some(Kind::JavaScript) => javascript::is_program(&path),
-        Some(Kind::Wasm) => start_of(&path) == b"\0asm\x01\0\0\0",
+        Some(Kind::Wasm) => fs::read(&path).is_ok_and(|wasm| is_command(&wasm)),
         None => false,
     }
+}
+
+/// Whether these bytes are a core module that exports `_start`.
+fn is_command(wasm: &[u8]) -> bool {
+    let mut payloads = wasmparser::Parser::new(0).parse_all(wasm).map_while(Result::ok);
+    wasmparser::Parser::is_core_wasm(wasm)
+        && payloads.any(|payload| match payload {
+            wasmparser::Payload::ExportSection(exports) => {
+                exports.into_iter().map_while(Result::ok).any(|export| export.name == "_start")
+            }
+            _ => false,
+        })
 }
 
 /// The directory that holds the program and the local packages that it may import.
