@@ -150,11 +150,7 @@ impl Log {
         let prefix = log_prefix(node, level, origin);
         let mut stderr = io::stderr().lock();
         for line in text.lines() {
-            // A guest's log is limited before it is escaped, and escapes could make it six times as long.
-            let shown = crate::protocol::printable(line);
-            let end = shown.floor_char_boundary(2 * line.len() + 256);
-            let cut = if end < shown.len() { "…" } else { "" };
-            let _ = writeln!(stderr, "{prefix}{}{cut}", &shown[..end]);
+            let _ = writeln!(stderr, "{prefix}{}", crate::protocol::printable(line));
         }
     }
 }

@@ -158,7 +158,8 @@ impl<E: Environment> Surroundings for Core<E> {
         if self.event_log_bytes > MAX_EVENT_LOG {
             return;
         }
-        self.event_log_bytes += text.len() + 1;
+        // Drivers escape control characters, which makes a line up to six times as long.
+        self.event_log_bytes += crate::protocol::printable(text).len() + 1;
         self.log_line(level, origin, text);
         if self.event_log_bytes > MAX_EVENT_LOG {
             self.log_line(
