@@ -140,7 +140,7 @@ pub(super) fn build_with(source: &Path, probes: Option<&mut Probes>) -> Result<M
     let cache = BuildDirectory::open(&if probes.is_some() { root.join("coverage") } else { root.clone() })?;
     let mirror = Mirror::of(root, &cache.path)?;
     let project = Project { root: mirror.path(root), output: cache.path.join("target"), selection };
-    add_target(&project.root, TARGET).map_err(anyhow::Error::msg)?;
+    ensure_target(&project.root)?;
     let mut command = project.build_command()?;
     if let Some(probes) = probes {
         let mut build = coverage::rust::Build::new(&cache.path, TARGET, probes);
@@ -163,6 +163,12 @@ pub(super) fn build_with(source: &Path, probes: Option<&mut Probes>) -> Result<M
         format!("the simulated build uses tokio 1.{used}, because 1.{locked} does not run on WASI; your Cargo.lock is unchanged")
     });
     Ok(Module { wasm, native, notes: Vec::from_iter(note) })
+}
+
+/// Adds the target if it is missing. Two rustup processes must not install it at once.
+fn ensure_target(directory: &Path) -> Result<()> {
+    let _lock = BuildDirectory::open(Path::new(TARGET))?;
+    add_target(directory, TARGET).map_err(anyhow::Error::msg)
 }
 
 /// One executable of a mirrored workspace.
@@ -228,7 +234,7 @@ fn build_file(source: &Path, probes: Option<&mut Probes>) -> Result<Module> {
         files.into_iter().filter(|file| has_main(file)).map(|file| (file.clone(), file)).collect(),
     )?;
     let (directory, cache) = (directory_of(&file), BuildDirectory::open(&file)?);
-    add_target(directory, TARGET).map_err(anyhow::Error::msg)?;
+    ensure_target(directory)?;
     let relative = Path::new(".").join(file.file_name().unwrap_or_default());
     let rustc = |input: &Path, output: &Path| {
         let mut command = Command::new("rustc");
