@@ -17,7 +17,7 @@ const calls = new Map();
 
 const EngineDate = Date;
 
-/** What stands in for `Date` during the build. */
+/** The replacement for `Date` during the build. */
 let WatchedDate = Date;
 
 /**

@@ -185,7 +185,7 @@ fn oddities(recording: &Recording) -> Vec<(u64, String)> {
             (_, None) => {}
         }
     }
-    // The pause itself is told, and explains every message that waited for its end.
+    // The timeline shows the pause, which explains every message that waited for its end.
     let has_waited = |message: MessageId, letter: &Letter| {
         let mut pauses = recording.faults.iter().filter(|fault| fault.family == Fault::Pause.as_str());
         pauses.any(|pause| {

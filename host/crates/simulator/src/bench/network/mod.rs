@@ -204,7 +204,7 @@ impl Network {
     }
 
     /// Removes the flaws that the options give the network for the whole run.
-    pub(in crate::bench) fn mend(&mut self) {
+    pub(in crate::bench) fn clear_permanent_faults(&mut self) {
         self.cut_for_good = Links::none(self.nodes.len());
         self.slow_for_good = Links::none(self.nodes.len());
         (self.options.loss, self.loss) = (Probability::NEVER, Probability::NEVER);

@@ -151,7 +151,7 @@ impl Loop<'_> {
 
     fn recover(&mut self, check: &mut Check, lasting: &[Action]) -> Result<(), Failure> {
         let scope = self.test.liveness.scope;
-        self.world.network.mend();
+        self.world.network.clear_permanent_faults();
         if scope == Some(Scope::Majority) {
             self.probe_majority(check, lasting)?;
         }

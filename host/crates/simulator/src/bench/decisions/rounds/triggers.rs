@@ -1,4 +1,4 @@
-//! What ends a round: a timer, or something that a node does. Messages are told apart by their shape alone.
+//! The triggers that end a round: a timer, or an action of a node. Messages are classified only by their shape.
 
 use rand::RngExt;
 use rustc_hash::FxHashMap;
