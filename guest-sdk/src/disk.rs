@@ -66,7 +66,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::error::{Error, ErrorCode};
-use crate::host::{Change, DiskError};
+use crate::host::{Change, DiskError, Entry};
 use crate::json::nesting;
 use crate::runtime::Runtime;
 
@@ -106,9 +106,13 @@ impl Disk {
         &self,
         prefix: impl AsRef<[u8]>,
     ) -> Result<Vec<(Vec<u8>, T)>, DiskError> {
+        self.scan_bytes(prefix)?.into_iter().map(|(key, value)| Ok((key, from_bytes(&value)?))).collect()
+    }
+
+    /// Reads all keys with this prefix, in order, with their values as bytes.
+    pub fn scan_bytes(&self, prefix: impl AsRef<[u8]>) -> Result<Vec<Entry>, DiskError> {
         let prefix = prefix.as_ref();
-        let entries = self.runtime.host.disk_scan(prefix, end_of(prefix).as_deref(), u32::MAX)?;
-        entries.into_iter().map(|(key, value)| Ok((key, from_bytes(&value)?))).collect()
+        self.runtime.host.disk_scan(prefix, end_of(prefix).as_deref(), u32::MAX)
     }
 
     /// Sets the value of a key.
@@ -158,6 +162,11 @@ impl Batch {
         self.changes.push((key.as_ref().to_vec(), Some(to_bytes(value))));
     }
 
+    /// Sets a key to bytes. Unlike [`Disk::write_bytes`], a crash cannot tear the value.
+    pub fn write_bytes(&mut self, key: impl AsRef<[u8]>, value: Vec<u8>) {
+        self.changes.push((key.as_ref().to_vec(), Some(value)));
+    }
+
     /// Removes a key, if it is there.
     pub fn remove(&mut self, key: impl AsRef<[u8]>) {
         self.changes.push((key.as_ref().to_vec(), None));
@@ -174,7 +183,7 @@ impl Batch {
     }
 }
 
-fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
+pub(crate) fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     let mut bytes = serde_json::to_vec(value)
         .unwrap_or_else(|error| panic!("a value that cannot be written as JSON: {error}"));
     // A batch holds many of these, and growth may have doubled each.
@@ -182,7 +191,7 @@ fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     bytes
 }
 
-fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DiskError> {
+pub(crate) fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DiskError> {
     let text = str::from_utf8(bytes).map_err(|error| DiskError::Unexpected(error.to_string()))?;
     nesting::from_stored(text).map_err(|error| DiskError::Unexpected(error.to_string()))
 }

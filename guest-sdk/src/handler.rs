@@ -22,7 +22,14 @@ pub trait Handler: Sized + Send + 'static {
     /// Makes the state when the node starts. An error ends the node, with its text as the reason.
     fn init(context: &Context) -> Result<Self>;
 
-    /// Starts what the node does on its own, with [`Node::spawn`]. Called once, right after [`init`](Self::init).
+    /// Recovers the state from the disk, between [`init`](Self::init) and [`start`](Self::start). An error ends the node,
+    /// as one from `init` does. A node that [takes over](crate::Migrate) a running node's state skips this step.
+    fn open(node: &Node<Self>) -> Result<()> {
+        let _ = node;
+        Ok(())
+    }
+
+    /// Starts what the node does on its own, with [`Node::spawn`]. Called once, after [`open`](Self::open).
     fn start(node: &Node<Self>) {
         let _ = node;
     }

@@ -21,7 +21,10 @@ impl<S: Handler> Instance<S> {
     /// Starts a node.
     pub fn start(host: impl Host, context: Context) -> Result<Self> {
         let state = S::init(&context)?;
-        Ok(Instance::begin(Runtime::new(host, context), state, S::start))
+        let instance = Instance { node: Node::new(Runtime::new(host, context), state) };
+        let node = &instance.node;
+        instance.enter().start(|| S::open(node).map(|()| S::start(node)))?;
+        Ok(instance)
     }
 
     /// Starts a node with the state of its predecessor.
@@ -31,7 +34,12 @@ impl<S: Handler> Instance<S> {
     {
         let runtime = Runtime::new(host, context);
         let state = migrate::load(&runtime, saved)?;
-        Ok(Instance::begin(runtime, state, S::resume))
+        let instance = Instance { node: Node::new(runtime, state) };
+        instance.enter().start(|| {
+            S::resume(&instance.node);
+            Ok(())
+        })?;
+        Ok(instance)
     }
 
     /// The state for a successor, or nothing while the node is not at rest.
@@ -53,10 +61,11 @@ impl<S: Handler> Instance<S> {
         inspect::picture(&*self.node.state(), &self.node.runtime().context)
     }
 
-    fn begin(runtime: Arc<Runtime>, state: S, start: fn(&Node<S>)) -> Self {
-        let node = Node::new(runtime, state);
-        node.runtime().start(|| start(&node));
-        Instance { node }
+    /// Begins an event.
+    fn enter(&self) -> &Arc<Runtime> {
+        #[cfg(any(feature = "log", feature = "tracing"))]
+        crate::adapter::logging::enter(self.node.runtime());
+        self.node.runtime()
     }
 
     /// The node.
@@ -66,7 +75,7 @@ impl<S: Handler> Instance<S> {
 
     /// Handles a message, as far as it goes before it waits.
     pub fn on_message(&self, message: Incoming) {
-        let runtime = self.node.runtime();
+        let runtime = self.enter();
         let request = from_body::<S::Request>(&message.body).or_else(|error| {
             if self.node.index_of(&message.src).is_some() {
                 from_peer_body(&message.body)
@@ -82,21 +91,21 @@ impl<S: Handler> Instance<S> {
 
     /// Takes the outcome of a call.
     pub fn on_reply(&self, call: CallId, outcome: Outcome) {
-        self.node.runtime().reset_output();
+        self.enter().reset_output();
         self.node.runtime().calls.deliver(call, outcome);
         self.node.runtime().executor.run();
     }
 
     /// Takes note that a timer has fired.
     pub fn on_timer(&self, timer: TimerId) {
-        self.node.runtime().reset_output();
+        self.enter().reset_output();
         self.node.runtime().timers.deliver(timer, ());
         self.node.runtime().executor.run();
     }
 
     /// Takes note that a client has given up.
     pub fn on_expired(&self, request: RequestId) {
-        self.node.runtime().expire(request);
+        self.enter().expire(request);
         S::expired(&self.node, request);
         self.node.runtime().executor.run();
     }

@@ -139,10 +139,12 @@
 //   node
 //   handler
 //   inspect, migrate
-//   instance
+//   instance, adapter
 //   testing, wasm
 //   round_trip
 //   workload, which knows nothing of nodes
+#[cfg(feature = "adapter")]
+pub mod adapter;
 #[cfg(any(all(target_arch = "wasm32", feature = "allocator"), test))]
 mod allocator;
 pub mod assert;

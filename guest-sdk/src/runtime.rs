@@ -54,6 +54,9 @@ pub(crate) struct Runtime {
     buffer: Mutex<Vec<u8>>,
     /// Bytes written since the last timer or call outcome. Messages do not reset it: several can arrive in one event.
     output_bytes: AtomicU64,
+    /// The lowest level of library output to log. Unset while that output is discarded.
+    #[cfg(any(feature = "log", feature = "tracing"))]
+    pub(crate) library_log_level: std::sync::OnceLock<Level>,
 }
 
 impl Runtime {
@@ -68,15 +71,18 @@ impl Runtime {
             expired_until: AtomicU64::new(0),
             buffer: Mutex::default(),
             output_bytes: AtomicU64::new(0),
+            #[cfg(any(feature = "log", feature = "tracing"))]
+            library_log_level: std::sync::OnceLock::new(),
         })
     }
 
     /// Starts what the node does by itself: tasks spawned meanwhile are residents.
-    pub(crate) fn start(&self, start: impl FnOnce()) {
+    pub(crate) fn start(&self, start: impl FnOnce() -> Result<()>) -> Result<()> {
         self.is_starting.store(true, Ordering::Relaxed);
-        start();
+        start()?;
         self.is_starting.store(false, Ordering::Relaxed);
         self.executor.run();
+        Ok(())
     }
 
     /// Adds a task, a resident if the node is just starting.

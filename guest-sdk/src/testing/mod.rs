@@ -15,6 +15,7 @@ mod disk;
 mod faults;
 mod network;
 mod observation;
+mod operator;
 mod services;
 mod sim_host;
 mod simulation;
@@ -329,6 +330,8 @@ impl<S: Handler> Cluster<S> {
         let incarnation = self.member(name).incarnation;
         for effect in self.member(name).host.take_effects() {
             match effect {
+                // A declaration is for the host, and never reaches the network.
+                Effect::Send { dest, .. } if dest == "operator" => {}
                 Effect::Send { dest, body } => self.post(name, &dest, None, body),
                 Effect::Answer { to, outcome } => self.post_answer(name, to, outcome),
                 Effect::Call { id: call, operation, timeout } => {
