@@ -63,6 +63,10 @@ impl Arguments {
         };
         let mut test = self.spec.test(workload, seed)?;
         test.inspection.remembers |= self.inspect;
+        if !is_real && self.program.is_none() {
+            let nodes = test.options.nodes.len();
+            self.spec.load_versions(&mut test, |name| plugin::load(&plugin::find(name)?, nodes))?;
+        }
         Ok(test)
     }
 
@@ -90,6 +94,10 @@ impl Arguments {
                 "--nemesis {fault} needs servers that the bench has started, without --nats"
             );
         }
+        ensure!(
+            self.spec.actions.is_empty() && self.spec.links == Default::default(),
+            "--actions and --links need the simulator's network; remove --on nats"
+        );
         let always = [self.spec.loss, self.spec.duplicate, self.spec.slow_links, self.spec.one_way_cuts];
         let is_plain = self.spec.latency == 0 && always.iter().all(|probability| probability.get() == 0.0);
         ensure!(is_plain, "--latency, --loss and the like need the bench's own network, without --on nats");

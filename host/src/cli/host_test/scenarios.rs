@@ -278,6 +278,9 @@ fn tell_idle(scenario: &Scenario, test: &Test, outcome: &Outcome) {
             Entry::Fault(Episode { action: Action::Swap(_), .. }) => {
                 ": there is no plugin to swap for; `--nemesis swap=FILE` in `test` names it"
             }
+            Entry::Fault(Episode { action: Action::Upgrade(_) | Action::Rollback(_), .. }) => {
+                ": there is no second plugin; add `--nemesis upgrade=FILE` to `test`"
+            }
             Entry::Crash { .. } => {
                 ", or not all that it says: no such crash had so many writes that were not synced"
             }

@@ -6,6 +6,8 @@ use std::collections::BTreeMap;
 use super::recording::Recording;
 use crate::bench::journal::{Happening, MessageId};
 use crate::bench::nemesis::{Fault, Span};
+use crate::bench::network::NETWORK;
+use crate::bench::operator::OPERATOR;
 use crate::checker::verdict::seconds;
 use crate::history::{Kind, Op, Process, Value};
 use crate::protocol::excerpt;
@@ -140,6 +142,13 @@ fn told(fault: &Span) -> Option<String> {
         "swap" | "finish-swap" => {
             return Some(format!("At {from} {nodes} {are} swapped for another version."));
         }
+        "operator" => {
+            let effect = Value::from_json(&fault.effect).ok()?;
+            let action = effect.as_map()?.iter().next()?.1.as_str()?;
+            return Some(format!("At {from} the operator requests `{action}` for {nodes}."));
+        }
+        "upgrade" => return Some(format!("At {from} {nodes} {are} restarted with the upgraded plugin.")),
+        "rollback" => return Some(format!("At {from} {nodes} {are} restarted with the original plugin.")),
         "slow-disk" => format!("{nodes} {are} slow to sync to the disk"),
         "pause" => format!("{nodes} {are} paused"),
         "kill-server" => format!("the NATS servers of {nodes} are down"),
@@ -172,7 +181,7 @@ fn oddities(recording: &Recording) -> Vec<(u64, String)> {
     for moment in messages.moments() {
         let (src, dest) = (messages.src(moment.message), messages.dest(moment.message));
         let Some(time_ns) = moment.time_ns.checked_sub(recording.about.load_began_ns) else { continue };
-        if is_client(src) || is_client(dest) {
+        if is_client(src) || is_client(dest) || [OPERATOR, NETWORK].contains(&src) {
             continue;
         }
         match (moment.happening, letters.get_mut(&moment.message)) {

@@ -30,7 +30,7 @@ use self::batch::Batch;
 use self::calls::Due;
 use self::core::Core;
 pub use self::dropped::{DropCause, DroppedReply};
-pub use self::environment::{Environment, Timeouts, log_prefix};
+pub use self::environment::{Environment, OPERATOR, Timeouts, is_declaration, log_prefix};
 use self::holding::Holding;
 use self::inbox::{Inbox, Waiting};
 use self::init::{Init, held_once, with_context};
@@ -368,6 +368,13 @@ impl<E: Environment> Node<E> {
                 Level::Warn,
                 "messages to other nodes are dropped: too many are waiting for the cluster to come up",
             );
+        }
+    }
+
+    /// Starts the timers and sends the held messages, as the first message after `init` would.
+    pub fn start_timers(&mut self, now_ns: u64) {
+        if matches!(self.phase, Phase::Holding(_)) {
+            self.end_holding(now_ns);
         }
     }
 

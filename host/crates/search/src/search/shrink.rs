@@ -410,9 +410,10 @@ impl<'a> Shrinker<'a> {
             return false;
         }
         let letters = self.counted.letters(&self.best);
+        let is_plugin = matches!(self.trial.subject, Subject::Plugin { .. });
         let variant = |nth: usize| {
             let rng = &mut Seed(entries as u64).stream("variant", nth as u64);
-            let (variant, letters) = self.best.variant(&letters, rng)?;
+            let (variant, letters) = self.best.variant(&letters, is_plugin, rng)?;
             self.shown_aiming(&variant, &letters)
         };
         let variants = (0..entries * VARIANTS_PER_ENTRY).into_par_iter().by_uniform_blocks(64);

@@ -141,6 +141,7 @@ impl Trial {
                 let mut setup = setup.clone();
                 setup.settings.extend_from_slice(&test.variation.settings);
                 let cluster = SimulatedCluster::new(plugin, nodes, setup, test.seed);
+                let cluster = cluster.with_versions(&test.variation.versions, &test.options.nodes);
                 Box::new(cluster.with_successor(successor.as_deref()))
             }
             Subject::Program(program) => processes::cluster(program, &test.options.nodes),

@@ -133,6 +133,12 @@ pub trait Cluster {
     /// What a node had written before this call lasts.
     fn synced(&mut self, _node: usize, _now_ns: u64, _call: u64) {}
 
+    /// Starts the timers of a plugin that still waits for its first message.
+    fn start_timers(&mut self, _node: usize, _now_ns: u64) {}
+
+    /// Selects the plugin for a node's next start: the upgrade, or the one that it began with.
+    fn choose_version(&mut self, _node: usize, _is_upgraded: bool) {}
+
     /// A node's disk, if the bench has it.
     fn disk(&mut self, _node: usize) -> Option<&mut SimulatedDisk> {
         None

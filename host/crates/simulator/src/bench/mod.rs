@@ -15,6 +15,7 @@ pub mod log;
 pub mod nemesis;
 pub mod network;
 pub mod offence;
+pub mod operator;
 pub mod programs;
 pub mod random;
 pub mod readiness;
@@ -25,6 +26,7 @@ mod scheduler;
 pub mod simulated;
 pub mod stdio;
 pub mod strategies;
+pub mod versions;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;
@@ -51,6 +53,7 @@ use self::log::Log;
 use self::nemesis::{Episode, Faults};
 use self::network::Latency;
 use self::offence::Offence;
+use self::operator::Declaration;
 use self::random::Seed;
 use self::schedule::{Entry, Operation, Scripted};
 use self::strategies::{Strategies, Variation};
@@ -214,6 +217,8 @@ pub struct Run {
     pub aborted: Option<Aborted>,
     /// What the liveness check observed, if there was one.
     pub recovery: Option<Recovery>,
+    /// The operator actions and settings that the nodes declared.
+    pub declaration: Declaration,
 }
 
 impl Run {

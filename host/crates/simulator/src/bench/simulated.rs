@@ -10,9 +10,10 @@ use super::inspection::assertions::Said;
 use super::log::{Line, Log};
 use super::nemesis::Skew;
 use super::random::{Seed, Stream};
+use super::versions::Versions;
 use crate::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use crate::node::disk::{Disk, DiskLimits};
-use crate::node::{DroppedReply, Environment, Node, Otherwise, Timeouts};
+use crate::node::{DroppedReply, Environment, Node, OPERATOR, Otherwise, Timeouts};
 use crate::protocol::{Envelope, quote};
 
 /// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
@@ -38,6 +39,8 @@ pub struct Simulated {
     disk: SimulatedDisk,
     /// What the plugin has said of assertions and nobody has taken yet.
     said: Vec<Said>,
+    /// The bodies of `declare` messages that the run has not taken yet.
+    declarations: Vec<String>,
 }
 
 impl Environment for Simulated {
@@ -76,6 +79,10 @@ impl Environment for Simulated {
     fn assert(&mut self, _node: &str, assertion: &Assertion<'_>) {
         self.said.push(assertion.into());
     }
+
+    fn declare(&mut self, body: &str) {
+        self.declarations.push(body.to_owned());
+    }
 }
 
 /// Last lines of a node's log that are told when it does not become ready.
@@ -103,6 +110,10 @@ pub struct SimulatedCluster<'p> {
     plugin: &'p Plugin,
     /// For which plugin nodes are swapped.
     successor: Option<&'p Plugin>,
+    /// The plugin of each node that does not start with `plugin`. Empty if there is none.
+    initial: Vec<Option<&'p Plugin>>,
+    /// The plugin that an upgrade installs.
+    upgrade: Option<&'p Plugin>,
     setup: Setup,
     seed: Seed,
     nodes: Vec<Slot>,
@@ -123,6 +134,8 @@ struct Slot {
     disk: SimulatedDisk,
     /// Whether the successor has taken over. Then the next start is its own.
     runs_successor: bool,
+    /// Whether it starts with the upgrade.
+    is_upgraded: bool,
     /// The outcome of a swap that has not been told.
     swap: Option<Result<String, String>>,
 }
@@ -143,7 +156,7 @@ impl Slot {
 
 impl Simulated {
     fn has_nothing_to_say(&self) -> bool {
-        self.said.is_empty() && self.disk.asked.is_empty()
+        self.said.is_empty() && self.declarations.is_empty() && self.disk.asked.is_empty()
     }
 }
 
@@ -152,12 +165,31 @@ impl<'p> SimulatedCluster<'p> {
     pub fn new(plugin: &'p Plugin, count: usize, setup: Setup, seed: Seed) -> Self {
         let slot = |_| Slot { disk: SimulatedDisk::new(setup.disk), ..Slot::default() };
         let nodes = (0..count).map(slot).collect();
-        SimulatedCluster { plugin, successor: None, setup, seed, nodes, busy: Vec::new() }
+        SimulatedCluster {
+            plugin,
+            successor: None,
+            initial: Vec::new(),
+            upgrade: None,
+            setup,
+            seed,
+            nodes,
+            busy: Vec::new(),
+        }
     }
 
     /// The same, with the plugin for which nodes can be swapped.
     pub fn with_successor(self, successor: Option<&'p Plugin>) -> Self {
         SimulatedCluster { successor, ..self }
+    }
+
+    /// The same, with other plugins for some of the nodes, which have these `names`.
+    pub fn with_versions(self, versions: &'p Versions, names: &[String]) -> Self {
+        let initial = names.iter().map(|name| versions.initial_of(name)).collect();
+        SimulatedCluster {
+            initial,
+            upgrade: versions.upgrade.as_ref().map(|version| &version.plugin),
+            ..self
+        }
     }
 
     /// Runs one event of a node that lives.
@@ -199,6 +231,7 @@ impl Cluster for SimulatedCluster<'_> {
             log: std::mem::take(&mut slot.log),
             disk: std::mem::take(&mut slot.disk),
             said: Vec::new(),
+            declarations: Vec::new(),
         };
         let mut timeouts = self.setup.timeouts;
         if slot.starts > 0 {
@@ -209,8 +242,10 @@ impl Cluster for SimulatedCluster<'_> {
         slot.death = None;
         slot.trap_cause = None;
         let successor = self.successor.filter(|_| slot.runs_successor);
+        let upgrade = self.upgrade.filter(|_| slot.is_upgraded);
+        let initial = self.initial.get(node).copied().flatten();
         match Node::new(
-            successor.unwrap_or(self.plugin),
+            successor.or(upgrade).or(initial).unwrap_or(self.plugin),
             environment,
             self.setup.limits,
             timeouts,
@@ -277,6 +312,9 @@ impl Cluster for SimulatedCluster<'_> {
                     take(node, Output::Message { src: &src, dest, body });
                 }
                 running.outbox().clear();
+                for body in std::mem::take(&mut running.environment().declarations) {
+                    take(node, Output::Message { src: &src, dest: OPERATOR, body: &body });
+                }
                 for said in std::mem::take(&mut running.environment().said) {
                     take(node, Output::Assertion(said));
                 }
@@ -302,6 +340,17 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn synced(&mut self, node: usize, now_ns: u64, call: u64) {
         self.event(node, now_ns, |running| running.synced(now_ns, call));
+    }
+
+    fn start_timers(&mut self, node: usize, now_ns: u64) {
+        self.event(node, now_ns, |running| {
+            running.start_timers(now_ns);
+            Ok(())
+        });
+    }
+
+    fn choose_version(&mut self, node: usize, is_upgraded: bool) {
+        (self.nodes[node].is_upgraded, self.nodes[node].runs_successor) = (is_upgraded, false);
     }
 
     fn disk(&mut self, node: usize) -> Option<&mut SimulatedDisk> {

@@ -4,6 +4,9 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::network::LinkMode;
+use super::versions::Versions;
+
 /// A way to steer runs towards bugs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
@@ -99,6 +102,14 @@ pub struct Variation {
     pub slow_timers: Vec<(String, u32)>,
     /// Plugin settings in addition to those of every run.
     pub settings: Vec<(String, String)>,
+    /// Whether the timers of all nodes start with the load. Otherwise those of each node start with its first message.
+    pub starts_timers: bool,
+    /// The operator actions to generate.
+    pub actions: Vec<String>,
+    /// What the links between nodes guarantee.
+    pub links: LinkMode,
+    /// The plugins besides the main one.
+    pub versions: Versions,
 }
 
 impl Variation {

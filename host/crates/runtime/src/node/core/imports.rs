@@ -13,7 +13,7 @@ use crate::protocol::{Stamp, quote};
 use super::super::calls::{self, CallKind};
 use super::super::disk::Disk;
 use super::super::dropped::{DropCause, DroppedReply};
-use super::super::environment::Environment;
+use super::super::environment::{Environment, is_declaration};
 use super::Core;
 
 /// Bytes one event may send.
@@ -27,6 +27,11 @@ const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
 
 impl<E: Environment> Host for Core<E> {
     fn send(&mut self, dest: &str, body: &str) -> Result<()> {
+        if is_declaration(dest, body) {
+            self.must_act("sent a message")?;
+            self.environment.declare(body);
+            return Ok(());
+        }
         self.post_guest(dest, body, Stamp::None)
     }
 

@@ -1,16 +1,18 @@
-//! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies and the usual faults.
+//! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies, the usual faults,
+//! and the operator actions and settings that the plugin declares.
 
 use std::time::Duration;
 
 use anyhow::Result;
 
 use crate::bench::nemesis::Fault;
+use crate::bench::network::LinkMode;
 use crate::bench::random::Seed;
 use crate::bench::strategies::Strategies;
 use crate::bench::{Strict, Test};
-use crate::trial::Trial;
 use crate::trial::spec::{LivenessMode, TestSpec};
 use crate::trial::swarm::Parts;
+use crate::trial::{Subject, Trial};
 
 /// How long nodes are watched to learn whether they use their disk, in virtual time.
 const GLANCE: Duration = Duration::from_secs(5);
@@ -31,12 +33,38 @@ pub fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>
         spec.strategies.get_or_insert_with(Strategies::all);
     }
     let mut trial = build(spec)?;
-    if spec.nemesis.is_none() && (spec.swarm != Some(Parts::NONE) || spec.strategies.is_some()) {
+    if matches!(trial.subject, Subject::Plugin { .. }) {
+        (spec.start_timers, trial.test.variation.starts_timers) = (true, true);
+    }
+    let is_varied = spec.swarm != Some(Parts::NONE) || spec.strategies.is_some();
+    if is_varied {
+        adopt_declaration(spec, &mut trial)?;
+    }
+    if spec.nemesis.is_none() && is_varied {
         let with_disk = remembers(&trial).then_some(USUAL_WITH_DISK).into_iter().flatten();
-        trial.test.faults = USUAL.into_iter().chain(with_disk).collect();
+        let is_possible = |fault: &Fault| *fault != Fault::Duplicate || spec.links == LinkMode::Unordered;
+        trial.test.faults = USUAL.into_iter().chain(with_disk).filter(is_possible).collect();
         spec.nemesis = Some(trial.test.faults.clone());
     }
     Ok(trial)
+}
+
+/// Adds the operator actions and settings that nodes declare when they start, unless flags have chosen them.
+fn adopt_declaration(spec: &mut TestSpec, trial: &mut Trial) -> Result<()> {
+    let test = Test { time_limit_ns: 1, seed: Seed(1), liveness: Default::default(), ..trial.test.clone() };
+    let declaration = trial.run_as(&test, &mut |_| {}).run.declaration;
+    if spec.actions.is_empty() {
+        spec.actions.clone_from(&declaration.actions);
+        trial.test.variation.actions = declaration.actions;
+    }
+    let takes_settings = matches!(trial.subject, Subject::Plugin { .. });
+    for (key, values) in declaration.settings.into_iter().filter(|_| takes_settings) {
+        if !spec.settings.iter().chain(&spec.vary).any(|(other, _)| *other == key) {
+            spec.vary.push((key, values.join(",")));
+        }
+    }
+    trial.test.strategies = spec.strategies()?;
+    Ok(())
 }
 
 /// Whether nodes write to their disk, as a short run without faults shows.

@@ -23,12 +23,15 @@ impl Candidate {
     pub(super) fn variant(
         &self,
         letters: &[Option<Letter>],
+        can_start_timers: bool,
         rng: &mut Stream,
     ) -> Option<(Candidate, Vec<Option<Letter>>)> {
-        if rng.random_ratio(1, 4) {
-            return self.without_prelude(letters, rng);
-        }
         let (mut variant, mut letters) = (self.clone(), letters.to_vec());
+        // Operations that only start the timers are then not needed.
+        variant.test.variation.starts_timers |= can_start_timers && rng.random();
+        if rng.random_ratio(1, 4) {
+            return variant.without_prelude(&letters, rng);
+        }
         for _ in 0..rng.random_range(1..=2) {
             let place = rng.random_range(0..variant.entries.len());
             letters.remove(place);
@@ -81,8 +84,9 @@ impl Candidate {
         let nodes = self.test.options.nodes.len();
         let pair = [(); 2].map(|()| rng.random_range(0..nodes));
 
-        // The first operation stays, because nodes wait for one before they start.
+        // The first operation stays if nodes wait for one before they start.
         let first = timed.iter().position(|(_, entry, _)| matches!(entry, Entry::Operation(_)));
+        let first = first.filter(|_| !self.test.variation.starts_timers);
         let kept = timed
             .into_iter()
             .enumerate()

@@ -174,9 +174,12 @@ impl Simulation {
             }
             Err(unknown) => return Err(anyhow!("{unknown}; name a workload component by its path")),
         };
-        let test = spec.test(workload, seed)?;
-        let compile =
-            |path: &Path, wasm: &[u8]| load::plugin(path, wasm, test.options.nodes.len()).map(Box::new);
+        let mut test = spec.test(workload, seed)?;
+        let nodes = test.options.nodes.len();
+        spec.load_versions(&mut test, |name| {
+            load::plugin(name.as_ref(), &load::read(name.as_ref())?, nodes)
+        })?;
+        let compile = |path: &Path, wasm: &[u8]| load::plugin(path, wasm, nodes).map(Box::new);
         let wasm = load::read(&self.plugin)?;
         let subject = Subject::Plugin {
             name: PluginName { name: self.plugin_name(), hash: Some(blake3::hash(&wasm).to_string()) },

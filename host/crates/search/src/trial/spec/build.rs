@@ -11,7 +11,8 @@ use crate::bench::Test;
 use crate::bench::inspection::condition::Condition;
 use crate::bench::inspection::{Inspection, Invariant};
 use crate::bench::liveness::{Liveness, Scope};
-use crate::bench::network::{self, Latency};
+use crate::bench::network::{self, Latency, LinkMode};
+use crate::bench::operator::{self, NO_ACTIONS};
 use crate::bench::random::Seed;
 use crate::bench::simulated::Setup;
 use crate::bench::strategies::{Strategies, Variation};
@@ -41,6 +42,10 @@ impl TestSpec {
                 name.name
             );
         }
+        ensure!(
+            !self.mixes_versions() || test.variation.versions != Default::default(),
+            "--node-plugin and --nemesis upgrade=FILE need --plugin and virtual time"
+        );
         let is_varied = self.strategies.is_some() || !self.vary.is_empty();
         let parts = self.swarm.or(is_varied.then_some(Parts::NONE));
         let swarm = parts.map(|parts| Swarm { parts, fixed: self.to_map().keys().cloned().collect() });
@@ -137,7 +142,7 @@ impl TestSpec {
         Ok(liveness)
     }
 
-    fn strategies(&self) -> Result<Strategies> {
+    pub(crate) fn strategies(&self) -> Result<Strategies> {
         let mut strategies = self.strategies.clone().unwrap_or_default();
         for (key, values) in &self.vary {
             let is_set = self.settings.iter().any(|(other, _)| other == key);
@@ -155,7 +160,16 @@ impl TestSpec {
                 nodes.join(", ")
             );
         }
+        ensure!(
+            self.links == LinkMode::Unordered || !self.head_of_line,
+            "--head-of-line models Maelstrom's unordered network; it cannot be used with --links"
+        );
         let mut variation = Variation::default();
+        if self.actions != [NO_ACTIONS] {
+            operator::check_actions(&self.actions).map_err(|reason| anyhow!("--actions: {reason}"))?;
+            variation.actions.clone_from(&self.actions);
+        }
+        (variation.links, variation.starts_timers) = (self.links, self.start_timers);
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{LivenessMode, OptionSet, Options, TestSpec};
+use crate::bench::network::LinkMode;
 use crate::workload;
 
 /// An option with a non-default value that has no effect.
@@ -34,7 +35,7 @@ impl TestSpec {
     /// The options that have no effect given the rest of the spec.
     pub fn ignored(&self) -> Vec<Ignored> {
         let mut ignored = self.ignored_by_workload();
-        if self.nemesis.is_none() {
+        if self.nemesis.is_none() && self.actions.is_empty() {
             ignored.extend(self.ignoring("without --nemesis", |spec, default| {
                 spec.nemesis_interval = default.nemesis_interval
             }));
@@ -45,6 +46,11 @@ impl TestSpec {
         if self.liveness.is_none_or(|mode| mode == LivenessMode::Off) && self.final_invariant.is_empty() {
             ignored.extend(self.ignoring("without --liveness or --final-invariant", |spec, default| {
                 spec.recovery_time = default.recovery_time
+            }));
+        }
+        if self.links != LinkMode::Unordered {
+            ignored.extend(self.ignoring("with ordered --links", |spec, default| {
+                (spec.duplicate, spec.keep_in_flight) = (default.duplicate, false)
             }));
         }
         if self.node_count.is_some() {

@@ -15,6 +15,7 @@ pub(super) mod stored;
 mod tests;
 pub mod toml_file;
 pub mod units;
+mod versions;
 
 pub use self::ignored::Ignored;
 pub use self::option_set::{OptionSet, Options, Schema};

@@ -16,7 +16,7 @@ use super::option_set::{OptionSet, Options, Schema};
 use super::units::{duration, duration_or_zero, milliseconds, seconds};
 use crate::bench::Strict;
 use crate::bench::nemesis::{Fault, Faults};
-use crate::bench::network::Distribution;
+use crate::bench::network::{Distribution, LinkMode};
 use crate::bench::random::Probability;
 use crate::bench::strategies::Strategies;
 use crate::checker::availability::Availability;
@@ -63,6 +63,15 @@ pub struct TestOptions {
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting, help_heading = "Cluster")]
     #[serde(rename = "set")]
     pub settings: Vec<(String, String)>,
+
+    /// Run this plugin on one node instead of --plugin, such as n2=v1.wasm. May be repeated.
+    #[arg(long, value_name = "NODE=PLUGIN", value_parser = node_plugin, help_heading = "Cluster")]
+    pub node_plugin: Vec<(String, String)>,
+
+    /// Start the timers of all nodes when the load starts. By default, a plugin's timers wait for its first message, as under
+    /// Maelstrom. Hunts always pass this flag.
+    #[arg(long, help_heading = "Cluster")]
+    pub start_timers: bool,
 
     /// An environment variable for the program of --program. May be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, help_heading = "Cluster")]
@@ -137,6 +146,12 @@ pub struct TestOptions {
     #[serde(with = "notation")]
     pub one_way_cuts: Probability,
 
+    /// What the links between nodes guarantee. `ordered` links behave like TCP: they never reorder or duplicate, and a fault or
+    /// a lost message drops everything until the nodes reconnect. `connections` also sends `disconnected` and `reconnected` to
+    /// both nodes.
+    #[arg(long, value_name = "MODE", default_value = "unordered", value_parser = links(), help_heading = "Network")]
+    pub links: LinkMode,
+
     /// Deliver as Maelstrom does: a message can be held up by another one to the same receiver that is due later.
     #[arg(long, help_heading = "Network")]
     pub head_of_line: bool,
@@ -167,6 +182,11 @@ pub struct TestOptions {
     #[arg(long, value_name = "F,F", help = faults(), help_heading = "Faults")]
     #[serde(with = "notation")]
     pub nemesis: Option<Faults>,
+
+    /// Operator actions to send to the nodes, comma separated: add-node, remove-node, transfer-leadership, compact, any other
+    /// that the nodes handle, or none. A hunt defaults to the actions that the plugin declares.
+    #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = "Faults")]
+    pub actions: Vec<String>,
 
     /// Mean seconds between nemesis operations.
     #[arg(long, allow_negative_numbers = true, value_name = "S", default_value = "10", value_parser = positive, help_heading = "Faults")]
@@ -322,6 +342,21 @@ fn choices(text: &str) -> Result<(String, String), String> {
         .ok_or_else(|| "must have the form KEY=V1,V2, such as batch-size=1,4,1000".to_owned())
 }
 
+fn node_plugin(text: &str) -> Result<(String, String), String> {
+    setting(text)
+        .ok()
+        .filter(|(node, plugin)| !node.is_empty() && !plugin.is_empty())
+        .ok_or_else(|| "must have the form NODE=PLUGIN, such as n2=v1.wasm".to_owned())
+}
+
+fn links() -> impl TypedValueParser<Value = LinkMode> {
+    PossibleValuesParser::new(["unordered", "ordered", "connections"]).map(|name| match &*name {
+        "ordered" => LinkMode::Ordered,
+        "connections" => LinkMode::Connections,
+        _ => LinkMode::Unordered,
+    })
+}
+
 fn slow_timers(text: &str) -> Result<(String, u32), String> {
     let parsed =
         text.rsplit_once('=').and_then(|(node, factor)| Some((node.to_owned(), factor.parse().ok()?)));
@@ -334,8 +369,8 @@ fn slow_timers(text: &str) -> Result<(String, u32), String> {
 fn faults() -> String {
     let known = Fault::ALL.map(Fault::as_str).join(", ");
     format!(
-        "Faults to inject, comma separated: {known}; and swap=FILE, to swap the plugin of one node after the other for \
-         FILE while they run"
+        "Faults to inject, comma separated: {known}. swap=FILE hot-swaps each node's plugin for FILE. upgrade=FILE restarts \
+         each node with FILE on the same disk, and rollback also restarts it with its first plugin"
     )
 }
 

@@ -17,6 +17,7 @@ impl TestOptions {
         self.slow_links = default.slow_links;
         self.one_way_cuts = default.one_way_cuts;
         self.nemesis_interval = default.nemesis_interval;
+        self.actions = default.actions;
     }
 
     pub(super) fn clear_node_names(&mut self) {
@@ -41,6 +42,8 @@ impl TestSpec {
             settings: [&self.settings[..], &test.variation.settings].concat(),
             keep_in_flight: test.variation.keeps_in_flight,
             slow_timers: test.variation.slow_timers.clone(),
+            start_timers: test.variation.starts_timers,
+            actions: test.variation.actions.clone(),
             sync_latency: test.sync_latency.mean_ms,
             rate: test.rate,
             time_limit: test.time_limit_ns as f64 / 1e9,
@@ -55,6 +58,7 @@ impl TestSpec {
         };
         options.clear_node_names();
         options.slow_timers.retain(|(node, _)| test.options.nodes.contains(node));
+        options.node_plugin.retain(|(node, _)| test.options.nodes.contains(node));
         if test.liveness.scope.is_some() {
             // Probes are generated with these.
             options.workload_flags = test.options.flags.clone();
@@ -66,7 +70,7 @@ impl TestSpec {
         }
         if test.script.is_some() {
             options.reset_random_choices(default);
-            // A schedule records when to swap, but not the plugin to swap in.
+            // A schedule records when to swap or upgrade, but not the new plugin.
             options.nemesis =
                 options.nemesis.take().and_then(|faults| non_empty(faults.such_that(|_| false)));
         }

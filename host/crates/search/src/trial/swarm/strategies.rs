@@ -7,7 +7,8 @@ use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of, seldom};
 use crate::bench::Test;
 use crate::bench::nemesis::Fault;
-use crate::bench::network::Distribution;
+use crate::bench::network::{Distribution, LinkMode};
+use crate::bench::operator::{ADD_NODE, REMOVE_NODE};
 use crate::bench::random::Stream;
 use crate::bench::strategies::Strategy;
 
@@ -69,8 +70,9 @@ impl Swarm {
         for (key, values) in &test.strategies.settings {
             test.variation.settings.extend(values.choose(rng).map(|value| (key.clone(), value.clone())));
         }
-        let can_restart =
-            test.strategies.contain(Strategy::Restarts) && test.all_faults().contain(Fault::Kill);
+        let can_restart = test.strategies.contain(Strategy::Restarts)
+            && test.all_faults().contain(Fault::Kill)
+            && test.variation.links == LinkMode::Unordered;
         test.variation.keeps_in_flight |= rng.random_ratio(3, 4) && can_restart;
         // Late timers are a kind of pause.
         let can_stall = test.strategies.contain(Strategy::Timers) && test.all_faults().contain(Fault::Pause);
@@ -78,5 +80,14 @@ impl Swarm {
             let node = test.options.nodes.choose(rng).expect("a cluster has nodes");
             test.variation.slow_timers.push((node.clone(), one_of(&[2, 3, 5], rng)));
         }
+        choose_actions(&mut test.variation.actions, rng);
     }
+}
+
+/// Keeps a random subset of the operator actions, so that frequent ones do not hide the others. One run in five has none.
+fn choose_actions(actions: &mut Vec<String>, rng: &mut Stream) {
+    let (has_any, has_membership) = (rng.random_ratio(4, 5), rng.random_ratio(2, 3));
+    let is_membership = |name: &str| name == ADD_NODE || name == REMOVE_NODE;
+    actions
+        .retain(|name| has_any && if is_membership(name) { has_membership } else { rng.random_ratio(2, 3) });
 }

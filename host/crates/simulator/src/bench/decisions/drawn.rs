@@ -9,7 +9,7 @@ use super::adversary::{Adversary, Load};
 use super::{Next, Odds, Passage};
 use crate::bench::Test;
 use crate::bench::disks::Kept;
-use crate::bench::nemesis::{Action, Nemesis};
+use crate::bench::nemesis::{Action, Nemesis, Operator};
 use crate::bench::network::{Latency, Links};
 use crate::bench::random::{Probability, Seed, Stream, uniform};
 use crate::services;
@@ -64,7 +64,8 @@ impl Streams {
 impl Drawn {
     pub fn new(test: &Test) -> Drawn {
         let nodes = test.options.nodes.len();
-        let nemesis = Nemesis::new(&test.faults, test.nemesis_interval_ns, nodes, test.seed);
+        let nemesis = Nemesis::new(&test.faults, test.nemesis_interval_ns, nodes, test.seed)
+            .with_operator(Operator::new(&test.variation.actions, &test.faults, nodes), test.seed);
         let adversary = Adversary::new(test.adversary.clone(), nodes, test.seed);
         Drawn { nemesis, adversary, streams: Streams::of(test.seed, nodes) }
     }

@@ -76,9 +76,8 @@ impl Decisions {
     pub fn new(test: &Test) -> Decisions {
         let nodes = test.options.nodes.len();
         let drawn = Drawn::new(test);
-        let has_successor = test.faults.successor().is_some();
         let script =
-            test.script.as_ref().map(|scripted| Script::new(&scripted.schedule, nodes, has_successor));
+            test.script.as_ref().map(|scripted| Script::new(&scripted.schedule, nodes, &test.faults));
         let fork = test.script.as_ref().and_then(|scripted| scripted.fork);
         let entries = test.script.iter().flat_map(|scripted| &scripted.schedule.entries);
         let healing =

@@ -17,7 +17,7 @@ use self::style::Style;
 pub(in crate::bench) use self::triggers::Sign;
 use self::triggers::{Cue, Listener, Trigger};
 use crate::bench::Test;
-use crate::bench::nemesis::{Action, Targets};
+use crate::bench::nemesis::{Action, Operator, Targets};
 use crate::bench::random::Stream;
 
 const NS_PER_MS: u64 = 1_000_000;
@@ -55,6 +55,13 @@ struct Round {
     traffic: Vec<u32>,
 }
 
+impl Round {
+    /// The node that has sent most messages.
+    fn busiest(&self) -> usize {
+        (0..self.traffic.len()).max_by_key(|node| self.traffic[*node]).expect("a cluster has nodes")
+    }
+}
+
 /// The planner of one run.
 #[derive(Debug)]
 pub(in crate::bench) struct Rounds {
@@ -62,6 +69,7 @@ pub(in crate::bench) struct Rounds {
     nodes: usize,
     style: Style,
     listener: Listener,
+    operator: Option<Operator>,
     round: Round,
     /// New steps, each with its time on the run's clock.
     steps: Vec<(u64, Step)>,
@@ -89,7 +97,9 @@ impl Rounds {
             traffic: vec![0; nodes],
         };
         let listener = Listener::new(style.scale_ns / 2);
-        let mut rounds = Rounds { rng, nodes, style, listener, round, steps: Vec::new(), cursor_ns: now_ns };
+        let operator = Operator::new(&test.variation.actions, &test.faults, nodes);
+        let mut rounds =
+            Rounds { rng, nodes, style, listener, operator, round, steps: Vec::new(), cursor_ns: now_ns };
         if let Some(node) = rounds.style.slow_disk {
             rounds.at_once(Step::Begin(Action::StartSlowDisk(Targets { share: None, nodes: vec![node] })));
         }
@@ -158,9 +168,11 @@ impl Rounds {
             traffic,
         };
         let last = mem::replace(&mut self.round, next);
+        let busiest = last.busiest();
         self.hand_over(last);
         let length_ns = self.plan_end();
         self.plan_load(length_ns);
+        self.plan_operator(busiest, length_ns);
     }
 
     fn choose_disruption(&mut self) -> Disruption {
@@ -177,9 +189,8 @@ impl Rounds {
 
     /// Mostly the node that has just acted or that sends most, which is the leader if there is one.
     fn choose_victims(&mut self) -> Vec<usize> {
-        let Round { actor, traffic, .. } = &self.round;
-        let busiest = (0..self.nodes).max_by_key(|node| traffic[*node]).expect("a cluster has nodes");
-        let (likeliest, any) = (actor.unwrap_or(busiest), self.rng.random_range(0..self.nodes));
+        let busiest = self.round.busiest();
+        let (likeliest, any) = (self.round.actor.unwrap_or(busiest), self.rng.random_range(0..self.nodes));
         let other = one_of(&[busiest, any, any], &mut self.rng);
         let mut victims = vec![if self.percent(self.style.focus) { likeliest } else { other }];
         let minority = (self.nodes - 1) / 2;
@@ -272,6 +283,19 @@ impl Rounds {
                 self.after(after_ns, Step::Operation { node, is_write: false });
             }
         }
+    }
+
+    /// A few operator actions, which often overlap with each other or with a change of faults.
+    fn plan_operator(&mut self, busiest: usize, length_ns: u64) {
+        let Some(mut operator) = self.operator.take() else { return };
+        let mut moments: Vec<u64> =
+            (0..one_of(&[0, 1, 1, 2, 3], &mut self.rng)).map(|_| self.moment_in(length_ns)).collect();
+        moments.sort_unstable();
+        for after_ns in moments {
+            let action = operator.next(Some(busiest), &mut self.rng);
+            self.after(after_ns, Step::Begin(action));
+        }
+        self.operator = Some(operator);
     }
 
     /// A moment in a round, often near its start or its end.

@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 
 use super::{Next, Passage};
 use crate::bench::disks::Kept;
-use crate::bench::nemesis::{Action, Episode};
+use crate::bench::nemesis::{Action, Episode, Faults};
 use crate::bench::network::Links;
 use crate::bench::schedule::{Entry, Fate, Flaw, MessageName, Operation, Schedule};
 
@@ -45,8 +45,8 @@ struct Decided<T> {
 }
 
 impl Script {
-    /// The answers of a schedule for so many nodes, whose plugin may have a successor.
-    pub fn new(schedule: &Schedule, nodes: usize, has_successor: bool) -> Script {
+    /// The answers of a schedule for so many nodes. `faults` name the plugins for swaps and upgrades.
+    pub fn new(schedule: &Schedule, nodes: usize, faults: &Faults) -> Script {
         let mut script = Script {
             nodes,
             starts: FxHashMap::default(),
@@ -72,7 +72,9 @@ impl Script {
                 Entry::Operation(operation) => {
                     script.operations.push_back(Decided { entry, answer: operation });
                 }
-                Entry::Fault(Episode { action: Action::Swap(_), .. }) if !has_successor => {}
+                Entry::Fault(Episode { action: Action::Swap(_), .. }) if faults.successor().is_none() => {}
+                Entry::Fault(Episode { action: Action::Upgrade(_) | Action::Rollback(_), .. })
+                    if faults.upgrade().is_none() => {}
                 Entry::Fault(fault) => {
                     let end = fault.until_ns.zip(fault.action.end());
                     let all = [(fault.from_ns, fault.action)].into_iter().chain(end);
@@ -243,7 +245,7 @@ mod tests {
     use crate::workload::Invocation;
 
     fn script(entries: Vec<Entry>) -> Script {
-        Script::new(&Schedule { entries }, 3, false)
+        Script::new(&Schedule { entries }, 3, &Faults::default())
     }
 
     fn operation(at_ns: u64, worker: usize) -> Entry {

@@ -60,6 +60,12 @@ pub enum Action {
     FinishSwap,
     /// The fault that this began ends, and others of its kind last. Only a schedule has that.
     End(Box<Action>),
+    /// The operator announces the action of this name, which concerns one node.
+    Operator(String, Targets),
+    /// These nodes restart on the same disk with the upgraded plugin.
+    Upgrade(Targets),
+    /// These nodes restart on the same disk with the plugin that they began with.
+    Rollback(Targets),
 }
 
 impl Action {
@@ -90,6 +96,9 @@ impl Action {
             Action::StopSkew => "stop-skew",
             Action::Swap(_) => "swap",
             Action::FinishSwap => "finish-swap",
+            Action::Operator(..) => "operator",
+            Action::Upgrade(_) => "upgrade",
+            Action::Rollback(_) => "rollback",
             Action::End(fault) => fault.end().as_ref().map_or("end", Action::f),
         }
     }
@@ -116,7 +125,7 @@ impl Action {
         if let Action::End(fault) = self { **fault == *begun } else { begun.end().as_ref() == Some(self) }
     }
 
-    /// What one asks for to have such faults; none for swaps, which need a plugin.
+    /// What one asks for to have such faults; none for swaps, upgrades and operator actions.
     pub fn kind(&self) -> Option<Fault> {
         Some(match self {
             Action::StartPartition(..) | Action::StopPartition => Fault::Partition,
@@ -132,6 +141,7 @@ impl Action {
             Action::StartSlow(_) | Action::StopSlow => Fault::Slow,
             Action::StartSkew(_) | Action::StopSkew => Fault::Skew,
             Action::Swap(_) | Action::FinishSwap => return None,
+            Action::Operator(..) | Action::Upgrade(_) | Action::Rollback(_) => return None,
             Action::End(fault) => return fault.kind(),
         })
     }
@@ -195,6 +205,7 @@ impl Action {
             | Action::StopSkew
             | Action::End(_) => -1,
             Action::Swap(_) | Action::FinishSwap => 0,
+            Action::Operator(..) | Action::Upgrade(_) | Action::Rollback(_) => 0,
         }
     }
 
@@ -214,6 +225,9 @@ impl Action {
             | Action::KillServers(targets)
             | Action::PauseServers(targets)
             | Action::StartSlow(targets)
+            | Action::Operator(_, targets)
+            | Action::Upgrade(targets)
+            | Action::Rollback(targets)
             | Action::StartSlowDisk(targets) => Some(targets),
             _ => None,
         }
@@ -230,12 +244,18 @@ impl Action {
             Action::PauseServers(_) => Action::PauseServers(targets),
             Action::StartSlow(_) => Action::StartSlow(targets),
             Action::StartSlowDisk(_) => Action::StartSlowDisk(targets),
+            Action::Operator(name, _) => Action::Operator(name.clone(), targets),
+            Action::Upgrade(_) => Action::Upgrade(targets),
+            Action::Rollback(_) => Action::Rollback(targets),
             other => other.clone(),
         }
     }
 
     /// The value of the record before: what is wanted.
     pub fn intent(&self) -> Value {
+        if let Action::Operator(name, _) = self {
+            return name.as_str().into();
+        }
         if let Some(targets) = self.hit() {
             return targets.share.map_or(Value::Null, |share| share.as_str().into());
         }
@@ -284,6 +304,9 @@ impl Action {
             Action::StopSkew => Value::from("clocks-reset"),
             Action::Swap(node) => each(&[*node], "swapping"),
             Action::FinishSwap => each(&all, "swapping"),
+            Action::Operator(name, targets) => each(&targets.nodes, name),
+            Action::Upgrade(targets) => each(&targets.nodes, "upgraded"),
+            Action::Rollback(targets) => each(&targets.nodes, "rolled-back"),
             Action::End(fault) => vec![Value::from("ended"), fault.effect(nodes)].into(),
         }
     }

@@ -84,7 +84,7 @@ impl FromStr for Fault {
     fn from_str(text: &str) -> Result<Fault, String> {
         Fault::ALL.into_iter().find(|fault| fault.as_str() == text).ok_or_else(|| {
             let known = Fault::ALL.map(Fault::as_str).join(", ");
-            format!("`{text}` is not a fault; there are {known}, swap=FILE")
+            format!("`{text}` is not a fault; there are {known}, swap=FILE, upgrade=FILE, rollback")
         })
     }
 }
@@ -95,10 +95,18 @@ impl FromStr for Fault {
 pub struct Faults {
     faults: Vec<Fault>,
     successor: Option<String>,
+    upgrade: Option<String>,
+    has_rollback: bool,
 }
 
 /// What stands before the plugin in a comma list of faults.
 const SWAP: &str = "swap=";
+
+/// The prefix of the plugin that nodes restart with.
+const UPGRADE: &str = "upgrade=";
+
+/// Allows nodes to return to their first plugin after an upgrade.
+const ROLLBACK: &str = "rollback";
 
 impl Faults {
     /// Each of them.
@@ -109,13 +117,13 @@ impl Faults {
     /// Those that are chosen, and the swap, if there is one.
     pub fn such_that(&self, mut is_chosen: impl FnMut(Fault) -> bool) -> Faults {
         let chosen = self.faults.iter().copied().filter(|fault| is_chosen(*fault));
-        Faults { successor: self.successor.clone(), ..chosen.collect() }
+        Faults { faults: chosen.collect(), ..self.clone() }
     }
 
     /// These and those.
     pub fn and(&self, others: &Faults) -> Faults {
-        let both = self.faults.iter().chain(&others.faults).copied();
-        Faults { successor: self.successor.clone(), ..both.collect() }
+        let both: Faults = self.faults.iter().chain(&others.faults).copied().collect();
+        Faults { faults: both.faults, ..self.clone() }
     }
 
     /// Whether this fault is among them.
@@ -127,6 +135,16 @@ impl Faults {
     pub fn successor(&self) -> Option<&str> {
         self.successor.as_deref()
     }
+
+    /// The plugin that nodes restart with, one node at a time.
+    pub fn upgrade(&self) -> Option<&str> {
+        self.upgrade.as_deref()
+    }
+
+    /// Whether upgraded nodes may restart with their first plugin.
+    pub fn has_rollback(&self) -> bool {
+        self.has_rollback
+    }
 }
 
 impl FromIterator<Fault> for Faults {
@@ -134,7 +152,7 @@ impl FromIterator<Fault> for Faults {
         let named: Vec<Fault> = named.into_iter().collect();
         Faults {
             faults: Fault::ALL.into_iter().filter(|fault| named.contains(fault)).collect(),
-            successor: None,
+            ..Faults::default()
         }
     }
 }
@@ -143,15 +161,24 @@ impl FromStr for Faults {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Faults, String> {
-        let (mut named, mut successor) = (Vec::new(), None);
+        let (mut named, mut versions) = (Vec::new(), Faults::default());
         for name in text.split(',').map(str::trim) {
-            match name.strip_prefix(SWAP) {
-                Some("") => return Err("`swap=` needs a plugin: swap=FILE".to_owned()),
-                Some(file) => successor = Some(file.to_owned()),
-                None => named.push(name.parse()?),
+            if name == SWAP || name == UPGRADE {
+                return Err(format!("`{name}` needs a plugin: {name}FILE"));
+            } else if let Some(file) = name.strip_prefix(SWAP) {
+                versions.successor = Some(file.to_owned());
+            } else if let Some(file) = name.strip_prefix(UPGRADE) {
+                versions.upgrade = Some(file.to_owned());
+            } else if name == ROLLBACK {
+                versions.has_rollback = true;
+            } else {
+                named.push(name.parse()?);
             }
         }
-        Ok(Faults { successor, ..named.into_iter().collect() })
+        if versions.has_rollback && versions.upgrade.is_none() {
+            return Err(format!("`{ROLLBACK}` undoes an upgrade; add {UPGRADE}FILE"));
+        }
+        Ok(versions.and(&named.into_iter().collect()))
     }
 }
 
@@ -159,7 +186,9 @@ impl fmt::Display for Faults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let names = self.faults.iter().map(|fault| fault.as_str().to_owned());
         let swap = self.successor.iter().map(|file| format!("{SWAP}{file}"));
-        f.write_str(&names.chain(swap).collect::<Vec<_>>().join(","))
+        let upgrade = self.upgrade.iter().map(|file| format!("{UPGRADE}{file}"));
+        let rollback = self.has_rollback.then(|| ROLLBACK.to_owned());
+        f.write_str(&names.chain(swap).chain(upgrade).chain(rollback).collect::<Vec<_>>().join(","))
     }
 }
 
@@ -172,7 +201,7 @@ mod tests {
         let faults: Faults = "kill, partition,kill".parse().unwrap();
         assert_eq!(faults.to_string(), "partition,kill");
         assert!(faults.contain(Fault::Kill) && !faults.contain(Fault::Pause));
-        let all = Fault::ALL.map(Fault::as_str).join(",") + ",swap=plugins/next.wasm";
+        let all = Fault::ALL.map(Fault::as_str).join(",") + ",swap=plugins/next.wasm,upgrade=v2,rollback";
         assert_eq!(all.parse::<Faults>().unwrap().to_string(), all);
     }
 
@@ -190,7 +219,7 @@ mod tests {
                 text.parse::<Faults>().unwrap_err(),
                 format!(
                     "`{unknown}` is not a fault; there are partition, one-way, kill, pause, loss, duplicate, \
-                     slow, skew, wipe, corrupt, slow-disk, kill-server, pause-server, swap=FILE"
+                     slow, skew, wipe, corrupt, slow-disk, kill-server, pause-server, swap=FILE, upgrade=FILE, rollback"
                 )
             );
         }

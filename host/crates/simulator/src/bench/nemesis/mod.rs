@@ -3,6 +3,7 @@
 
 mod action;
 mod fault;
+mod operator;
 mod skew;
 mod span;
 mod targets;
@@ -17,6 +18,7 @@ use super::random::{Probability, Seed, Stream, uniform};
 
 pub use action::Action;
 pub use fault::{Fault, Faults};
+pub(in crate::bench) use operator::Operator;
 pub use skew::Skew;
 pub(in crate::bench) use span::Spans;
 pub use span::{Episode, Span};
@@ -30,6 +32,8 @@ pub const DUPLICATION: Probability = Probability::percent(20);
 
 /// The shortest mean gap between actions, so that the number of actions in a run is bounded.
 const MIN_INTERVAL_NS: u64 = 1_000_000;
+
+const OPERATOR_STREAM: &str = "nemesis/operator";
 
 /// A plan without end: an iterator over the actions, each with its time in nanoseconds since the load began,
 /// in the order of time.
@@ -45,6 +49,8 @@ pub struct Nemesis {
     schedules: Vec<Schedule>,
     /// Ends of faults that began under another plan, which has no such faults itself; in order of time.
     inherited: VecDeque<(u64, Action)>,
+    /// The operator, if there is one: when it acts next, and its random stream.
+    operator: Option<(Operator, u64, Stream)>,
 }
 
 /// The next step of a family of faults.
@@ -94,7 +100,14 @@ impl Nemesis {
         };
         let families = families(faults).into_iter().filter(|(_, kinds)| !kinds.is_empty());
         let schedules = families.map(schedule).collect();
-        Nemesis { nodes, interval_ns, schedules, inherited: VecDeque::new() }
+        Nemesis { nodes, interval_ns, schedules, inherited: VecDeque::new(), operator: None }
+    }
+
+    /// The same plan with the actions of an operator, who has a schedule of its own.
+    pub(in crate::bench) fn with_operator(self, operator: Option<Operator>, seed: Seed) -> Nemesis {
+        let mut rng = seed.stream(OPERATOR_STREAM, 0);
+        let at_ns = uniform(&mut rng, self.interval_ns);
+        Nemesis { operator: operator.map(|operator| (operator, at_ns, rng)), ..self }
     }
 
     /// Draws from another seed from now on, so long after the load began. Faults that last still end: at a time that is
@@ -106,6 +119,10 @@ impl Nemesis {
         lasting: &[Action],
         ends: impl IntoIterator<Item = (u64, Action)>,
     ) {
+        if let Some((_, at_ns, rng)) = &mut self.operator {
+            *rng = seed.stream(OPERATOR_STREAM, 0);
+            *at_ns = now_ns.saturating_add(uniform(rng, self.interval_ns));
+        }
         let mut open: Vec<&Action> = lasting.iter().collect();
         for schedule in &mut self.schedules {
             schedule.rng = seed.stream(&format!("nemesis/{}", schedule.family), 0);
@@ -139,10 +156,16 @@ impl Iterator for Nemesis {
 
     /// `None` only if there are no faults.
     fn next(&mut self) -> Option<(u64, Action)> {
-        let next_ns = self.schedules.iter().map(|schedule| schedule.at_ns).min();
+        let operator_ns = self.operator.as_ref().map(|(_, at_ns, _)| *at_ns);
+        let next_ns = self.schedules.iter().map(|schedule| schedule.at_ns).chain(operator_ns).min();
         if let Some(end) = self.inherited.pop_front_if(|(at_ns, _)| next_ns.is_none_or(|next| *at_ns <= next))
         {
             return Some(end);
+        }
+        if let Some((operator, at_ns, rng)) = self.operator.as_mut().filter(|_| operator_ns == next_ns) {
+            let action = (*at_ns, operator.next(None, rng));
+            *at_ns = at_ns.saturating_add(uniform(rng, self.interval_ns));
+            return Some(action);
         }
         let schedule = self.schedules.iter_mut().min_by_key(|schedule| schedule.at_ns)?;
         let at_ns = schedule.at_ns;

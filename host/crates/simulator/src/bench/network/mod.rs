@@ -2,6 +2,7 @@
 //! no message: the run loop keeps those on their way, asks at the send when they are due, and at that time
 //! whether they may arrive.
 
+mod connections;
 mod head_of_line;
 mod latency;
 mod links;
@@ -15,6 +16,8 @@ use super::random::Probability;
 use crate::protocol::is_client;
 use crate::services;
 
+pub(in crate::bench) use connections::{Connections, State};
+pub use connections::{LinkMode, NETWORK};
 pub use head_of_line::HeadOfLine;
 pub use latency::{Distribution, Latency};
 pub use links::Links;
@@ -117,6 +120,8 @@ pub enum DropReason {
     Down,
     /// The receiver is not there yet, not there any more, or never was.
     Unknown,
+    /// Its link is ordered, and the connection was closed.
+    Disconnected,
 }
 
 impl DropReason {
@@ -127,6 +132,7 @@ impl DropReason {
             DropReason::Loss => "loss",
             DropReason::Down => "down",
             DropReason::Unknown => "unknown",
+            DropReason::Disconnected => "disconnected",
         }
     }
 }
@@ -164,6 +170,11 @@ pub struct Network {
     duplication: Probability,
     /// Whether a message to a node that is down travels all the same.
     keeps_in_flight: bool,
+    is_ordered: bool,
+    /// The state of ordered links.
+    pub(in crate::bench) connections: Connections,
+    /// Connections that a lost message has closed since the last [`Network::take_broken`].
+    broken: Vec<(usize, usize)>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -189,12 +200,48 @@ impl Network {
             nodes: vec![Node::default(); count],
             options,
             keeps_in_flight: false,
+            is_ordered: false,
+            connections: Connections::default(),
+            broken: Vec::new(),
         }
     }
 
     /// Lets messages between nodes travel while their receiver is down. They are meant for its previous life.
     pub(in crate::bench) fn keeping_in_flight(self, keeps_in_flight: bool) -> Network {
         Network { keeps_in_flight, ..self }
+    }
+
+    /// Sets what the links between nodes guarantee. A connection does not outlast a restart.
+    pub(in crate::bench) fn with_links(self, mode: LinkMode) -> Network {
+        let is_ordered = mode != LinkMode::Unordered;
+        Network { is_ordered, keeps_in_flight: self.keeps_in_flight && !is_ordered, ..self }
+    }
+
+    /// Whether a fault prevents a connection between two nodes. A connection needs both directions.
+    pub(in crate::bench) fn is_blocked(&self, (one, other): (usize, usize)) -> bool {
+        self.is_down(one) || self.is_down(other) || self.is_cut((one, other)) || self.is_cut((other, one))
+    }
+
+    /// The connections that lost messages have closed since the last call.
+    pub(in crate::bench) fn take_broken(&mut self) -> Vec<(usize, usize)> {
+        std::mem::take(&mut self.broken)
+    }
+
+    /// [`Network::arrive`] for any link. On an ordered link, a dropped message takes the ones behind it along.
+    pub(in crate::bench) fn arrive_in_order(
+        &mut self,
+        src: &str,
+        dest: &str,
+        incarnation: u32,
+    ) -> Result<(), DropReason> {
+        let arrival = self.arrive(src, dest, incarnation);
+        let Some(link) = self.is_ordered.then(|| self.link(src, dest)).flatten() else { return arrival };
+        match arrival {
+            Err(_) => self.connections.truncate(link),
+            Ok(()) if self.connections.is_truncated(link) => return Err(DropReason::Disconnected),
+            Ok(()) => {}
+        }
+        arrival
     }
 
     /// The current life of the receiver of a message between nodes, if the message may outlast a restart.
@@ -232,11 +279,24 @@ impl Network {
         if is_client(src) || is_client(dest) {
             return Ok(Transit { due_ns: now_ns, duplicate_due_ns: None, incarnation });
         }
+        let ordered = link.filter(|_| self.is_ordered);
+        if ordered.is_some_and(|link| self.connections.state(link) != State::Open) {
+            return Err(DropReason::Disconnected);
+        }
         match chance.passage(now_ns, ends, self.odds(link)) {
-            Passage::Lost => Err(DropReason::Loss),
+            Passage::Lost => {
+                if let Some(link) = ordered {
+                    self.connections.set_state(link, State::Closed);
+                    self.broken.push(link);
+                }
+                Err(DropReason::Loss)
+            }
             Passage::Arrives { after_ms, again_after_ms } => {
                 let due_ns = |after_ms: u64| now_ns.saturating_add(after_ms.saturating_mul(NS_PER_MS));
-                let (due_ns, duplicate_due_ns) = (due_ns(after_ms), again_after_ms.map(due_ns));
+                let (due_ns, duplicate_due_ns) = match ordered {
+                    Some(link) => (self.connections.enqueue(link, due_ns(after_ms)), None),
+                    None => (due_ns(after_ms), again_after_ms.map(due_ns)),
+                };
                 Ok(Transit { due_ns, duplicate_due_ns, incarnation })
             }
         }
@@ -249,7 +309,8 @@ impl Network {
             return Odds { latency, slow: None, loss: Probability::NEVER, duplication: Probability::NEVER };
         };
         let slow = self.is_slow(link).then_some((self.options.slow_factor, SLOW_MIN_MS));
-        Odds { latency, slow, loss: self.loss, duplication: self.duplication }
+        let duplication = if self.is_ordered { Probability::NEVER } else { self.duplication };
+        Odds { latency, slow, loss: self.loss, duplication }
     }
 
     /// Whether a message that is due now arrives, or why not.
@@ -342,7 +403,7 @@ impl Network {
     }
 
     /// Which life of its receiver a message sent now is meant for.
-    fn receiver(&self, dest: &str) -> Result<u32, DropReason> {
+    pub(in crate::bench) fn receiver(&self, dest: &str) -> Result<u32, DropReason> {
         match self.node(dest).map(|node| &self.nodes[node]) {
             Some(node) if node.is_down => Err(DropReason::Down),
             Some(node) => Ok(node.incarnation),

@@ -87,12 +87,22 @@ impl Loop<'_> {
             }),
             Action::Swap(node) => self.swap(node, true),
             Action::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
+            Action::Operator(name, targets) => {
+                targets.nodes.iter().for_each(|&node| self.announce_action(&name, node));
+            }
+            Action::Upgrade(targets) => {
+                targets.nodes.iter().for_each(|&node| self.change_version(node, true))
+            }
+            Action::Rollback(targets) => {
+                targets.nodes.iter().for_each(|&node| self.change_version(node, false))
+            }
             Action::End(_) => unreachable!("it is what it ends by now"),
         }
+        self.update_connections();
         self.record_fault(f, effect);
     }
 
-    fn kill(&mut self, node: usize) {
+    pub(super) fn kill(&mut self, node: usize) {
         if !matches!(self.nodes.all[node].life, Life::Up | Life::Paused { .. }) {
             return;
         }

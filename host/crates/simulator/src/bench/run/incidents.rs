@@ -7,6 +7,7 @@ use crate::bench::disks::Loss;
 use crate::bench::inspection::assertions::Assertions;
 use crate::bench::nemesis::{Action, Episode, Span, Spans};
 use crate::bench::offence::Offences;
+use crate::bench::operator::Declaration;
 use crate::bench::{Aborted, Crash, DiskCrash, Swap};
 
 #[derive(Default)]
@@ -16,6 +17,7 @@ pub(super) struct Incidents {
     pub swaps: Vec<Swap>,
     pub faults: Spans,
     pub assertions: Assertions,
+    pub declaration: Declaration,
     /// Disks whose nodes were killed, by that moment, in nanoseconds since the load began, and by the node.
     pub disks: BTreeMap<(u64, usize), DiskCrash>,
     /// Why the run cannot begin.
@@ -29,7 +31,11 @@ impl Incidents {
 
     /// A fault as people read of it, with what it cost.
     pub fn span(&self, fault: &Episode, nodes: &[String]) -> Span {
-        let (Action::Kill(targets) | Action::Corrupt(targets, _)) = &fault.action else {
+        let (Action::Kill(targets)
+        | Action::Corrupt(targets, _)
+        | Action::Upgrade(targets)
+        | Action::Rollback(targets)) = &fault.action
+        else {
             return Span::of(fault, nodes);
         };
         let loss = |node: &usize| {

@@ -14,6 +14,7 @@ use crate::bench::offence::Kind as Offending;
 use crate::checker::verdict::seconds;
 use crate::guest::Claim;
 use crate::history::Value;
+use crate::node::is_declaration;
 use crate::protocol::Body;
 use crate::services;
 
@@ -53,6 +54,7 @@ impl Loop<'_> {
         for (node, death) in deaths {
             self.bury(node, death);
         }
+        self.close_broken_connections();
     }
 
     pub(super) fn arrive(&mut self, message: MessageId, incarnation: u32) {
@@ -63,7 +65,7 @@ impl Loop<'_> {
         let next_life =
             self.world.network.surviving(src, dest).filter(|life| *life != incarnation && !is_reply());
         let incarnation = next_life.unwrap_or(incarnation);
-        if let Err(reason) = self.world.network.arrive(src, dest, incarnation) {
+        if let Err(reason) = self.world.network.arrive_in_order(src, dest, incarnation) {
             self.world.lose(message, reason);
         } else if let Some(node) = self.world.network.node(dest) {
             self.hand_to_node(node, message);
@@ -122,6 +124,13 @@ impl Outgoing<'_> {
     /// Accepts the message, unless nobody is there to receive it.
     fn post(self, src: &str, dest: &str, body: &str) {
         let (name, message) = (&self.names[self.node], self.world.journal.messages().end);
+        if is_declaration(dest, body) {
+            if let Err(reason) = self.incidents.declaration.add(body) {
+                let text = || format!("its `declare` message is invalid and was ignored: {reason}");
+                self.incidents.offences.note(name, self.world.now_ns, Offending::BadRequest, text);
+            }
+            return;
+        }
         if src != name
             && let Some((kind, note)) = match self.find(src) {
                 Ok(()) if self.passes_on(src, body) => None,

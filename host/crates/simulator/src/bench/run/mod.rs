@@ -2,6 +2,7 @@
 //! what each of its files knows: the [`world`] between clients and nodes, the [`lives`] of nodes, [`operations`] and
 //! their [`requests`], [`faults`], and the [`incidents`] that are told in the end.
 
+mod connections;
 mod disks;
 mod faults;
 mod incidents;
@@ -10,6 +11,7 @@ mod lives;
 mod messages;
 mod nodes;
 mod operations;
+mod operator;
 mod recovery;
 mod requests;
 mod rounds;
@@ -32,6 +34,7 @@ use crate::bench::inspection::turns::Cause;
 use crate::bench::journal::MessageId;
 use crate::bench::nemesis::Action;
 use crate::bench::offence::Kind as Offending;
+use crate::bench::operator::ADD_NODE;
 use crate::bench::readiness::{self, Asked, Failure, Request};
 use crate::bench::schedule::Entry;
 use crate::bench::{Aborted, Progress, Run, Test};
@@ -83,6 +86,10 @@ enum Event {
     Strike { action: Box<Action>, forks: u32 },
     /// A step of a round is due.
     Round(Box<Step>),
+    /// Two nodes try to open their connection again.
+    Reconnect { one: usize, other: usize },
+    /// The operator adds a node that it had removed.
+    Readmit { node: usize },
     /// A seed takes over from the schedule.
     Fork,
     /// A worker looks for its next final operation.
@@ -218,6 +225,7 @@ impl<'t> Loop<'t> {
             ended_ns: world.now_ns,
             events,
             recovery,
+            declaration: incidents.declaration,
             journal: world.journal,
         }
     }
@@ -281,6 +289,10 @@ impl<'t> Loop<'t> {
     fn load(&mut self) {
         self.phase = Phase::Load;
         self.world.load_began_ns = self.world.now_ns;
+        self.update_connections();
+        for node in (0..self.nodes.len()).filter(|_| self.test.variation.starts_timers) {
+            self.turn(node, Cause::Timer, |cluster, world| cluster.start_timers(node, world.now_ns));
+        }
         if let Some(after_ns) = self.world.decisions.fork_ns() {
             self.world.plan_first(0, after_ns, Event::Fork);
         }
@@ -301,6 +313,7 @@ impl<'t> Loop<'t> {
         for action in self.world.decisions.heal() {
             self.act(action);
         }
+        self.plan_readmissions();
         self.nodes.cluster.settle();
         self.world.now_ns = self.nodes.cluster.wait(self.world.now_ns).max(self.world.now_ns);
     }
@@ -406,6 +419,8 @@ impl<'t> Loop<'t> {
                 }
             }
             Event::Round(step) => self.take_step(*step),
+            Event::Reconnect { one, other } => self.reconnect(one, other),
+            Event::Readmit { node } => self.announce_action(ADD_NODE, node),
             Event::Fork => self.fork(),
             Event::Final { worker } => self.next_final(worker),
             Event::BeginFinal { worker } => {

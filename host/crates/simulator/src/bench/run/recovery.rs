@@ -152,7 +152,9 @@ impl Loop<'_> {
     fn recover(&mut self, check: &mut Check, lasting: &[Action]) -> Result<(), Failure> {
         let scope = self.test.liveness.scope;
         self.world.network.clear_permanent_faults();
-        if scope == Some(Scope::Majority) {
+        self.update_connections();
+        // After a removal, a majority of all nodes need not be a quorum.
+        if scope == Some(Scope::Majority) && self.removed_nodes().is_empty() {
             self.probe_majority(check, lasting)?;
         }
         self.end_faults();
@@ -326,6 +328,7 @@ impl Loop<'_> {
             (probe.attempts, probe.due_ns) = (0, (!probe.is_done()).then_some(now_ns));
             return;
         }
+        self.readmit_if_possible(probe.node);
         // Retries in lockstep could conflict with each other forever.
         let pause_ns = check.rng.random_range(pause_ns(probe.attempts) / 2..=pause_ns(probe.attempts));
         probe.due_ns = (!self.has_passed(deadline)).then(|| deadline.at_ns.min(now_ns + pause_ns));

@@ -49,7 +49,8 @@ impl World {
             now_ns: 0,
             load_began_ns: 0,
             network: Network::new(test.network.clone(), &test.options.nodes, flawed)
-                .keeping_in_flight(test.variation.keeps_in_flight),
+                .keeping_in_flight(test.variation.keeps_in_flight)
+                .with_links(test.variation.links),
             director: None,
             decisions,
             journal: Journal::default(),
@@ -121,6 +122,14 @@ impl World {
             }
         }
         message
+    }
+
+    /// Sends a message of the simulator's own to a node, unless that is down. It is due at `due_ns` or now, whichever is later.
+    pub fn announce(&mut self, src: &str, dest: &str, body: &str, due_ns: u64) {
+        if let Ok(incarnation) = self.network.receiver(dest) {
+            let message = self.accept(src, dest, body);
+            self.dispatch(dest, due_ns.max(self.now_ns), message, incarnation);
+        }
     }
 
     fn accept(&mut self, src: &str, dest: &str, body: &str) -> MessageId {

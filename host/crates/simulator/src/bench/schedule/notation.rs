@@ -28,9 +28,10 @@ pub struct Names<'a> {
 }
 
 /// By the name that shows what an entry is about, what else can stand there.
-const KINDS: [(&str, &str); 8] = [
+const KINDS: [(&str, &str); 9] = [
     ("f", "at worker node value seek-to-beginning"),
     ("fault", "at until kind nodes isolated cut probability clocks key"),
+    ("action", "at node"),
     ("message", "nth lost latency-ms again-ms versions-back replicas"),
     ("start", "after-ms"),
     ("turn", "nth after-ms"),
@@ -45,7 +46,7 @@ fn check_parts(text: &str) -> Result<(), String> {
     json::scan_object(text, |member| parts.push(member.key)).map_err(|error| error.to_string())?;
     let Some((kind, others)) = KINDS.iter().find(|(kind, _)| parts.iter().any(|part| part.is(kind))) else {
         return Err("it is none of the things that can be decided: an operation has `f`, a fault `fault`, the others begin with \
-             `message`, `link`, `start`, `turn`, `sync` or `crash`"
+             `action`, `message`, `link`, `start`, `turn`, `sync` or `crash`"
             .to_owned());
     };
     let belongs = |part: &RawStr<'_>| part.is(kind) || others.split(' ').any(|other| part.is(other));
@@ -67,6 +68,8 @@ struct Written {
     #[serde(skip_serializing_if = "Option::is_none")]
     until: Option<f64>,
 
+    #[serde(skip_serializing_if = "Option::is_none")]
+    action: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     worker: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -182,6 +185,9 @@ impl<'a> Names<'a> {
         }
         if written.fault.is_some() {
             return self.fault(written);
+        }
+        if written.action.is_some() {
+            return self.operator_action(written);
         }
         if let Some(ends) = &written.message {
             let ((src, dest), nth) = (self.servers(ends)?, written.nth.unwrap_or(1));

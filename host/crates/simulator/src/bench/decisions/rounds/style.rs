@@ -8,6 +8,7 @@ use super::triggers::{Cue, Trigger};
 use super::{NS_PER_MS, one_of};
 use crate::bench::Test;
 use crate::bench::nemesis::Fault;
+use crate::bench::network::LinkMode;
 use crate::bench::random::Stream;
 use crate::bench::strategies::Strategy;
 
@@ -42,7 +43,8 @@ pub(super) struct Style {
 impl Style {
     pub fn draw(test: &Test, scale_ms: u64, rng: &mut Stream) -> Style {
         let (nodes, faults) = (test.options.nodes.len(), &test.faults);
-        let can_hold = test.strategies.contain(Strategy::Holds) && !test.network.head_of_line;
+        let can_reorder = test.variation.links == LinkMode::Unordered && !test.network.head_of_line;
+        let can_hold = test.strategies.contain(Strategy::Holds) && can_reorder;
         let can_restart = test.strategies.contain(Strategy::Restarts) && faults.contain(Fault::Kill);
         let can_cut = faults.contain(Fault::Partition);
         let disruptions = Disruption::choose(faults, can_hold, rng);

@@ -3,6 +3,7 @@
 use super::{Clock, Names, Written, moment_ns};
 use crate::bench::nemesis::{Action, Episode, Share, Skew, Targets};
 use crate::bench::network::{Links, Partition};
+use crate::bench::operator;
 use crate::bench::random::Probability;
 use crate::bench::schedule::Entry;
 
@@ -15,7 +16,7 @@ fn check_parts(written: &Written) -> Result<(), String> {
         "loss" | "duplicate" => &["until", "probability"],
         "skew" => &["until", "clocks"],
         "corrupt" => &["until", "kind", "nodes", "key"],
-        "swap" => &["nodes"],
+        "swap" | "upgrade" | "rollback" => &["nodes"],
         _ => &["until", "kind", "nodes"],
     };
     let said = [
@@ -48,6 +49,14 @@ impl Names<'_> {
         Ok(Entry::Fault(Episode { from_ns, until_ns, action }))
     }
 
+    pub(super) fn operator_action(self, written: Written) -> Result<Entry, String> {
+        let name = written.action.unwrap_or_default();
+        operator::check_name(&name)?;
+        let node = written.node.ok_or("an action needs `node`, the node that it concerns")?;
+        let action = Action::Operator(name, Targets { share: None, nodes: vec![self.node(&node)?] });
+        Ok(Entry::Fault(Episode { from_ns: moment_ns("at", written.at)?, until_ns: None, action }))
+    }
+
     fn action(self, written: &Written) -> Result<Action, String> {
         let targets = || -> Result<Targets, String> {
             let named = written.nodes.as_ref().ok_or("which nodes? `nodes` names them")?;
@@ -68,6 +77,8 @@ impl Names<'_> {
                 Action::StartPartition(kind.transpose()?, self.cut(written)?)
             }
             "kill" => Action::Kill(targets()?),
+            "upgrade" => Action::Upgrade(targets()?),
+            "rollback" => Action::Rollback(targets()?),
             "wipe" => Action::Wipe(targets()?),
             "corrupt" => Action::Corrupt(targets()?, written.key.unwrap_or_default()),
             "slow-disk" => Action::StartSlowDisk(targets()?),
@@ -92,7 +103,7 @@ impl Names<'_> {
             other => {
                 return Err(format!(
                     "`{other}` is not a fault; there are partition, kill, pause, loss, duplicate, slow, skew, wipe, corrupt, \
-                     slow-disk, kill-server, pause-server and swap"
+                     slow-disk, kill-server, pause-server, swap, upgrade and rollback"
                 ));
             }
         })
@@ -120,6 +131,10 @@ impl Names<'_> {
         let name = |place: usize| self.name(place).to_owned();
         let names = |places: &[usize]| Some(places.iter().map(|place| name(*place)).collect());
         let what = match action {
+            Action::Operator(action, targets) => {
+                let (at, node) = (Some(*from_ns as f64 / 1e9), targets.nodes.first().copied().map(name));
+                return Written { at, action: Some(action.clone()), node, ..Written::default() };
+            }
             Action::StartPartition(kind, cut) => {
                 let sources = |dest| cut.sources_of(dest).map(name).collect();
                 let cut = cut.destinations().map(|dest| (name(dest), sources(dest))).collect();

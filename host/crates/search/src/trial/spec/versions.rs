@@ -1,0 +1,37 @@
+//! Loads the plugins of `--node-plugin` and `--nemesis upgrade=FILE`.
+
+use anyhow::{Context, Result, ensure};
+
+use super::TestSpec;
+use crate::bench::Test;
+use crate::bench::versions::Version;
+use crate::guest::Plugin;
+
+impl TestSpec {
+    /// Whether nodes run other plugins than the main one, from the start or after an upgrade.
+    pub fn mixes_versions(&self) -> bool {
+        !self.node_plugin.is_empty() || self.upgrade().is_some()
+    }
+
+    fn upgrade(&self) -> Option<&str> {
+        self.nemesis.as_ref()?.upgrade()
+    }
+
+    /// Adds the other plugins that this spec names to its test. `load` compiles the plugin of a name.
+    pub fn load_versions(&self, test: &mut Test, load: impl Fn(&str) -> Result<Plugin>) -> Result<()> {
+        let version = |name: &str| load(name).map(|plugin| Version { name: name.to_owned(), plugin });
+        let (nodes, versions) = (&test.options.nodes, &mut test.variation.versions);
+        for (node, name) in &self.node_plugin {
+            ensure!(
+                nodes.contains(node),
+                "--node-plugin: there is no node {node}; the nodes are {}",
+                nodes.join(", ")
+            );
+            let loaded = version(name).with_context(|| format!("--node-plugin {node}={name}"))?;
+            versions.initial.push((node.clone(), loaded));
+        }
+        let upgrade = |name| version(name).with_context(|| format!("--nemesis upgrade={name}"));
+        versions.upgrade = self.upgrade().map(upgrade).transpose()?;
+        Ok(())
+    }
+}
