@@ -32,7 +32,7 @@ pub(super) fn own_words() -> Vec<String> {
 /// Parses the arguments of this process, and prints a note for each of Jepsen's flags.
 pub(super) fn parse<T: Parser>() -> Result<T, Error> {
     let words = own_words();
-    let mut command = T::command().args_override_self(true);
+    let mut command = super::command_name::renamed(T::command()).args_override_self(true);
     let test = words.first().filter(|name| command.find_subcommand(name).is_some_and(takes_test_flags));
     if let Some(name) = test {
         command = command.mut_subcommand(name, |test| like_maelstrom(test, &words));

@@ -4,13 +4,14 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::builder::PossibleValuesParser;
-use clap::{Args, Command, CommandFactory};
+use clap::{Args, Command};
 use clap_complete::aot::{Shell, generate};
 
-use super::plugin;
 use super::terminal::say;
+use super::{command_name, plugin};
 use crate::bench::nemesis::Fault;
 use crate::checker::cycles::model::Model;
+use crate::protocol::HOST;
 
 /// Print a script with which a shell completes subcommands, flags and their values.
 ///
@@ -26,8 +27,8 @@ pub(super) struct Arguments {
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let mut script = Vec::new();
-    let mut command = with_names(super::Arguments::command(), arguments.shell);
-    generate(arguments.shell, &mut command, "host", &mut script);
+    let mut command = with_names(command_name::command(), arguments.shell);
+    generate(arguments.shell, &mut command, HOST.as_str(), &mut script);
     let mut script = String::from_utf8(script)?;
     if arguments.shell == Shell::Bash {
         // Of a list only what follows the last comma is looked up.

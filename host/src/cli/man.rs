@@ -5,7 +5,10 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
-use clap::{Args, CommandFactory};
+use clap::Args;
+
+use super::command_name;
+use crate::protocol::HOST;
 
 /// Write the help of every command as a page of the manual: host.1, host-test.1 and so on.
 ///
@@ -26,14 +29,14 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 fn install(dir: &Path) -> Result<()> {
     fs::create_dir_all(dir)?;
     let staging = tempfile::tempdir_in(dir)?;
-    clap_mangen::generate_to(super::Arguments::command(), staging.path())?;
+    clap_mangen::generate_to(command_name::command(), staging.path())?;
     let pages = fs::read_dir(staging.path())?.collect::<Result<Vec<_>, _>>()?;
     for page in &pages {
         let target = dir.join(page.file_name());
         let is_free = target.symlink_metadata().is_err();
         ensure!(
             is_free || heading(&target) == heading(&page.path()),
-            "{} was not written by `host man`; move it away or choose another folder",
+            "{} was not written by `{HOST} man`; move it away or choose another folder",
             target.display()
         );
     }

@@ -12,6 +12,7 @@ mod check;
 mod cluster;
 mod code_coverage;
 mod command_line;
+mod command_name;
 mod completions;
 mod converse;
 mod corpus;
@@ -96,6 +97,7 @@ enum Command {
 
 /// Parses the command line, does what it says, and reports an error in one line.
 pub fn main() -> ExitCode {
+    crate::protocol::HOST.set(&std::env::args_os().next().unwrap_or_default());
     if let Some(instead) = command_line::own_words().first().and_then(|word| command_line::equivalent(word)) {
         terminal::note(instead);
         return ExitCode::from(status::BAD_ARGUMENTS);

@@ -9,14 +9,14 @@ use anyhow::{Context, Result};
 use comfy_table::{ContentArrangement, Table};
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::protocol::printable;
+use crate::protocol::{HOST, printable};
 
 /// How long nothing is said of something that may take long.
 const PATIENCE: Duration = Duration::from_millis(400);
 
 /// Says a line of the host's own on standard error. Whoever reads may be gone, which is no reason to stop.
 pub(super) fn note(text: impl fmt::Display) {
-    let _ = writeln!(io::stderr(), "host: {}", printable(&text.to_string()));
+    let _ = writeln!(io::stderr(), "{HOST}: {}", printable(&text.to_string()));
 }
 
 /// What [`say`] prints: plain text, whose control characters it escapes, or a [table](fitted) with its colours.

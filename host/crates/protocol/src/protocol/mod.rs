@@ -2,6 +2,7 @@
 //! here knows a node, a guest or a driver.
 
 mod body;
+mod command_name;
 mod envelope;
 mod error;
 mod excerpt;
@@ -12,6 +13,7 @@ mod shape;
 mod specials;
 
 pub use body::{Body, MsgId, Stamp, write_error_body, write_message};
+pub use command_name::{CommandName, HOST, with_command_name};
 pub use envelope::{Envelope, Malformed, is_client};
 pub use error::ErrorCode;
 pub use excerpt::{excerpt, printable, quote, without_numbers, without_secrets};
