@@ -9,7 +9,7 @@ import (
 	"glomers"
 )
 
-// What a node remembers: this is shown, and handed over when the plugin is swapped.
+// The node's state, for inspection and hot swapping.
 var state struct {
 	Heard int64 `json:"heard"`
 }
