@@ -9,63 +9,77 @@ use clap::Args;
 
 use super::program;
 use super::terminal::{note, say, while_saying};
-use crate::toolchains::{self, Built, Missing};
+use crate::toolchains::{self, Built, Missing, Profile};
 
-/// Compile plugins to components, check them and put them in plugins/.
+/// Compile plugins to WebAssembly components
 ///
-/// A plugin's language is known by a file in its directory, such as Cargo.toml. `host toolchains` shows what each language
-/// needs.
+/// Checks each component against the plugin interface and writes it to plugins/. A file in the plugin's directory, such as
+/// Cargo.toml or plugin.py, selects the language. `host toolchains` lists the tools that each language needs.
+///
+/// Rust plugins and their dependencies are built with debug assertions and overflow checks, unless you pass --release.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Directories of plugins. Without any: the working directory if it is one, or else every plugin crate of the workspace.
+    /// Directories of the plugins to build
+    ///
+    /// The default is the working directory if it is a plugin, and otherwise every plugin crate of the Cargo workspace.
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
 
-    /// Build the plugins in other languages too, as far as their tools are installed.
+    /// Also build the workspace's plugins in other languages
+    ///
+    /// Languages whose tools are not installed are skipped.
     #[arg(long, conflicts_with = "paths")]
     all: bool,
 
-    /// Build one plugin soon rather than well. For `host dev`, which does so after each change.
-    #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["paths", "all"])]
+    /// Build for production, without Rust's debug checks
+    ///
+    /// Omits debug assertions and overflow checks. To omit them from every build of a crate, set `checks = false` under
+    /// `[package.metadata.glomers]` in its Cargo.toml. Other languages are not affected.
+    #[arg(long)]
+    release: bool,
+
+    /// Build one plugin quickly, as `host dev` does
+    #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["paths", "all", "release"])]
     draft: Option<PathBuf>,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let here = Path::new(".");
+    let profile = if arguments.release { Profile::Release } else { Profile::Test };
     if let Some(path) = &arguments.draft {
         report(toolchains::draft(path)?)?;
     } else if !arguments.paths.is_empty() {
-        arguments.paths.iter().try_for_each(|path| one(path).and_then(report))?;
-    } else if let Err(error) = program::refuse_as_plugin(here) {
-        return Err(error);
+        arguments.paths.iter().try_for_each(|path| one(path, profile).and_then(report))?;
     } else if toolchains::is_plugin(here) && !arguments.all && !toolchains::has_others(here) {
-        report(one(here)?)?;
+        report(one(here, profile)?)?;
     } else {
-        toolchains::workspace(here)?.into_iter().try_for_each(report)?;
+        program::refuse_as_plugin(here)?;
+        toolchains::workspace_with(here, profile)?.into_iter().try_for_each(report)?;
     }
     if arguments.all {
-        build_other_languages(here)?;
+        build_other_languages(here, profile)?;
     }
     Ok(ExitCode::SUCCESS)
 }
 
-/// Builds one plugin. Cargo says by itself how far it is.
-fn one(dir: &Path) -> Result<Built> {
-    program::refuse_as_plugin(dir)?;
-    let build = || toolchains::one(dir, None);
-    match dir.join("Cargo.toml").is_file() {
-        true => build(),
-        false => while_saying(&format!("building {}", dir.display()), build),
+/// Builds one plugin. Cargo prints its own progress.
+fn one(dir: &Path, profile: Profile) -> Result<Built> {
+    let is_crate = dir.join("Cargo.toml").is_file();
+    // A plugin crate is never a program, and asking Cargo takes time.
+    if !(is_crate && toolchains::is_plugin(dir)) {
+        program::refuse_as_plugin(dir)?;
     }
+    let build = || toolchains::one_with(dir, None, profile);
+    if is_crate { build() } else { while_saying(&format!("building {}", dir.display()), build) }
 }
 
 /// A language that is not installed is skipped; a plugin that does not compile is an error.
-fn build_other_languages(here: &Path) -> Result<()> {
+fn build_other_languages(here: &Path, profile: Profile) -> Result<()> {
     for (dir, language) in toolchains::other_languages(here)? {
-        match one(&dir) {
+        match one(&dir, profile) {
             Ok(built) => report(built)?,
             Err(error) if error.is::<Missing>() => {
-                note(format_args!("{} is skipped: {error:#}", dir.display()));
+                note(format_args!("skipped {}: {error:#}", dir.display()));
             }
             Err(error) => return Err(error.context(format!("{} ({})", dir.display(), language.title))),
         }
@@ -75,7 +89,7 @@ fn build_other_languages(here: &Path) -> Result<()> {
 
 fn report(Built { wasm, bytes, is_new, .. }: Built) -> Result<()> {
     let state = if is_new { "" } else { ", unchanged" };
-    let here = std::env::current_dir().unwrap_or_default();
-    let place = wasm.strip_prefix(&here).unwrap_or(&wasm);
-    say(&format!("{} ({}{state})", place.display(), ByteSize(bytes)))
+    let has_checks = std::fs::read(&wasm).is_ok_and(|wasm| toolchains::has_checks(&wasm));
+    let checks = if has_checks { ", with debug checks" } else { "" };
+    say(&format!("{} ({}{checks}{state})", toolchains::from_here(&wasm), ByteSize(bytes)))
 }

@@ -11,7 +11,9 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
 use crate::guest::{Level, Plugin};
+use crate::protocol::HOST;
 use crate::toolchains;
+pub(super) use crate::toolchains::from_here;
 use crate::trial::load;
 pub(super) use crate::trial::load::{engine, read};
 pub(super) use crate::trial::spec::setting;
@@ -38,18 +40,18 @@ impl fmt::Display for NotBuilt {
             Some(component) => {
                 write!(
                     f,
-                    "the plugin {plugin} is built, but not where it was looked for; name it by its path: {}",
+                    "the plugin {plugin} is built, but is not in the search path; pass its path instead: {}",
                     quoted_path(from_here(&component))
                 )
             }
-            None => write!(f, "the plugin {plugin} is not built yet; say: host build {source}"),
+            None => write!(f, "the plugin {plugin} is not built yet; run: {HOST} build {source}"),
         }
     }
 }
 
 impl std::error::Error for NotBuilt {}
 
-/// The least important log lines that are kept.
+/// The lowest level of log lines to keep.
 #[derive(Clone, Copy, Debug, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum LogLevel {
@@ -118,19 +120,18 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
     program::refuse_as_plugin(Path::new(plugin))?;
     let set = plugins_dir().map(|dir| format!(" {} ($GLOMERS_PLUGINS),", dir.display())).unwrap_or_default();
     let places =
-        format!("looked in `plugins` here and in each directory above,{set} and above the host itself");
+        format!("searched `plugins` here and in each parent directory,{set} and above the {HOST} executable");
     let there = tried.iter().map(|path| names_beside(path)).find(|names| !names.is_empty());
     let there = there.unwrap_or_else(bundled::names);
     let there = match there.len() {
         0 => String::new(),
-        1 => format!("; there is only {}", there[0]),
         count => format!(
-            "; there are {}{}",
+            "; available: {}{}",
             there[..count.min(NAMED)].join(", "),
             if count > NAMED { ", …" } else { "" }
         ),
     };
-    bail!("no plugin {plugin}{there}; {places}; to begin one, say: host new {}", quoted_path(plugin));
+    bail!("no plugin {plugin}{there}; {places}; to create it, run: {HOST} new {}", quoted_path(plugin));
 }
 
 /// Warns if what was built is older than its sources: after a change, or after a build that failed.
@@ -140,7 +141,7 @@ pub(super) fn warn_if_stale(wasm: &Path) {
     };
     let (newer, wasm, source) = (from_here(&newer), from_here(wasm), quoted_path(from_here(&source)));
     note(format_args!(
-        "{wasm} is older than {newer}, which is not tested; to bring it up to date, say: host build {source}"
+        "{wasm} is older than {newer}, so it may lack your latest changes; to rebuild it, run: {HOST} build {source}"
     ));
 }
 
@@ -165,15 +166,6 @@ pub(super) fn name_from_here(wasm: &Path) -> String {
     let name = wasm.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let found = find(&name).ok().and_then(|path| dunce::canonicalize(path).ok());
     if found.is_some_and(|found| found == wasm) { name } else { from_here(wasm) }
-}
-
-/// A path as one types it here.
-pub(super) fn from_here(path: &Path) -> String {
-    let here = env::current_dir().unwrap_or_default();
-    match path.strip_prefix(&here).unwrap_or(path) {
-        path if path.as_os_str().is_empty() => ".".to_owned(),
-        path => path.display().to_string(),
-    }
 }
 
 /// Loads a plugin to run in virtual time, on so many nodes.

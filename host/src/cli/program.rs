@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, anyhow, bail};
 
 use super::terminal::{note, while_saying};
 use crate::bench::nemesis::{Fault, Faults};
+use crate::protocol::HOST;
 use crate::toolchains::program::{self, Native, Program, Unsupported};
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{TestOptions, TestSpec};
@@ -16,11 +17,26 @@ use crate::trial::spec::{TestOptions, TestSpec};
 /// The default of `--max-memory` for programs. Their runtimes and thread stacks need more than plugins do.
 pub(super) const DEFAULT_MEMORY: usize = 1 << 30;
 
+/// The program of the latest [`rebuild`], by its path.
+static REBUILT: Mutex<Option<(PathBuf, Program)>> = Mutex::new(None);
+
+/// Builds a program, and has [`build`] return it until the next call. All tests of a `host dev` round then use one build.
+pub(super) fn rebuild(path: &Path) -> Result<()> {
+    let mut rebuilt = REBUILT.lock().unwrap_or_else(PoisonError::into_inner);
+    *rebuilt = None;
+    *rebuilt = Some((path.to_owned(), program::build(path)?));
+    Ok(())
+}
+
 /// Builds a program and prints its notes. `advice` gives the sentence that follows the cause if it cannot be simulated.
 pub(super) fn build(path: &Path, advice: impl FnOnce(&Native) -> String) -> Result<Program> {
     // Some commands build the same program for several tests.
     static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    let built = while_saying(&format!("building {}", path.display()), || program::build(path));
+    let rebuilt = REBUILT.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    let built = match rebuilt.filter(|(rebuilt, _)| rebuilt == path) {
+        Some((_, program)) => Ok(program),
+        None => while_saying(&format!("building {}", path.display()), || program::build(path)),
+    };
     let built = built.map_err(|error| match error.downcast::<Unsupported>() {
         Ok(Unsupported { cause, native }) => {
             anyhow!("cannot simulate {}: {cause}. {}", path.display(), advice(&native))
@@ -50,7 +66,7 @@ pub(super) fn native_test(native: &Native, spec: &TestSpec, arguments: &[OsStrin
     let given = arguments.iter().map(|word| quoted(&word.to_string_lossy()));
     let arguments: String = own.iter().cloned().chain(given).map(|word| format!(" {word}")).collect();
     format!(
-        "To test it natively, in real time{}: {}{}host test {flags}{}--bin {executable}{}{arguments}",
+        "To test it natively, in real time{}: {}{}{HOST} test {flags}{}--bin {executable}{}{arguments}",
         if native.is_placeholder() { ", build an executable and run" } else { "" },
         native.build.as_ref().map_or_else(String::new, |build| format!("{build} && ")),
         variables.collect::<String>(),
@@ -78,7 +94,7 @@ pub(super) fn refuse_as_plugin(path: &Path) -> Result<()> {
     if program::is_program(path) {
         let path = quoted(&path.to_string_lossy());
         bail!(
-            "{path} is an ordinary program, not a plugin. It needs no separate build: host test -w WORKLOAD --program {path}"
+            "{path} is an ordinary program, not a plugin. It needs no separate build: {HOST} test -w WORKLOAD --program {path}"
         );
     }
     Ok(())

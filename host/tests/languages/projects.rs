@@ -27,6 +27,7 @@ fn from_nothing_to_a_tested_plugin(language: &'static Language) {
     let scenario = host_ok(&dir, &["test", "--schedule", "scenarios/*.json"]);
     assert!(scenario.contains("two-echoes.json: valid, as expected"), "{scenario}");
     if language.name == "rust" {
+        assert!(built.contains("with debug checks"), "{built}");
         a_second_one_shares_the_build(&dir);
         its_folder_may_have_another_name(&dir);
     }
@@ -39,7 +40,7 @@ fn a_second_one_shares_the_build(dir: &Path) {
     assert!(made.starts_with("plugins/memchr: "), "{made}");
     let missing = call(env!("CARGO_BIN_EXE_host"), dir, &["test", "-w", "echo", "--plugin", "memchr"]);
     let stderr = String::from_utf8_lossy(&missing.stderr);
-    assert_eq!(stderr, "host: the plugin memchr is not built yet; say: host build plugins/memchr\n");
+    assert_eq!(stderr, "host: the plugin memchr is not built yet; run: host build plugins/memchr\n");
 
     let built = host_ok(dir, &["build"]);
     assert!(built.contains("plugins/parrot.wasm (") && built.contains("plugins/memchr.wasm ("), "{built}");

@@ -2,5 +2,6 @@
 
 pub mod toolchains;
 
+use glomers_protocol::protocol;
 use glomers_runtime::guest;
 use glomers_simulator::workload;

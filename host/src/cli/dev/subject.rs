@@ -43,7 +43,7 @@ impl Subject {
     /// Other files to watch. `directory` holds the list of tests.
     pub fn files(&self, directory: &Path) -> Vec<PathBuf> {
         match self {
-            Subject::Plugin { .. } => Vec::new(),
+            Subject::Plugin { directory, .. } => toolchains::patch_files(directory),
             Subject::Program { source, .. } => vec![source.clone(), directory.join(project::FILE)],
         }
     }
@@ -52,7 +52,7 @@ impl Subject {
     pub fn compile(&self) -> Result<Result<(), String>> {
         match self {
             Subject::Plugin { directory, .. } => compile(directory),
-            Subject::Program { typed, .. } => Ok(match program::build(typed) {
+            Subject::Program { typed, .. } => Ok(match crate::cli::program::rebuild(typed) {
                 // The tests report a limitation of the simulator, because they know the flags for the native command.
                 Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&format!("{error:#}"))),
                 _ => Ok(()),

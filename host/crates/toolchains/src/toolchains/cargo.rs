@@ -86,26 +86,15 @@ pub(super) fn package_name(dir: &Path) -> Result<String> {
     Ok(package.with_context(|| format!("{} has no package", dir.display()))?.name)
 }
 
-/// A crate and, by their paths, all that it is made of. Any other directory is alone.
-pub(super) fn with_local_dependencies(dir: &Path) -> Vec<PathBuf> {
-    let mut found = vec![dir.to_owned()];
-    let mut next = 0;
-    while let Some(dir) = found.get(next).cloned() {
-        let dependencies = manifest(&dir).map(|manifest| manifest.dependencies).unwrap_or_default();
-        let paths = dependencies.values().filter_map(|dependency| dependency.get("path")?.as_str());
-        for path in paths.filter_map(|path| dunce::canonicalize(dir.join(path)).ok()) {
-            if !found.contains(&path) {
-                found.push(path);
-            }
-        }
-        next += 1;
-    }
-    found
+/// A profile of the workspace's manifest.
+pub(super) fn profile(root: &Path, name: &str) -> Option<toml::Value> {
+    manifest(root).ok()?.profile.remove(name)
 }
 
-/// Whether the workspace says how plugins are to be optimised; without that they are built for release.
-pub(super) fn defines_plugin_profile(root: &Path) -> bool {
-    manifest(root).is_ok_and(|manifest| manifest.profile.contains_key("plugin"))
+/// Whether builds for testing enable checks in a crate: unless it has `checks = false` in `[package.metadata.glomers]`.
+pub(super) fn wants_checks(dir: &Path) -> bool {
+    let metadata = manifest(dir).ok().and_then(|manifest| manifest.package?.metadata);
+    metadata.and_then(|metadata| metadata.get("glomers")?.get("checks")?.as_bool()).unwrap_or(true)
 }
 
 /// The parts of a manifest that matter here.
@@ -116,8 +105,6 @@ struct Manifest {
     lib: Lib,
     #[serde(default)]
     profile: toml::Table,
-    #[serde(default)]
-    dependencies: toml::Table,
 }
 
 #[derive(Default, Deserialize)]
@@ -130,6 +117,7 @@ struct Lib {
 #[derive(Deserialize)]
 struct Package {
     name: String,
+    metadata: Option<toml::Value>,
 }
 
 fn manifest(dir: &Path) -> Result<Manifest> {

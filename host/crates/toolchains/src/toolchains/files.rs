@@ -47,6 +47,16 @@ pub(super) fn unfinished(mode: u32) -> tempfile::Builder<'static, 'static> {
     builder
 }
 
+/// A path as the user would type it: relative to the working directory, if it is inside it.
+pub fn from_here(path: &Path) -> String {
+    let here = std::env::current_dir().unwrap_or_default();
+    let real = || dunce::canonicalize(&here).unwrap_or_default();
+    match path.strip_prefix(&here).or_else(|_| path.strip_prefix(real())).unwrap_or(path) {
+        path if path.as_os_str().is_empty() => ".".to_owned(),
+        path => path.display().to_string(),
+    }
+}
+
 /// The files of a directory with this extension, in order.
 pub(super) fn with_extension(dir: &Path, extension: &str) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))?;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
+use super::profile::Profile;
 use super::tool::{Found, Missing, Tool};
 use super::{cargo, files};
 
@@ -46,8 +47,8 @@ pub struct Source {
     pub dir: PathBuf,
     /// What the plugin is called.
     pub name: String,
-    /// Whether it matters more how soon the component is there than how fast it is.
-    pub is_draft: bool,
+    /// What it is built for.
+    pub profile: Profile,
 }
 
 /// Where a new plugin is going to be.

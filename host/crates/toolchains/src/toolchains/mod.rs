@@ -13,7 +13,9 @@ mod go;
 mod install;
 mod js;
 mod language;
+mod local_dependencies;
 pub mod nats;
+mod profile;
 pub mod program;
 pub mod project;
 mod python;
@@ -32,11 +34,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 
 pub use self::component::componentize;
-pub use self::files::replace_file;
+pub use self::files::{from_here, replace_file};
 pub use self::install::Built;
 pub use self::language::Language;
 use self::language::{Packaging, Source};
-pub use self::sources::{concerns_sources, newer_source, source_dirs, source_of};
+pub use self::profile::{Profile, has_checks};
+pub use self::sources::{concerns_sources, newer_source, patch_files, source_dirs, source_of};
 pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
 
 /// Every language there is, in the order shown to people.
@@ -72,32 +75,39 @@ impl Language {
 }
 
 /// Builds every plugin crate of the workspace that `dir` lies in: all members below its `plugins` directory.
+/// The profile is [`Profile::Release`].
 pub fn workspace(dir: &Path) -> Result<Vec<Built>> {
+    workspace_with(dir, Profile::Release)
+}
+
+/// Like [`workspace`], with a choice of profile.
+pub fn workspace_with(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
     let around = std::path::absolute(dir).context("there is no working directory")?;
     if !around.ancestors().any(|dir| dir.join("Cargo.toml").is_file()) {
         // Cargo could only say that it is none of its own.
         language_of(dir)?;
     }
-    rust::workspace(dir)
+    rust::workspace(dir, profile)
 }
 
 /// Builds the plugin in a directory, whatever its language. The component goes to `place`, or else to where its language
-/// puts it.
+/// puts it. The profile is [`Profile::Release`].
 pub fn one(dir: &Path, place: Option<&Path>) -> Result<Built> {
-    build(dir, place, false)
+    one_with(dir, place, Profile::Release)
 }
 
 /// The same, sooner: the component does the same and is slower.
 pub fn draft(dir: &Path) -> Result<Built> {
-    build(dir, None, true)
+    one_with(dir, None, Profile::Draft)
 }
 
-fn build(dir: &Path, place: Option<&Path>, is_draft: bool) -> Result<Built> {
+/// Like [`one`], with a choice of profile.
+pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Built> {
     let dir = dunce::canonicalize(dir).with_context(|| format!("cannot find {}", dir.display()))?;
     let language = language_of(&dir)?;
     let name = language.name_of(&dir)?;
     let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
-    let wasm = language.compile(&Source { dir, name: name.clone(), is_draft })?;
+    let wasm = language.compile(&Source { dir, name: name.clone(), profile })?;
     install::install(&install::sandbox()?, &place, &name, &wasm)
 }
 

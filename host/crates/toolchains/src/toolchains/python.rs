@@ -207,7 +207,11 @@ mod tests {
     /// The paths of what a project in this directory is made from, without the SDK.
     fn found(dir: &Path) -> Result<Vec<String>> {
         fs::create_dir_all(dir.join(SDK_DIR)).unwrap();
-        let source = Source { dir: dir.to_owned(), name: "trial".to_owned(), is_draft: false };
+        let source = Source {
+            dir: dir.to_owned(),
+            name: "trial".to_owned(),
+            profile: crate::toolchains::Profile::Release,
+        };
         Ok(inputs(&source, &FOR_NODES)?.iter().map(|input| input.path.display().to_string()).collect())
     }
 

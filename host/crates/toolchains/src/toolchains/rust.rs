@@ -9,13 +9,15 @@ use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 use url::Url;
 
-use super::cargo::{cargo, defines_plugin_profile, is_plugin, package_name, workspace_root};
+use super::cargo::{cargo, is_plugin, package_name, workspace_root};
 use super::files::File;
 use super::install::{self, Built};
 use super::language::{Language, Packaging, Place, Source};
+use super::profile::{CargoProfile, Profile, mark_checks};
 use super::sdk;
 use super::tool::{Registry, Tool};
 use super::wasm32::{FLAGS, TARGET, ensure_target};
+use crate::protocol::HOST;
 
 /// Rust, as the rest of the host knows it.
 pub(super) const RUST: Language = Language {
@@ -48,30 +50,26 @@ const RUSTC: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// For whoever waits for the verdict after each change: the plugin itself is compiled piece by piece, what it uses once.
-const DRAFT: [&str; 7] = [
-    r#"profile.draft.inherits="release""#,
-    "profile.draft.opt-level=1",
-    "profile.draft.incremental=true",
-    r#"profile.draft.panic="abort""#,
-    r#"profile.draft.strip="debuginfo""#,
-    r#"profile.draft.lto="off""#,
-    r#"profile.draft.package."*".opt-level=2"#,
-];
-
 /// Builds every plugin crate of the workspace that `dir` lies in: all members below its `plugins` directory.
-pub(super) fn workspace(dir: &Path) -> Result<Vec<Built>> {
+pub(super) fn workspace(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
     let root = workspace_root(dir)?;
     let plugins = root.join("plugins");
     let mut crates = crates_below(&root)?;
     crates.extend(is_plugin(&root).then(|| root.clone()));
-    ensure!(!crates.is_empty(), "there is no plugin crate in {}", plugins.display());
-    let sandbox = install::sandbox()?;
-    let artefacts = cargo_build(&root, &crates, false)?;
-    artefacts
-        .iter()
-        .map(|artefact| install::install(&sandbox, &plugins, &artefact.name, &artefact.read()?))
-        .collect()
+    ensure!(
+        !crates.is_empty(),
+        "there is no plugin crate in {}; create one with `{HOST} new NAME`",
+        plugins.display()
+    );
+    let (sandbox, mut built) = (install::sandbox()?, Vec::new());
+    while let Some(first) = crates.first() {
+        let settings = profile.for_crate(&root, first);
+        let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(&root, dir) == settings).collect();
+        for artefact in cargo_build(&root, &group, &settings)? {
+            built.push(install::install(&sandbox, &plugins, &artefact.name, &artefact.read(&settings)?)?);
+        }
+    }
+    Ok(built)
 }
 
 /// The plugin crates in the `plugins` of a directory.
@@ -90,13 +88,14 @@ pub(super) fn crates_below(root: &Path) -> Result<Vec<PathBuf>> {
 
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let root = workspace_root(&source.dir)?;
-    let artefacts = cargo_build(&root, std::slice::from_ref(&source.dir), source.is_draft)?;
-    artefacts.first().context("cargo built nothing")?.read()
+    let settings = source.profile.for_crate(&root, &source.dir);
+    let artefacts = cargo_build(&root, std::slice::from_ref(&source.dir), &settings)?;
+    artefacts.last().context("cargo built nothing")?.read(&settings)
 }
 
 /// Builds crates of one workspace with one call of cargo.
-fn cargo_build(root: &Path, crates: &[PathBuf], is_draft: bool) -> Result<Vec<Artefact>> {
-    let artefacts = run_cargo(build_command(root, crates, is_draft)?)?;
+fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<Artefact>> {
+    let artefacts = run_cargo(build_command(root, crates, profile)?)?;
     ensure!(
         !artefacts.is_empty(),
         "cargo built no {TARGET} component; does the crate have crate-type = [\"cdylib\"]?"
@@ -105,18 +104,11 @@ fn cargo_build(root: &Path, crates: &[PathBuf], is_draft: bool) -> Result<Vec<Ar
 }
 
 /// The call of cargo that builds these crates.
-pub(super) fn build_command(root: &Path, crates: &[PathBuf], is_draft: bool) -> Result<Command> {
+pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Command> {
     ensure_target(root).map_err(anyhow::Error::msg)?;
     let mut cargo = cargo(root);
     cargo.args(["build", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
-    cargo.args(["--config", FLAGS]);
-    if is_draft {
-        cargo.args(DRAFT.iter().flat_map(|setting| ["--config", *setting])).args(["--profile", "draft"]);
-    } else if defines_plugin_profile(root) {
-        cargo.args(["--profile", "plugin"]);
-    } else {
-        cargo.arg("--release");
-    }
+    cargo.args(["--config", FLAGS]).args(&profile.arguments);
     for dir in crates {
         // By its place, for a crate that it needs may have the same name.
         let place = Url::from_file_path(dir)
@@ -144,8 +136,13 @@ struct Artefact {
 }
 
 impl Artefact {
-    fn read(&self) -> Result<Vec<u8>> {
-        fs::read(&self.wasm).with_context(|| format!("cannot read {}", self.wasm.display()))
+    fn read(&self, profile: &CargoProfile) -> Result<Vec<u8>> {
+        let mut wasm =
+            fs::read(&self.wasm).with_context(|| format!("cannot read {}", self.wasm.display()))?;
+        if profile.has_checks {
+            mark_checks(&mut wasm);
+        }
+        Ok(wasm)
     }
 }
 
@@ -225,7 +222,7 @@ fn manifest(name: &str, features: &[&str]) -> Result<String> {
     profile.remove("package");
     Ok(format!(
         r#"{}
-# What `host build` builds with.
+# The profile of `{HOST} build`, which adds debug assertions and overflow checks unless you pass --release.
 [profile.plugin]
 {}
 [workspace]

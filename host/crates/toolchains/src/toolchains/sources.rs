@@ -5,7 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::{Language, cargo, is_plugin, subdirectories};
+use super::local_dependencies::{self, with_local_dependencies};
+use super::{Language, files, is_plugin, subdirectories};
 
 /// Directories without sources.
 const NOT_SOURCES: [&str; 7] =
@@ -18,7 +19,10 @@ const SOURCES: [&str; 17] = [
 ];
 
 /// Other files that do. Of the same kind are a project's own settings and invariants, which do not.
-const MANIFESTS: [&str; 2] = ["Cargo.toml", "pyproject.toml"];
+const MANIFESTS: [&str; 3] = ["Cargo.toml", "pyproject.toml", "requirements.txt"];
+
+/// Directories of a dependency that are not compiled into its users.
+const NOT_LIBRARY: [&str; 3] = ["benches", "examples", "tests"];
 
 /// The directory from which `host build` makes a component, such as `plugins/echo` for `plugins/echo.wasm`; none if there
 /// is none. The component need not exist.
@@ -37,12 +41,33 @@ pub fn source_of(wasm: &Path) -> Option<PathBuf> {
 /// A source of a component that has changed since it was built.
 pub fn newer_source(wasm: &Path) -> Option<PathBuf> {
     let built = fs::metadata(wasm).and_then(|file| file.modified()).ok()?;
-    newer_in(&source_of(wasm)?, built)
+    let source = source_of(wasm)?;
+    let dependencies = with_local_dependencies(&source).into_iter().skip(1);
+    let mut dependencies = dependencies.filter(|dir| !dir.starts_with(&source));
+    newer_in(&source, built, &|_| true).or_else(|| {
+        dependencies.find_map(|dir| newer_in(&dir, built, &|path| is_part_of_library(&dir, path)))
+    })
+}
+
+/// Whether a source or directory below a crate or Go module may be compiled into its users.
+fn is_part_of_library(library: &Path, path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let (manifest, extension) =
+        if library.join("Cargo.toml").is_file() { ("Cargo.toml", ".rs") } else { ("go.mod", ".go") };
+    if path.is_dir() {
+        return !path.join(manifest).is_file() && !NOT_LIBRARY.iter().any(|name| library.join(name) == path);
+    }
+    name == manifest || name.ends_with(extension) && !name.ends_with("_test.go")
+}
+
+/// The files that can replace dependencies of the plugin in a directory with local copies.
+pub fn patch_files(dir: &Path) -> Vec<PathBuf> {
+    local_dependencies::patch_files(dir).into_iter().map(|(file, _)| file).collect()
 }
 
 /// Every directory with sources of the plugin in a directory: its own, and those of the crates that are compiled into it.
 pub fn source_dirs(dir: &Path) -> Vec<PathBuf> {
-    let mut found = cargo::with_local_dependencies(dir);
+    let mut found = with_local_dependencies(dir);
     let mut next = 0;
     while let Some(dir) = found.get(next) {
         let inner = subdirectories(dir).unwrap_or_default().into_iter().filter(|dir| concerns_sources(dir));
@@ -58,19 +83,98 @@ pub fn concerns_sources(path: &Path) -> bool {
     let name = path.file_name().and_then(|name| name.to_str()).filter(|name| !name.starts_with('.'));
     let is_source = || path.extension().is_some_and(|ending| SOURCES.iter().any(|source| ending == *source));
     name.is_some_and(|name| {
-        MANIFESTS.contains(&name) || !NOT_SOURCES.contains(&name) && (path.is_dir() || is_source())
+        if !path.is_dir() {
+            return MANIFESTS.contains(&name) || is_source();
+        }
+        !path.join("pyvenv.cfg").is_file() && (!NOT_SOURCES.contains(&name) || is_module(path))
     })
 }
 
-fn newer_in(dir: &Path, than: SystemTime) -> Option<PathBuf> {
+/// Whether a directory is a Rust module or a Go package, which may well be called `store`.
+fn is_module(dir: &Path) -> bool {
+    ["rs", "go"]
+        .iter()
+        .any(|extension| files::with_extension(dir, extension).is_ok_and(|files| !files.is_empty()))
+}
+
+fn newer_in(dir: &Path, than: SystemTime, is_wanted: &dyn Fn(&Path) -> bool) -> Option<PathBuf> {
     let entries = fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path());
-    let mut entries: Vec<_> = entries.filter(|path| concerns_sources(path)).collect();
+    let mut entries: Vec<_> = entries.filter(|path| concerns_sources(path) && is_wanted(path)).collect();
     entries.sort();
     entries.into_iter().find_map(|path| {
         if path.is_dir() {
-            return newer_in(&path, than);
+            return newer_in(&path, than, is_wanted);
         }
         let changed = path.metadata().and_then(|file| file.modified());
         changed.is_ok_and(|changed| changed > than).then_some(path)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    /// Checks that exactly the `followed` files make `app/plugins/app.wasm` stale, and that they are watched.
+    fn check(manifests: &[(&str, &str)], plugin: &str, followed: &[&str], ignored: &[&str]) {
+        let place = tempfile::tempdir().unwrap();
+        let root = dunce::canonicalize(place.path()).unwrap();
+        let sources = followed.iter().chain(ignored).map(|path| (*path, ""));
+        for (path, text) in sources.chain(manifests.iter().copied()).chain([("app/plugins/app.wasm", "")]) {
+            files::write(&root.join(path), text.as_bytes()).unwrap();
+        }
+        for path in followed.iter().chain(ignored) {
+            let (file, is_followed) = (root.join(path), followed.contains(path));
+            let touch =
+                |time| fs::File::options().write(true).open(&file).unwrap().set_modified(time).unwrap();
+            touch(SystemTime::now() + Duration::from_secs(60));
+            assert_eq!(newer_source(&root.join("app/plugins/app.wasm")), is_followed.then(|| file.clone()));
+            touch(SystemTime::UNIX_EPOCH);
+            let watched = source_dirs(&root.join(plugin));
+            assert!(!is_followed || watched.iter().any(|dir| dir == file.parent().unwrap()), "{path}");
+        }
+    }
+
+    #[test]
+    fn patches_and_path_dependencies_are_sources() {
+        let workspace = "[workspace.dependencies]\nshared.path = '../shared'\nunused.path = '../unused'\n\
+                         [patch.crates-io]\nraft.path = '../raft'";
+        let plugin = "package.name = 'app'\nlib.crate-type = ['cdylib']\ndependencies.shared.workspace = true\n\
+                      [target.'cfg(all())'.dependencies]\nwasm.path = '../../../wasm'";
+        check(
+            &[
+                ("app/Cargo.toml", workspace),
+                ("app/.cargo/config.toml", "[patch.crates-io]\nlog.path = '../log'"),
+                ("app/plugins/app/Cargo.toml", plugin),
+                ("raft/Cargo.toml", "dependencies.proto.path = 'proto'"),
+                ("raft/proto/Cargo.toml", "dependencies.raft.path = '..'"),
+                ("raft/harness/Cargo.toml", ""),
+                ("log/Cargo.toml", ""),
+                ("shared/Cargo.toml", ""),
+                ("wasm/Cargo.toml", ""),
+            ],
+            "app/plugins/app",
+            &[
+                "raft/src/store/log.rs",
+                "raft/proto/src/lib.rs",
+                "log/src/lib.rs",
+                "shared/lib.rs",
+                "wasm/lib.rs",
+            ],
+            &[
+                "raft/tests/a.rs",
+                "raft/tool.py",
+                "raft/target/debug/a.rs",
+                "raft/harness/a.rs",
+                "unused/lib.rs",
+            ],
+        );
+    }
+
+    #[test]
+    fn replaced_go_modules_are_sources() {
+        let module = "replace a.b/c => ../c // A local fix.\nreplace (\n\td.e/f v1.0.0 => \"../f g\"\n\th.i/j => k v1.0.0\n)";
+        check(&[("app/go.mod", module)], "app", &["c/c.go", "f g/store/f.go"], &["c/c_test.go", "k/k.go"]);
+    }
 }

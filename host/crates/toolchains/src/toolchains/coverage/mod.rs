@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::coverage::MAX_PROBES;
 
-use super::{language_of, source_of};
+use super::{Profile, has_checks, language_of, source_of};
+use crate::protocol::HOST;
 
 /// A build with probes.
 pub struct Instrumented {
@@ -63,14 +64,18 @@ pub struct Line {
 pub fn plugin(component: &Path) -> Result<Instrumented> {
     let directory = source_of(component).with_context(|| {
         format!(
-            "cannot find the source of {}; pass a plugin that `host build` has built, and leave it where it was written",
+            "cannot find the source of {}; pass a plugin that `{HOST} build` has built, and leave it where it was written",
             component.display()
         )
     })?;
     let directory = dunce::canonicalize(directory)?;
+    let is_checked = std::fs::read(component).is_ok_and(|wasm| has_checks(&wasm));
+    let profile = if is_checked { Profile::Test } else { Profile::Release };
     let mut probes = Probes::default();
     let wasm = match language_of(&directory)? {
-        language if language.name == super::rust::RUST.name => rust::plugin(&directory, &mut probes)?,
+        language if language.name == super::rust::RUST.name => {
+            rust::plugin(&directory, profile, &mut probes)?
+        }
         language if language.name == super::go::GO.name => go::plugin(&directory, &mut probes)?,
         language => bail!("only Rust and Go are supported, and this plugin is written in {}", language.title),
     };

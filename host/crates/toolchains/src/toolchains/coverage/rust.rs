@@ -13,7 +13,7 @@ use super::{Probes, SourceFile, compile_error, rust_source};
 use crate::toolchains::cargo::{cargo, package_name, workspace_root};
 use crate::toolchains::program::cargo_mirror::Mirror;
 use crate::toolchains::program::{BuildDirectory, run, update};
-use crate::toolchains::{rust, wasm32};
+use crate::toolchains::{Profile, rust, wasm32};
 
 /// The start of the name of a probe's environment variable. Its number follows.
 const VARIABLE: &str = "GLOMERS_PROBE_";
@@ -65,12 +65,13 @@ pub(in crate::toolchains) struct Build<'a> {
 }
 
 /// Builds the plugin crate in `directory`.
-pub(super) fn plugin(directory: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
+pub(super) fn plugin(directory: &Path, profile: Profile, probes: &mut Probes) -> Result<Vec<u8>> {
     let root = workspace_root(directory)?;
     let cache = BuildDirectory::open(&root.join("coverage"))?;
     let mirror = Mirror::of(&root, &cache.path)?;
     let (root, package) = (mirror.path(&root), dunce::canonicalize(mirror.path(directory))?);
-    let mut command = rust::build_command(&root, std::slice::from_ref(&package), false)?;
+    let profile = profile.for_crate(&root, &package);
+    let mut command = rust::build_command(&root, std::slice::from_ref(&package), &profile)?;
     let mut build = Build::new(&cache.path, wasm32::TARGET, probes);
     build.instrument_packages(&mirror, &package, &[])?;
     let interface = cache.path.join("probes.wit");

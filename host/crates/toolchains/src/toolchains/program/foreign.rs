@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Native, Unsupported, detect, has_files, quoted, start_of};
+use super::{Native, Unsupported, choices, detect, has_files, quoted, start_of};
 
 /// A language, the extensions and project files that show it, and its interpreter if it runs from one file.
 struct Language {
@@ -88,8 +88,7 @@ pub(super) fn explain(source: &Path, typed: &Path) -> anyhow::Error {
         None => {
             let below = programs_below(source, 3);
             if !below.is_empty() {
-                let choices: String =
-                    below.iter().map(|path| format!("\n  --program {}", quoted(path))).collect();
+                let choices = choices(&below);
                 return anyhow::anyhow!(
                     "{} is not a program; choose one inside it:{choices}",
                     typed.display()

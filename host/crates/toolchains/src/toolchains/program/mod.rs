@@ -19,9 +19,11 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, bail};
 use glomers_runtime::program::Executable;
 
+use super::from_here;
 use crate::guest::Cache;
 
 /// A program that is ready to simulate.
+#[derive(Clone)]
 pub struct Program {
     /// The compiled program.
     pub executable: Executable,
@@ -243,8 +245,7 @@ fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
 /// The only program among `candidates`, each of which has the path that selects it.
 fn only<T>(source: &Path, mut candidates: Vec<(PathBuf, T)>) -> Result<T> {
     if candidates.len() > 1 {
-        let choices: String =
-            candidates.iter().map(|(path, _)| format!("\n  --program {}", quoted(path))).collect();
+        let choices = choices(candidates.iter().map(|(path, _)| path));
         bail!("{} has {} programs; choose one:{choices}", shown(source), candidates.len());
     }
     let (_, candidate) =
@@ -252,13 +253,16 @@ fn only<T>(source: &Path, mut candidates: Vec<(PathBuf, T)>) -> Result<T> {
     Ok(candidate)
 }
 
-/// A path relative to the working directory, if it is inside it.
+/// One indented line for each program, with the flag that selects it.
+fn choices<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> String {
+    paths.into_iter().map(|path| format!("\n  --program {}", quoted(path))).collect()
+}
+
+/// Like [`from_here`], but a path inside the working directory starts with `./`, so that a shell can run it.
 fn shown(path: &Path) -> String {
-    let here = std::env::current_dir().and_then(dunce::canonicalize).unwrap_or_default();
-    match path.strip_prefix(here) {
-        Ok(inner) if inner.as_os_str().is_empty() => ".".to_owned(),
-        Ok(inner) if inner.is_relative() => Path::new(".").join(inner).display().to_string(),
-        _ => path.display().to_string(),
+    match from_here(path) {
+        inner if path.is_relative() || inner == "." || Path::new(&inner).is_absolute() => inner,
+        inner => Path::new(".").join(inner).display().to_string(),
     }
 }
 

@@ -27,6 +27,11 @@ const FLAGS: [&str; 3] =
 const PROFILE: [(&str, &str); 5] =
     [("OPT_LEVEL", "1"), ("LTO", "off"), ("STRIP", "debuginfo"), ("DEBUG", "false"), ("INCREMENTAL", "true")];
 
+/// Enables `debug_assert!` in the workspace's own crates. In dependencies such as tokio it could change the points at which threads
+/// switch, and so the outcome of stored schedules.
+const ASSERTIONS: [&str; 2] =
+    ["profile.release.debug-assertions=true", r#"profile.release.package."*".debug-assertions=false"#];
+
 /// The oldest version of tokio that is known to run threads and timers on WASI.
 const TOKIO: (u32, u32) = (1, 54);
 
@@ -195,6 +200,7 @@ impl Project<'_> {
         command.arg("--config").arg(format!("target.{TARGET}.rustflags={FLAGS:?}"));
         // These would replace the flags above, and are meant for native builds.
         command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS");
+        command.args(ASSERTIONS.iter().flat_map(|setting| ["--config", setting]));
         command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value)));
         Ok(command)
     }
@@ -246,7 +252,8 @@ fn build_file(source: &Path, probes: Option<&mut Probes>) -> Result<Module> {
     let build = format!("rustc --edition=2021 -O {} -o {binary}", quoted(&file));
     let native = Native { build: Some(build), command: vec![binary] };
     let output = cache.path.join("program.wasm");
-    let flags = [&["--target", TARGET, "-Copt-level=1", "-Cstrip=debuginfo"][..], &FLAGS].concat();
+    let profile = ["-Copt-level=1", "-Cstrip=debuginfo", "-Cdebug-assertions=on", "-Coverflow-checks=off"];
+    let flags = [&["--target", TARGET][..], &profile, &FLAGS].concat();
     if let Some(probes) = probes {
         let mut build = coverage::rust::Build::new(&cache.path, TARGET, probes);
         let mut command = rustc(&build.instrument_program(&file)?, &output);

@@ -1,0 +1,113 @@
+//! What a plugin is built for, and the Cargo settings that follow. Other languages have one build: C and C++ always keep `assert`,
+//! and Zig its safety checks.
+
+use std::env;
+use std::path::Path;
+
+use wasmparser::{Parser, Payload};
+
+use super::cargo;
+
+/// What a plugin is built for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Profile {
+    /// For production: the workspace's profile as it is written.
+    Release,
+    /// For testing: the same, with debug assertions and overflow checks.
+    Test,
+    /// For `host dev`: compiles quickly, with the same checks.
+    Draft,
+}
+
+/// Incremental and lightly optimised. Dependencies are compiled once, so they get more optimisation.
+const DRAFT: [&str; 7] = [
+    r#"profile.draft.inherits="release""#,
+    "profile.draft.opt-level=1",
+    "profile.draft.incremental=true",
+    r#"profile.draft.panic="abort""#,
+    r#"profile.draft.strip="debuginfo""#,
+    r#"profile.draft.lto="off""#,
+    r#"profile.draft.package."*".opt-level=2"#,
+];
+
+/// The keys of a Cargo profile that enable checks.
+const CHECKS: [&str; 2] = ["debug-assertions", "overflow-checks"];
+
+/// The name of the custom section that marks a component with checks.
+const MARK: &str = "glomers-checks";
+
+/// How Cargo builds a crate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct CargoProfile {
+    /// Arguments for `cargo build`.
+    pub arguments: Vec<String>,
+    /// Whether they enable a check.
+    pub has_checks: bool,
+}
+
+impl Profile {
+    /// The settings for the crate in `dir`, a member of the workspace at `root`.
+    pub(super) fn for_crate(self, root: &Path, dir: &Path) -> CargoProfile {
+        let own = if cargo::profile(root, "plugin").is_some() { "plugin" } else { "release" };
+        let (name, settings) = if self == Profile::Draft { ("draft", &DRAFT[..]) } else { (own, &[][..]) };
+        let mut settings: Vec<_> = settings.iter().map(|setting| (*setting).to_owned()).collect();
+        let mut has_checks = false;
+        if self != Profile::Release && cargo::wants_checks(dir) {
+            for key in CHECKS {
+                let is_on = explicit(root, own, key).unwrap_or(true);
+                settings.push(format!("profile.{name}.{key}={is_on}"));
+                has_checks |= is_on;
+            }
+        }
+        let settings = settings.into_iter().map(|setting| format!("--config={setting}"));
+        CargoProfile { arguments: settings.chain([format!("--profile={name}")]).collect(), has_checks }
+    }
+}
+
+/// The value that the user gave a key of a profile, in the environment or in the manifest.
+fn explicit(root: &Path, profile: &str, key: &str) -> Option<bool> {
+    let variable = format!("CARGO_PROFILE_{profile}_{key}").replace('-', "_").to_uppercase();
+    let in_environment = env::var(variable).ok().and_then(|value| value.parse().ok());
+    in_environment.or_else(|| cargo::profile(root, profile)?.get(key)?.as_bool())
+}
+
+/// Records in a component that it has checks, so that a build with coverage probes gets them too.
+pub(super) fn mark_checks(wasm: &mut Vec<u8>) {
+    wasm.extend([0, MARK.len() as u8 + 1, MARK.len() as u8]);
+    wasm.extend(MARK.as_bytes());
+}
+
+/// Whether a component was built with [`Profile::Test`] or [`Profile::Draft`], and has debug assertions or overflow checks.
+pub fn has_checks(wasm: &[u8]) -> bool {
+    let mut payloads = Parser::new(0).parse_all(wasm).map_while(Result::ok);
+    payloads.any(|payload| matches!(payload, Payload::CustomSection(section) if section.name() == MARK))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The checks that a crate with this manifest gets.
+    fn checks(profile: Profile, manifest: &str) -> Vec<String> {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("Cargo.toml"), format!("[package]\nname = 'a'\n{manifest}")).unwrap();
+        let arguments = profile.for_crate(dir.path(), dir.path()).arguments;
+        let settings = arguments.iter().filter_map(|argument| argument.strip_prefix("--config=profile."));
+        settings.filter(|setting| CHECKS.iter().any(|key| setting.contains(key))).map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn the_manifest_overrides_the_default_checks() {
+        assert_eq!(
+            checks(Profile::Test, ""),
+            ["release.debug-assertions=true", "release.overflow-checks=true"]
+        );
+        assert_eq!(
+            checks(Profile::Draft, "[profile.plugin]\noverflow-checks = false"),
+            ["draft.debug-assertions=true", "draft.overflow-checks=false"]
+        );
+        assert_eq!(checks(Profile::Test, "[package.metadata.glomers]\nchecks = false"), [""; 0]);
+        assert_eq!(checks(Profile::Release, ""), [""; 0]);
+    }
+}
