@@ -382,7 +382,8 @@ impl<'a> Shrinker<'a> {
             let pieces = (0..count).map(|nth| self.best.without(start_of(nth + 1)..start_of(nth)));
             let gone = self.take_first(pieces.collect());
             is_smaller |= gone.is_some();
-            end = start_of(gone.map_or(count, |place| place + 1));
+            // Aiming message faults at a changed run can drop further entries.
+            end = start_of(gone.map_or(count, |place| place + 1)).min(self.best.entries.len());
         }
         is_smaller
     }
