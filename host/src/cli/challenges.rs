@@ -17,7 +17,7 @@ use crate::bench::random::Seed;
 use crate::bench::readiness::Failure;
 use crate::bench::results::{Results, is_harmless};
 use crate::checker::Valid;
-use crate::protocol::ErrorCode;
+use crate::protocol::{ErrorCode, HOST};
 use crate::toolchains;
 use crate::trial::Trial;
 use crate::trial::spec::TestSpec;
@@ -37,46 +37,58 @@ const MAX_TRIES: u64 = 8;
 /// The name of the JUnit test suite.
 const SUITE: &str = "host challenges";
 
-/// Run the Gossip Glomers challenges on the plugins, with their flags and targets.
+/// Run the Gossip Glomers challenges and check their targets.
 ///
-/// A plugin passes if the verdict is valid, most operations succeeded, and the figures are below the targets. Where there are targets
-/// of time, the verdict must be valid on a busy machine too (--scheduling-jitter 50); figures that would miss a target there
-/// are only told. Exit status: 0 all pass, 1 one does not, 254 bad arguments, such as a plugin that is not there.
+/// A plugin passes if the verdict is valid, most operations succeeded, and its metrics are below the
+/// targets. A challenge with latency targets must also be valid on a simulated busy machine
+/// (--scheduling-jitter 50), where a missed target is only a warning.
+///
+/// Exit status: 0 all pass, 1 at least one fails, 254 bad arguments, such as a missing plugin.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Only these, such as 3d; without any, all.
+    /// Challenges to run, such as `3d`; all by default.
     #[arg(value_name = "CHALLENGE", value_parser = ids())]
     only: Vec<String>,
 
-    /// Hold a plugin of your own to the targets: in the challenges that are named, or else in all whose requests it answers.
+    /// Test your own plugin against the targets.
+    ///
+    /// It runs in the challenges that you name, or else in every challenge whose requests it handles.
     #[arg(long, value_name = "FILE", conflicts_with = "build")]
     plugin: Option<String>,
 
-    /// Test an ordinary Maelstrom program instead: a source directory or file, or a WASI command. Its arguments come after `--`.
+    /// Test an ordinary Maelstrom program in the simulator.
+    ///
+    /// Takes a source directory, a source file or a WASI command. Pass its arguments after `--`.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["build", "plugin", "settings"])]
     program: Option<PathBuf>,
 
-    /// An environment variable for that program. May be repeated.
+    /// Set an environment variable for --program.
+    ///
+    /// Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, requires = "program", conflicts_with = "plugin")]
     env: Vec<(String, String)>,
 
-    /// Arguments for that program.
+    /// Arguments for --program.
     #[arg(last = true, value_name = "ARGS", requires = "program", conflicts_with = "plugin")]
     program_arguments: Vec<OsString>,
 
-    /// A setting for that plugin. May be repeated.
+    /// Pass a setting to --plugin.
+    ///
+    /// Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting, requires = "plugin")]
     settings: Vec<(String, String)>,
 
-    /// Run each on seeds 1 to N, in parallel, and show the worst figures. A seed whose faults hit nobody gives way to a later one.
+    /// Run seeds 1 to N and show the worst metrics.
+    ///
+    /// Seeds run in parallel. A seed whose faults affect no node is replaced by a later one.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
 
-    /// Print JSON in place of the table: a list with an object for each challenge.
+    /// Print a JSON list with one object for each challenge.
     #[arg(long)]
     json: bool,
 
-    /// Also write the results to FILE as JUnit XML, for CI.
+    /// Write a JUnit report to FILE.
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
@@ -100,9 +112,7 @@ pub(super) fn instead(words: &[String]) -> String {
         ["--bin", "--program", "--plugin"].into_iter().find_map(|flag| Some((flag, value_of(words, flag)?)));
     let (flag, subject) = given.unwrap_or(("--plugin", challenge.plugin));
     let (subject, flags) = (quoted(subject), challenge.flags);
-    format!(
-        "challenges run plugins, with flags of their own; for all else say: host test {flag} {subject} {flags}"
-    )
+    format!("each challenge has fixed flags; to change them, run: {HOST} test {flag} {subject} {flags}")
 }
 
 fn ids() -> PossibleValuesParser {
@@ -199,12 +209,12 @@ fn answered(
     let (chosen, others): (Vec<_>, Vec<_>) = known.into_iter().partition(|(_, skill, _)| *skill == best);
     if best == Skill::None || best == Skill::Poor && others.is_empty() {
         let (workload, _, reason) = &chosen[0];
-        note(format_args!("{plugin} answers the requests of no challenge; {workload}: {reason}"));
+        note(format_args!("{plugin} does not handle the requests of any challenge; {workload}: {reason}"));
         return Ok(Vec::new());
     }
     if !others.is_empty() {
         let names: Vec<_> = others.iter().map(|(workload, ..)| workload.as_str()).collect();
-        note(format_args!("left out are {}: {plugin} does not answer their requests", names.join(", ")));
+        note(format_args!("skipping {}: {plugin} does not handle their requests", names.join(", ")));
     }
     let is_chosen =
         |challenge: &&Challenge| chosen.iter().any(|(name, ..)| *name == challenge.spec().workload);

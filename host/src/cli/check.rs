@@ -20,6 +20,7 @@ use crate::checker::verdict::Finding;
 use crate::checker::{Checked, Valid};
 use crate::history::{History, Process, Recorded};
 use crate::protocol::printable;
+use crate::report::findings::Groups;
 use crate::report::verdict;
 use crate::workload::Errors;
 
@@ -29,20 +30,21 @@ use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::workload::Judges;
 
-/// Judge histories made elsewhere.
+/// Check a recorded history for consistency violations.
 ///
-/// Reads the folder of a run of `host test` or Maelstrom; Jepsen's history.edn, history.txt or log; and operations in EDN
-/// or JSON, in one list or not, or records that each hold a whole history. Files may be compressed with gzip, LZ4 or
-/// zstd. Operations may lack their index, time, process and, if they are transactions, f.
+/// Reads a run directory of `host test` or Maelstrom; the history.edn, history.txt or log of a Jepsen test;
+/// or operations in EDN or JSON, either in one list, in sequence, or in records that each hold a whole
+/// history. Files can be compressed with gzip, LZ4 or zstd. Operations can omit `index`, `time` and
+/// `process`, and transactions can omit `f`.
 ///
 /// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 damaged or empty input.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The file, or the folder of a run, such as store/latest; `-` for standard input.
+    /// History file or run directory; `-` reads standard input.
     #[arg(value_name = "HISTORY")]
     history: PathBuf,
 
-    /// Print one line of JSON for each history, and nothing else.
+    /// Print only one line of JSON for each history.
     #[arg(long)]
     json: bool,
 
@@ -53,28 +55,40 @@ pub(super) struct Arguments {
 /// How to check a history. `host report` takes these too.
 #[derive(Args)]
 pub(super) struct CheckOptions {
-    /// The workload the history comes from, or a checker of Jepsen, Elle or Knossos by its name there. Not needed if the file
-    /// names it, nor for a run of `host test` or Maelstrom, which is checked as it was then. A component that is a workload is found as plugins
-    /// are; where a checker has its name, say `bank-workload`.
+    /// Workload or checker to use for the history.
+    ///
+    /// Takes a workload, or the name of a Jepsen, Elle or Knossos checker. It is not needed if the file
+    /// names its workload, or for a run of `host test` or Maelstrom, which is checked with its original
+    /// options. Workload components are looked up like plugins; if a checker has the same name, add the
+    /// suffix, as in `bank-workload`.
     #[arg(short, long, value_name = "NAME", value_parser = Judges)]
     workload: Option<String>,
 
-    /// An option of a workload that is a component. May be repeated.
+    /// Set an option of a workload component.
+    ///
+    /// Can be repeated.
     #[arg(long = "option", value_name = "NAME=VALUE", value_parser = setting)]
     options: Vec<(String, String)>,
 
-    /// The consistency models that transactions must satisfy, comma separated [default: strict-serializable, or none with
-    /// `--anomalies`].
+    /// Consistency models that transactions must satisfy.
+    ///
+    /// Takes a comma-separated list. The default is `strict-serializable`, or no model if you pass
+    /// --anomalies.
     #[arg(long, value_name = "M,M")]
     consistency_models: Option<String>,
 
-    /// Each value is `[key, value]`, as Jepsen's `independent` has it: judge each key by itself. Not for workloads of the bench.
+    /// Check each key separately.
+    ///
+    /// Every value must be `[key, value]`, as with Jepsen's `independent`. This flag does not apply to the
+    /// simulator's workloads.
     #[arg(long)]
     independent: bool,
 
-    /// Treat as violations what no correct system shows, though the original checkers let it pass: a value that nobody
-    /// wrote, none where one had been acknowledged, elements that nobody added or that only some of the final reads have, a counter
-    /// without a final read.
+    /// Also fail on anomalies that the original checkers accept.
+    ///
+    /// These are a read of a value that no client wrote, an empty read after an acknowledged write, set
+    /// elements that no client added or that only some final reads contain, and a counter without a final
+    /// read.
     #[arg(long)]
     strict: bool,
 
@@ -152,12 +166,16 @@ fn told(arguments: &Arguments, recorded: &Recorded, workload: &str, checked: &Ch
     }
     let id = id.map(|id| format!("{id} ")).unwrap_or_default();
     let mut text = format!("{id}{workload}: {}\n", verdict::word(*valid));
-    text += &verdict::findings(violations, &errors.findings, unjudged, warnings);
-    if let Some(summary) = &checked.summary {
-        text += &format!("  {summary}\n");
-    }
+    let groups = Groups {
+        violations,
+        errors: &errors.findings,
+        unjudged,
+        warnings,
+        summary: checked.summary.as_deref(),
+    };
+    text += &groups.describe(Some(&recorded.history));
     text += &legend(
-        "in the file's own count",
+        "by the file's indices",
         file_indices.iter().map(|(op, index)| format!("operation {op} is {index}")),
     );
     text += &legend(

@@ -106,10 +106,10 @@ impl Corpus {
         let text = glomers_checker::input::read_text(file)
             .with_context(|| format!("cannot read {}", file.display()))?;
         let before: Progress = serde_json::from_str(&text)
-            .with_context(|| format!("{} is no progress of a hunt", file.display()))?;
+            .with_context(|| format!("{} is not a hunt progress file", file.display()))?;
         ensure!(
             before.flags.parse::<TestSpec>().is_ok_and(|spec| spec == self.spec),
-            "{} is of a hunt with other flags: `{}`; take another folder for these",
+            "{} belongs to a hunt with different flags (`{}`); use another directory",
             self.folder.display(),
             before.flags
         );
@@ -178,10 +178,10 @@ impl Corpus {
                         format!("expected valid, got {}", results.reason()),
                     )
                 }
-                (Some(expected), true) => (results.problem(expected), format!("{expected} is still there")),
+                (Some(expected), true) => (results.problem(expected), format!("{expected} still reproduces")),
                 (Some(expected), false) => {
-                    let advice = "if it is mended, change `expect` to `valid`";
-                    (None, format!("{expected} is not there any more; {advice}"))
+                    let advice = "if the bug is fixed, change `expect` to `valid`";
+                    (None, format!("{expected} no longer reproduces; {advice}"))
                 }
             };
             say(&format!("{}: {told}", file.display()))?;

@@ -22,7 +22,10 @@ use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::say;
 use super::units::duration;
 use crate::bench::nemesis::{Fault, Faults};
+use crate::bench::random::Seed;
 use crate::checker::{Problem, Valid};
+use crate::protocol::HOST;
+use crate::report::findings;
 use crate::search::hunt::{Found, Hunt, Shard, Tally, Wanted, defaults};
 use crate::trial::Trial;
 
@@ -38,41 +41,50 @@ const MAX_SHRUNK: usize = 5;
 /// The name of the JUnit test suite.
 const SUITE: &str = "host hunt";
 
-/// Look for runs that go wrong, where seeds alone find nothing.
+/// Search for bugs with randomized faults and configurations.
 ///
-/// Accepts the flags of `host test` and randomizes the rest for each run, as --swarm and --strategies do. Every run ends with a
-/// liveness check. Each kind of anomaly is reported once, with the smallest run that shows it, and a summary says what was
-/// covered. Ctrl-C ends the search and keeps its results. Exit status: 0 nothing found, 1 something found, 2 no run proved
-/// anything, 254 bad arguments, 255 error.
+/// Accepts the flags of `host test`. Flags that you pass apply to all runs; the rest are randomized per
+/// seed, as with --swarm and --strategies. Every run ends with a liveness check. Each kind of anomaly is
+/// reported once, with a shrunk counterexample, and a summary shows what the search covered. Ctrl-C stops
+/// the search and keeps its results.
+///
+/// Exit status: 0 nothing found, 1 violation found, 2 every run inconclusive, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// How long to search. Making findings small comes on top.
+    /// Time limit for the search, excluding shrinking.
+    ///
+    /// Takes a duration such as `30s` or `10m`.
     #[arg(long = "for", value_name = "TIME", default_value = "60s", value_parser = duration, help_heading = "Hunt")]
     budget: Duration,
 
-    /// How many runs at a time. By default as many as there are processors.
+    /// Number of runs in parallel.
+    ///
+    /// Defaults to the number of cores.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), help_heading = "Hunt")]
     jobs: Option<u16>,
 
-    /// End after so many runs.
+    /// Stop after N runs.
     #[arg(long, value_name = "N", help_heading = "Hunt")]
     runs: Option<u64>,
 
-    /// End after so many events in all runs.
+    /// Stop after N simulated events in total.
     #[arg(long, value_name = "N", help_heading = "Hunt")]
     events: Option<u64>,
 
-    /// End with the first finding, and do not make it small.
+    /// Stop at the first violation, without shrinking it.
     #[arg(long, help_heading = "Hunt")]
     first: bool,
 
-    /// Keep in this folder what was found and how far the search has come, and go on from there next time. What is there
-    /// already is done again first.
+    /// Save counterexamples and progress in DIR, and resume.
+    ///
+    /// A later hunt first replays the scenarios in DIR, then continues with the next untried seed.
     #[arg(long, value_name = "DIR", help_heading = "Hunt")]
     corpus: Option<PathBuf>,
 
-    /// Try only every N-th seed, starting with the I-th, so that N machines can share one hunt. Their corpora merge by copying
-    /// them into one folder.
+    /// Run only shard I of N, to split a hunt across machines.
+    ///
+    /// The shard tries every N-th seed, starting with the I-th. To merge the corpora of the shards, copy
+    /// them into one directory.
     #[arg(long, value_name = "I/N", default_value = "1/1", help_heading = "Hunt")]
     shard: Shard,
 
@@ -112,7 +124,9 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Trial, Option
         ("--check-determinism", test.check_determinism),
     ];
     if let Some((flag, _)) = others.into_iter().find(|(_, is_said)| *is_said) {
-        bail!("{flag} is for `host test`: a hunt draws its own runs; --runs says how many");
+        bail!(
+            "{flag} applies only to `{HOST} test`: a hunt generates its own runs; limit their number with --runs"
+        );
     }
     junit::begin(test.junit.as_deref(), SUITE)?;
     let mut flags = test.clone();
@@ -121,7 +135,7 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Trial, Option
     })?;
     let code = CodeCoverage::prepare(&flags, &trial)?;
     flags.coverage = None;
-    flags.warn_ignored_by("host hunt");
+    flags.warn_ignored_by(&format!("{HOST} hunt"));
     Ok((flags, trial, code))
 }
 
@@ -144,7 +158,7 @@ fn hunt(
     let (runs_before, events_before) = (tally.runs, tally.events);
     let is_quiet = flags.quiet || flags.json;
     if let Some(faults) = flags.spec.nemesis.as_ref().filter(|_| !is_quiet) {
-        say(&format!("hunting with {faults}; --nemesis says which faults the plugin must survive"))?;
+        say(&format!("hunting with {faults}; use --nemesis to choose the faults"))?;
     }
     let bar = progress(is_quiet);
     let mut limit = Limit::new(arguments.budget)?;
@@ -184,9 +198,9 @@ fn hunt(
                 continue;
             }
             bar.suspend(|| tell(&problem, &others, run))?;
-            let see_it = || say(&format!("  see it: {}", one_run(flags, seed)));
+            let see_it = || say(&format!("  replay: {}", one_run(flags, seed)));
             if shrunk == MAX_SHRUNK || arguments.first {
-                bar.suspend(see_it)?;
+                bar.suspend(|| tell_evidence(trial, seed, &problem).and_then(|()| see_it()))?;
             } else {
                 let since = Instant::now();
                 let small = shrink(flags, trial, vec![candidate], problem.clone(), SHRINKING, None);
@@ -205,7 +219,7 @@ fn hunt(
             }
         }
         let Tally { runs, invalid, .. } = hunt.tally;
-        bar.set_message(format!("{runs} runs, {invalid} of them wrong, {} findings", all.len()));
+        bar.set_message(format!("{runs} runs, {invalid} invalid, {} findings", all.len()));
         bar.tick();
     }
     bar.finish_and_clear();
@@ -218,10 +232,10 @@ fn hunt(
     // What is still large may be small in another run.
     let wanted = mem::take(&mut hunt.wanted).into_iter().filter(|wanted| !wanted.others.is_empty());
     for Wanted { problem, known, others } in wanted.filter(|_| !is_interrupted) {
-        say(&format!("{problem}, in other runs that may become smaller:"))?;
+        say(&format!("{problem}: trying other failing runs for a smaller counterexample"))?;
         let small = shrink(flags, trial, others, problem.clone(), SHRINKING, Some(known))?;
         match (small, &mut corpus) {
-            (None, _) => say("  none does")?,
+            (None, _) => say("  found no smaller one")?,
             (Some(small), Some(corpus)) => corpus.keep(&problem, &small.schedule())?,
             (Some(_), None) => {}
         }
@@ -236,7 +250,7 @@ fn hunt(
         }))?)?;
     } else {
         say(&summary(&hunt.tally, hunt.tally.runs - runs_before, wall, &trial.test.faults))?;
-        say(&format!("{}  one of these runs by itself: {}", coverage.told(), one_run(flags, "N")))?;
+        say(&format!("{}  replay any run: {}", coverage.told(), one_run(flags, "N")))?;
     }
     Ok(status::of(match &hunt.tally {
         tally if !tally.known.is_empty() => Valid::False,
@@ -258,12 +272,12 @@ fn cases(
     if tally.known.is_empty() {
         let reason = tally.why_futile.as_ref().filter(|_| is_futile(tally));
         let problem = reason
-            .map(|reason| junit::Problem::error("unknown", format!("no run proves anything: {reason}")));
+            .map(|reason| junit::Problem::error("unknown", format!("every run was inconclusive: {reason}")));
         return vec![Case { name, seconds, problem }];
     }
     let failure = |(kind, runs): (&String, &u64)| {
         let message = match runs {
-            0 => format!("{kind} in a scenario of the corpus"),
+            0 => format!("{kind} in a corpus scenario"),
             _ => format!("{kind} in {runs} of {}", counted(tally.runs as usize, "run")),
         };
         let details =
@@ -283,8 +297,20 @@ fn progress(is_quiet: bool) -> ProgressBar {
 }
 
 fn tell(problem: &Problem, others: &[Problem], run: u64) -> Result<()> {
-    let others = others.iter().map(|other| format!("; in the same run {other}"));
+    let others = others.iter().map(|other| format!("; also {other}"));
     say(&format!("found in run {run}: {problem}{}", others.collect::<String>()))
+}
+
+/// Prints the violation of a run that is not shrunk. A hunt keeps no results, so this replays the run.
+fn tell_evidence(trial: &Trial, seed: u64, problem: &Problem) -> Result<()> {
+    let outcome = trial.run(Seed(seed), &mut |_| {});
+    let Some(finding) = outcome.results.violations.iter().find(|finding| finding.problem() == *problem)
+    else {
+        return Ok(());
+    };
+    let text =
+        findings::line("  ", &finding.headline()) + &findings::evidence(finding, Some(&outcome.run.history));
+    say(text.trim_end())
 }
 
 /// Whether no run proves anything, so that nothing is known to be right.
@@ -294,61 +320,60 @@ fn is_futile(tally: &Tally) -> bool {
 
 /// The command that does a run of the hunt by itself.
 fn one_run(flags: &host_test::Arguments, seed: impl std::fmt::Display) -> String {
-    format!("host test {} --seed {seed}{}", flags.replay_flags(), flags.replay_arguments())
+    format!("{HOST} test {} --seed {seed}{}", flags.replay_flags(), flags.replay_arguments())
 }
 
 /// What was done, and what it covered: what silence means. All but `runs` and `wall` is of earlier hunts too.
 fn summary(tally: &Tally, runs: u64, wall: f64, tried: &Faults) -> String {
     let runs_told = |count: u64| counted(count as usize, "run");
     let wrong = match tally.known.is_empty() {
-        true if is_futile(tally) => "nothing is known to be right or".to_owned(),
-        true => "nothing".to_owned(),
-        false if tally.invalid == 0 => "nothing new".to_owned(),
-        false => runs_told(tally.invalid),
+        true if is_futile(tally) => "inconclusive".to_owned(),
+        true => "no violations found".to_owned(),
+        false if tally.invalid == 0 => "no new violations".to_owned(),
+        false => format!("{} invalid", tally.invalid),
     };
     let events = tally.events as f64 / 1e6;
     let before = match tally.runs == runs {
         true => String::new(),
-        false => format!("; with those of earlier hunts {}", runs_told(tally.runs)),
+        false => format!(" ({} including earlier hunts)", runs_told(tally.runs)),
     };
-    let mut lines = vec![format!(
-        "{} in {wall:.1} s{before}, {events:.1} million events: {wrong} wrong",
-        runs_told(runs)
-    )];
+    let mut lines =
+        vec![format!("{} in {wall:.1} s{before}, {events:.1} million events: {wrong}", runs_told(runs))];
     lines.extend(tally.known.iter().map(|(problem, runs)| match runs {
-        0 => format!("  {problem}: in a run that was kept"),
+        0 => format!("  {problem}: in a corpus scenario"),
         runs => format!("  {problem}: in {}", runs_told(*runs)),
     }));
     if let Some(reason) = tally.why_futile.as_ref().filter(|_| is_futile(tally)) {
-        lines.push(format!("  no run proves anything: {reason}"));
+        lines.push(format!("  every run was inconclusive: {reason}"));
     }
     let faults: Vec<_> = tally.faults.iter().map(|(fault, runs)| format!("{fault} in {runs}")).collect();
     if !faults.is_empty() {
-        lines.push(format!("  faults: {}", faults.join(", ")));
+        lines.push(format!("  runs per fault: {}", faults.join(", ")));
     }
     let is_possible = |fault: &Fault| !matches!(fault, Fault::KillServer | Fault::PauseServer);
     let untried = Fault::ALL.into_iter().filter(|fault| is_possible(fault) && !tried.contain(*fault));
     let untried: Vec<_> = untried.map(Fault::as_str).collect();
     if !untried.is_empty() {
-        lines.push(format!("  not tried: {}; --nemesis says which to try", untried.join(", ")));
+        lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));
     }
     let (features, last, all) = (tally.features.len(), tally.last_new, tally.runs);
     lines.push(format!(
-        "  {} of exchanges and outcomes; the last new one in run {last} of {all}",
+        "  coverage: {} of message exchanges and outcomes; the last new one appeared in run {last} of {all}",
         counted(features, "kind")
     ));
     if tally.undecided > 0 {
         let example = tally.example_undecided.as_ref().filter(|_| !is_futile(tally));
         let example =
             example.map_or_else(String::new, |(seed, reason)| format!("; with --seed {seed}: {reason}"));
-        lines.push(format!("  {} could not be judged{example}", runs_told(tally.undecided)));
+        lines.push(format!("  {} could not be checked{example}", runs_told(tally.undecided)));
     }
     if tally.endless > 0 {
         let seed = tally.example_endless.map_or_else(String::new, |seed| format!(", such as --seed {seed}"));
         lines.push(format!(
-            "  {} would have had no end{seed}: nodes talk on and on",
+            "  {} hit the event limit{seed}: nodes never stop sending messages",
             runs_told(tally.endless)
         ));
     }
-    lines.join("\n")
+    let lines: String = lines.iter().map(|line| findings::line("", line)).collect();
+    lines.trim_end().to_owned()
 }

@@ -13,24 +13,29 @@ use super::host_test::smaller::shrink;
 use super::status::{self, INTERNAL_ERROR};
 use super::terminal::while_saying;
 use super::units::duration;
+use crate::protocol::HOST;
 use crate::search::counterexample::why_large;
 use crate::search::shrink::Candidate;
 
-/// Find the smallest run that shows the same anomaly.
+/// Shrink a failing run to a minimal counterexample.
 ///
-/// Removes operations, faults, disturbed messages and nodes, and shortens the run, as long as the anomaly stays, until no
-/// single entry of the schedule can go. Stores the small run with its report, and prints it as a scenario. Ctrl-C ends the
-/// search and keeps the smallest run so far. Exit status: 0 done, 254 bad arguments, 255 error.
+/// Removes operations, faults, message faults and nodes, and shortens the run, as long as the same anomaly
+/// appears. It stops when no single schedule entry can be removed, stores the shrunk run with its report,
+/// and prints it as a scenario. Ctrl-C stops the search and keeps the smallest run so far.
+///
+/// Exit status: 0 done, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
     #[command(flatten)]
     stored: Stored,
 
-    /// How long to search.
+    /// Time limit for shrinking.
+    ///
+    /// Takes a duration such as `30s` or `10m`.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
     budget: Duration,
 
-    /// Where the small run is kept.
+    /// Directory in which to store the shrunk run.
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 }
@@ -45,15 +50,15 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
 fn shrink_file(arguments: &Arguments) -> Result<()> {
     let ready = arguments.stored.open(&arguments.store)?;
     let trial = &ready.trial;
-    let outcome = while_saying("doing the run again", || trial.run_as(&trial.test, &mut |_| {}));
+    let outcome = while_saying("replaying the run", || trial.run_as(&trial.test, &mut |_| {}));
     if !ready.arguments.is_real_time() {
         divergence::warn(&ready.scenario, &outcome.run);
     }
     let Some(problem) = ready.problem(&outcome) else {
         let path = ready.scenario.path.display();
         bail!(
-            "{path}: nothing is wrong with this run when it is done again, so there is nothing to shrink. If it was INVALID before, \
-             what has changed in the plugin has mended it; `host runs` lists others"
+            "{path}: the replay does not fail, so there is nothing to shrink. If the run was INVALID \
+             before, a change to the plugin has fixed it; `{HOST} runs` lists other runs"
         )
     };
     if let Some(reason) = why_large(&problem) {

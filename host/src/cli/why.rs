@@ -17,13 +17,13 @@ use super::units::duration;
 use crate::bench::Test;
 use crate::bench::schedule::Entry;
 use crate::checker::Problem;
-use crate::checker::verdict::{Finding, seconds};
+use crate::checker::verdict::seconds;
 use crate::debug::telling;
 use crate::debug::track::Track;
-use crate::protocol::excerpt;
-use crate::report::page;
+use crate::protocol::{HOST, excerpt};
 use crate::report::recording::Recording;
 use crate::report::why::{Jump, Why};
+use crate::report::{findings, page};
 use crate::search::counterexample::why_large;
 use crate::search::why::{Prospects, faults_of};
 use crate::trial::rerun::RecordedRun;
@@ -42,26 +42,31 @@ const MAX_JUMPS: usize = 5;
 /// From this share on a run is bound to go wrong.
 const BOUND: f64 = 0.9;
 
-/// Find the moment from which a failing run was bound to go wrong.
+/// Find the events that made a failure likely.
 ///
-/// Does the run again up to a moment, lets other seeds decide what follows, and counts how often the same anomaly appears: at
-/// many moments, and at most where that changes. The events at which it jumps are told with what they changed, and the curve is
-/// drawn in the report. Ctrl-C ends the search and tells what is known. Exit status: 0 done, 254 bad arguments,
-/// 255 error.
+/// Replays the run up to a point, continues it with other seeds, and counts how often the same anomaly
+/// appears. It samples many points, most densely where that probability changes. It prints the events at
+/// which the probability jumps, with the state that they changed, and adds the curve to the report. Ctrl-C
+/// stops the search and prints the results so far.
+///
+/// Exit status: 0 done, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
     #[command(flatten)]
     stored: Stored,
 
-    /// How many futures to try at most.
+    /// Maximum number of continuations to run.
     #[arg(long, value_name = "N", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
     branches: u32,
 
-    /// How long to search at most. A search that ends by itself finds the same every time.
+    /// Time limit for the search.
+    ///
+    /// Takes a duration such as `30s` or `10m`. A search that finishes within the limit gives the same
+    /// result every time.
     #[arg(long, value_name = "TIME", default_value = "120s", value_parser = duration)]
     budget: Duration,
 
-    /// Where the run is kept with its curve, if it is not in a store already.
+    /// Directory for the run, if it is not already in a store.
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 }
@@ -78,11 +83,12 @@ fn explain(arguments: &Arguments) -> Result<()> {
     let (trial, path) = (&ready.trial, ready.scenario.path.display());
     ensure!(
         trial.subject.is_deterministic(),
-        "{path}: a run of native processes cannot be forked, because it does not repeat; use --plugin or --program"
+        "{path}: a run of native processes cannot be forked, because it is not deterministic; use \
+         --plugin or --program"
     );
     let replay = || trial.run_recorded(&trial.test, Some(&ready.scenario.path), &mut |_| {});
     let RecordedRun { test, outcome, side_effect, difference, .. } =
-        while_saying("doing the run again", replay);
+        while_saying("replaying the run", replay);
     let is_stored_run = difference.is_none();
     let omitted = side_effect.map(|why| format!("this run is explained without node states: {why}"));
     for warning in difference.into_iter().chain(omitted) {
@@ -90,21 +96,30 @@ fn explain(arguments: &Arguments) -> Result<()> {
     }
     let Some(problem) = ready.problem(&outcome) else {
         bail!(
-            "{path}: nothing is wrong with this run when it is done again, so there is no moment from which it was bound to be. If it \
-             was INVALID before, what has changed in the plugin has mended it; `host runs` lists others"
+            "{path}: the replay does not fail, so there is nothing to explain. If the run was INVALID \
+             before, a change to the plugin has fixed it; `{HOST} runs` lists other runs"
         )
     };
     let finding = outcome.results.violations.iter().find(|finding| finding.problem() == problem);
-    say(&format!("{problem}: {}", finding.map(Finding::rest).unwrap_or_default()))?;
+    let violation = finding.map_or_else(
+        || problem.to_string(),
+        |finding| {
+            findings::line("", &finding.headline()) + &findings::evidence(finding, Some(&outcome.run.history))
+        },
+    );
+    say(violation.trim_end())?;
     tell_faults(trial, &outcome)?;
 
     let is_small = ready.scenario.header.expect.is_some() || why_large(&problem).is_some();
     let began = Instant::now();
     let why = search(arguments, trial, &outcome, problem)?;
-    let ended =
-        if why.complete { "" } else { "; ended early: more --branches and a longer --budget tell more" };
+    let ended = if why.complete {
+        ""
+    } else {
+        "; stopped early: raise --branches and --budget for a more precise result"
+    };
     say(&format!(
-        "  {} futures in {:.1} s: the same up to a moment, and other seeds from there on, until {}{ended}\n",
+        "  {} continuations in {:.1} s: each replays a prefix of the run, then uses a new seed until {}{ended}\n",
         why.futures,
         began.elapsed().as_secs_f64(),
         seconds(why.until_ns)
@@ -113,7 +128,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
 
     let folder = keep(arguments, &ready, &test, &why, is_stored_run)?;
     let run = quoted(&arguments.stored.run.to_string_lossy());
-    let command = format!("host why {run}");
+    let command = format!("{HOST} why {run}");
     let about = ready.arguments.keeping(trial).about(&test, test.seed, command, &outcome.run);
     let track = Track::of(&test, about, outcome.run, &outcome.results)?;
     verdict(&why, &run, is_small).iter().try_for_each(say)?;
@@ -133,7 +148,8 @@ fn tell_faults(trial: &Trial, outcome: &Outcome) -> Result<()> {
     match faults_of(&trial.test, &faults) {
         None => Ok(()),
         Some(faults) => say(&format!(
-            "  its flags name no faults; the futures have those of the schedule, about as often: {faults}"
+            "  the run's flags name no faults, so continuations inject those of its schedule at a \
+             similar rate: {faults}"
         )),
     }
 }
@@ -142,7 +158,7 @@ fn search(arguments: &Arguments, trial: &Trial, outcome: &Outcome, problem: Prob
     let limit = Limit::new(arguments.budget)?;
     let bar = ProgressBar::new(arguments.branches.into());
     bar.set_style(
-        ProgressStyle::with_template("{bar:30} {pos:>5}/{len} futures").expect("it is well formed"),
+        ProgressStyle::with_template("{bar:30} {pos:>5}/{len} continuations").expect("it is well formed"),
     );
     let mut prospects = Prospects::new(trial, outcome, problem);
     prospects.explore(arguments.branches as usize, &|| limit.is_over(), &|futures| {
@@ -179,7 +195,7 @@ fn keep(
 // In words
 
 fn percent(share: f64) -> String {
-    format!("{:.0} %", share * 100.0)
+    format!("{:.0}%", share * 100.0)
 }
 
 /// The curve in one line of blocks, and its axis.
@@ -200,40 +216,41 @@ fn curve(why: &Why) -> [String; 2] {
 /// What the curve says as a whole.
 fn verdict(why: &Why, run: &str, is_small: bool) -> Vec<String> {
     let (Some(first), Some(last)) = (why.points.first(), why.points.last()) else {
-        return vec!["there was no time for a single future".to_owned()];
+        return vec!["the time limit expired before any continuation finished".to_owned()];
     };
     if first.share >= BOUND {
         let mut lines = vec![format!(
-            "unavoidable from the start: {} of {} runs with other seeds go the same way",
+            "likely from the start: {} of {} runs with other seeds hit this anomaly",
             first.wrong, first.futures
         )];
         if !is_small {
-            let smaller = format!("host shrink {run}, and then `host why` of what is left");
-            lines.push(format!("a smaller run has less to go wrong: {smaller}"));
+            lines.push(format!("next: run `{HOST} shrink {run}`, then `{HOST} why` on the shrunk run"));
         }
         return lines;
     }
     let open = why.points.iter().rposition(|point| point.share < BOUND);
     let bound = open.and_then(|open| why.points.get(open + 1));
-    let beginning = format!("at the beginning {} of the futures went the same way", percent(first.share));
-    let bound = bound.map(|bound| format!("from {} on it was bound to", seconds(bound.time_ns)));
+    let beginning = format!("{} of continuations from the start hit this anomaly", percent(first.share));
+    let bound = bound.map(|bound| {
+        format!("from {}, at least {} of continuations hit it", seconds(bound.time_ns), percent(BOUND))
+    });
     if !why.jumps.is_empty() {
         return vec![bound.map_or(beginning.clone(), |bound| format!("{beginning}; {bound}"))];
     }
     let (share, time) = (percent(last.share), seconds(last.time_ns));
-    let so_far = format!("it is {share} at {time}");
+    let so_far = format!("the probability is {share} at {time}");
     let why_none = match (why.complete, bound) {
-        (false, bound) => format!("what decided it is not clear yet: {}", bound.unwrap_or(so_far)),
+        (false, bound) => format!("no decisive event was found yet: {}", bound.unwrap_or(so_far)),
         (true, Some(bound)) => {
-            format!("no single moment decided it: it became likelier bit by bit, and {bound}")
+            format!("no single event was decisive: the anomaly became gradually more likely; {bound}")
         }
         (true, None) => {
             let how = match (share == percent(first.share), last.share < first.share) {
-                (true, _) => "was as likely all the time",
-                (false, true) => "became less likely bit by bit",
-                (false, false) => "became likelier bit by bit",
+                (true, _) => "stayed equally likely",
+                (false, true) => "became gradually less likely",
+                (false, false) => "became gradually more likely",
             };
-            format!("no single moment decided it: it {how}, and {so_far}")
+            format!("no single event was decisive: the anomaly {how}; {so_far}")
         }
     };
     vec![beginning, why_none]
@@ -253,7 +270,8 @@ fn highest(jumps: &[Jump]) -> Vec<&Jump> {
 fn told(track: &Track, jump: &Jump) -> Vec<String> {
     let [before, after] = jump.shares.map(percent);
     let events = jump.turns[0]..jump.turns[1];
-    let mut lines = vec![format!("{}: from {before} to {after}", seconds(jump.time_ns))];
+    let mut lines =
+        vec![format!("{}: the probability changes from {before} to {after}", seconds(jump.time_ns))];
     let clock = |time_ns: u64| track.recording.about.load_began_ns + time_ns;
     // At the very beginning both are 0.
     let from_ns = clock(jump.after_ns).min(clock(jump.time_ns).saturating_sub(1));
@@ -301,27 +319,32 @@ mod tests {
     #[test]
     fn a_moment_is_named_as_decisive_or_not_but_never_both() {
         let jump = Jump { time_ns: 1_000_000_000, after_ns: 0, shares: [0.2, 0.99], turns: [0, 1] };
-        let beginning = "at the beginning 20 % of the futures went the same way";
+        let beginning = "20% of continuations from the start hit this anomaly";
         for (shares, complete, jumps, expected) in [
-            (&[0.2, 0.99][..], true, vec![jump], "; from 1.000 s on it was bound to"),
+            (&[0.2, 0.99][..], true, vec![jump], "; from 1.000 s, at least 90% of continuations hit it"),
             (
                 &[0.2, 0.6, 0.99],
                 true,
                 vec![],
-                "\nno single moment decided it: it became likelier bit by bit, and from 2.000 s on it was bound to",
+                "\nno single event was decisive: the anomaly became gradually more likely; from 2.000 s, at least 90% of continuations hit it",
             ),
             (
                 &[0.2, 0.99],
                 false,
                 vec![],
-                "\nwhat decided it is not clear yet: from 1.000 s on it was bound to",
+                "\nno decisive event was found yet: from 1.000 s, at least 90% of continuations hit it",
             ),
-            (&[0.2, 0.6], false, vec![], "\nwhat decided it is not clear yet: it is 60 % at 1.000 s"),
+            (
+                &[0.2, 0.6],
+                false,
+                vec![],
+                "\nno decisive event was found yet: the probability is 60% at 1.000 s",
+            ),
             (
                 &[0.2, 0.2],
                 true,
                 vec![],
-                "\nno single moment decided it: it was as likely all the time, and it is 20 % at 1.000 s",
+                "\nno single event was decisive: the anomaly stayed equally likely; the probability is 20% at 1.000 s",
             ),
         ] {
             assert_eq!(said(shares, complete, jumps), format!("{beginning}{expected}"));

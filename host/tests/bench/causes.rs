@@ -14,7 +14,7 @@ fn a_second_init_ok_is_called_that_whenever_it_comes() {
         format!("{INIT_OK} sleep 0.3; echo '{reply}';"),
     ] {
         let run = script(&format!("{replies} cat >/dev/null"), &["--rate", "0"]);
-        assert!(run.stdout().contains("it answered `init` from c0 twice"), "{}", run.stdout());
+        assert!(run.stdout().contains("it replied to `init` from c0 twice"), "{}", run.stdout());
     }
 }
 

@@ -68,7 +68,7 @@ fn a_stored_run_is_judged_as_the_test_that_it_was() {
         assert_eq!((status, stdout.as_str()), (0, "txn-rw-register: valid\n"), "{stderr}");
     }
     let (status, _, stderr) = told(&check(&[run.store.path().to_str().unwrap()], b""));
-    assert!(status == 255 && stderr.contains("the folder of a run such as store/latest"), "{stderr}");
+    assert!(status == 255 && stderr.contains("a run directory such as store/latest"), "{stderr}");
 }
 
 #[test]
@@ -154,10 +154,10 @@ fn what_is_proven_makes_a_history_invalid_whatever_cannot_be_judged() {
     let set = pair("add", "1", "1") + &pair("read", "nil", "[]") + &pair("read", "nil", "7");
     let lists = pair("txn", "[[:append :x 1]]", "[[:append :x 1]]")
         + &pair("txn", "[[:r :x nil]]", "[[:r :x [2 1]]]");
-    let unjudged = "could not be judged: ";
+    let unjudged = "inconclusive: ";
     for (workload, input, violation, beside) in [
         ("kafka", kafka.concat(), "  lost-write: no poll returned message 1", true),
-        ("unique-ids", ids.concat(), "  id 1 was handed out 2 times", true),
+        ("unique-ids", ids.concat(), "  ID 1 was returned 2 times", true),
         ("g-set", set, "  element 1 (acknowledged", true),
         ("txn-list-append", lists, "  unwritten-read: operation 3 (process 0) read 2 of key :x", false),
     ] {
@@ -180,16 +180,12 @@ fn strictness_makes_suspicions_violations() {
     let unread = pair("add", "1", "1");
     let phantom = pair("add", "1", "1") + &pair("read", "nil", "[1 2]");
     for (workload, input, warning) in [
-        ("txn-rw-register", unwritten, "read 9 from key 1, which nobody tried to write"),
-        ("txn-rw-register", zero, "to write; a key without a value is answered with null"),
-        ("txn-rw-register", short.clone(), "does not match what was asked: it shows 1 step instead of 2"),
-        (
-            "txn-rw-register",
-            short.clone() + &short.replace('8', "9"),
-            "2 answers to transactions do not match",
-        ),
-        ("g-counter", unread, "no final read succeeded, so nothing was judged"),
-        ("g-set", phantom, "element 2 that nobody ever tried to add"),
+        ("txn-rw-register", unwritten, "read 9 from key 1, which no transaction wrote"),
+        ("txn-rw-register", zero, "to write; a read of a key without a value must return null"),
+        ("txn-rw-register", short.clone(), "does not match the request: it has 1 step instead of 2"),
+        ("txn-rw-register", short.clone() + &short.replace('8', "9"), "2 transaction replies do not match"),
+        ("g-counter", unread, "no final read succeeded, so nothing was checked"),
+        ("g-set", phantom, "element 2 that no client ever added"),
     ] {
         let (status, stdout) = judged(&["-", "-w", workload], &input);
         assert!(status == 0 && stdout.starts_with(&format!("{workload}: valid\n  warning: ")), "{stdout}");
@@ -205,7 +201,7 @@ fn a_history_that_proves_nothing_rules_out_no_model() {
     let (status, stdout) =
         judged(&["-", "-w", "txn-rw-register", "--strict"], &pair("txn", "[[:w 1 8]]", "[[:w 1 8]]"));
     assert!(
-        status == 1 && stdout.contains("proves nothing") && !stdout.contains("so this is not"),
+        status == 1 && stdout.contains("proves nothing") && !stdout.contains("this rules out"),
         "{stdout}"
     );
 }
@@ -245,7 +241,7 @@ fn what_follows_from_a_guess_is_no_verdict() {
     let check = |input: String| told(&check(&["-", "-w", "register", "--initial", "0"], input.as_bytes()));
     assert_eq!(check(history([":process 0", ":process 1", ":process 2"])).0, 0);
     let (status, stdout, _) = check(history(["", "", ""]));
-    assert!(status == 2 && stdout.contains("is a guess"), "{stdout}");
+    assert!(status == 2 && stdout.contains("cannot be matched reliably"), "{stdout}");
     assert!(!stdout.contains("0.000 s"), "no operation has a time: {stdout}");
     let set = "{:type :invoke :f :read} {:type :invoke :f :add :value 1} {:type :ok :f :add :value 1} {:type :invoke :f :read}
                {:type :ok :f :read :value [1]} {:type :ok :f :read :value []}";
@@ -258,9 +254,9 @@ fn operations_that_no_checker_looks_at_are_told() {
                    {:type :invoke :process 0 :f :subtract :value 1} {:type :ok :process 0 :f :subtract :value 1}
                    {:type :invoke :process 0 :f :read} {:type :ok :process 0 :f :read :value 1}";
     let (status, stdout, _) = told(&check(&["-", "-w", "counter"], history.as_bytes()));
-    assert!(status == 0 && stdout.contains("passed over: subtract"), "{stdout}");
+    assert!(status == 0 && stdout.contains("skipped an unknown operation: subtract"), "{stdout}");
     let (_, stdout, _) = told(&check(&["-", "-w", "counter"], history.replace("subtract", "add").as_bytes()));
-    assert!(!stdout.contains("passed over"), "{stdout}");
+    assert!(!stdout.contains("skipped an unknown operation"), "{stdout}");
 }
 
 /// In JSON the keys of a map are strings, whatever they are elsewhere.
@@ -295,13 +291,16 @@ fn messages_speak_of_the_format_and_the_place() {
     for (input, message) in [
         (
             "[{:type :invoke, :process 0, :f :add,\n  :value 08}]",
-            "line 2, column 10: in this EDN, an integer that begins with 0 is octal",
+            "line 2, column 10: in this EDN, an integer with a leading 0 is octal",
         ),
         (
             "[{\"type\": \"invoke\",\n\"process\": 0, \"f\": nil}]",
-            "line 2, column 20: in this JSON, this does not begin",
+            "line 2, column 20: in this JSON, expected a JSON value",
         ),
-        ("{:type :ok, :process 0, :f :add, :value 1}", "line 1, column 1: operation 0: a completion, but"),
+        (
+            "{:type :ok, :process 0, :f :add, :value 1}",
+            "line 1, column 1: operation 0: its process has no open invocation",
+        ),
     ] {
         let (status, _, stderr) = told(&check(&["-", "-w", "g-set"], input.as_bytes()));
         assert!(status == 255 && stderr.contains(message), "{stderr}");

@@ -71,7 +71,7 @@ fn a_state_is_explained_back_to_the_request_that_led_to_it() {
     assert!(why[3].ends_with("asked for write [0,2] (process 1, 1.400 s)"), "{why:?}");
     assert!(answers[4].contains("last_index: 3 → 4"), "{}", answers[4]);
     assert!(answers[5].contains("\"last_index\":4"), "{}", answers[5]);
-    assert!(answers[6].contains("n1 has had no `no` so far; it shows role, term"), "{}", answers[6]);
+    assert!(answers[6].contains("n1 has had no field `no` so far; its fields: role, term"), "{}", answers[6]);
 }
 
 #[test]
@@ -123,14 +123,14 @@ fn whatever_is_changed_is_where_the_runs_part() {
 #[test]
 fn what_cannot_be_said_or_done_is_told_in_a_line() {
     let lines = [
-        ("jump", "`jump` is nothing that can be said here"),
-        ("why", "it goes so: why FIELD [NODE]"),
-        ("go n1", "`n1` is no time in seconds"),
+        ("jump", "unknown command `jump`"),
+        ("why", "usage: why FIELD [NODE]"),
+        ("go n1", "or #MESSAGE, found `n1`"),
         ("go #999999", "there is no message #999999"),
         ("state n9", "there is no node n9; there are n1, n2, n3"),
         ("run nodes.all(n, n.stat", "column"),
-        ("lose", "no message is received here"),
-        ("lose #0", "the network does nothing to clients' messages"),
+        ("lose", "this event receives no message"),
+        ("lose #0", "and network faults do not apply to client messages"),
         ("kill n9", "there is no node n9"),
         ("branch 7", "there is no branch 7"),
     ];
@@ -182,7 +182,7 @@ fn ctrl_c_stops_what_takes_long_and_leaves_the_session() {
         while session.hear() != format!("> {line}") {}
     }
     session.signal(Signal::INT);
-    assert!(session.hear().starts_with("stopped after"));
+    assert!(session.hear().starts_with("stopped at"));
     session.say("branches");
     let ending = session.finish();
     assert!(ending.stdout.iter().any(|line| line.starts_with("* 1 ")), "{:?}", ending.stdout);

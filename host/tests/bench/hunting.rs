@@ -57,12 +57,12 @@ fn what_was_found_is_kept_and_the_next_hunt_goes_on_from_there() {
     assert_eq!(all.status(), 0, "every such file is a scenario: {}{}", all.stdout(), all.stderr());
 
     let second = told(&hunt(&format!("{HOLLOW} --runs 64"), &["--corpus", path]));
-    assert!(second.contains("is still there") && second.contains("of 128\n"), "{second}");
+    assert!(second.contains("still reproduces") && second.contains("of 128\n"), "{second}");
     let is_found = |line: &str| line.starts_with("found in run ") && line.contains(": lost-element");
     assert!(!second.lines().any(is_found), "it is known: {second}");
     let other = hunt("-w g-set --plugin forgetful --rate 5 --runs 16", &["--corpus", path]);
     let error = String::from_utf8_lossy(&other.stderr).into_owned();
-    assert!(error.contains("is of a hunt with other flags"), "{error}");
+    assert!(error.contains("belongs to a hunt with different flags"), "{error}");
 }
 
 #[test]
@@ -70,8 +70,11 @@ fn silence_says_what_it_covers() {
     let output = hunt("-w g-set --plugin forgetful --runs 32 --for 1h", &[]);
     let told = told(&output);
     assert_eq!(output.status.code(), Some(0), "{told}");
-    assert!(told.contains("32 runs in ") && told.contains("nothing wrong"), "{told}");
-    assert!(told.contains("kinds of exchanges and outcomes; the last new one in run "), "{told}");
+    assert!(told.contains("32 runs in ") && told.contains("no violations found"), "{told}");
+    assert!(
+        told.contains("kinds of message exchanges and outcomes; the last new one appeared in run "),
+        "{told}"
+    );
     assert!(told.contains("of 32 runs: an election is won"), "{told}");
 }
 
@@ -118,14 +121,17 @@ fn a_hunt_in_which_nothing_works_does_not_say_that_nothing_is_wrong() {
     let output = hunt("-w unique-ids --plugin echo --runs 3", &[]);
     let told = told(&output);
     assert_eq!(output.status.code(), Some(2), "{told}");
-    assert!(told.contains("3 runs in ") && told.contains("no run proves anything: no `generate`"), "{told}");
+    assert!(
+        told.contains("3 runs in ") && told.contains("every run was inconclusive: no `generate`"),
+        "{told}"
+    );
 }
 
 #[test]
 fn the_first_finding_is_told_with_the_command_that_shows_it() {
     let output = hunt(&format!("{HOLLOW} --first"), &[]);
     let told = told(&output);
-    let command = told.lines().find_map(|line| line.strip_prefix("  see it: host test "));
+    let command = told.lines().find_map(|line| line.strip_prefix("  replay: host test "));
     let command = command.unwrap_or_else(|| panic!("{told}"));
     let mut words = shlex::split(command).expect("quotes are closed");
     // The folder is no more.
@@ -179,12 +185,12 @@ fn what_was_kept_is_a_test_that_no_hunt_overwrites() {
 #[test]
 fn what_cannot_work_is_not_tried_for_an_hour() {
     for (words, why) in [
-        ("-w lin-kv --plugin lin-kv --set storage=clouds", "the test cannot begin"),
+        ("-w lin-kv --plugin lin-kv --set storage=clouds", "the test cannot start"),
         ("-w unique-ids --plugin echo", "no `generate`"),
     ] {
         let output = hunt(&format!("{words} --for 1h"), &[]);
         assert_eq!(output.status.code(), Some(2), "{}", told(&output));
-        assert!(told(&output).contains(&format!("no run proves anything: {why}")), "{}", told(&output));
+        assert!(told(&output).contains(&format!("every run was inconclusive: {why}")), "{}", told(&output));
     }
     for words in ["--runz 3", "-w lin-kv --plugin lin-kv --nemesis partitions"] {
         assert_eq!(hunt(words, &[]).status.code(), Some(254), "{words}");

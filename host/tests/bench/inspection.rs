@@ -40,7 +40,7 @@ fn the_invariants_of_the_documentation_hold_too() {
 fn a_condition_that_does_not_hold_is_told_with_the_moment_and_all_states() {
     let run = raft_with(&["nodes.all(n, n.state.commit < 5)"]);
     assert_eq!(run.status(), 1, "{}{}", run.stdout(), run.stderr());
-    assert!(run.stdout().contains("an invariant does not hold from "), "{}", run.stdout());
+    assert!(run.stdout().contains("an invariant became false at "), "{}", run.stdout());
     let breach = &run.results()["invariants"]["breaches"][0];
     let committed = |node: &Value| node["commit"].as_u64().expect("a server shows it");
     let states: Vec<u64> = breach["states"].as_object().unwrap().values().map(committed).collect();
@@ -66,7 +66,7 @@ fn a_state_that_is_too_large_is_not_shown_and_changes_nothing() {
     let with = |more: &[&str]| test_with(&words.split(' ').chain(more.iter().copied()).collect::<Vec<_>>());
     let run = with(&[]);
     assert!(run.stdout().contains("n0 died at"), "its memory does not suffice: {}", run.stdout());
-    assert!(!run.stdout().contains("another way"), "{}", run.stdout());
+    assert!(!run.stdout().contains("behaves differently"), "{}", run.stdout());
     assert!(run.file("turns.jsonl").contains("cannot be shown: its JSON is longer than 1 MiB"));
     let run = with(&["--invariant", "nodes.all(n, n.state.balance > -1000)"]);
     let reason = "1000): n0: cannot be shown: its JSON is longer than 1 MiB";

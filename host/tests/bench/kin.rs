@@ -95,8 +95,8 @@ fn a_bench_that_is_ended_by_a_signal_takes_everyone_with_it_and_says_so() {
         let (ended, stderr) = family.end_with(signal);
         assert_eq!(ended.code(), Some(status));
         let lines = format!(
-            "echo on 1 node in real time: 1000 s of load, then up to 15 s more, or longer if nodes do not answer\n\
-             host: ended by {name} before there was a verdict; all nodes have been killed\n"
+            "echo on 1 node in real time: 1000 s of load, then up to 15 s more, or longer if nodes do not \
+             reply\nhost: interrupted by {name} before a verdict; all nodes have been killed\n"
         );
         assert_eq!(stderr, lines);
         wait_for(|| (!members.iter().any(|member| is_alive(*member))).then_some(()));

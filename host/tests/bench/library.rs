@@ -15,7 +15,7 @@ const BUG: &str = "--set fault=lose";
 #[track_caller]
 fn replayed(error: &impl std::fmt::Debug) -> String {
     let printed = format!("{error:?}");
-    assert!(printed.contains("\n  1. "), "no counterexample: {printed}");
+    assert!(printed.contains("\n  timeline:\n"), "no counterexample: {printed}");
     let schedule = printed.lines().find_map(|line| line.strip_prefix("  replay: host test --schedule "));
     let schedule = schedule.unwrap_or_else(|| panic!("no replay command: {printed}"));
     let replay = test(&format!("--schedule {schedule}"));

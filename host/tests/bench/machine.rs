@@ -52,11 +52,17 @@ fn files_that_cannot_be_written_are_told_of_and_leave_no_half_a_run() {
     let machine = Machine::new();
     let (status, told) = machine.failure(&format!("touch file; host {ECHO} --store file/store"));
     assert_eq!(status, Some(255));
-    assert!(told.starts_with("host: cannot write to file/store; --store names another place: "), "{told}");
+    assert!(
+        told.starts_with("host: cannot write to file/store; choose another directory with --store: "),
+        "{told}"
+    );
     // As on a full disk: no file may be longer than 3 KiB. A program that does not ignore the signal dies of it.
     let (status, told) = machine.failure(&format!("trap '' XFSZ; ulimit -f 3; host {ECHO} --rate 100"));
     assert_eq!(status, Some(255));
-    assert!(told.contains("but its files are lost: cannot write to store: File too large"), "{told}");
+    assert!(
+        told.contains("but its files could not be saved: cannot write to store: File too large"),
+        "{told}"
+    );
     assert_eq!(machine.runs(), 0);
 }
 

@@ -99,7 +99,7 @@ fn garbage_is_reported_and_dropped() {
     let run = script(&format!("{INIT_OK} while read line; do echo garbage; done"), &[]);
     assert_eq!(run.status(), 1);
     assert!(run.stdout().contains("a line of its output is not a message: not JSON"), "{}", run.stdout());
-    assert!(run.stdout().contains("it answered nothing "), "{}", run.stdout());
+    assert!(run.stdout().contains("it sent no reply "), "{}", run.stdout());
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn a_node_that_stops_reading_is_named() {
     let run = script(&format!("{INIT_OK} sleep 1000"), &[]);
     assert_eq!(run.status(), 1);
     assert!(
-        run.stdout().contains("n1 at ") && run.stdout().contains("it answered nothing "),
+        run.stdout().contains("n1 at ") && run.stdout().contains("it sent no reply "),
         "{}",
         run.stdout()
     );

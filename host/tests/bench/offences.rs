@@ -5,7 +5,7 @@ use super::native::{INIT_OK, script};
 use super::support::{Finished, test, test_with};
 
 /// How every warning of what Maelstrom would do ends.
-const MUTED: &str = "Maelstrom would read nothing further from this node";
+const MUTED: &str = "Maelstrom would stop reading this node's output";
 
 fn kinds(run: &Finished) -> Vec<(String, bool)> {
     let results = run.results();
@@ -35,7 +35,7 @@ fn warned_and_strictly_invalid(words: &str, kind: &str, told: &str) {
 #[test]
 fn a_message_to_a_node_that_is_not_there_yet_is_told() {
     let words = "-w echo --plugin saboteur --set fault=early --node-count 25 --time-limit 2 --seed 1 --cluster-wait 0s";
-    warned_and_strictly_invalid(words, "too-early", " was there; ");
+    warned_and_strictly_invalid(words, "too-early", " had started; ");
     let side_by_side = test(&format!("{words} --start-spread 0"));
     assert!(!side_by_side.stdout().contains("warning: "), "{}", side_by_side.stdout());
 }
@@ -44,7 +44,7 @@ fn a_message_to_a_node_that_is_not_there_yet_is_told() {
 fn an_answer_to_a_client_that_is_gone_is_told() {
     let words = "-w broadcast --plugin saboteur --set fault=late --node-count 1 --concurrency 4 --rate 20 \
         --time-limit 20 --seed 1 --request-timeout 0s";
-    warned_and_strictly_invalid(words, "too-late", ", a client that was gone, 1.000 s too late; ");
+    warned_and_strictly_invalid(words, "too-late", " 1.000 s after that client had closed; ");
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn an_answer_that_comes_late_to_a_client_that_is_there_is_told_and_not_held_agai
     assert_eq!(run.status(), 0, "{}", run.stdout());
     // At the end of the run the last answers have not come yet.
     assert!(kinds(&run).iter().all(|(kind, _)| kind == "late" || kind == "mute"), "{:?}", kinds(&run));
-    assert!(run.stdout().contains(" had given up ("), "{}", run.stdout());
+    assert!(run.stdout().contains(" had timed out ("), "{}", run.stdout());
 }
 
 /// A node that answers `init` and then each echo with this line, in which NUMBER is the request's `msg_id`, CLIENT who
@@ -85,13 +85,11 @@ fn the_wrong_source_is_told() {
     let stranger = GOOD.replace("n1", "n7");
     let run = answering(&stranger, &[]);
     assert_eq!(run.status(), 0, "{}", run.stdout());
-    assert!(
-        run.stdout().contains("in the name of n7, who does not exist; Maelstrom would read nothing further")
-    );
+    assert!(run.stdout().contains("with the sender n7, which does not exist; Maelstrom would stop reading"));
     assert_eq!(answering(&stranger, &["--strict"]).status(), 1);
     // Maelstrom only looks whether there is somebody of that name.
     let service = GOOD.replace("n1", "lin-kv");
-    assert!(answering(&service, &[]).stdout().contains("in the name of lin-kv; Maelstrom would believe it"));
+    assert!(answering(&service, &[]).stdout().contains("with the sender lin-kv; Maelstrom would accept it"));
     assert_eq!(answering(&service, &["--strict"]).status(), 1);
 }
 
@@ -120,7 +118,7 @@ for line in sys.stdin:
             ["-w", "echo", "--bin", "/usr/bin/env", "--nodes", "n1,n2", "--time-limit", "1", "--strict"];
         let run = test_with(&[&words[..], &["--rate", "20", "--", "python3", "-c", &node(change)]].concat());
         assert_eq!(run.status(), status, "{change}: {}{}", run.stdout(), run.stderr());
-        let is_blamed = run.stdout().contains("in the name of c");
+        let is_blamed = run.stdout().contains("with the sender c");
         assert_eq!(is_blamed, status == 1, "{}", run.stdout());
     }
 }
@@ -139,11 +137,7 @@ fn a_message_to_nobody_and_a_line_that_is_none_are_invalid_if_strict() {
             "to c99, which does not exist",
         ),
         (format!("ready\n{GOOD}"), "not-a-message", "a line of its output is not a message: not JSON"),
-        (
-            GOOD.replace("{\"src\"", "{\"time\":1,\"src\""),
-            "not-a-message",
-            "`time` does not belong beside src",
-        ),
+        (GOOD.replace("{\"src\"", "{\"time\":1,\"src\""), "not-a-message", "`time` next to src"),
         (
             GOOD.replace("{\"src\"", "{\"id\":null,\"src\""),
             "not-a-message",
@@ -164,11 +158,11 @@ fn a_reply_that_answers_nothing_is_told_with_the_reason_and_the_message() {
         (GOOD.replace("NUMBER", "\"NUMBER\""), "`in_reply_to` is \"1\", it must be 1"),
         (GOOD.replace("NUMBER", "NUMBER.0"), "`in_reply_to` is 1.0, it must be 1"),
         (GOOD.replace("NUMBER", "1NUMBER"), "`in_reply_to` is 11, it must be 1"),
-        (GOOD.replace("\"in_reply_to\":NUMBER,", ""), "`in_reply_to` is missing, it must be 1"),
+        (GOOD.replace("\"in_reply_to\":NUMBER,", ""), "`in_reply_to` is missing; it must be 1"),
     ] {
         let run = answering(&line, &[]);
         assert_eq!(run.status(), 1, "{reason}: {}", run.stdout());
-        let told = format!("its message to c2 answers nothing: {reason}");
+        let told = format!("its message to c2 matches no pending request: {reason}");
         let warning = run.stdout().lines().find(|line| line.contains(&told)).map(str::to_owned);
         let warning = warning.unwrap_or_else(|| panic!("{told}: {}", run.stdout()));
         assert!(warning.contains(r#"{"type":"echo_ok""#) && !warning.contains(MUTED), "{warning}");
@@ -196,14 +190,18 @@ fn a_second_answer_is_told() {
         "{}",
         run.stdout()
     );
-    assert!(run.stdout().contains("answers nothing: request 1 has been answered before"), "{}", run.stdout());
+    assert!(
+        run.stdout().contains("matches no pending request: request 1 was already answered"),
+        "{}",
+        run.stdout()
+    );
 }
 
 #[test]
 fn half_a_surrogate_pair_is_a_string_like_any_other() {
     let run = answering(&GOOD.replace("TEXT", "\\ud800"), &[]);
     assert_eq!((run.status(), kinds(&run)), (1, Vec::new()), "{}", run.stdout());
-    assert!(!run.stdout().contains("answered nothing"), "{}", run.stdout());
+    assert!(!run.stdout().contains("sent no reply"), "{}", run.stdout());
 }
 
 #[test]
@@ -249,9 +247,9 @@ fn why_a_node_is_mute_is_told_as_far_as_it_shows() {
         r#"read line; echo '{"src":"n1","dest":"n1","body":{"type":"echo_ok","echo":"","in_reply_to":1}}';"#;
     for (does, told) in [
         (astray, r#"; its "echo_ok" to c"#),
-        ("read line; echo KeyError: 3 >&2;", "; the last it wrote to standard error: KeyError: 3"),
-        ("read line;", "; is standard output flushed after each message? is `echo` handled?"),
-        ("while read line; do :; done; echo held;", "only when its input was closed; flush standard output"),
+        ("read line; echo KeyError: 3 >&2;", "; its last line on standard error: KeyError: 3"),
+        ("read line;", "; check that the node handles `echo` and flushes standard output after each message"),
+        ("while read line; do :; done; echo held;", "only after its input was closed; flush standard output"),
     ] {
         let run = script(&format!("{INIT_OK} {does} cat >/dev/null"), &[]);
         assert!(run.stdout().contains(told), "{}", run.stdout());

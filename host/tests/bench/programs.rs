@@ -51,11 +51,11 @@ fn what_was_meant_is_said_where_there_is_no_such_file() {
     let link = folder.path().join("link");
     std::os::unix::fs::symlink("/no/such/node", &link).unwrap();
     for (bin, told) in [
-        ("sh", "--bin does not look in PATH; say: --bin /"),
-        ("sh ./node.sh -v", "arguments come after `--`; say: --bin /"),
+        ("sh", "--bin does not search PATH; try: --bin /"),
+        ("sh ./node.sh -v", "arguments come after `--`; try: --bin /"),
         ("/bin/sh -v", "say: --bin /"),
-        ("~/node.py", "in quotes, the shell does not replace `~`"),
-        (link.to_str().unwrap(), "it is a link to /no/such/node, which is not there"),
+        ("~/node.py", "the shell does not expand `~` in quotes"),
+        (link.to_str().unwrap(), "it is a link to /no/such/node, which does not exist"),
         ("no such node", "No such file"),
     ] {
         let run = test_with(&["-w", "echo", "--bin", bin]);
@@ -70,10 +70,7 @@ fn what_is_typed_for_a_program_and_does_not_reach_it_is_told_with_the_remedy() {
     for (words, told) in [
         ("--bin=/bin/sh -u ./node.sh", "after `--`: -- -u"),
         ("--bin /bin/sh –-nemesis partition", "has an en dash (–) where hyphens belong; type --nemesis"),
-        (
-            "--bin /bin/sh --set a=b",
-            "--set is for plugins; what a program of --bin is told stands after `--`",
-        ),
+        ("--bin /bin/sh --set a=b", "--set is for plugins; pass arguments to a --bin program after `--`"),
         ("--bin /bin/sh --max-memory 1GiB", "--max-memory is for plugins"),
         ("--bin /bin/sh --cluster-wait 1s", "--cluster-wait is for plugins"),
     ] {

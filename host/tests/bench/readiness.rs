@@ -12,7 +12,7 @@ fn cannot_begin(run: &Finished, reason: &str, details: &[&str]) {
     let stderr = run.stderr();
     assert_eq!(run.status(), 255, "{stderr}");
     let first = stderr.lines().find(|line| line.starts_with("host: ")).unwrap_or_default();
-    assert!(first.starts_with(&format!("host: the test cannot begin: {reason}")), "{reason}\n{stderr}");
+    assert!(first.starts_with(&format!("host: the test cannot start: {reason}")), "{reason}\n{stderr}");
     for detail in details {
         assert!(stderr.contains(detail), "{detail}\n{stderr}");
     }
@@ -59,7 +59,7 @@ fn a_node_that_flushes_nothing_is_told_so() {
     let run = script("read line; while read line; do :; done; echo what has waited", &[]);
     cannot_begin(
         &run,
-        "n1 did not answer init within 10 s: it wrote something only when its input was closed: what has waited",
+        "n1 did not reply to init within 10 s: it wrote output only after its input was closed: what has waited",
         &["flush standard output after each message"],
     );
 }
@@ -68,8 +68,8 @@ fn a_node_that_flushes_nothing_is_told_so() {
 fn a_node_that_says_nothing_is_shown_by_its_last_words() {
     cannot_begin(
         &saying("echo KeyError >&2; printf 'half a line' >&2"),
-        "n1 did not answer init within 10 s: it wrote nothing to standard output",
-        &["is `init` handled?", "stderr: KeyError", "stderr: half a line (no line break yet)"],
+        "n1 did not reply to init within 10 s: it wrote nothing to standard output",
+        &["the node handles `init`", "stderr: KeyError", "stderr: half a line (no line break yet)"],
     );
 }
 
@@ -86,8 +86,8 @@ fn an_answer_that_quotes_another_request_is_no_answer() {
         let run = answering(&format!(r#"{{"src":"n1","dest":"c0","body":{body}}}"#));
         cannot_begin(
             &run,
-            &format!("n1 did not answer init within 10 s: {why}{body}"),
-            &["the same integer"],
+            &format!("n1 did not reply to init within 10 s: {why}{body}"),
+            &["the integer `msg_id`"],
         );
         assert!(run.file("journal.jsonl").contains(&body));
     }
@@ -97,7 +97,7 @@ fn an_answer_that_quotes_another_request_is_no_answer() {
 fn a_field_in_the_wrong_place_is_told() {
     cannot_begin(
         &answering(r#"{"src":"n1","dest":"c0","in_reply_to":1,"body":{"type":"init_ok"}}"#),
-        "n1 did not answer init within 10 s: a line of its output is not a message: `in_reply_to` belongs in `body`, not beside it",
+        "n1 did not reply to init within 10 s: a line of its output is not a message: `in_reply_to` belongs inside `body`",
         &[],
     );
 }
@@ -107,7 +107,7 @@ fn an_answer_to_somebody_else_is_no_answer() {
     cannot_begin(
         &answering(r#"{"src":"n1","dest":"n1","body":{"type":"init_ok","in_reply_to":1}}"#),
         r#"n1 did not answer init within 10 s: it sent its answer to "n1", not to "c0", which asked: {"type":"init_ok""#,
-        &["an answer's `dest` is the `src` of its request"],
+        &["a reply's `dest` must be the `src` of its request"],
     );
 }
 
@@ -131,7 +131,7 @@ fn an_answer_of_another_type_ends_the_run_at_once() {
 fn a_line_that_is_no_message_is_shown() {
     cannot_begin(
         &script("while read line; do echo garbage; done", &[]),
-        "n1 did not answer init within 10 s: a line of its output is not a message: not JSON",
+        "n1 did not reply to init within 10 s: a line of its output is not a message: not JSON",
         &["write logs to standard error", "stdout: garbage"],
     );
 }
@@ -141,8 +141,8 @@ fn a_node_that_does_not_answer_the_set_up_is_told_by_its_request() {
     let run = script(&format!("{INIT_OK} sleep 1000"), &["-w", "broadcast"]);
     cannot_begin(
         &run,
-        "n1 did not answer the workload's set-up within 5 s: it wrote nothing",
-        &["is `topology` handled?"],
+        "n1 did not reply to the workload's setup request within 5 s: it wrote nothing",
+        &["the node handles `topology`"],
     );
 }
 
@@ -162,7 +162,7 @@ fn what_was_wanted_of_the_output_is_kept_to() {
     let told: serde_json::Value = serde_json::from_str(&json.stdout()).unwrap();
     assert_eq!((json.status(), &told), (255, &json.results()));
     let quiet = script("read line; exit 3", &["-q"]);
-    let line = "host: the test cannot begin: n1 died before it was ready: it exited with status 3\n";
+    let line = "host: the test cannot start: n1 died before it was ready: it exited with status 3\n";
     assert_eq!((quiet.stdout(), quiet.stderr()), (String::new(), line.to_owned()));
 }
 
@@ -182,7 +182,7 @@ fn a_sweep_tells_of_seeds_that_cannot_begin_once_and_where_files_are() {
     assert_eq!(sweep.status(), 255, "{}", sweep.stderr());
     // Seeds run side by side, so either may be told of.
     for words in
-        [": the test cannot begin: n1 died before it was ready: ", "  start-died: 1, 2\n", "  files: "]
+        [": the test cannot start: n1 died before it was ready: ", "  start-died: 1, 2\n", "  files: "]
     {
         assert_eq!(sweep.stdout().matches(words).count(), 1, "{words}: {}", sweep.stdout());
     }
@@ -209,7 +209,7 @@ fn a_challenge_that_cannot_begin_is_told_with_the_reason_and_the_rest_goes_on() 
     let stdout = String::from_utf8_lossy(&challenges.stdout);
     assert_eq!(challenges.status.code(), Some(1), "{}", String::from_utf8_lossy(&challenges.stderr));
     assert!(stdout.contains("| pass "), "{stdout}");
-    let reason = "challenge 3a failed: the test cannot begin: n0 answered the workload's set-up wrongly: expected type topology_ok, got error 10 (not-supported): ";
+    let reason = "challenge 3a failed: the test cannot start: n0 sent an invalid reply to the workload's setup request: expected type topology_ok, got error 10 (not-supported): ";
     assert!(stdout.contains(reason), "{stdout}");
 }
 

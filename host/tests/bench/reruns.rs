@@ -47,7 +47,7 @@ fn a_bug_that_inspection_hides_is_shown_without_states() {
     let session = host(&run, "debug latest --terminal", b"step\nstate\nreseed 1\n");
     assert!(session.starts_with("echo on n0: INVALID"), "{session}");
     assert!(session.contains("without node states") && session.contains("has no node states"), "{session}");
-    assert!(!session.contains("not the stored run"), "{session}");
+    assert!(!session.contains("differs from the stored run"), "{session}");
     let why = host(&run, "why latest --branches 4", b"");
     assert!(why.contains("without node states") && why.contains("report: "), "{why}");
 }
@@ -57,7 +57,10 @@ fn a_valid_verdict_that_depends_on_inspection_has_a_warning() {
     let run = observed("--set shy=true --inspect");
     assert!(run.status() == 0 && run.stdout().contains("side effect"), "{}", run.stdout());
     let session = host(&run, "debug latest --terminal", b"");
-    assert!(session.starts_with("echo on n0: valid") && !session.contains("not the stored run"), "{session}");
+    assert!(
+        session.starts_with("echo on n0: valid") && !session.contains("differs from the stored run"),
+        "{session}"
+    );
 }
 
 #[test]
@@ -71,12 +74,15 @@ fn every_replay_says_when_it_is_not_the_stored_run() {
     ];
     for words in commands {
         let said = host(&run, words, b"");
-        assert!(!said.contains("not the stored run"), "{words}: {said}");
+        assert!(!said.contains("differs from the stored run"), "{words}: {said}");
     }
     let schedule = run.file("schedule.json").replace("shy=true", "shy=false");
     fs::write(run.store.path().join("latest/schedule.json"), schedule).unwrap();
     for words in commands {
         let said = host(&run, words, b"");
-        assert!(said.contains("not the stored run") && said.contains("journal.jsonl"), "{words}: {said}");
+        assert!(
+            said.contains("differs from the stored run") && said.contains("journal.jsonl"),
+            "{words}: {said}"
+        );
     }
 }

@@ -100,7 +100,7 @@ fn a_lost_log_entry_is_caught() {
 
 #[test]
 fn stale_transactions_are_caught() {
-    caught("txn-list-append", "stale", &[], &["no order fits operation 19 (process 1"]);
+    caught("txn-list-append", "stale", &[], &["dependency cycle of T1 (operation 19)"]);
     caught("txn-rw-register", "stale", &[], &["process"]);
 }
 
@@ -154,7 +154,7 @@ fn a_plugin_that_traps_is_a_dead_node_at_a_known_time_and_the_analysis_goes_on()
 fn a_mute_node_is_named() {
     let run = run("unique-ids", "mute", &[]);
     assert!(
-        run.stdout().contains("n0 at ") && run.stdout().contains("it answered nothing "),
+        run.stdout().contains("n0 at ") && run.stdout().contains("it sent no reply "),
         "{}",
         run.stdout()
     );

@@ -93,7 +93,11 @@ fn another_plugin_runs_the_same_scenario_and_is_told_apart() {
     let other =
         test_with(&["--schedule", schedule.to_str().unwrap(), "--plugin", "broadcast-flood", "--no-report"]);
     assert_eq!(other.status(), 0, "{}{}", other.stdout(), other.stderr());
-    assert!(other.stderr().contains("was made with another version of broadcast"), "{}", other.stderr());
+    assert!(
+        other.stderr().contains("was recorded with a different version of broadcast"),
+        "{}",
+        other.stderr()
+    );
     assert!(first.file("history.jsonl").lines().count() == other.file("history.jsonl").lines().count());
 }
 
@@ -101,35 +105,29 @@ fn another_plugin_runs_the_same_scenario_and_is_told_apart() {
 fn what_makes_no_sense_is_named_with_its_line() {
     for (entry, complaint) in [
         (r#"{"at": 1, "node": "n9", "f": "generate"}"#, "there is no node n9; there are n1, n2"),
-        (r#"{"at": 1, "node": "n1", "f": "read"}"#, "there is no operation read; there are generate"),
+        (r#"{"at": 1, "node": "n1", "f": "read"}"#, "unknown operation read; expected one of: generate"),
         (r#"{"at": 1, "node": "n1", "f": "generate", "value": 3}"#, "generate: `value` must be null, got 3"),
         (r#"{"at": -1, "node": "n1", "f": "generate"}"#, "`at` must be from 0 to 10^9 seconds"),
-        (r#"{"at": 1, "fault": "earthquake"}"#, "`earthquake` is not a fault"),
-        (r#"{"at": 2, "until": 1, "fault": "kill", "nodes": ["n1"]}"#, "it ends before it begins"),
+        (r#"{"at": 1, "fault": "earthquake"}"#, "unknown fault `earthquake`"),
+        (r#"{"at": 2, "until": 1, "fault": "kill", "nodes": ["n1"]}"#, "the fault ends before it begins"),
         (r#"{"message": "n1 to n2", "lost": true}"#, r#"must have the form "n1 -> n2""#),
-        (r#"{"message": "n1 -> n2"}"#, "what becomes of the message?"),
+        (r#"{"message": "n1 -> n2"}"#, "a message entry needs"),
         (r#"{"at": 1, "who": "n1"}"#, "unknown field `who`"),
         (
             r#"{"at": 1, "node": "n1", "f": "generate", "fault": "kill", "nodes": ["n1"]}"#,
-            "`fault` says nothing in an entry with `f`",
+            "`fault` in an entry with `f`",
         ),
-        ("{}", "it is none of the things that can be decided"),
+        ("{}", "unknown kind of entry"),
         (
             r#"{"at": 1, "node": "n1", "worker": 1, "f": "generate"}"#,
-            "worker 1 talks to n2, not to n1; one of the two is enough",
+            "worker 1 is connected to n2, not to n1; give only one of `worker` and `node`",
         ),
-        (
-            r#"{"at": 1, "fault": "partition", "isolated": ["n1"], "cut": {}}"#,
-            "`cut` says nothing of this partition",
-        ),
-        (r#"{"at": 1, "until": 2, "fault": "swap", "nodes": ["n1"]}"#, "`until` says nothing of this swap"),
-        (
-            r#"{"message": "n1 -> n2", "lost": true, "latency-ms": 3}"#,
-            "a message that is `lost` never arrives",
-        ),
+        (r#"{"at": 1, "fault": "partition", "isolated": ["n1"], "cut": {}}"#, "`cut` for this partition"),
+        (r#"{"at": 1, "until": 2, "fault": "swap", "nodes": ["n1"]}"#, "`until` for this swap"),
+        (r#"{"message": "n1 -> n2", "lost": true, "latency-ms": 3}"#, "a `lost` message never arrives"),
         (r#"{"crash": "n1", "kept": [0, 0]}"#, "`kept` must name each write once, in ascending order"),
         (r#"{"crash": "n1", "kept": [1, 0]}"#, "`kept` must name each write once, in ascending order"),
-        (r#"{"crash": "n1", "kept": [0], "torn": 3}"#, "`torn` must be the share of the value that is left"),
+        (r#"{"crash": "n1", "kept": [0], "torn": 3}"#, "`torn` is the fraction of the value that remains"),
     ] {
         let file = scenario(
             "-w unique-ids --nodes n1,n2",
@@ -164,11 +162,7 @@ fn an_entry_that_finds_nothing_to_decide_is_told() {
     let file = scenario("-w unique-ids --nodes n1,n2 --time-limit 1", entries);
     let run = run(file.path());
     assert_eq!(run.status(), 0, "{}{}", run.stdout(), run.stderr());
-    assert!(
-        run.stderr().contains("line 5: ") && run.stderr().contains("decided nothing"),
-        "{}",
-        run.stderr()
-    );
+    assert!(run.stderr().contains("line 5: ") && run.stderr().contains("had no effect"), "{}", run.stderr());
     assert_eq!(run.file("history.jsonl").lines().count(), 2);
 }
 
@@ -177,7 +171,7 @@ fn a_fault_that_begins_when_the_load_is_over_is_told() {
     let kill = |at| format!("{{\"at\": {at}, \"until\": 9, \"fault\": \"kill\", \"nodes\": [\"n1\"]}}");
     for (at, is_idle) in [(0.5, false), (1.5, true)] {
         let run = run(scenario("-w unique-ids --nodes n1,n2 --time-limit 1", &kill(at)).path());
-        let told = run.stderr().contains("decided nothing: the load was over by then");
+        let told = run.stderr().contains("had no effect: the load had ended by then");
         assert_eq!(told, is_idle, "at {at}: {}", run.stderr());
     }
 }
@@ -192,7 +186,7 @@ fn writes_that_a_crash_cannot_keep_are_told() {
         );
         let file = scenario("-w lin-kv --nodes n1 --time-limit 2 --sync-latency 100", &entries);
         let run = test_with(&["--schedule", file.path().to_str().expect("letters"), "--plugin", "lin-kv"]);
-        let told = run.stderr().contains("no such crash had so many writes that were not synced");
+        let told = run.stderr().contains("no such crash had that many unsynced writes");
         assert_eq!(told, is_idle, "{kept}: {}", run.stderr());
     }
 }
@@ -237,10 +231,10 @@ fn a_fault_lasts_until_its_own_end_whatever_becomes_of_others_of_its_kind() {
 fn a_swap_that_did_not_happen_is_told() {
     let file = tempfile::NamedTempFile::new().expect("a file");
     for (successor, told) in [
-        ("", "decided nothing: there is no plugin to swap for; `--nemesis swap=FILE` in `test` names it"),
+        ("", "had no effect: there is no plugin to swap to; add `--nemesis swap=FILE` to `test`"),
         (
             "--nemesis swap=unique-ids",
-            "valid, as expected; of 3 refused swaps the first: n1 was not swapped at 1.000 s: ",
+            "valid, as expected; 3 swaps were refused, the first: n1 was not swapped at 1.000 s: ",
         ),
     ] {
         let text = format!(
@@ -265,7 +259,11 @@ fn a_node_that_is_cut_off_may_refuse_where_nothing_wrong_is_expected() {
     std::fs::write(file.path(), text).expect("it can be written");
     let run = run(file.path());
     assert_eq!(run.status(), 0, "{}", run.stdout());
-    assert!(run.stdout().contains("valid, as expected; it proves little: no `write`"), "{}", run.stdout());
+    assert!(
+        run.stdout().contains("valid, as expected; the run proves little: no `write`"),
+        "{}",
+        run.stdout()
+    );
 }
 
 #[test]

@@ -34,7 +34,7 @@ fn runs(scenario: &Value) -> Finished {
 #[track_caller]
 fn is_minimal(told: &str, scenario: &Value, anomaly: &str, most: usize) {
     assert_eq!(scenario["expect"], anomaly, "{told}");
-    assert!(told.contains("no single entry can be taken out"), "{told}");
+    assert!(told.contains("no single schedule entry can be removed"), "{told}");
     let whole = runs(scenario);
     assert_eq!(whole.status(), 0, "{told}{}", whole.stdout());
     let entries = scenario["schedule"].as_array().expect("a list");
@@ -78,7 +78,7 @@ fn what_a_crash_kept_holds_no_operation_in_place() {
     let (told, scenario) = shrunk(&format!("--schedule {}", file.path().display()));
     // A write that lasted, one that did not, the crash, what it kept, a read.
     is_minimal(&told, &scenario, "not-linearizable", 5);
-    assert!(told.contains("the disk of n1 has lost one write that was not synced ("), "{told}");
+    assert!(told.contains("the disk of n1 loses one unsynced write ("), "{told}");
 }
 
 #[test]
@@ -110,9 +110,9 @@ fn that_nothing_succeeded_is_not_made_small_since_few_operations_prove_it_of_eve
         .expect("the host runs");
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(255), "{stderr}");
-    assert!(stderr.lines().count() == 1 && stderr.contains("no-success: cas: not made small"), "{stderr}");
+    assert!(stderr.lines().count() == 1 && stderr.contains("no-success: cas: not shrunk"), "{stderr}");
     let sweep = test("-w lin-kv --plugin echo --concurrency 2n --time-limit 5 --seeds 2 --no-report");
-    assert!(sweep.stdout().contains("no-success: cas: not made small"), "{}", sweep.stdout());
+    assert!(sweep.stdout().contains("no-success: cas: not shrunk"), "{}", sweep.stdout());
 }
 
 #[test]
@@ -123,5 +123,5 @@ fn there_is_nothing_to_shrink_in_a_valid_run() {
         Command::new(env!("CARGO_BIN_EXE_host")).arg("shrink").arg(folder).output().expect("it runs");
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(255));
-    assert!(stderr.contains("nothing is wrong with this run"), "{stderr}");
+    assert!(stderr.contains("the replay does not fail"), "{stderr}");
 }

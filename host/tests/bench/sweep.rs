@@ -29,7 +29,7 @@ fn what_is_suspicious_in_valid_runs_is_told_with_a_seed_that_shows_it() {
         test("-w echo --plugin echo --node-count 1 --nemesis partition --time-limit 2 --seed 7 --seeds 4");
     assert_eq!(sweep.status(), 0, "{}{}", sweep.stdout(), sweep.stderr());
     let warning =
-        "  warning in 4 of 4 runs, such as --seed 7: no fault hit any node, though --nemesis asks for faults";
+        "  warning in 4 of 4 runs, such as --seed 7: no fault affected any node, although --nemesis is set";
     assert!(sweep.stdout().contains(warning), "{}", sweep.stdout());
 }
 
@@ -51,8 +51,8 @@ fn what_is_wrong_is_told_once_however_many_seeds_show_it() {
 fn the_first_seed_that_fails_is_made_small_too() {
     let sweep = test(&format!("{SABOTEUR} --set fault=lose --seed 40 --seeds 3 --no-report"));
     let stdout = sweep.stdout();
-    assert!(stdout.contains("seed 40 made small:"), "{stdout}");
-    assert!(stdout.contains("no single entry can be taken out"), "{stdout}");
+    assert!(stdout.contains("shrinking seed 40:"), "{stdout}");
+    assert!(stdout.contains("no single schedule entry can be removed"), "{stdout}");
     assert_eq!(runs_kept(sweep.store.path()), 4);
 }
 

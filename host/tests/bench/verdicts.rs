@@ -10,16 +10,16 @@ fn nodes_that_never_stop_talking_are_named() {
     assert_eq!(run.status(), 255, "{}", run.stdout());
     let told = run.stderr();
     assert!(
-        told.contains("nodes send each other messages without end, such as this `gossip` from n"),
+        told.contains("nodes exchange messages in an endless loop, such as this `gossip` from n"),
         "{told}"
     );
-    assert!(told.contains("pass on only what is new"), "{told}");
+    assert!(told.contains("forward only values that are new"), "{told}");
 }
 
 #[test]
 fn a_valid_run_in_which_nothing_was_judged_is_not_praised() {
     let run = test("-w lin-kv --plugin lin-kv --concurrency 2n --rate 0 --time-limit 1 -q");
-    assert_eq!((run.status(), run.stdout().contains("nothing was judged")), (0, true), "{}", run.stdout());
+    assert_eq!((run.status(), run.stdout().contains("nothing was checked")), (0, true), "{}", run.stdout());
     let strict = test("-w lin-kv --plugin lin-kv --concurrency 2n --rate 0 --time-limit 1 --strict");
     assert_eq!(strict.status(), 1, "{}", strict.stdout());
 }

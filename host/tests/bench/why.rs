@@ -67,9 +67,9 @@ fn an_element_is_lost_from_the_moment_its_only_disk_is_wiped() {
     assert_eq!(time_s, 1.5, "{told}");
     assert!(height > 0.25, "{told}");
     assert!(told.contains("wipe of n1 begins") && told.contains("state: {\"values\":1"), "{told}");
-    assert!(told.contains("from 1.500 s on it was bound to"), "{told}");
+    assert!(told.contains("from 1.500 s, at least 90% of continuations hit it"), "{told}");
     assert!(
-        told.contains("the futures have those of the schedule, about as often: partition,wipe"),
+        told.contains("so continuations inject those of its schedule at a similar rate: partition,wipe"),
         "{told}"
     );
 }
@@ -95,7 +95,7 @@ fn what_happens_with_every_seed_has_no_decisive_moment() {
     );
     let folder = run.store.path().join("latest");
     let explained = why(&folder, 2);
-    assert!(explained.told().contains("unavoidable from the start"), "{}", explained.told());
+    assert!(explained.told().contains("likely from the start"), "{}", explained.told());
     let curve: Value = serde_json::from_str(&run.file("why.json")).expect("it is kept beside the run");
     assert_eq!((&curve["problem"], &curve["jumps"]), (&"node-died".into(), &Value::Array(Vec::new())));
     assert!(run.file("report.html").len() > 1000);
@@ -107,5 +107,5 @@ fn there_is_nothing_to_explain_in_a_valid_run() {
     let explained = why(&run.store.path().join("latest"), 2);
     let stderr = String::from_utf8_lossy(&explained.output.stderr).into_owned();
     assert_eq!(explained.output.status.code(), Some(255));
-    assert!(stderr.lines().count() == 1 && stderr.contains("nothing is wrong with this run"), "{stderr}");
+    assert!(stderr.lines().count() == 1 && stderr.contains("the replay does not fail"), "{stderr}");
 }

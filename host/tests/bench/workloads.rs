@@ -87,7 +87,7 @@ fn a_stored_run_is_judged_by_the_workload_that_it_had() {
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
     let told = check(&[]);
-    assert!(told.starts_with("bank: INVALID\n") && told.contains(", and not 21"), "{told}");
+    assert!(told.starts_with("bank: INVALID\n") && told.contains(", not 21"), "{told}");
     assert_eq!(check(&["-w", "bank"]), told, "it has the name that it had then");
 }
 
@@ -153,18 +153,10 @@ fn what_fails_in_a_workload_is_its_own_fault() {
     };
     for (fails, status, told) in [
         ("start", 254, "host: picky: it does not want to"),
-        (
-            "next",
-            255,
-            "host: the workload has failed: panicked at host/tests/plugins/picky-workload/src/lib.rs:",
-        ),
-        ("request", 255, "host: the workload has failed: `begin` returned something that is not JSON"),
-        ("loop", 255, "host: the workload has failed: one event took longer than 900ms: an endless loop"),
-        (
-            "end",
-            255,
-            "host: the workload has failed: its operation `read` sent 10000 requests and would send another",
-        ),
+        ("next", 255, "host: the workload failed: panicked at host/tests/plugins/picky-workload/src/lib.rs:"),
+        ("request", 255, "host: the workload failed: `begin` returned something that is not JSON"),
+        ("loop", 255, "host: the workload failed: one event took longer than 900ms: an endless loop"),
+        ("end", 255, "host: the workload failed: its operation `read` exceeded the limit of 10000 requests"),
     ] {
         let run = run(fails);
         assert_eq!(run.status(), status, "{fails}: {}", run.stderr());
@@ -172,11 +164,7 @@ fn what_fails_in_a_workload_is_its_own_fault() {
     }
     let judging = run("project");
     assert_eq!(judging.status(), 2, "{}", judging.stdout());
-    assert!(
-        judging.stdout().contains("could not be judged: the workload has failed"),
-        "{}",
-        judging.stdout()
-    );
+    assert!(judging.stdout().contains("inconclusive: the workload failed"), "{}", judging.stdout());
 }
 
 /// Each operation of a lock may fail always. All of them together may not.
@@ -196,7 +184,7 @@ fn what_makes_no_sense_is_refused_in_a_line() {
     };
     for (words, told) in [
         ("-w lock --plugin objects --option key=1", "--option key: lock has hold"),
-        ("-w g-set --plugin g-set --option key=1", "g-set is compiled in"),
+        ("-w g-set --plugin g-set --option key=1", "g-set is a built-in"),
         (
             "-w plugins/echo.wasm --plugin echo",
             "this host needs a WebAssembly component for glomers:workload@",

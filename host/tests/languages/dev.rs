@@ -65,7 +65,7 @@ fn each_save_is_compiled_tested_and_explained() {
 
     let wrong = work.save("EchoOk { echo }", "EchoOk { echo: 1.into() }", "latest report: ");
     assert!(wrong.contains("parrot: 0 of 2 pass"), "{wrong}");
-    assert!(wrong.contains("FAIL") && wrong.contains("  1. At "), "a story: {wrong}");
+    assert!(wrong.contains("FAIL") && wrong.contains("  timeline:"), "a story: {wrong}");
     let (_, replay) = wrong.split_once("  replay: host ").expect("a command");
     let words: Vec<&str> = replay.lines().next().unwrap().split(' ').collect();
     let again: Output = call(env!("CARGO_BIN_EXE_host"), &dir, &words);

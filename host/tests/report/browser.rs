@@ -51,8 +51,8 @@ fn a_run_that_could_not_begin_shows_why_and_what_was_sent() {
     assert_eq!(run.status(), 255, "{}", run.stderr());
     let Some(mut browser) = opened(&run) else { return };
     assert_eq!(browser.text("#verdict"), "UNKNOWN");
-    assert!(browser.text("#headline").contains("the test cannot begin: n1 died before it was ready"));
-    assert!(browser.text("#anomalies").contains("the test cannot begin"), "{}", browser.text("#anomalies"));
+    assert!(browser.text("#headline").contains("the test cannot start: n1 died before it was ready"));
+    assert!(browser.text("#anomalies").contains("the test cannot start"), "{}", browser.text("#anomalies"));
     no_complaints(&browser);
 }
 
@@ -237,7 +237,7 @@ fn a_history_that_is_not_linearizable_shows_how_far_an_order_goes_and_what_fits_
         "NOT LINEARIZABLE",
         "Longest linearizable prefix",
         "Everything up to operation 227",
-        "fits nowhere",
+        "cannot be linearized",
         "can't read 0 from register 2",
     ] {
         assert!(card.contains(words), "{words}: {card}");

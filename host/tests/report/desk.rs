@@ -49,7 +49,11 @@ fn a_run_stands_beside_what_would_have_been() {
         "document.querySelectorAll('.run').length === 2 && document.documentElement.dataset.drawn === 'yes'",
     );
     assert_eq!(verdicts(&mut browser), "INVALID,valid");
-    assert!(browser.text("#said").contains("3 operations came out otherwise"), "{}", browser.text("#said"));
+    assert!(
+        browser.text("#said").contains("3 operations have different results"),
+        "{}",
+        browser.text("#said")
+    );
     assert!(browser.text("#branches").contains("without the next fault at 1.200 s"));
 
     // Both reports go to the same time.
@@ -159,7 +163,7 @@ fn what_went_wrong_is_gone_when_the_next_thing_works() {
     let (_debugger, address) = debugger("g-set-untold.json");
     let mut browser = Browser::visit(name, &address);
     say(&mut browser, "nonsense");
-    assert!(browser.text("#said").contains("nothing that can be said here"));
+    assert!(browser.text("#said").contains("unknown command"));
     say(&mut browser, "go @9");
     assert_eq!(browser.text("#said"), "");
 }
@@ -214,7 +218,7 @@ fn what_takes_long_shows_how_far_it_is_and_can_be_stopped() {
     assert!(browser.text("#work").contains('%'));
     browser.click("#work button");
     assert!(place(&mut browser).starts_with("@9 "));
-    assert!(browser.text("#said").starts_with("stopped after"), "{}", browser.text("#said"));
+    assert!(browser.text("#said").starts_with("stopped at"), "{}", browser.text("#said"));
     browser.press("Escape");
     browser.press("s");
     assert!(place(&mut browser).starts_with("@10 "));

@@ -29,7 +29,7 @@ fn the_curve_lies_above_the_messages_and_leads_to_the_decisive_event() {
     let Some(mut browser) = opened(&run) else { return };
     let order = "[...document.querySelectorAll('.pane')].map(pane => pane.id).slice(0, 2)";
     assert_eq!(browser.eval(order), json!(["pane-prospects", "pane-messages"]));
-    assert!(browser.text("#pane-prospects .status").contains("go the same way"));
+    assert!(browser.text("#pane-prospects .status").contains("hit this anomaly"));
     assert!(browser.text("#pane-prospects .legend").contains("lost-element"));
     browser.press("Escape");
     browser.press("0");

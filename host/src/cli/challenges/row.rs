@@ -11,6 +11,8 @@ use crate::checker::{Anomaly, Valid};
 use crate::cli::host_test;
 use crate::cli::host_test::coverage::Coverage;
 use crate::cli::junit::{self, Case};
+use crate::protocol::HOST;
+use crate::report::findings;
 
 /// The verdict on a challenge, from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -127,7 +129,7 @@ impl Row {
             reason,
             warnings: warnings(runs),
             replay: format!(
-                "host test {} --seed {}{}",
+                "{HOST} test {} --seed {}{}",
                 test.replay_flags(),
                 shown.seed,
                 test.replay_arguments()
@@ -148,7 +150,7 @@ impl Row {
                 let missed = busy.figures.iter().filter(|figure| figure.is_missed());
                 let missed: Vec<_> = missed.map(|figure| figure.told.as_str()).collect();
                 self.warnings.push(format!(
-                    "on a busy machine it may miss a target: {}; see it: {}",
+                    "on a busy machine it may miss a target: {}; replay: {}",
                     missed.join(", "),
                     busy.replay
                 ));
@@ -174,7 +176,11 @@ impl Row {
     pub fn remarks(&self) -> Option<String> {
         let Row { challenge, reason, warnings, replay, .. } = self;
         match reason {
-            Some(reason) => Some(format!("challenge {challenge} failed: {reason}\n  see it: {replay}")),
+            Some(reason) => {
+                let lines = format!("challenge {challenge} failed: {reason}");
+                let lines: String = lines.lines().map(|line| findings::line("", line)).collect();
+                Some(format!("{lines}  replay: {replay}"))
+            }
             None if warnings.is_empty() => None,
             None => Some(format!("challenge {challenge} passes, but:\n  {}", warnings.join("\n  "))),
         }
@@ -197,13 +203,13 @@ fn warnings(runs: &[Results]) -> Vec<String> {
         let warnings = results.warnings.iter().filter(is_grave);
         coverage.warn(Seed(results.seed), results.errors.findings.iter().chain(warnings));
     }
-    coverage.told().lines().map(|line| line.trim().to_owned()).collect()
+    coverage.lines()
 }
 
 pub(super) fn table(rows: &[Row]) -> Table {
     let mut table = Table::new();
     table.load_style(presets::ASCII_MARKDOWN);
-    table.set_header(["", "challenge", "plugin", "verdict", "figures (targets)", "wall"]);
+    table.set_header(["", "challenge", "plugin", "verdict", "metrics (targets)", "wall"]);
     for row in rows {
         let (verdict, color) = row.verdict.word();
         let figures: Vec<_> = row.figures.iter().map(|figure| figure.told.as_str()).collect();

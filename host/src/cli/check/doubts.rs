@@ -46,7 +46,7 @@ pub(super) fn withdraw_unproven(checked: &mut Checked, history: &History, judge:
         checked.withdraw(|Finding { kind, .. }| {
             let needs_order =
                 kind.needs_real_time() || kind.needs_all_writes() || *kind == Anomaly::PrematureRead;
-            needs_order.then(|| "the file may not have the operations in their real order".to_owned())
+            needs_order.then(|| "the file may not list the operations in their real order".to_owned())
         });
     }
 }
@@ -79,9 +79,7 @@ fn foreign(history: &History, operations: &[&str]) -> Option<String> {
         return None;
     }
     let (wanted, found) = (operations.join("`, `"), quote(&first.f));
-    Some(format!(
-        "the history has none of this workload's operations (`{wanted}`), but `{found}`; is -w right?"
-    ))
+    Some(format!("the history has `{found}`, but none of this workload's operations (`{wanted}`); check -w"))
 }
 
 /// That a judge of one object was given the operations on several: these would contradict each other.
@@ -97,7 +95,7 @@ fn on_many_objects(recorded: &Recorded, judge: &Judge) -> Option<String> {
         _ => return None,
     };
     Some(format!(
-        "{what}, and {} judges one object; add --independent to judge each key by itself",
+        "{what}, but {} checks a single object; add --independent to check each key separately",
         judge.name
     ))
 }
@@ -112,7 +110,7 @@ fn has_several_keys(recorded: &Recorded) -> bool {
 /// That a field `key` did not count.
 fn ignored_keys(recorded: &Recorded, judge: &Judge) -> Option<Finding> {
     let is_ignored = !judge.has_keys() && has_several_keys(recorded);
-    let text = format!("{} does not look at the field `key` of the operations", judge.name);
+    let text = format!("{} ignores the `key` field of operations", judge.name);
     is_ignored.then(|| Finding::overall(Anomaly::MalformedOperation, text))
 }
 
@@ -125,7 +123,7 @@ fn passed_over(history: &History, operations: &[&str]) -> Option<Finding> {
         }
     }
     let names: Vec<String> = strange.iter().map(|op| quote(&op.f)).collect();
-    let text = format!("no such operation is known here, so it was passed over: {}", names.join(", "));
+    let text = format!("skipped an unknown operation: {}", names.join(", "));
     strange.first().map(|first| Finding::at(Anomaly::MalformedOperation, first, text))
 }
 
@@ -140,7 +138,8 @@ fn disorder(history: &History) -> Option<Finding> {
     for op in history.client_ops() {
         if last_of.insert(op.process, index(op)).is_some_and(|before| index(op) < before) {
             let text = format!(
-                "the indices begin again at operation {}, and all was judged as one run; judge several runs each by itself",
+                "the indices restart at operation {}, but the file was checked as one run; check each \
+                 run separately",
                 op.index
             );
             return Some(Finding::at(Anomaly::DisorderedHistory, op, text));
@@ -152,8 +151,8 @@ fn disorder(history: &History) -> Option<Finding> {
                     continue;
                 };
                 let text = format!(
-                    "the times run backwards from operation {} to operation {}, and the order of the file counted; sort the \
-                     operations of one run by time, and judge several runs each by itself",
+                    "time goes backwards from operation {} to operation {}, so the order in the file \
+                     was used; sort the operations of a run by time, and check each run separately",
                     later.index, op.index
                 );
                 return Some(Finding::at(Anomaly::DisorderedHistory, op, text));

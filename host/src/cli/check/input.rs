@@ -63,9 +63,8 @@ impl<'o> Input<'o> {
                     continue;
                 }
             };
-            let judge = judge
-                .as_ref()
-                .with_context(|| format!("{name} does not name its workload; give it with -w"))?;
+            let judge =
+                judge.as_ref().with_context(|| format!("{name} does not name its workload; pass -w"))?;
             self.complete(&mut recorded, judge)?;
             let checked = self.check(&mut recorded, judge);
             worst = worst.max(Some(checked.valid));
@@ -73,7 +72,7 @@ impl<'o> Input<'o> {
         }
         match damage {
             Some(damage) => Err(damage),
-            None => worst.with_context(|| format!("{name} holds no history: it has no operations")),
+            None => worst.with_context(|| format!("{name} contains no operations")),
         }
     }
 
@@ -87,7 +86,7 @@ impl<'o> Input<'o> {
     /// The checks that the run had, unless `-w` names others.
     fn judge_of_run(&self) -> Result<Option<Judge>> {
         if let Some(run) = &self.maelstrom {
-            note(format_args!("this is a run of Maelstrom, with {}", run.flags()));
+            note(format_args!("this is a Maelstrom run, with {}", run.flags()));
             return self.options.judge_of_maelstrom(run).map(Some);
         }
         let run = self.tested.as_ref().filter(|run| run.is_meant_by(self.options.workload.as_deref()));
@@ -101,7 +100,7 @@ impl<'o> Input<'o> {
             && judge.as_ref().is_none_or(|judge| judge.name != *named)
         {
             let id = recorded.id.as_deref().unwrap_or("a history");
-            *judge = Some(self.options.judge(named).with_context(|| format!("cannot judge {id}"))?);
+            *judge = Some(self.options.judge(named).with_context(|| format!("cannot check {id}"))?);
         }
         Ok(())
     }
@@ -153,6 +152,8 @@ fn history_in(folder: &Path) -> Result<PathBuf> {
     let mut files = names.iter().map(|name| store::file::find(&folder.join(name)));
     files.find(|file| file.is_file()).with_context(|| {
         let (names, folder) = (names[..2].join(" or "), folder.display());
-        format!("there is no {names} in {folder}; a history is a file, or the folder of a run such as store/latest")
+        format!(
+            "there is no {names} in {folder}; pass a history file, or a run directory such as store/latest"
+        )
     })
 }

@@ -27,35 +27,48 @@ use crate::workload::{self, Workload};
 #[derive(Args)]
 #[command(next_help_heading = "Single checkers")]
 pub(super) struct CheckerFlags {
-    /// list-append, rw-register, closed-predicate: the anomalies to look for, comma separated, such as G0,G1a. What is worse counts as well.
+    /// Anomalies to look for, such as `G0,G1a`.
+    ///
+    /// Anomalies that imply a listed one count too. Applies to list-append, rw-register and
+    /// closed-predicate.
     #[arg(long, value_name = "A,A")]
     anomalies: Option<AnomalySet>,
 
-    /// rw-register: assume that writes follow reads in each transaction, to learn in what order values followed each other.
+    /// Assume that writes follow reads in a transaction.
+    ///
+    /// The rw-register checker uses this to infer the version order of each key.
     #[arg(long)]
     wfr_keys: bool,
 
-    /// rw-register: assume that each key is sequentially consistent, for the same purpose.
+    /// Assume that each key is sequentially consistent.
+    ///
+    /// The rw-register checker uses this to infer the version order of each key.
     #[arg(long)]
     sequential_keys: bool,
 
-    /// rw-register: assume that each key is linearizable, for the same purpose.
+    /// Assume that each key is linearizable.
+    ///
+    /// The rw-register checker uses this to infer the version order of each key.
     #[arg(long)]
     linearizable_keys: bool,
 
-    /// set-full: no read may miss an element that was known when the read began.
+    /// Forbid stale reads in set-full.
+    ///
+    /// A read must then contain every element that was known to exist when the read began.
     #[arg(long)]
     linearizable: bool,
 
-    /// bank: what all accounts have together; without it, what the first read shows.
+    /// Expected sum of all balances in bank.
+    ///
+    /// Defaults to the sum in the first read.
     #[arg(long, value_name = "N")]
     total_amount: Option<i64>,
 
-    /// bank: accounts may be overdrawn.
+    /// Allow negative balances in bank.
     #[arg(long)]
     negative_balances: bool,
 
-    /// register, cas-register: what the register holds at first, in EDN.
+    /// Initial value for register and cas-register, in EDN.
     #[arg(long, value_name = "VALUE", default_value = "nil", value_parser = Value::from_edn)]
     initial: Value,
 }
@@ -132,12 +145,13 @@ impl Judge {
                 let telling = Vocabulary { operations: checker.telling, has_keys: false };
                 let is_silent =
                     !history.completions().any(|op| op.kind == history::Kind::Ok && telling.knows(op));
-                is_silent
-                    .then(|| format!("nothing was judged: no `{}` succeeded", checker.telling.join("` or `")))
+                is_silent.then(|| {
+                    format!("nothing was checked: no `{}` succeeded", checker.telling.join("` or `"))
+                })
             }
             Kind::Workload(_) => {
                 let is_silent = history.completions().all(|op| op.kind != history::Kind::Ok);
-                is_silent.then(|| "nothing was judged: no operation succeeded".to_owned())
+                is_silent.then(|| "nothing was checked: no operation succeeded".to_owned())
             }
         }
     }
@@ -304,7 +318,7 @@ impl CheckOptions {
             bail!("{flag} is for -w {}, not for {kind}{name}", names.join(", "));
         }
         if checker.is_some() && !self.options.is_empty() {
-            bail!("--option is for workloads that are components, not for {name}");
+            bail!("--option applies only to workload components, not to {name}");
         }
         Ok(())
     }
@@ -358,7 +372,7 @@ impl CheckOptions {
     /// A workload as a judge. What is said here counts more than `options`.
     fn begun(&self, name: &str, mut options: workload::Options) -> Result<Kind> {
         if self.independent {
-            bail!("--independent is not for workloads of the bench, such as {name}");
+            bail!("--independent does not apply to simulator workloads such as {name}");
         }
         if let Some(models) = &self.consistency_models {
             options.flags.txn.consistency_models.clone_from(models);

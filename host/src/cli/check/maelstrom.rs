@@ -115,7 +115,8 @@ impl MaelstromRun {
         let found = history.completed().count();
         ensure!(
             counted.is_none_or(|counted| counted == found as i64),
-            "the history holds {found} completed operations, but {} counts {}: it is cut short, or of another run",
+            "the history has {found} completed operations, but {} counts {}: it is truncated or \
+             belongs to another run",
             edn::RESULTS,
             counted.unwrap_or_default()
         );
@@ -131,7 +132,8 @@ impl MaelstromRun {
         }
         if !self.folder.join(edn::RESULTS).exists() {
             let text = format!(
-                "Maelstrom wrote no {}, so its run did not finish. A node may have crashed, which no history shows; see {LOG}",
+                "Maelstrom wrote no {}, so its run did not finish. A node may have crashed, which a \
+                 history does not show; see {LOG}",
                 edn::RESULTS
             );
             checked.warnings.push(Finding::overall(Anomaly::CutHistory, text));

@@ -59,7 +59,7 @@ pub(in crate::cli) fn write_page(recording: &Recording, file: &Path) -> Result<P
         out.flush()?;
         std::path::absolute(file)
     };
-    write().with_context(|| format!("cannot write {}; --output names another file", file.display()))
+    write().with_context(|| format!("cannot write {}; choose another file with --output", file.display()))
 }
 
 fn describe(

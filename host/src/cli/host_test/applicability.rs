@@ -4,6 +4,7 @@ use anyhow::{Result, bail};
 
 use super::Arguments;
 use crate::cli::terminal::note;
+use crate::protocol::HOST;
 use crate::trial::spec::{Ignored, TestOptions};
 use crate::workload;
 
@@ -13,7 +14,7 @@ impl Arguments {
     pub(in crate::cli) fn check_program(&self) -> Result<()> {
         if !self.spec.env.is_empty() && self.program.is_none() && self.schedule.is_empty() {
             bail!(
-                "--env needs --program; a plugin takes --set, and a program of --bin inherits the environment"
+                "--env needs --program; a plugin takes --set, and a --bin program inherits the environment"
             );
         }
         if self.bin.is_none() && self.program.is_none() {
@@ -41,7 +42,7 @@ impl Arguments {
             Some(name) if self.program.is_some() => {
                 bail!("--{name} is for plugins; a program takes --env KEY=VALUE, and arguments after `--`")
             }
-            Some(name) => bail!("--{name} is for plugins; what a program of --bin is told stands after `--`"),
+            Some(name) => bail!("--{name} is for plugins; pass arguments to a --bin program after `--`"),
             None => Ok(()),
         }
     }
@@ -91,7 +92,7 @@ impl Arguments {
         self.warn_ignored();
         if self.coverage.is_some() {
             note(format_args!(
-                "warning: --coverage has no effect in `{command}`; use `host test` or `host hunt`"
+                "warning: --coverage has no effect in `{command}`; use `{HOST} test` or `{HOST} hunt`"
             ));
         }
         warn(self.run.ignoring(&format!("by `{command}`"), |run, default| {

@@ -2,7 +2,6 @@
 //! in runs that are valid.
 
 use std::collections::BTreeMap;
-use std::fmt::Write;
 
 use crate::bench::inspection::assertions::{Assertions, Name};
 use crate::bench::random::Seed;
@@ -10,6 +9,7 @@ use crate::bench::results::Results;
 use crate::checker::verdict::Finding;
 use crate::checker::{Anomaly, Problem};
 use crate::guest::Claim;
+use crate::report::findings;
 
 /// How many sorts of warnings are told.
 const MAX_WARNINGS: usize = 5;
@@ -65,6 +65,11 @@ impl Coverage {
 
     /// Of what the plugin asserts, what never happened first, then the rest, the rarest first; and after that the warnings.
     pub fn told(&self) -> String {
+        self.lines().iter().map(|line| findings::line("  ", line)).collect()
+    }
+
+    /// The same, one entry for each assertion or warning.
+    pub fn lines(&self) -> Vec<String> {
         let is_wanted = |claim: Claim, count: usize| match claim {
             Claim::Sometimes | Claim::Reachable => true,
             // That it holds is no news; that nothing has put it to the test is.
@@ -74,28 +79,26 @@ impl Coverage {
         let wanted = self.seen.iter().filter(|((claim, _), count)| is_wanted(*claim, **count));
         let mut rarest_first: Vec<_> = wanted.map(|((claim, name), count)| (*count, *claim, name)).collect();
         rarest_first.sort();
-        let mut told = String::new();
+        let mut lines = Vec::new();
         for (count, claim, name) in rarest_first {
             let what = match (count, claim) {
-                (0, Claim::Always) => "never put to the test".to_owned(),
+                (0, Claim::Always) => "never evaluated".to_owned(),
                 (0, _) => "never happened".to_owned(),
                 _ => format!("in {count} of {} runs", self.runs),
             };
-            writeln!(told, "  {what}: {}", crate::protocol::excerpt(name, usize::MAX))
-                .expect("a string takes everything");
+            lines.push(format!("{what}: {}", crate::protocol::excerpt(name, usize::MAX)));
         }
         let mut warnings: Vec<_> = self.warnings.values().collect();
         warnings.sort_by_key(|(count, ..)| std::cmp::Reverse(*count));
         for (count, seed, text) in warnings.iter().take(MAX_WARNINGS) {
             let runs = self.runs;
-            writeln!(told, "  warning in {count} of {runs} runs, such as --seed {seed}: {text}")
-                .expect("a string takes everything");
+            lines.push(format!("warning in {count} of {runs} runs, such as --seed {seed}: {text}"));
         }
         if warnings.len() > MAX_WARNINGS {
             let others = warnings.len() - MAX_WARNINGS;
-            writeln!(told, "  … and {others} other warnings").expect("a string takes everything");
+            lines.push(format!("… and {others} other warnings"));
         }
-        told
+        lines
     }
 }
 
@@ -123,8 +126,8 @@ mod tests {
         }
         assert_eq!(
             coverage.told(),
-            "  never put to the test: offsets have no gap\n  never happened: a snapshot is installed\n  in 2 of 3 runs: a leader \
-             steps down\n"
+            "  never evaluated: offsets have no gap\n  never happened: a snapshot is installed\n  in 2 of \
+             3 runs: a leader steps down\n"
         );
     }
 }

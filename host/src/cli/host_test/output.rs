@@ -12,7 +12,7 @@ use crate::bench::{Progress, Test, log};
 use crate::checker::Valid;
 use crate::cli::report;
 use crate::cli::terminal::{bar, note, say};
-use crate::protocol::printable;
+use crate::protocol::{HOST, printable};
 use crate::report::recording::Recording;
 use crate::report::trace::{self, Shown};
 use crate::report::{abort, verdict};
@@ -47,7 +47,7 @@ pub(super) fn keep_and_tell(
         complaint: is_open.then(|| log::complaint(&outcome.run.logs)).flatten(),
         replay,
     };
-    let told = verdict::tell(&occasion, &outcome.results);
+    let told = verdict::describe(&occasion, &outcome.results, Some(&outcome.run.history));
     let last_words = verdict::last_words(valid, outcome.results.doubt.as_deref());
     let kept = match keeping.keep(test, seed, replay.to_owned(), outcome) {
         Ok(kept) => kept,
@@ -58,11 +58,11 @@ pub(super) fn keep_and_tell(
                 (None, Some(aborted)) => note(abort::headline(aborted)),
                 (None, None) => say(&(told + &last_words))?,
             }
-            return Err(error.context("the run is over, but its files are lost"));
+            return Err(error.context("the run finished, but its files could not be saved"));
         }
     };
     if let Err(error) = &kept.latest {
-        note(format_args!("{} is not this run: {error}", keeping.store.join("latest").display()));
+        note(format_args!("{} does not point to this run: {error}", keeping.store.join("latest").display()));
     }
     if let Some(recording) = &kept.recording {
         show(arguments, recording)?;
@@ -84,12 +84,12 @@ pub(super) fn keep_and_tell(
         let next = match valid {
             // Real time decides again each time, and a schedule does not hold all of it.
             Valid::False if arguments.real_time && !arguments.shrink => {
-                "  what led to it: in virtual time one can look; let messages race there as they do here, with --latency 1 --latency-dist \
-                 exponential in the place of --real-time\n"
+                "  next: to shrink this failure, reproduce it in virtual time: replace --real-time \
+                 with --latency 1 --latency-dist exponential\n"
                     .to_owned()
             }
             Valid::False if !arguments.shrink && can_be_small => {
-                format!("  what led to it: host shrink {}\n", quoted(&kept.folder.to_string_lossy()))
+                format!("  next: {HOST} shrink {}\n", quoted(&kept.folder.to_string_lossy()))
             }
             _ => String::new(),
         };
@@ -110,7 +110,7 @@ fn places(kept: &Kept) -> String {
 pub(super) fn tell_end(signal: &str) {
     let clear = if io::stderr().is_terminal() { "\r\x1b[K" } else { "" };
     let _ = write!(io::stderr(), "{clear}");
-    note(format_args!("ended by {signal} before there was a verdict; all nodes have been killed"));
+    note(format_args!("interrupted by {signal} before a verdict; all nodes have been killed"));
 }
 
 /// A bar over the main phase on a terminal, and nothing elsewhere.
@@ -122,7 +122,8 @@ pub(super) fn progress_bar(arguments: &Arguments, test: &Test) -> ProgressBar {
         // Whoever reads may be gone, which is no reason to stop.
         let _ = writeln!(
             io::stderr(),
-            "{} on {nodes} in real time: {seconds} s of load, then up to 15 s more, or longer if nodes do not answer",
+            "{} on {nodes} in real time: {seconds} s of load, then up to 15 s more, or longer if \
+             nodes do not reply",
             test.workload
         );
     }
@@ -135,7 +136,7 @@ pub(super) fn advance(bar: &ProgressBar, progress: Progress) {
     let what = match time_ms < bar.length().unwrap_or_default() {
         true => "under load",
         // The last requests, the quiet time, the final reads and the judgement.
-        false => "load is over, waiting for the end",
+        false => "load finished, waiting for the run to end",
     };
     bar.set_message(format!("{what}, {} operations, {} faults active", progress.ops, progress.faults));
 }

@@ -51,7 +51,7 @@ impl Arguments {
         let watches_states = workload.watches().states;
         ensure!(
             !(is_real && watches_states),
-            "{workload} watches what nodes hold, which only a plugin in virtual time shows"
+            "{workload} watches node state, which needs a plugin in virtual time"
         );
         if self.on.is_some() {
             self.check_network(&faults)?;
@@ -84,14 +84,14 @@ impl Arguments {
         for fault in [Fault::Loss, Fault::Duplicate, Fault::Slow] {
             ensure!(
                 !faults.contain(fault),
-                "--nemesis {fault} needs the bench's own network, without --on nats"
+                "--nemesis {fault} needs the simulated network; remove --on nats"
             );
         }
         for fault in [Fault::Partition, Fault::OneWay, Fault::KillServer, Fault::PauseServer] {
             let is_possible = self.nats.is_empty() || !faults.contain(fault);
             ensure!(
                 is_possible,
-                "--nemesis {fault} needs servers that the bench has started, without --nats"
+                "--nemesis {fault} needs NATS servers that the test starts itself; remove --nats"
             );
         }
         ensure!(
@@ -100,7 +100,10 @@ impl Arguments {
         );
         let always = [self.spec.loss, self.spec.duplicate, self.spec.slow_links, self.spec.one_way_cuts];
         let is_plain = self.spec.latency == 0 && always.iter().all(|probability| probability.get() == 0.0);
-        ensure!(is_plain, "--latency, --loss and the like need the bench's own network, without --on nats");
+        ensure!(
+            is_plain,
+            "--latency, --loss and the other network flags need the simulated network; remove --on nats"
+        );
         Ok(())
     }
 
@@ -142,8 +145,8 @@ impl Arguments {
         }
         let Some(plugin) = self.plugin.as_deref() else {
             bail!(
-                "what is to be tested? Pass --program PATH for the source of a Maelstrom program, --plugin NAME for a plugin, or \
-                 --bin FILE for a native executable"
+                "nothing to test; pass --program PATH for the source of a Maelstrom program, --plugin \
+                 NAME for a plugin, or --bin FILE for a native executable"
             )
         };
         let path = plugin::find(plugin)?;

@@ -27,11 +27,11 @@ impl Arguments {
         let cannot = format!("cannot find {name}");
         let target = fs::read_link(file).ok().filter(|_| error.kind() == io::ErrorKind::NotFound);
         if let Some(target) = target {
-            return format!("{cannot}: it is a link to {}, which is not there", target.display());
+            return format!("{cannot}: it is a link to {}, which does not exist", target.display());
         }
         if name.starts_with('~') {
             return format!(
-                "{cannot}: in quotes, the shell does not replace `~`; leave them out, or say \"$HOME\""
+                "{cannot}: the shell does not expand `~` in quotes; remove the quotes or use \"$HOME\""
             );
         }
         let (program, rest) = name.split_once(' ').unwrap_or((&name, ""));
@@ -47,8 +47,8 @@ impl Arguments {
         let separator = if arguments.is_empty() { None } else { Some("--") };
         let words =
             ["--bin", &found].into_iter().chain(separator).chain(arguments.iter().map(String::as_str));
-        let why = if rest.is_empty() { "--bin does not look in PATH" } else { "arguments come after `--`" };
-        format!("{cannot}: {why}; say: {}", shlex::try_join(words).unwrap_or_default())
+        let why = if rest.is_empty() { "--bin does not search PATH" } else { "arguments come after `--`" };
+        format!("{cannot}: {why}; try: {}", shlex::try_join(words).unwrap_or_default())
     }
 
     /// This program as a node that runs the plugin.

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::Arguments;
 use crate::bench::random::Seed;
 use crate::cli::plugin::from_here;
-use crate::protocol::without_secrets;
+use crate::protocol::{HOST, without_secrets};
 use crate::trial::spec::shell::quoted;
 
 impl Arguments {
@@ -40,7 +40,7 @@ impl Arguments {
 
 /// The command that runs a schedule again.
 pub(in crate::cli) fn replay(schedule: &Path) -> String {
-    format!("host test --schedule {}", quoted(&lasting(&schedule.to_string_lossy())))
+    format!("{HOST} test --schedule {}", quoted(&lasting(&schedule.to_string_lossy())))
 }
 
 /// What is typed, but for `store/latest`, which is another run soon.

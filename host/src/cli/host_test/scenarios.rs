@@ -17,7 +17,8 @@ use crate::checker::{Anomaly, Problem, Valid};
 use crate::cli::junit::{self, Case};
 use crate::cli::terminal::{note, say};
 use crate::cli::{divergence, status};
-use crate::report::store;
+use crate::protocol::HOST;
+use crate::report::{findings, store};
 use crate::search::counterexample::what_is_wrong;
 use crate::trial::scenario::{self, PluginName, Scenario};
 use crate::trial::spec::shell;
@@ -129,14 +130,14 @@ fn run_each(arguments: &Arguments, cases: &mut Vec<Case>) -> Result<ExitCode> {
         }
         if is_met {
             let undone = outcome.results.is_merely_undone() && expected == "valid";
-            let undone = undone.then(|| format!("; it proves little: {}", outcome.results.reason()));
+            let undone = undone.then(|| format!("; the run proves little: {}", outcome.results.reason()));
             let refused =
                 outcome.results.warnings.iter().filter(|warning| warning.kind == Anomaly::SwapRefused);
             let refused: Vec<_> = refused.map(|warning| &*warning.text).collect();
             let unswapped = match refused[..] {
                 [] => String::new(),
                 [one] => format!("; {one}"),
-                [first, ..] => format!("; of {} refused swaps the first: {first}", refused.len()),
+                [first, ..] => format!("; {} swaps were refused, the first: {first}", refused.len()),
             };
             say(&format!(
                 "{}: {expected}, as expected{}{unswapped}",
@@ -146,14 +147,15 @@ fn run_each(arguments: &Arguments, cases: &mut Vec<Case>) -> Result<ExitCode> {
             continue;
         }
         failures += 1;
+        let unexpected = format!("{}: expected {expected}, got ", path.display());
         let verdict = match outcome.results.valid {
-            Valid::True => "valid".to_owned(),
-            _ => outcome.results.reason(),
+            Valid::True => format!("{unexpected}valid\n"),
+            _ => findings::reason(&unexpected, &outcome.results, &outcome.run.history),
         };
         trial.look_inside(&trial.test, &mut outcome);
         let kept = arguments.keeping(&trial).keep(&trial.test, trial.test.seed, replay(path), outcome)?;
         let files = kept.folder.display();
-        say(&format!("{}: expected {expected}, got {verdict}\n  files: {files}", path.display()))?;
+        say(&format!("{verdict}  files: {files}\n  replay: {command}"))?;
     }
     if paths.len() > 1 {
         say(&format!("{} scenarios, {failures} not as expected", paths.len()))?;
@@ -171,15 +173,15 @@ fn shows_more(options: &RunOptions) -> bool {
 // What commands take that do a run again. No doc comment: clap would show it in their help.
 #[derive(Args)]
 pub(in crate::cli) struct Stored {
-    /// The folder of a run, such as store/latest, or a schedule.json.
+    /// Run directory, such as store/latest, or a schedule file.
     #[arg(value_name = "STORE_DIR|SCHEDULE")]
     pub run: PathBuf,
 
-    /// The plugin, if it is not the one that the schedule names.
+    /// Plugin to run instead of the schedule's.
     #[arg(long, value_name = "FILE")]
     plugin: Option<String>,
 
-    /// The program to simulate, if it is not the one that the schedule names.
+    /// Program to simulate instead of the schedule's.
     #[arg(long, value_name = "PATH", conflicts_with = "plugin")]
     program: Option<PathBuf>,
 }
@@ -195,7 +197,8 @@ impl Stored {
         if run.is_dir() && !file.is_file() {
             let (run, name) = (run.display(), scenario::NAME);
             bail!(
-                "{run} holds no {name}: it is not the folder of a run, or one of an older version; `host runs` lists those there are"
+                "{run} has no {name}: it is not a run directory, or an older version wrote it; \
+                 `{HOST} runs` lists the stored runs"
             );
         }
         let mut overrides = Arguments::default();
@@ -256,7 +259,9 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
 fn tell_difference(path: &Path, made_with: &PluginName, runs: &PluginName) {
     if made_with.hash.is_some() && made_with.hash != runs.hash {
         let (path, made_with, runs) = (path.display(), &made_with.name, &runs.name);
-        note(format_args!("{path} was made with another version of {made_with}; {runs} may go another way"));
+        note(format_args!(
+            "{path} was recorded with a different version of {made_with}; {runs} may behave differently"
+        ));
     }
 }
 
@@ -268,25 +273,23 @@ fn tell_idle(scenario: &Scenario, test: &Test, outcome: &Outcome) {
         let is_late = |at_ns| at_ns >= test.time_limit_ns;
         let why = match entries[*place] {
             Entry::Operation(Operation { at_ns, .. }) if !is_late(*at_ns) => {
-                ": its worker was busy until the load was over"
+                ": its worker was busy until the load ended"
             }
             Entry::Operation(Operation { at_ns: from_ns, .. }) | Entry::Fault(Episode { from_ns, .. })
                 if is_late(*from_ns) =>
             {
-                ": the load was over by then; see --time-limit"
+                ": the load had ended by then; see --time-limit"
             }
             Entry::Fault(Episode { action: Action::Swap(_), .. }) => {
-                ": there is no plugin to swap for; `--nemesis swap=FILE` in `test` names it"
+                ": there is no plugin to swap to; add `--nemesis swap=FILE` to `test`"
             }
             Entry::Fault(Episode { action: Action::Upgrade(_) | Action::Rollback(_), .. }) => {
                 ": there is no second plugin; add `--nemesis upgrade=FILE` to `test`"
             }
-            Entry::Crash { .. } => {
-                ", or not all that it says: no such crash had so many writes that were not synced"
-            }
+            Entry::Crash { .. } => ", or only a partial one: no such crash had that many unsynced writes",
             _ => "",
         };
-        note(format_args!("{}, {line} decided nothing{why}", scenario.path.display()));
+        note(format_args!("{}, {line} had no effect{why}", scenario.path.display()));
     }
     if idle.len() > MAX_IDLE {
         note(format_args!("and {} more", idle.len() - MAX_IDLE));

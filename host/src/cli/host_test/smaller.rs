@@ -11,10 +11,12 @@ use crate::bench::random::Seed;
 use crate::checker::Problem;
 use crate::cli::limit::Limit;
 use crate::cli::terminal::say;
+use crate::protocol::HOST;
 use crate::report::store;
 use crate::search::counterexample::{Counterexample, what_is_wrong, why_large};
 use crate::search::shrink::{Attempts, Candidate, Shrinker, Size};
 use crate::trial::Trial;
+use crate::trial::spec::shell::quoted;
 
 /// How long to search, unless it is said.
 const BUDGET: Duration = Duration::from_secs(60);
@@ -75,17 +77,18 @@ fn tell(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Re
     let scenario = store::file::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let scenario = String::from_utf8_lossy(&scenario);
     say(&small.narrative())?;
-    say(&format!("  from {}", told(from)))?;
-    say(&format!("  to   {}", told(shrunk.candidate.size())))?;
+    say(&format!("  shrunk from {}", told(from)))?;
+    say(&format!("           to {}", told(shrunk.candidate.size())))?;
     let end = match shrunk.is_minimal {
-        true => "no single entry can be taken out",
-        false => "ended early: `host shrink` with a longer --budget may find a smaller one",
+        true => "no single schedule entry can be removed",
+        false => "stopped early: `{HOST} shrink` with a longer --budget may find a smaller counterexample",
     };
     say(&format!("  {} runs in {:.1} s; {end}", shrunk.runs, wall.as_secs_f64()))?;
     let Attempts { needed, of } = Attempts::for_subject(&trial.subject);
     if of > 1 {
         say(&format!(
-            "  in real time no two runs are alike: what counts appeared in {needed} of {of} attempts"
+            "  real-time runs are not deterministic: a smaller run was accepted if it failed in \
+             {needed} of {of} attempts"
         ))?;
     }
     say(&format!("  files: {}", kept.folder.display()))?;
@@ -93,6 +96,9 @@ fn tell(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Re
         say(&format!("  report: {}", page.display()))?;
     }
     say(&format!("  replay: {}", replay(&file)))?;
+    if trial.subject.is_deterministic() {
+        say(&format!("  next: {HOST} debug {}", quoted(&kept.folder.to_string_lossy())))?;
+    }
     if scenario.lines().count() <= MAX_LINES {
         say(&format!("\n{}", scenario.trim_end()))?;
     }
@@ -110,7 +116,7 @@ fn told(size: Size) -> String {
         "{}, {}, {}, {}, {:.1} s of load",
         counted(operations, "operation"),
         counted(faults, "fault"),
-        counted(disturbances, "disturbance"),
+        counted(disturbances, "message fault"),
         counted(nodes, "node"),
         load_ns as f64 / 1e9
     )

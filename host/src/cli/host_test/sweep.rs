@@ -20,7 +20,7 @@ use crate::cli::junit::{self, Case};
 use crate::cli::limit::Limit;
 use crate::cli::status::{self, INTERNAL_ERROR, INTERRUPTED};
 use crate::cli::terminal::{bar, note, say};
-use crate::report::{abort, verdict};
+use crate::report::{abort, findings, verdict};
 use crate::search::counterexample::why_large;
 use crate::trial::{Keeping, Trial};
 
@@ -95,9 +95,9 @@ pub(super) fn run(
     let mut cases: Vec<Case> = failures.iter_mut().filter_map(|failure| failure.case.take()).collect();
     let problem = match (limit.is_over(), is_futile) {
         (true, _) => {
-            Some(junit::Problem::error("interrupted", format!("ended after {} runs", coverage.runs)))
+            Some(junit::Problem::error("interrupted", format!("interrupted after {} runs", coverage.runs)))
         }
-        (false, true) => Some(junit::Problem::error("unknown", "no run proves anything".to_owned())),
+        (false, true) => Some(junit::Problem::error("unknown", "every run was inconclusive".to_owned())),
         (false, false) => None,
     };
     if problem.is_some() || failures.len() < coverage.runs {
@@ -109,8 +109,8 @@ pub(super) fn run(
     junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
     if !arguments.quiet {
         let fine = match (is_futile, &trial.swarm) {
-            (true, _) => "no run proves anything",
-            (false, Some(_)) => "nothing wrong",
+            (true, _) => "every run was inconclusive",
+            (false, Some(_)) => "no violations found",
             (false, None) => "all valid",
         };
         let told = summary(seeds, coverage.runs as u64, first, &failures, wall, fine)
@@ -138,7 +138,7 @@ pub(super) fn run(
         match failure.problem.as_ref().and_then(why_large) {
             Some(reason) => say(&format!("\n{reason}"))?,
             None => {
-                say(&format!("\nseed {} made small:", failure.seed))?;
+                say(&format!("\nshrinking seed {}:", failure.seed))?;
                 smaller::shrink_seed(arguments, trial, failure.seed)?;
             }
         }
@@ -188,11 +188,15 @@ fn one(
     };
     if place == 1 {
         let verdict = match (&results.aborted, results.valid) {
-            (Some(aborted), _) => format!("{}\n{}", abort::headline(aborted), abort::details(aborted)),
-            (None, Valid::False) => format!("INVALID: {}", results.reason()),
-            (None, _) => format!("unknown: {}", results.reason()),
+            (Some(aborted), _) => {
+                format!("seed {seed}: {}\n{}", abort::headline(aborted), abort::details(aborted))
+            }
+            (None, Valid::False) => {
+                findings::reason(&format!("seed {seed}: INVALID: "), results, &outcome.run.history)
+            }
+            (None, _) => findings::reason(&format!("seed {seed}: unknown: "), results, &outcome.run.history),
         };
-        bar.suspend(|| say(&format!("seed {seed}: {}", verdict.trim_end())))?;
+        bar.suspend(|| say(verdict.trim_end()))?;
     }
     let mut folder = None;
     if place <= KEPT {
@@ -201,7 +205,7 @@ fn one(
         match lock().keeping.keep(&test, seed, arguments.replay(seed), outcome) {
             Ok(kept) => folder = Some(kept.folder),
             Err(error) => {
-                bar.suspend(|| note(format_args!("the files of seed {seed} are lost: {error:#}")));
+                bar.suspend(|| note(format_args!("cannot save the files of seed {seed}: {error:#}")));
             }
         }
     }
@@ -211,7 +215,7 @@ fn one(
 fn summary(seeds: u64, done: u64, first: u64, failures: &[Failure], wall_seconds: f64, fine: &str) -> String {
     let last = first.wrapping_add(seeds - 1);
     let per_second = done as f64 / wall_seconds;
-    let cut = if done < seeds { format!(" ended after {done} of them") } else { String::new() };
+    let cut = if done < seeds { format!(" (interrupted after {done})") } else { String::new() };
     let begin = format!("seeds {first} to {last}{cut}: {wall_seconds:.1} s, {per_second:.1} runs/s");
     if failures.is_empty() {
         return format!("{begin}, {fine}");

@@ -51,7 +51,7 @@ fn who_judges_one_object_says_so_of_several() {
         + &pair("read", "[:a nil]", "[:a 1]");
     for input in [tuples, keyed("1")] {
         let (status, stdout) = judged(&["-", "-w", "register"], &input);
-        assert!(status == 2 && stdout.contains("add --independent to judge each key by itself"), "{stdout}");
+        assert!(status == 2 && stdout.contains("add --independent to check each key separately"), "{stdout}");
         assert_eq!(judged(&["-", "-w", "register", "--independent"], &input).0, 0);
     }
     let one = keyed("2").replace("\"b\"", "\"a\"");
@@ -64,7 +64,7 @@ fn who_judges_one_object_says_so_of_several() {
         (0, "ok", "generate", r#","key":"y","value":1"#),
     ]);
     let (status, stdout) = judged(&["-", "-w", "unique-ids"], &ids);
-    assert!(status == 1 && stdout.contains("does not look at the field `key`"), "{stdout}");
+    assert!(status == 1 && stdout.contains("ignores the `key`"), "{stdout}");
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn a_history_of_another_workload_is_unknown() {
         let (status, stdout) = judged(&["-", "-w", workload], &input);
         assert_eq!((status, stdout.lines().count()), (2, 2), "{stdout}");
         assert!(stdout.contains("the history has none of this workload's operations (`"), "{stdout}");
-        assert!(stdout.contains("but `zap`; is -w right?"), "{stdout}");
+        assert!(stdout.contains("has `zap`, but none"), "{stdout}");
     }
 }
 
@@ -117,10 +117,10 @@ fn logs_of_clients_one_after_the_other_are_noticed() {
     let reader = log(0, &[(10, 20, "read", "null"), (200, 210, "read", "0")]);
     let writer = log(1, &[(100, 110, "write", "1")]);
     let (_, stdout) = judged(&["-", "-w", "register", "--initial", "0"], &(reader + &writer));
-    let told = "the times run backwards from operation 3 to operation 4, and the order of the file counted; sort the operations";
+    let told = "time goes backwards from operation 3 to operation 4, so the order in the file was used; sort the operations";
     assert!(stdout.contains(told), "{stdout}");
     let overlapping = log(0, &[(10, 100, "write", "1")]) + &log(1, &[(50, 150, "read", "0")]);
-    assert!(judged(&["-", "-w", "register"], &overlapping).1.contains("run backwards"));
+    assert!(judged(&["-", "-w", "register"], &overlapping).1.contains("goes backwards"));
     // Clients that look at the clock before they get to write.
     let jepsens =
         log(0, &[(1_000_000, 9_000_000, "write", "1")]) + &log(1, &[(8_990_000, 20_000_000, "read", "1")]);
@@ -138,7 +138,7 @@ fn runs_one_after_the_other_are_noticed() {
     };
     let (_, stdout) = judged(&["-", "-w", "register"], &counted(&run).repeat(2));
     assert!(
-        stdout.contains("the indices begin again at operation 4, and all was judged as one run"),
+        stdout.contains("the indices restart at operation 4, but the file was checked as one run"),
         "{stdout}"
     );
     // Each client may count for itself.

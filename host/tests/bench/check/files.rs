@@ -34,17 +34,17 @@ fn the_folder_of_a_run_of_jepsen_is_judged_by_its_history() {
     assert_eq!(judged(&[path, "-w", "lin-kv"], "").0, 0);
     let results = folder.path().join("results.edn");
     let (status, _, stderr) = told(&check(&[results.to_str().unwrap(), "-w", "lin-kv"], b""));
-    assert!(status == 255 && stderr.contains("this is the result of a test"), "{stderr}");
+    assert!(status == 255 && stderr.contains("this is a test result"), "{stderr}");
 }
 
 #[test]
 fn a_history_without_its_beginning_is_judged_with_a_warning() {
     let cut = "{:process 1, :type :ok, :f :write, :value 4}".to_owned() + &pair("read", "nil", "4");
     let (status, stdout) = judged(&["-", "-w", "register"], &cut);
-    assert!(status == 0 && stdout.contains("warning: the history begins in the middle of a run"), "{stdout}");
+    assert!(status == 0 && stdout.contains("warning: the history starts in the middle of a run"), "{stdout}");
     // Somebody may have written 5 before.
     let (status, stdout) = judged(&["-", "-w", "register"], &(cut.clone() + &pair("read", "nil", "5")));
-    assert!(status == 2 && stdout.contains("; but the history begins in the middle of a run"), "{stdout}");
+    assert!(status == 2 && stdout.contains("; but the history starts in the middle of a run"), "{stdout}");
     // The write may have come before the read or after it.
     let after = "{:process 1, :type :ok, :f :write, :value 4}";
     assert_eq!(judged(&["-", "-w", "register"], &(pair("read", "nil", "nil") + after)).0, 0);
@@ -80,7 +80,7 @@ fn a_history_that_cannot_be_read_keeps_no_other_from_being_judged() {
     let (status, stdout, stderr) = told(&check(&["-"], records.join("\n").as_bytes()));
     assert_eq!((status, stdout.matches("g-set: ").count(), stderr.lines().count()), (255, 2, 2), "{stderr}");
     assert!(stderr.contains(r#"line 2, column 1: history "b": operation 0: `process` must be"#), "{stderr}");
-    assert!(stderr.contains("cannot judge c: "), "{stderr}");
+    assert!(stderr.contains("cannot check c: "), "{stderr}");
     // A mistake in the notation, and a line that is cut off.
     for damaged in [records[0].replace("\"f\":", "\"f\""), records[0][..90].to_owned()] {
         let input = [&damaged, &records[0], &damaged, &records[3]].map(String::as_str).join("\n");

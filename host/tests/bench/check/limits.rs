@@ -52,6 +52,6 @@ fn input_beyond_the_memory_limit_is_refused() {
             .current_dir(&folder)
             .output();
         let (status, _, stderr) = told(&host.unwrap());
-        assert!(status == 255 && stderr.contains("passes the memory limit"), "{name}: {stderr}");
+        assert!(status == 255 && stderr.contains("exceeds the memory limit"), "{name}: {stderr}");
     }
 }

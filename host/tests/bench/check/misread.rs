@@ -89,7 +89,7 @@ fn times_in_any_notation_reveal_concatenated_logs() {
         "#inst \"2026-01-01T00:00:0SZ\"",
     ] {
         let (status, stdout) = judged(&["-", "-w", "register"], &timed(notation));
-        assert!(status == 2 && stdout.contains("the times run backwards"), "{notation}: {stdout}");
+        assert!(status == 2 && stdout.contains("time goes backwards"), "{notation}: {stdout}");
     }
     let (_, stdout) = judged(&["-", "-w", "register"], &timed("\"second S\""));
     assert!(stdout.contains("the `time` \"second 1\" is neither a number nor a date"), "{stdout}");

@@ -23,7 +23,7 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("read", "nil", "{0 9 1 1}"),
             ("read", "nil", "{0 9 1 2}"),
             ("read", "nil", "{0 8 1 2}"),
-            "shows 11 in all accounts",
+            "shows a total of 11",
         ),
         (
             "cas-register",
@@ -45,7 +45,7 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("insert", "[1 [1 nil]]", "[1 [1 nil]]"),
             ("insert", "[1 [nil 2]]", "[1 [nil 2]]"),
             ("insert", "[2 [nil 2]]", "[2 [nil 2]]"),
-            "both found key 1",
+            "both found no rows for key 1",
         ),
         (
             "total-queue",
@@ -59,7 +59,7 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("read", &only_x, &only_x),
             ("read", &only_y, &only_y),
             ("read", &both, &both),
-            "the other way round",
+            "the opposite",
         ),
         ("mutex", acquire, acquire, ("release", "nil", "nil"), "leaves the mutex at held"),
         (
@@ -141,14 +141,17 @@ fn a_flag_that_the_checker_does_not_know_is_refused() {
         (&["-w", "mutex", "--initial", "1"], "--initial is for -w cas-register, register, not for mutex"),
         (
             &["-w", "lin-kv", "--independent"],
-            "--independent is not for workloads of the bench, such as lin-kv",
+            "--independent does not apply to simulator workloads such as lin-kv",
         ),
         (
             &["-w", "lin-kv", "--consistency-models", "serializable"],
             "--consistency-models is for -w closed-predicate, list-append, rw-register, txn-list-append, txn-rw-register, not",
         ),
-        (&["-w", "set", "--option", "a=1"], "--option is for workloads that are components, not for set"),
-        (&["-w", "rw-register", "--anomalies", "G9"], "unknown anomaly \"G9\"; known are G-nonadjacent, "),
+        (&["-w", "set", "--option", "a=1"], "--option applies only to workload components, not to set"),
+        (
+            &["-w", "rw-register", "--anomalies", "G9"],
+            "unknown anomaly \"G9\"; expected one of: G-nonadjacent, ",
+        ),
     ] {
         let (status, stdout, stderr) = told(&check(&[&["-"], words].concat(), b""));
         assert!(status == 254 && stdout.is_empty() && stderr.contains(message), "{stderr}");
@@ -160,7 +163,7 @@ fn a_history_without_reads_is_not_silently_valid() {
     let (status, stdout) = judged(&["-", "-w", "counter"], &history(&[("add", "1", "1")]));
     assert_eq!(
         (status, &*stdout),
-        (2, "counter: UNKNOWN\n  could not be judged: nothing was judged: no `read` succeeded\n")
+        (2, "counter: UNKNOWN\n  inconclusive: nothing was checked: no `read` succeeded\n")
     );
     assert_eq!(judged(&["-", "-w", "counter", "--strict"], &history(&[("add", "1", "1")])).0, 1);
 }
@@ -172,7 +175,7 @@ fn all_that_transactions_show_is_summed_up() {
     let aborted = txn("[[:append :z 1]]").replace(":ok", ":fail") + &txn("[[:r :z [1]]]");
     let input = intermediate + &aborted;
     let (status, stdout) = judged(&["-", "-w", "list-append"], &input);
-    assert!(status == 1 && stdout.contains("found in all: 1 G1a, 7 G1b"), "{stdout}");
+    assert!(status == 1 && stdout.contains("found: 1 G1a, 7 G1b"), "{stdout}");
     assert!(stdout.contains("\n  G1a: "), "one of each kind is shown: {stdout}");
-    assert!(stdout.contains("so this is not read-"), "{stdout}");
+    assert!(stdout.contains("this rules out read-"), "{stdout}");
 }

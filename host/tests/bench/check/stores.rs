@@ -21,7 +21,7 @@ fn store(workload: &str, files: &[(&str, &str)]) -> (TempDir, String) {
 /// The status and output for a run of Maelstrom, whose options are named on standard error.
 fn checked(words: &[&str]) -> (i32, String) {
     let (status, stdout, stderr) = told(&check(words, b""));
-    assert!(stderr.contains("this is a run of Maelstrom, with -w "), "{stderr}");
+    assert!(stderr.contains("this is a Maelstrom run, with -w "), "{stderr}");
     (status, stdout)
 }
 

@@ -110,43 +110,43 @@ anomalies! {
     /// One read that shows an element twice.
     DuplicateElements "duplicate-elements" "Duplicate elements",
     /// A read of something that nobody tried to write. Not Elle's, which gives no verdict then.
-    UnwrittenRead "unwritten-read" "Value nobody wrote",
+    UnwrittenRead "unwritten-read" "Read of an unwritten value",
     /// The inferred order of a key's versions is cyclic.
     CyclicVersions "cyclic-versions" "Cyclic versions",
 
     // A cycle that no search has named. The name says which consistency model it violates.
 
     /// Write dependencies are cyclic, and no cycle was named.
-    Pl1CycleExists "PL-1-cycle-exists" "Cycle of dependencies",
+    Pl1CycleExists "PL-1-cycle-exists" "Dependency cycle",
     /// Write and read dependencies are cyclic, and no cycle was named.
-    Pl2CycleExists "PL-2-cycle-exists" "Cycle of dependencies",
+    Pl2CycleExists "PL-2-cycle-exists" "Dependency cycle",
     /// There is a cycle without adjacent anti-dependencies, and none was named.
-    PlSiCycleExists "PL-SI-cycle-exists" "Cycle of dependencies",
+    PlSiCycleExists "PL-SI-cycle-exists" "Dependency cycle",
     /// Data dependencies are cyclic, and no cycle was named.
-    Pl3CycleExists "PL-3-cycle-exists" "Cycle of dependencies",
+    Pl3CycleExists "PL-3-cycle-exists" "Dependency cycle",
     /// Like PL-1-cycle-exists, with process edges.
-    StrongSessionPl1CycleExists "strong-session-PL-1-cycle-exists" "Cycle of dependencies",
+    StrongSessionPl1CycleExists "strong-session-PL-1-cycle-exists" "Dependency cycle",
     /// Like PL-2-cycle-exists, with process edges.
-    StrongSessionPl2CycleExists "strong-session-PL-2-cycle-exists" "Cycle of dependencies",
+    StrongSessionPl2CycleExists "strong-session-PL-2-cycle-exists" "Dependency cycle",
     /// Like PL-SI-cycle-exists, with process edges.
-    StrongSessionSiCycleExists "strong-session-snapshot-isolation-cycle-exists" "Cycle of dependencies",
+    StrongSessionSiCycleExists "strong-session-snapshot-isolation-cycle-exists" "Dependency cycle",
     /// Like PL-3-cycle-exists, with process edges.
-    StrongSessionSerializableCycleExists "strong-session-serializable-cycle-exists" "Cycle of dependencies",
+    StrongSessionSerializableCycleExists "strong-session-serializable-cycle-exists" "Dependency cycle",
     /// Like PL-1-cycle-exists, with real-time edges.
-    StrongPl1CycleExists "strong-PL-1-cycle-exists" "Cycle of dependencies",
+    StrongPl1CycleExists "strong-PL-1-cycle-exists" "Dependency cycle",
     /// Like PL-2-cycle-exists, with real-time edges.
-    StrongPl2CycleExists "strong-PL-2-cycle-exists" "Cycle of dependencies",
+    StrongPl2CycleExists "strong-PL-2-cycle-exists" "Dependency cycle",
     /// Like PL-SI-cycle-exists, with real-time edges.
-    StrongSiCycleExists "strong-snapshot-isolation-cycle-exists" "Cycle of dependencies",
+    StrongSiCycleExists "strong-snapshot-isolation-cycle-exists" "Dependency cycle",
     /// Like PL-3-cycle-exists, with real-time edges.
-    PlSsCycleExists "PL-SS-cycle-exists" "Cycle of dependencies",
+    PlSsCycleExists "PL-SS-cycle-exists" "Dependency cycle",
 
     // What leaves a verdict on transactions open.
 
     /// No dependency at all could be inferred, so the history proves nothing.
     EmptyTransactionGraph "empty-transaction-graph" "No dependencies",
     /// The search for a class of cycles ran out of steps before it was complete.
-    CycleSearchTimeout "cycle-search-timeout" "Search given up",
+    CycleSearchTimeout "cycle-search-timeout" "Search limit reached",
 
     // Replicated logs (kafka), by Jepsen's names. `int-` is what one operation shows by itself.
 
@@ -161,13 +161,13 @@ anomalies! {
     /// A client's polls left out messages.
     PollSkip "poll-skip" "Skipped messages",
     /// A client's polls went back, or stayed where they were.
-    NonmonotonicPoll "nonmonotonic-poll" "Poll went back",
+    NonmonotonicPoll "nonmonotonic-poll" "Nonmonotonic poll",
     /// A client's later message came to lie before its earlier one.
     NonmonotonicSend "nonmonotonic-send" "Messages out of order",
     /// One poll left out messages.
     IntPollSkip "int-poll-skip" "Skipped messages in one poll",
     /// One poll went back, or returned a message twice.
-    IntNonmonotonicPoll "int-nonmonotonic-poll" "One poll went back",
+    IntNonmonotonicPoll "int-nonmonotonic-poll" "Nonmonotonic offsets in one poll",
     /// Others' messages came to lie between those of one transaction. Allowed.
     IntSendSkip "int-send-skip" "Interleaved messages",
     /// The messages of one transaction came to lie in another order.
@@ -182,32 +182,32 @@ anomalies! {
     /// An element that was known to exist is missing from the latest reads.
     LostElement "lost-element" "Lost element",
     /// An element was read before anybody tried to add it.
-    PrematureRead "premature-read" "Read before it was added",
+    PrematureRead "premature-read" "Element read before it was added",
     /// The final read of a counter is not a sum that the additions allow.
-    ImpossibleSum "impossible-sum" "Impossible sum",
+    ImpossibleSum "impossible-sum" "Impossible counter value",
     /// A client's later read of a counter is lower, though nothing was subtracted.
-    NonmonotonicRead "nonmonotonic-read" "Counter went back",
+    NonmonotonicRead "nonmonotonic-read" "Counter decreased",
     /// An id was handed out twice.
-    DuplicateId "duplicate-id" "Duplicate id",
+    DuplicateId "duplicate-id" "Duplicate ID",
     /// The reply to an echo request holds something else.
     WrongEcho "wrong-echo" "Wrong echo",
     /// An echo request got an error.
-    RefusedEcho "refused-echo" "Echo refused",
+    RefusedEcho "refused-echo" "Echo failed",
     /// An echo request got no answer in time.
-    UnansweredEcho "unanswered-echo" "Echo unanswered",
+    UnansweredEcho "unanswered-echo" "Echo timed out",
     /// The operations on an object, such as a register, have no order that explains what they returned.
     NotLinearizable "not-linearizable" "Not linearizable",
     /// A rule of a workload's own was broken.
-    BrokenRule "broken-rule" "Broken rule",
+    BrokenRule "broken-rule" "Workload rule violated",
     /// A read of a set that began after an element was known to exist, and misses it.
     StaleRead "stale-read" "Stale read of a set",
     /// A client's later write was visible and its earlier one was not.
-    NonmonotonicWrite "nonmonotonic-write" "Writes of a client out of order",
+    NonmonotonicWrite "nonmonotonic-write" "Client's writes out of order",
 
     // Banks, by Jepsen's names.
 
     /// A read of all accounts that does not add up to what there is.
-    WrongTotal "wrong-total" "Money made or lost",
+    WrongTotal "wrong-total" "Wrong total balance",
     /// An account below zero.
     NegativeBalance "negative-value" "Negative balance",
     /// An account that should not exist.
@@ -218,26 +218,26 @@ anomalies! {
     // How much succeeded.
 
     /// Fewer requests succeeded than was demanded.
-    NotAvailable "not-available" "Not available enough",
+    NotAvailable "not-available" "Availability too low",
     /// No operation of some kind ever succeeded.
-    NoSuccess "no-success" "Never succeeded",
+    NoSuccess "no-success" "No successful operation",
     /// Operations ended with an error that a node answered.
-    ErrorReply "error-reply" "Errors answered",
+    ErrorReply "error-reply" "Error replies",
     /// Operations got no answer in time, and there was no other error.
-    NetTimeout "net-timeout" "No answer in time",
+    NetTimeout "net-timeout" "Timeouts",
     /// A client could make nothing of a reply.
     UnhandledException "unhandled-exception" "Exception",
 
     // What leaves other verdicts open.
 
     /// The history has nothing by which the question could be decided.
-    NothingJudged "nothing-judged" "Nothing to judge",
+    NothingJudged "nothing-judged" "Nothing to check",
     /// The history begins in the middle of a run.
-    CutHistory "cut-history" "Beginning cut off",
+    CutHistory "cut-history" "Truncated history",
     /// Indices or times of a history contradict its order.
-    DisorderedHistory "disordered-history" "Order in doubt",
+    DisorderedHistory "disordered-history" "Uncertain operation order",
     /// To decide it would take more than the checker may spend.
-    Undecided "undecided" "Search given up",
+    Undecided "undecided" "Search limit reached",
     /// An operation is not one of this workload, or its value is not of the form that it must have.
     MalformedOperation "malformed-operation" "Malformed operation",
     /// The same value was written twice, so a read of it does not say which write it shows.
@@ -245,42 +245,42 @@ anomalies! {
     /// Something was read whose write never ended.
     UnfinishedWrite "unfinished-write" "Unfinished write",
     /// Ids that have no common order, such as a number and a string.
-    IncomparableIds "incomparable-ids" "Incomparable ids",
+    IncomparableIds "incomparable-ids" "Incomparable IDs",
     /// Polls listed a key and never returned a message of it.
     EmptyKey "empty-key" "Key without messages",
     /// A message at an offset below 0.
     NegativeOffset "negative-offset" "Negative offset",
 
     /// The workload itself has failed, so that nothing can be said of the system.
-    WorkloadFailed "workload-failed" "The workload has failed",
+    WorkloadFailed "workload-failed" "Workload failed",
     /// A program exceeded a limit of the simulator or used a feature that it lacks, so the run has no verdict.
     Unsupported "unsupported" "The simulator cannot run this program",
 
     // Nodes: a run that could not begin, deaths, swaps of plugins.
 
     /// A node did not answer its first requests.
-    StartUnanswered "start-unanswered" "Could not begin: no answer",
+    StartUnanswered "start-unanswered" "Startup failed: no reply",
     /// A node answered its first requests with something else than it must.
-    StartWrong "start-wrong" "Could not begin: wrong answer",
+    StartWrong "start-wrong" "Startup failed: invalid reply",
     /// A node answered its first requests with an error.
-    StartRefused "start-refused" "Could not begin: error answered",
+    StartRefused "start-refused" "Startup failed: error reply",
     /// A node died before it was ready.
-    StartDied "start-died" "Could not begin: node died",
+    StartDied "start-died" "Startup failed: node died",
     /// A node died by itself.
-    NodeDied "node-died" "Node died",
+    NodeDied "node-died" "Crash",
     /// A node's plugin could not be swapped for its successor.
     SwapRefused "swap-refused" "Swap refused",
 
     // Inside nodes.
 
     /// A plugin broke an assertion of its own.
-    BrokenAssertion "broken-assertion" "Broken assertion",
+    BrokenAssertion "broken-assertion" "Assertion failed",
     /// A plugin does something else when it shows its state.
-    UnstableInspection "unstable-inspection" "Showing the state changes the run",
+    UnstableInspection "unstable-inspection" "Inspection changes the run",
     /// A condition over the states of all nodes did not hold.
-    BrokenInvariant "broken-invariant" "Broken invariant",
+    BrokenInvariant "broken-invariant" "Invariant violated",
     /// A condition over the states of all nodes has no answer.
-    UndecidedInvariant "undecided-invariant" "Invariant without an answer",
+    UndecidedInvariant "undecided-invariant" "Invariant cannot be evaluated",
 
     // Nodes: what they did that they should not, though the run went on.
 
@@ -289,31 +289,31 @@ anomalies! {
     /// A line of a node's output is not UTF-8.
     NotUtf8 "not-utf-8" "Output that is not UTF-8",
     /// A message in the name of somebody who does not exist.
-    UnknownSource "unknown-source" "Message from nobody",
+    UnknownSource "unknown-source" "Unknown sender",
     /// A message in the name of somebody else.
-    FalseSource "false-source" "Message in another's name",
+    FalseSource "false-source" "Forged sender",
     /// A message to somebody who does not exist.
-    UnknownDestination "unknown-destination" "Message to nobody",
+    UnknownDestination "unknown-destination" "Unknown destination",
     /// A message to a node that was not there yet.
-    TooEarly "too-early" "Message to a node not yet there",
+    TooEarly "too-early" "Message to a node that has not started",
     /// A message to a client that was gone.
-    TooLate "too-late" "Message to a client that was gone",
+    TooLate "too-late" "Message to a closed client",
     /// An answer to a request that its client had given up.
-    Late "late" "Late answer",
+    Late "late" "Late reply",
     /// A message to a client that answers nothing the client waits for.
-    AnswersNothing "answers-nothing" "Message that answers nothing",
+    AnswersNothing "answers-nothing" "Unexpected reply",
     /// A request that a service could make nothing of.
     BadRequest "bad-request" "Bad request to a service",
     /// A request to a service without a `msg_id`, though an answer is wanted.
     NamelessRequest "nameless-request" "Request without msg_id",
     /// More output than anyone can want to read.
-    Flood "flood" "Flood of output",
+    Flood "flood" "Too much output",
     /// A node did not read its input.
-    Deaf "deaf" "Node does not read",
+    Deaf "deaf" "Node does not read its input",
     /// A node did not get ready again after a restart.
-    NotRestarted "not-restarted" "Node did not come back",
+    NotRestarted "not-restarted" "Node did not restart",
     /// A node left every request unanswered to the end.
-    Mute "mute" "Node answers nothing",
+    Mute "mute" "Unresponsive node",
 
     // Liveness, after all faults have ended.
 

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::verdict::{Explain, Finding, at_time};
 use super::{Anomaly, Valid};
-use crate::history::{History, Kind, Op};
+use crate::history::{History, Kind, Op, notation};
 
 /// What `--availability` demands.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -50,15 +50,16 @@ fn first_failure(history: &History, successes: usize, invocations: usize) -> Fin
         return Finding::overall(Anomaly::NotAvailable, summary);
     };
     let outcome = match history.completion_of(invocation.index) {
-        None => "was never completed".to_owned(),
+        None => "never completed".to_owned(),
         Some(Op { kind, error: Some(error), .. }) => {
-            format!("ended as `{}` with {}", kind.as_str(), error.told())
+            format!("ended as `{}` with {}", kind.as_str(), notation::error(error))
         }
         Some(completion) => format!("ended as `{}`", completion.kind.as_str()),
     };
-    let Op { f, process, time_ns, .. } = invocation;
+    let Op { process, time_ns, .. } = invocation;
+    let request = notation::request(invocation);
     let text = format!(
-        "{summary}; the first that did not, `{f}` by process {process}{}, {outcome}",
+        "{summary}; the first failure, `{request}` by process {process}{}, {outcome}",
         at_time(history, *time_ns)
     );
     Finding::at(Anomaly::NotAvailable, invocation, text)
@@ -95,7 +96,7 @@ mod tests {
     fn total_availability_tolerates_no_failure() {
         let result = check(&half(), Some(Availability::Total));
         assert_eq!(result.valid, Valid::False);
-        let text = "only 1 of 2 requests succeeded; the first that did not, `read` by process 0 at 0.003 s, ended as `info`";
+        let text = "only 1 of 2 requests succeeded; the first failure, `read` by process 0 at 0.003 s, ended as `info`";
         assert_eq!(result.violations()[0].text, text);
         assert_eq!(result.violations()[0].op_index, Some(3));
     }

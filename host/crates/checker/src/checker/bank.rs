@@ -125,7 +125,7 @@ impl<'h> Read<'h> {
     fn of(op: &'h Op) -> Result<Read<'h>, Unjudgeable> {
         let malformed = |value: &Value| {
             let reason =
-                format!("a read must show a map of accounts to whole balances, not {}", value.told());
+                format!("a read must return a map of accounts to integer balances, not {}", value.told());
             Unjudgeable::malformed(op, reason)
         };
         let balances = match &op.value {
@@ -152,14 +152,14 @@ impl<'h> Read<'h> {
         if let Some((account, _)) = find(&|account, _| !accounts.contains(account)) {
             return Some((
                 Anomaly::UnknownAccount,
-                format!("an account {} that was not there at first", account.told()),
+                format!("an account {} that did not exist initially", account.told()),
             ));
         }
         if let Some((account, _)) = find(&|_, balance| balance.is_null()) {
-            return Some((Anomaly::MissingBalance, format!("no balance of account {}", account.told())));
+            return Some((Anomaly::MissingBalance, format!("no balance for account {}", account.told())));
         }
         if self.total != total {
-            let what = format!("{} in all accounts together, not {total}", self.total);
+            let what = format!("a total of {} instead of {total}", self.total);
             return Some((Anomaly::WrongTotal, what));
         }
         let is_negative = |balance: &Value| balance.as_whole().is_some_and(|balance| balance < 0);
@@ -211,7 +211,7 @@ mod tests {
         assert_eq!((result.valid, result.error_count, result.read_count), (Valid::False, 2, 3));
         assert_eq!(
             result.violations[0].text,
-            "operation 3 (process 0, 0.003 s) shows 10 in all accounts together, not 7"
+            "operation 3 (process 0, 0.003 s) shows a total of 10 instead of 7"
         );
         assert_eq!(judged(&reads, Options { total: Some(10), ..Options::default() }).error_count, 1);
     }

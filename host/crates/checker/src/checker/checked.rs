@@ -42,7 +42,7 @@ struct Results<'a> {
     valid: Valid,
 }
 
-/// The verdict, followed by one line per finding.
+/// The verdict, followed by each finding with its details.
 impl fmt::Display for Checked {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self.valid {
@@ -53,7 +53,10 @@ impl fmt::Display for Checked {
         let groups =
             [("violation", &self.violations), ("not checked", &self.unjudged), ("warning", &self.warnings)];
         for (label, findings) in groups {
-            findings.iter().try_for_each(|finding| write!(f, "\n  {label}: {}", finding.text))?;
+            for finding in findings {
+                write!(f, "\n  {label}: {}", finding.text)?;
+                finding.details.iter().try_for_each(|line| write!(f, "\n      {line}"))?;
+            }
         }
         Ok(())
     }
@@ -105,7 +108,7 @@ impl Checked {
 
     /// The result when the workload itself has failed, for this reason and in these functions.
     pub fn failed(reason: String, frames: Vec<String>) -> Checked {
-        let text = format!("the workload has failed: {reason}");
+        let text = format!("the workload failed: {reason}");
         let finding = Finding { details: frames, ..Finding::overall(Anomaly::WorkloadFailed, text) };
         Checked { unjudged: vec![finding], ..Checked::unknown() }
     }
@@ -142,12 +145,12 @@ impl Checked {
             }
         }
         if lacks.beginning {
-            let text = "the history begins in the middle of a run, and what was written before is unknown";
+            let text = "the history starts in the middle of a run, so earlier writes are unknown";
             self.leave_open(Anomaly::needs_all_writes, text);
             self.warnings.push(Finding::overall(Anomaly::CutHistory, text.to_owned()));
         }
         if lacks.pairs {
-            let why = "operations overlap and name no process, so which completion belongs to which invocation is a guess";
+            let why = "operations overlap and have no process, so completions cannot be matched reliably to invocations";
             self.leave_open(Anomaly::needs_real_time, why);
         }
     }

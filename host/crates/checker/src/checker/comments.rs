@@ -47,7 +47,7 @@ pub fn check(history: &History) -> CommentsResult {
     for read in history.oks("read") {
         let shown = if read.value.is_null() { Some(&[][..]) } else { read.value.as_list() };
         let Some(shown) = shown else {
-            let reason = format!("a read must list what it sees, not show {}", read.value.told());
+            let reason = format!("a read must return a list, not {}", read.value.told());
             unjudged.push(Unjudgeable::malformed(read, reason).finding(history));
             continue;
         };

@@ -69,7 +69,7 @@ pub fn check(history: &History) -> CounterResult {
     };
     let mut warnings = backward_reads(history);
     if final_reads.is_empty() && history.client_ops().next().is_some() {
-        let text = "no final read succeeded, so nothing was judged: only reads marked `final?` count";
+        let text = "no final read succeeded, so nothing was checked: only reads marked `final?` count";
         warnings.insert(0, Finding::nothing_judged(text));
     }
     let mut violations: Vec<Finding> =

@@ -72,7 +72,7 @@ pub fn check(history: &History) -> CounterReadsResult {
                         violations.extend(out_of_bounds(history, op, (low, value, high)));
                     }
                     None => {
-                        let reason = format!("a counter shows an integer, not {}", op.value.told());
+                        let reason = format!("a counter must be an integer, not {}", op.value.told());
                         unjudged.push(Unjudgeable::malformed(op, reason).finding(history));
                     }
                 }
@@ -110,7 +110,7 @@ fn out_of_bounds(history: &History, read: &Op, bounded: Bounded) -> Option<Findi
     let (low, value, high) = bounded;
     let possible = if low == high { low.to_string() } else { format!("{low} to {high}") };
     let text = format!(
-        "{} returned {value}; what was added before it began and until it ended allows only {possible}",
+        "{} returned {value}; the additions before and during it allow only {possible}",
         named(history, read.index)
     );
     Some(Finding::at(Anomaly::ImpossibleSum, read, text))
@@ -155,7 +155,7 @@ mod tests {
         assert_eq!(reads(&lines[..8]).0, Valid::True);
         assert_eq!(
             check(&written(&lines)).violations[0].text,
-            "operation 9 (process 1, 0.009 s) returned 5; what was added before it began and until it ended allows only 8"
+            "operation 9 (process 1, 0.009 s) returned 5; the additions before and during it allow only 8"
         );
     }
 

@@ -53,7 +53,7 @@ pub fn check(history: &History) -> EchoResult {
             let (kind, mut outcome) = outcome(completion);
             if completion.is_some_and(|end| end.kind == Kind::Ok) && *received == invocation.value {
                 outcome +=
-                    "; the value of a completion is the whole body of the reply, with the echo under `echo`";
+                    "; the value of a completion must be the whole reply body, with the payload under `echo`";
             }
             let (process, time) = (invocation.process, at_time(history, invocation.time_ns));
             let sent = invocation.value.told();
@@ -70,12 +70,10 @@ pub fn check(history: &History) -> EchoResult {
 /// What came back instead of the echo, and the same in words.
 fn outcome(completion: Option<&Op>) -> (Anomaly, String) {
     match completion {
-        None => (Anomaly::UnansweredEcho, "was never answered".to_owned()),
-        Some(Op { kind: Kind::Ok, value, .. }) => {
-            (Anomaly::WrongEcho, format!("was answered with {}", value.told()))
-        }
+        None => (Anomaly::UnansweredEcho, "got no reply".to_owned()),
+        Some(Op { kind: Kind::Ok, value, .. }) => (Anomaly::WrongEcho, format!("returned {}", value.told())),
         Some(Op { error: Some(error), .. }) if error.as_str() == Some("net-timeout") => {
-            (Anomaly::UnansweredEcho, "got no answer in time".to_owned())
+            (Anomaly::UnansweredEcho, "timed out".to_owned())
         }
         // The error's text is reported with those of all operations.
         Some(Op { error: Some(error), exception, .. }) => {

@@ -52,7 +52,7 @@ pub fn check(history: &History) -> PhantomsResult {
         let [first, second, ..] = ops[..] else { continue };
         illegal.push((*key).clone());
         let text = format!(
-            "{} and {} both found key {} without rows and inserted one",
+            "{} and {} both found no rows for key {} and inserted one",
             named(history, first),
             named(history, second),
             key.told()
@@ -106,7 +106,7 @@ mod tests {
         assert_eq!((result.valid, result.illegal), (Valid::False, vec![Value::Int(7)]));
         assert_eq!(
             result.violations[0].text,
-            "operation 2 (process 0, 0.002 s) and operation 3 (process 1, 0.003 s) both found key 7 without rows and inserted one"
+            "operation 2 (process 0, 0.002 s) and operation 3 (process 1, 0.003 s) both found no rows for key 7 and inserted one"
         );
         assert_eq!(check(&written(&["0 invoke insert 7", "0 ok insert 7"])).valid, Valid::Unknown);
     }

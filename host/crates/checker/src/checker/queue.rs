@@ -71,7 +71,8 @@ pub fn check(history: &History) -> QueueResult {
                 }
             },
             ("drain", Kind::Info) => {
-                let text = format!("{} may have drained messages that nobody saw", named(history, op.index));
+                let text =
+                    format!("{} may have drained messages without reporting them", named(history, op.index));
                 unjudged.push(Finding::at(Anomaly::NothingJudged, op, text));
             }
             _ => {}
@@ -101,7 +102,7 @@ impl QueueResult {
         if let Some(lost) = acknowledged.get(dequeued.len()) {
             self.lost.extend(repeated(acknowledged.len() - dequeued.len()));
             let text =
-                format!("message {told}, acknowledged in {}, never came out", named(history, lost.index));
+                format!("message {told}, acknowledged in {}, was never dequeued", named(history, lost.index));
             let finding = Finding::at(Anomaly::LostWrite, lost, text);
             // What a crashed drain took out is not lost.
             match self.unjudged.is_empty() {
@@ -113,11 +114,11 @@ impl QueueResult {
         let surplus_name = named(history, surplus.index);
         if *attempts == 0 {
             self.unexpected.extend(repeated(dequeued.len()));
-            let text = format!("{surplus_name} got message {told}, which nobody tried to enqueue");
+            let text = format!("{surplus_name} dequeued message {told}, which no client enqueued");
             self.violations.push(Finding::at(Anomaly::UnwrittenRead, surplus, text));
         } else {
             self.duplicated.extend(repeated(dequeued.len() - attempts));
-            let text = format!("{surplus_name} got message {told} once more than it was enqueued");
+            let text = format!("{surplus_name} dequeued message {told} more often than it was enqueued");
             self.warnings.push(Finding::at(Anomaly::Duplicate, surplus, text));
         }
     }
@@ -168,7 +169,7 @@ mod tests {
         assert_eq!((lost.valid, lost.lost), (Valid::False, vec![Value::Int(1)]));
         assert_eq!(
             lost.violations[0].text,
-            "message 1, acknowledged in operation 1 (process 0, 0.001 s), never came out"
+            "message 1, acknowledged in operation 1 (process 0, 0.001 s), was never dequeued"
         );
     }
 

@@ -45,7 +45,7 @@ pub fn check(history: &History) -> SequentialResult {
             _ => None,
         };
         let Some(parts) = parts else {
-            let reason = format!("a read must show [key, parts], not {}", read.value.told());
+            let reason = format!("a read must return [key, parts], not {}", read.value.told());
             result.unjudged.push(Unjudgeable::malformed(read, reason).finding(history));
             continue;
         };
@@ -69,7 +69,7 @@ pub fn check(history: &History) -> SequentialResult {
 fn overtook(history: &History, read: &Op, parts: &[Value], (found, overtaken): (usize, usize)) -> Finding {
     let key = read.value.as_list().and_then(<[_]>::first).unwrap_or(&Value::Null);
     let text = format!(
-        "{} found {} of key {} and then not what had been written {} before it",
+        "{} found {} of key {}, but then missed the part written {} before it",
         named(history, read.index),
         parts[found].told(),
         key.told(),
@@ -109,7 +109,7 @@ mod tests {
         assert_eq!((result.valid, result.bad_count, result.some_count), (Valid::False, 1, 1));
         assert_eq!(
             result.violations[0].text,
-            "operation 1 (process 0, 0.001 s) found \"b\" of key 3 and then not what had been written just before it"
+            "operation 1 (process 0, 0.001 s) found \"b\" of key 3, but then missed the part written just before it"
         );
         assert_eq!(judged("[3,[\"c\",\"b\",null]]").valid, Valid::False);
     }

@@ -51,10 +51,10 @@ pub fn check(history: &History) -> SetResult {
     let unknown =
         |finding| SetResult { valid: Valid::Unknown, unjudged: vec![finding], ..SetResult::default() };
     let Some(read) = history.oks("read").last() else {
-        return unknown(Finding::overall(Anomaly::NothingJudged, "nobody read the set".to_owned()));
+        return unknown(Finding::overall(Anomaly::NothingJudged, "no client read the set".to_owned()));
     };
     let Some(shown) = read.value.as_list() else {
-        let reason = format!("a set is shown as a list, not as {}", read.value.told());
+        let reason = format!("a read of a set must return a list, not {}", read.value.told());
         return unknown(Unjudgeable::malformed(read, reason).finding(history));
     };
     let shown: HashSet<&Value> = shown.iter().collect();
@@ -78,14 +78,14 @@ pub fn check(history: &History) -> SetResult {
         Finding::at(Anomaly::LostElement, read, text).involving(parts)
     });
     let additions = unexpected.iter().map(|element| {
-        let text = format!("the last read, {reader}, shows {}, which nobody tried to add", element.told());
+        let text = format!("the last read, {reader}, contains {}, which no client added", element.told());
         Finding::at(Anomaly::UnwrittenRead, read, text)
     });
     let possible = possible(history);
     let failed = recovered.iter().filter(|element| !possible.contains(element));
     let warnings = failed.map(|element| {
         let text = format!(
-            "the last read, {reader}, shows {}, although every attempt to add it failed",
+            "the last read, {reader}, contains {}, although every attempt to add it failed",
             element.told()
         );
         Finding::at(Anomaly::G1a, read, text).strictly()

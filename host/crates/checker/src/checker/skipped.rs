@@ -52,7 +52,7 @@ impl Checked {
         let skipped = Skipped::of(history, vocabulary, &self.unjudged);
         self.withdraw(|finding| {
             let op = skipped.explaining(finding)?;
-            Some(format!("operation {op} was not understood, and may explain this"))
+            Some(format!("operation {op} could not be interpreted, and may explain this"))
         });
     }
 }

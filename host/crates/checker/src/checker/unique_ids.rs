@@ -122,7 +122,7 @@ fn range<'h>(acknowledged: &[&'h Op]) -> Result<[Value; 2], &'h Op> {
 fn incomparable(history: &History, op: &Op) -> Finding {
     let time = at_time(history, op.time_ns);
     let text = format!(
-        "the ids cannot be compared: {}, returned{time}, has no order with those before it",
+        "the IDs cannot be compared: {}, returned{time}, has no order relative to the earlier ones",
         op.value.told()
     );
     Finding::at(Anomaly::IncomparableIds, op, text)
@@ -131,7 +131,7 @@ fn incomparable(history: &History, op: &Op) -> Finding {
 fn explain(history: &History, holders: &[&Op]) -> Finding {
     let (first, second) = (holders[0], holders[1]);
     let text = format!(
-        "id {} was handed out {} times: to process {}{}, to process {}{}{}",
+        "ID {} was returned {} times: to process {}{}, to process {}{}{}",
         first.value.told(),
         holders.len(),
         first.process,
@@ -183,7 +183,7 @@ mod tests {
         let result = ids(&["7", "8", "7"]);
         assert_eq!((result.valid, result.duplicated_count), (Valid::False, 1));
         assert_eq!(result.duplicated.to_string(), r#"{"7":2}"#);
-        let text = "id 7 was handed out 2 times: to process 0 at 0.001 s, to process 0 at 0.005 s";
+        let text = "ID 7 was returned 2 times: to process 0 at 0.001 s, to process 0 at 0.005 s";
         assert_eq!(result.violations()[0].text, text);
         assert_eq!(result.violations()[0].op_index, Some(5));
     }
@@ -233,8 +233,8 @@ mod tests {
     fn a_duplicate_among_incomparable_ids_is_invalid_all_the_same() {
         let result = ids(&["1", r#""a""#, "1"]);
         assert_eq!(result.valid, Valid::False);
-        assert!(result.violations()[0].text.starts_with("id 1 was handed out 2 times"));
-        assert!(result.unjudged()[0].text.starts_with("the ids cannot be compared: \"a\""));
+        assert!(result.violations()[0].text.starts_with("ID 1 was returned 2 times"));
+        assert!(result.unjudged()[0].text.starts_with("the IDs cannot be compared: \"a\""));
     }
 
     #[test]

@@ -139,7 +139,7 @@ impl fmt::Display for Problem {
 }
 
 /// Why a history without clients proves nothing.
-pub const NO_CLIENTS: &str = "no client did anything, so nothing was judged";
+pub const NO_CLIENTS: &str = "no client ran an operation, so nothing was checked";
 
 /// Why a history whose reads have no results proves nothing.
 pub const NO_RESULTS: &str = "no successful read has a `value` field; put each read's result there";
@@ -177,6 +177,15 @@ impl Finding {
     pub fn rest(&self) -> &str {
         let rest = self.text.strip_prefix(self.kind.name()).and_then(|rest| rest.strip_prefix(": "));
         rest.unwrap_or(&self.text)
+    }
+
+    /// The violated property, followed by the text: `Lost element: element 17 …`. An anomaly that the literature knows by a name
+    /// keeps it: `Write skew (G2-item): …`.
+    pub fn headline(&self) -> String {
+        match self.rest() {
+            rest if rest.len() < self.text.len() => format!("{} ({}): {rest}", self.kind.title(), self.kind),
+            text => format!("{}: {text}", self.kind.title()),
+        }
     }
 
     /// A finding that shows in one operation.

@@ -4,6 +4,7 @@
 pub mod column;
 mod keys;
 mod log_line;
+pub mod notation;
 mod op;
 pub mod pages;
 mod parts;
@@ -310,10 +311,10 @@ impl fmt::Display for HistoryError {
                 write!(f, "operation {index}: its process has not yet completed operation {earlier}")
             }
             HistoryError::NothingOpen { index } => {
-                write!(f, "operation {index}: a completion, but its process has invoked nothing")
+                write!(f, "operation {index}: its process has no open invocation to complete")
             }
             HistoryError::OtherOperation { index, invocation } => {
-                write!(f, "operation {index}: completes operation {invocation}, which has another `f`")
+                write!(f, "operation {index}: completes operation {invocation}, which has a different `f`")
             }
         }
     }

@@ -179,10 +179,13 @@ fn without_type(record: &Value) -> String {
     let holds_maps =
         |value: &Value| value.as_list().is_some_and(|list| list.iter().any(|entry| entry.as_map().is_some()));
     if record.get("valid?").is_some() {
-        return "this is the result of a test and no operation; its history is in another file, such as history.edn".to_owned();
+        return "this is a test result, not an operation; the history is in another file, such as history.edn".to_owned();
     }
     if let Some((key, _)) = entries.iter().find(|(_, value)| holds_maps(value)) {
-        return format!("this is no operation; if {} is a list of them, call it \"history\"", key.told());
+        return format!(
+            "this is not an operation; if {} is a list of operations, rename it to \"history\"",
+            key.told()
+        );
     }
     let keys: Vec<String> = entries.iter().take(5).map(|(key, _)| key.told().to_string()).collect();
     match keys.is_empty() {
@@ -292,7 +295,7 @@ mod tests {
             ),
             (
                 r#"{"stats":{},"valid?":true}"#,
-                "this is the result of a test and no operation; its history is in another file, such as history.edn",
+                "this is a test result, not an operation; the history is in another file, such as history.edn",
             ),
         ] {
             assert_eq!(reason(line), told);

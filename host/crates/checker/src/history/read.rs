@@ -167,14 +167,15 @@ impl Recordings<'_> {
         self.source.pass();
         match self.source.peek()? {
             None => Ok(()),
-            Some(_) => Err(self.source.error("nothing may follow the list of operations")),
+            Some(_) => Err(self.source.error("unexpected text after the list of operations")),
         }
     }
 
     /// The history in a log.
     fn log(&mut self) -> Result<Recorded, ReadError> {
         let foreign = self.source.error(
-            "this is no history: it is not JSON or EDN, and no line is an operation as Jepsen logs it",
+            "this is not a history: it is neither JSON nor EDN, and no line is a Jepsen log entry for \
+             an operation",
         );
         let (first, place) = self.next_line(true)?.ok_or(foreign)?;
         self.operations(first, place, |this| this.next_line(false))
@@ -186,7 +187,7 @@ impl Recordings<'_> {
             let (place, line) = (self.source.place(), self.source.line());
             let record = log_line::operation(line);
             if record.is_none() && !is_first && log_line::starts_test(line) {
-                return Err(self.source.error("a second test begins here; check each test's log by itself"));
+                return Err(self.source.error("a second test begins here; check each test's log separately"));
             }
             self.source.pass_line();
             if let Some(record) = record {

@@ -19,7 +19,7 @@ const FOREIGN: &[(&[u8], &str)] = &[
     (b"PK", "this is a zip archive; unpack it"),
     (b"\xfd7zXZ", "this is compressed with xz; unpack it, or use gzip, zstd or lz4"),
     (b"BZh", "this is compressed with bzip2; unpack it, or use gzip, zstd or lz4"),
-    (b"JEPSEN", "this is Jepsen's binary file of a test; name the history.edn beside it"),
+    (b"JEPSEN", "this is Jepsen's binary test file; pass the history.edn next to it"),
 ];
 
 /// How values are written.
@@ -205,7 +205,7 @@ impl<'r> Source<'r> {
         let is_at_end = error.offset >= self.text.len();
         let mut refusal = self.refusal(error);
         if is_at_end && refusal.place.line != line {
-            refusal.reason += &format!("; what is not closed begins in line {line}, column {column}");
+            refusal.reason += &format!("; the unclosed value starts at line {line}, column {column}");
         }
         refusal
     }
@@ -272,7 +272,7 @@ impl<'r> Source<'r> {
                 false => last_line_end.map_or(0, |at| at + 1),
             };
             if before + self.unfinished.len() > MAX_VALUE_BYTES {
-                return Err(self.error("a single line or value passes the limit of 1 GiB"));
+                return Err(self.error("a single line or value exceeds the limit of 1 GiB"));
             }
             let rest = self.unfinished.split_off(whole);
             let lines = std::mem::replace(&mut self.unfinished, rest);
@@ -348,7 +348,7 @@ fn end_of_string(text: &str) -> Option<usize> {
 
 fn io_reason(error: &io::Error) -> String {
     match error.kind() {
-        io::ErrorKind::UnexpectedEof => "the compressed file ends too early".to_owned(),
+        io::ErrorKind::UnexpectedEof => "the compressed file is truncated".to_owned(),
         _ => error.to_string(),
     }
 }

@@ -63,7 +63,8 @@ impl Unnamed {
             }
             (None, true) if self.has_only_completions => {
                 return Err(
-                    "an invocation after completions that have none: a history that is cut off at its beginning needs `process`"
+                    "an invocation follows completions without invocations: a history whose start is \
+                     missing needs `process`"
                         .to_owned(),
                 );
             }
@@ -85,8 +86,7 @@ impl Unnamed {
             }
             (None, false) => {
                 let place = self.answered(f.as_ref(), &value);
-                let (place, is_certain) =
-                    place.ok_or("a completion, but no invocation before it is open that it could be of")?;
+                let (place, is_certain) = place.ok_or("this completion matches no open invocation")?;
                 self.is_guessed |= !is_certain;
                 let invocation = self.open.remove(place);
                 (Value::Int(invocation.process), f.unwrap_or(invocation.f))

@@ -29,8 +29,8 @@ pub fn ensure_room(more_bytes: usize) -> io::Result<()> {
     });
     let Some(cap) = exceeded else { return Ok(()) };
     let reason = format!(
-        "the input is too large: it passes the memory limit, {SHARE_PERCENT}% of the {} MiB that this process may use; \
-         split the input or provide more memory",
+        "the input is too large: it exceeds the memory limit, {SHARE_PERCENT}% of the {} MiB that \
+         this process may use; split the input or provide more memory",
         cap >> 20
     );
     Err(io::Error::new(io::ErrorKind::OutOfMemory, reason))

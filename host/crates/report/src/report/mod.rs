@@ -5,6 +5,7 @@ pub mod abort;
 pub mod browse;
 mod columns;
 mod counted;
+pub mod findings;
 pub mod imported;
 mod lamport;
 pub mod live;
@@ -13,6 +14,7 @@ pub mod markup;
 mod packing;
 pub mod page;
 mod participants;
+
 mod plots;
 pub mod port;
 pub mod recording;
@@ -25,3 +27,5 @@ pub mod trace;
 mod turns;
 pub mod verdict;
 pub mod why;
+
+pub use crate::bench::payload;

@@ -3,13 +3,16 @@
 
 use std::collections::BTreeMap;
 
+use serde::Serialize;
+
+use super::payload;
 use super::recording::Recording;
 use crate::bench::journal::{Happening, MessageId};
 use crate::bench::nemesis::{Fault, Span};
 use crate::bench::network::NETWORK;
 use crate::bench::operator::OPERATOR;
 use crate::checker::verdict::seconds;
-use crate::history::{Kind, Op, Process, Value};
+use crate::history::{Kind, Op, Process, Value, notation};
 use crate::protocol::excerpt;
 use crate::report::participants::is_client;
 
@@ -22,37 +25,67 @@ const MAX_LATE: usize = 20;
 /// The sentences of a timeline. The end of a longer one is kept, because the anomaly shows there.
 const MAX_TIMELINE: usize = 100;
 
-/// Letters of a value that are told.
-const MAX_VALUE: usize = 80;
+/// Characters of a binary payload's decoded form that are shown.
+const MAX_PAYLOAD: usize = 100;
 
-/// The story of a run, a sentence for each thing that happened, in order of time. Empty if it would be too long.
+/// One line of a timeline.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct Event {
+    /// Nanoseconds since the load began.
+    pub time_ns: u64,
+    /// The line, which starts with the time. It contains no message body.
+    pub text: String,
+    /// The index of the invocation, if the event is an operation.
+    pub op: Option<usize>,
+    /// The message, if the event is a message fault.
+    pub message: Option<MessageId>,
+}
+
+impl Event {
+    fn new(time_ns: u64, text: &str) -> Event {
+        Event {
+            time_ns,
+            text: format!("{}  {}", seconds(time_ns), excerpt(text, usize::MAX)),
+            op: None,
+            message: None,
+        }
+    }
+}
+
+/// The timeline of a short run, one line for each event. Empty if it would be too long.
 pub fn of(recording: &Recording) -> Vec<String> {
     let load = recording.history.requests().filter(|op| !op.is_final).count();
     let is_short = load + recording.faults.len() <= MAX_SENTENCES;
-    is_short.then(|| sentences(recording)).filter(|story| story.len() <= MAX_SENTENCES).unwrap_or_default()
+    is_short.then(|| timeline(recording)).filter(|story| story.len() <= MAX_SENTENCES).unwrap_or_default()
 }
 
-/// The story of a run of any length. A very long one begins with the number of events that are left out.
+/// The timeline of a run of any length: its [`events`], with the decoded form of binary payloads.
 pub fn timeline(recording: &Recording) -> Vec<String> {
-    let mut story = sentences(recording);
-    if story.len() > MAX_TIMELINE {
-        let omitted = story.len() - MAX_TIMELINE + 1;
-        story.splice(..omitted, [format!("({omitted} earlier events are in the schedule.)")]);
-    }
-    story
+    let line =
+        |event: Event| match event.message.and_then(|id| payload::content(&recording.messages.body(id))) {
+            Some(content) => format!("{}: {}", event.text, excerpt(&content, MAX_PAYLOAD)),
+            None => event.text,
+        };
+    events(recording).into_iter().map(line).collect()
 }
 
-fn sentences(recording: &Recording) -> Vec<String> {
-    let mut sentences: Vec<(u64, String)> = Vec::new();
-    sentences.extend(recording.faults.iter().filter_map(|fault| Some((fault.from_ns, told(fault)?))));
-    sentences.extend(without_retries(recording).into_iter().map(|op| (op.time_ns, asked(recording, op))));
-    sentences.extend(
-        healed_ns(recording)
-            .map(|time_ns| (time_ns, format!("At {} the liveness check begins.", seconds(time_ns)))),
-    );
-    sentences.extend(oddities(recording));
-    sentences.sort_by_key(|(time_ns, _)| *time_ns);
-    sentences.into_iter().map(|(_, sentence)| excerpt(&sentence, usize::MAX).to_string()).collect()
+/// The operations and faults of a run, in order of time. If there are very many, the first event says how many are left out.
+pub fn events(recording: &Recording) -> Vec<Event> {
+    let faults = recording.faults.iter().filter_map(|fault| Some(Event::new(fault.from_ns, &told(fault)?)));
+    let operation = |op: &Op| Event { op: Some(op.index), ..Event::new(op.time_ns, &asked(recording, op)) };
+    let mut events: Vec<Event> =
+        faults.chain(without_retries(recording).into_iter().map(operation)).collect();
+    events.extend(healed_ns(recording).map(|time_ns| Event::new(time_ns, "the liveness check begins")));
+    events.extend(oddities(recording));
+    events.sort_by_key(|event| event.time_ns);
+    if events.len() > MAX_TIMELINE {
+        let omitted = events.len() - MAX_TIMELINE + 1;
+        let text = format!("({omitted} earlier events are in the schedule)");
+        events.splice(..omitted, [Event { time_ns: 0, text, op: None, message: None }]);
+    }
+    events
 }
 
 /// When the liveness check began, if the run failed it.
@@ -86,79 +119,53 @@ fn without_retries(recording: &Recording) -> Vec<&Op> {
 fn asked(recording: &Recording, op: &Op) -> String {
     let Process::Client(process) = op.process else { return String::new() };
     if op.f == "crash" {
-        return format!("At {} process {process} ends, and another takes its place.", seconds(op.time_ns));
+        return format!("process {process} crashes, and a new client replaces it");
     }
     let about = &recording.about;
     // Worker `w` talks to node `w` mod `n`.
     let node = &about.nodes[(process % about.concurrency as u64) as usize % about.nodes.len()];
-    let argument = if op.value.is_null() { String::new() } else { format!(" {}", short(&op.value)) };
-    let question = format!("At {} process {process} asks {node}: {}{argument}", seconds(op.time_ns), op.f);
-    let Some(end) = recording.history.completion_of(op.index) else {
-        return format!("{question}. It never learns what became of it.");
-    };
-    // As verdicts call it.
-    let question = format!("{question} (operation {}).", end.index);
-    let when = match end.time_ns == op.time_ns {
-        true => "at once".to_owned(),
-        false => format!("at {}", seconds(end.time_ns)),
-    };
-    let error = || end.error.as_deref().map(short).unwrap_or_default();
-    let answer = match end.kind {
-        Kind::Ok if end.value == op.value || end.value.is_null() => format!("It succeeds {when}."),
-        Kind::Ok => format!("It succeeds {when}, with {}.", short(&end.value)),
-        Kind::Fail => format!("It fails {when}: {}.", error()),
-        Kind::Info | Kind::Invoke => {
-            format!("It ends {when} and nobody knows whether it took effect: {}.", error())
-        }
-    };
-    format!("{question} {answer}")
+    let end = recording.history.completion_of(op.index);
+    let until = end.map(|end| seconds(end.time_ns)).filter(|until| *until != seconds(op.time_ns));
+    let until = until.map(|until| format!(", until {until}")).unwrap_or_default();
+    // Findings name an operation by the index of its completion.
+    let index = end.unwrap_or(op).index;
+    format!("{node}: {} (operation {index}, process {process}{until})", notation::operation(op, end))
 }
 
-fn short(value: &Value) -> String {
-    let text = value.to_string();
-    match text.len() <= MAX_VALUE {
-        true => text,
-        false => format!("{}…", &text[..text.floor_char_boundary(MAX_VALUE)]),
-    }
-}
-
-/// What a fault does to whom, if it does anything by itself.
+/// What a fault does to which nodes, if it does anything by itself.
 fn told(fault: &Span) -> Option<String> {
-    let (nodes, are) = (fault.nodes.join(", "), if fault.nodes.len() == 1 { "is" } else { "are" });
-    let from = seconds(fault.from_ns);
-    let when = match fault.to_ns {
-        Some(to_ns) if to_ns == fault.from_ns => format!("At {from}, for a moment,"),
-        Some(to_ns) => format!("From {from} until {}", seconds(to_ns)),
-        None => format!("From {from} until the end"),
+    let nodes = fault.nodes.join(", ");
+    let (until, restart) = match fault.to_ns {
+        Some(to_ns) if to_ns == fault.from_ns => {
+            ("for an instant".to_owned(), "immediate restart".to_owned())
+        }
+        Some(to_ns) => (format!("until {}", seconds(to_ns)), format!("restart at {}", seconds(to_ns))),
+        None => ("until the end".to_owned(), "down until the end".to_owned()),
     };
-    let what = match fault.family.as_str() {
-        "partition" => unheard(&fault.effect)?,
+    Some(match fault.family.as_str() {
+        "partition" => format!("partition {until}: {}", unheard(&fault.effect)?),
         "kill" | "corrupt" => {
-            let losses =
-                fault.losses.iter().map(|(node, loss)| format!("; the disk of {node} has lost {loss}"));
-            format!("{nodes} {are} down, with everything in memory lost{}", losses.collect::<String>())
+            let losses = fault.losses.iter().map(|(node, loss)| format!("; the disk of {node} loses {loss}"));
+            format!("crash of {nodes}, {restart}{}", losses.collect::<String>())
         }
-        "wipe" => format!("{nodes} {are} down, with everything lost, on the disk too"),
-        "swap" | "finish-swap" => {
-            return Some(format!("At {from} {nodes} {are} swapped for another version."));
-        }
+        "wipe" => format!("crash of {nodes} with loss of the whole disk, {restart}"),
+        "swap" | "finish-swap" => format!("swap of {nodes} to another plugin version"),
         "operator" => {
             let effect = Value::from_json(&fault.effect).ok()?;
             let action = effect.as_map()?.iter().next()?.1.as_str()?;
-            return Some(format!("At {from} the operator requests `{action}` for {nodes}."));
+            format!("the operator requests `{action}` for {nodes}")
         }
-        "upgrade" => return Some(format!("At {from} {nodes} {are} restarted with the upgraded plugin.")),
-        "rollback" => return Some(format!("At {from} {nodes} {are} restarted with the original plugin.")),
-        "slow-disk" => format!("{nodes} {are} slow to sync to the disk"),
-        "pause" => format!("{nodes} {are} paused"),
-        "kill-server" => format!("the NATS servers of {nodes} are down"),
-        "pause-server" => format!("the NATS servers of {nodes} are paused"),
-        "slow" => format!("the links of {nodes} are slow"),
-        "skew" => format!("the clocks of {nodes} are wrong"),
-        // Which messages they hit is told of the messages.
+        "upgrade" => format!("restart of {nodes} with the upgraded plugin"),
+        "rollback" => format!("restart of {nodes} with the original plugin"),
+        "slow-disk" => format!("slow disk syncs on {nodes} {until}"),
+        "pause" => format!("pause of {nodes} {until}"),
+        "kill-server" => format!("crash of the NATS servers of {nodes}, {restart}"),
+        "pause-server" => format!("pause of the NATS servers of {nodes} {until}"),
+        "slow" => format!("slow links at {nodes} {until}"),
+        "skew" => format!("clock skew on {nodes} {until}"),
+        // The timeline lists the messages that these faults hit.
         _ => return None,
-    };
-    Some(format!("{when} {what}."))
+    })
 }
 
 /// Who does not hear whom, from the record of a partition: `["isolated", {"n1": ["n2"]}]`.
@@ -168,14 +175,14 @@ fn unheard(effect: &str) -> Option<String> {
     let pairs = by_receiver.iter().map(|(receiver, sources)| {
         let sources: Vec<_> =
             sources.as_list().unwrap_or_default().iter().filter_map(Value::as_str).collect();
-        format!("{} does not hear {}", receiver.as_str().unwrap_or_default(), sources.join(", "))
+        format!("{} cannot receive from {}", receiver.as_str().unwrap_or_default(), sources.join(", "))
     });
     Some(pairs.collect::<Vec<_>>().join("; "))
 }
 
 /// Messages between servers that the network lost by itself, sent twice, or kept longer than most. Where every message takes a time
 /// of its own, none is late.
-fn oddities(recording: &Recording) -> Vec<(u64, String)> {
+fn oddities(recording: &Recording) -> Vec<Event> {
     let messages = &recording.messages;
     let mut letters: BTreeMap<MessageId, Letter> = BTreeMap::new();
     for moment in messages.moments() {
@@ -217,12 +224,14 @@ fn oddities(recording: &Recording) -> Vec<(u64, String)> {
             _ if letter.is_lost => "is lost".to_owned(),
             [_, again_ns, ..] => format!("arrives twice, the second time at {}", seconds(*again_ns)),
             _ if !are_told || !is_late(letter) => return None,
-            [late_ns] => format!("arrives only at {}", seconds(*late_ns)),
-            [] => "is on its way until the end".to_owned(),
+            [late_ns] => format!("is delayed until {}", seconds(*late_ns)),
+            [] => "is still in flight at the end".to_owned(),
         };
         let (kind, src, dest) = (messages.kind(*message), messages.src(*message), messages.dest(*message));
-        let sentence = format!("At {} a `{kind}` from {src} to {dest} {what}.", seconds(letter.sent_ns));
-        Some((letter.sent_ns, sentence))
+        Some(Event {
+            message: Some(*message),
+            ..Event::new(letter.sent_ns, &format!("`{kind}` from {src} to {dest} {what}"))
+        })
     });
     told.collect()
 }
@@ -268,18 +277,12 @@ mod tests {
     #[test]
     fn a_fault_is_told_by_what_it_does() {
         let cut = span("partition", &["n1"], r#"["isolated",{"n1":["n2","n3"]}]"#);
-        assert_eq!(told(&cut).unwrap(), "From 1.500 s until 2.000 s n1 does not hear n2, n3.");
+        assert_eq!(told(&cut).unwrap(), "partition until 2.000 s: n1 cannot receive from n2, n3");
         let dead = span("kill", &["n1", "n2"], "null");
-        assert_eq!(
-            told(&dead).unwrap(),
-            "From 1.500 s until 2.000 s n1, n2 are down, with everything in memory lost."
-        );
+        assert_eq!(told(&dead).unwrap(), "crash of n1, n2, restart at 2.000 s");
         let at_once = |family| Span { to_ns: Some(1_500_000_000), ..span(family, &["n1"], "null") };
-        assert_eq!(
-            told(&at_once("kill")).unwrap(),
-            "At 1.500 s, for a moment, n1 is down, with everything in memory lost."
-        );
-        assert_eq!(told(&at_once("swap")).unwrap(), "At 1.500 s n1 is swapped for another version.");
+        assert_eq!(told(&at_once("kill")).unwrap(), "crash of n1, immediate restart");
+        assert_eq!(told(&at_once("swap")).unwrap(), "swap of n1 to another plugin version");
         assert_eq!(told(&span("loss", &[], "0.3")), None, "the lost messages themselves are told");
     }
 
@@ -288,20 +291,18 @@ mod tests {
         let told_of = |loss: Loss| {
             let losses = BTreeMap::from([("n1".to_owned(), loss)]);
             let told = told(&Span { losses, ..span("kill", &["n1", "n2"], "null") }).unwrap();
-            told.split_once("in memory lost").expect("it is told first").1.to_owned()
+            told.split_once("restart at 2.000 s").expect("it is told first").1.to_owned()
         };
         let keys = |count: usize| (0..count).map(|nth| format!("log/{nth}")).collect();
         let unsynced = Loss { writes: 2, keys: keys(1), torn: Some("log/2".to_owned()), unreadable: None };
         assert_eq!(
             told_of(unsynced),
-            "; the disk of n1 has lost 2 writes that were not synced (log/0), and the end of log/2, which was not synced."
+            "; the disk of n1 loses 2 unsynced writes (log/0), and the unsynced end of log/2"
         );
         let many = told_of(Loss { writes: 9, keys: keys(6), ..Loss::default() });
-        assert!(
-            many.ends_with("9 writes that were not synced (log/0, log/1, log/2, log/3, log/4 and others).")
-        );
+        assert!(many.ends_with("9 unsynced writes (log/0, log/1, log/2, log/3, log/4 and others)"));
         let spoilt = told_of(Loss { unreadable: Some("log/1".to_owned()), ..Loss::default() });
-        assert_eq!(spoilt, "; the disk of n1 has lost log/1, which cannot be read any more.");
+        assert_eq!(spoilt, "; the disk of n1 loses log/1, which is now unreadable");
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! A run on the terminal: one line for each event, in order of time.
 //!
 //! `  0.100  n1 -> n2  gossip  {"type":"gossip",…}` at the sender, `<-` at the receiver, `-x` where a message is lost,
-//! `!!` where a fault begins or ends.
+//! `!!` where a fault begins or ends. At a client, the operation precedes the message: `read key 0 → 1  {…}`.
 
 use std::io::{self, Write};
 use std::iter;
@@ -11,9 +11,11 @@ use anstyle::{AnsiColor, Style};
 use crate::bench::journal::{Happening, Message, Moment};
 use crate::bench::nemesis::Span;
 use crate::checker::verdict::plain_seconds;
+use crate::history::notation;
 use crate::protocol::{excerpt, printable};
 
 use super::participants::{is_client, is_service};
+use super::payload;
 use super::recording::Recording;
 
 /// Which events are shown.
@@ -125,12 +127,28 @@ impl<'a> Trace<'a> {
             return None;
         }
         let body = messages.body(moment.message);
-        let text = match moment.happening {
-            Happening::Lost(reason) => format!("({}) {}", name(messages.reasons(), reason), &*body),
-            _ => body.to_string(),
+        let body = payload::readable(&body);
+        let text = match (moment.happening, self.operation(moment, is_client(at))) {
+            (Happening::Lost(reason), _) => format!("({}) {body}", name(messages.reasons(), reason)),
+            (_, Some(operation)) => format!("{}  {body}", excerpt(&operation, usize::MAX)),
+            (_, None) => body.into_owned(),
         };
         let style = self.style(moment, &message, &kind);
         Some(Line { time_ns, at, arrow, peer, kind, text, style })
+    }
+
+    /// The operation that a client starts with this message, or that this reply completes.
+    fn operation(&self, moment: &Moment, is_at_client: bool) -> Option<String> {
+        let Recording { history, exchanges, about, .. } = self.recording;
+        let place = is_at_client
+            .then(|| exchanges.0.binary_search_by_key(&moment.message, |(message, _)| *message))?;
+        let invocation = history.op(exchanges.0[place.ok()?].1 as usize)?;
+        if moment.happening == Happening::Sent {
+            return Some(notation::request(&invocation));
+        }
+        let completion = history.op(history.partner(invocation.index)?)?;
+        let is_last = about.load_began_ns.checked_add(completion.time_ns) == Some(moment.time_ns);
+        is_last.then(|| notation::operation(&invocation, Some(&completion)))
     }
 
     fn style(&self, moment: &Moment, message: &Message, kind: &str) -> Style {

@@ -1,15 +1,11 @@
 //! The verdict on the terminal: what was checked, what was found, the figures people compare, and how to replay it.
 
-use std::fmt::Write;
-
+use super::findings::{Groups, line};
 use crate::bench::results::Results;
 use crate::checker::Valid;
-use crate::checker::cycles::isolation::AnomalySet;
 use crate::checker::verdict::Finding;
+use crate::history::History;
 use crate::protocol::excerpt;
-
-/// How many findings of each group are printed; `results.json` has the rest.
-const MAX_FINDINGS: usize = 5;
 
 /// What is known about a run besides its results.
 pub struct Occasion<'a> {
@@ -52,9 +48,13 @@ pub fn word(valid: Valid) -> &'static str {
     }
 }
 
-/// The verdict, some lines.
+/// The verdict without the operations of its findings. [`describe`] lists them.
 pub fn tell(occasion: &Occasion<'_>, results: &Results) -> String {
-    let mut text = String::new();
+    describe(occasion, results, None)
+}
+
+/// The verdict: the violated properties with their evidence, then the statistics and the command that replays the run.
+pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&History>) -> String {
     let Occasion {
         workload,
         nodes,
@@ -67,33 +67,30 @@ pub fn tell(occasion: &Occasion<'_>, results: &Results) -> String {
         replay,
     } = occasion;
     let plural = if *nodes == 1 { "" } else { "s" };
-    say(&mut text, format!("{workload} on {nodes} node{plural}: {}", word(results.valid)));
-    say(
-        &mut text,
-        match is_real_time {
-            true => format!("  ran for {seconds:.1} s"),
-            false => format!("  simulated {seconds:.1} s in {wall_seconds:.2} s"),
-        },
-    );
-    for figure in figures(results) {
-        say(&mut text, format!("  {figure}"));
-    }
+    let mut text = line("", &format!("{workload} on {nodes} node{plural}: {}", word(results.valid)));
+    let groups = Groups {
+        violations: &results.violations,
+        errors: &results.errors.findings,
+        unjudged: &results.unjudged,
+        warnings: &results.warnings,
+        summary: results.workload.summary.as_deref(),
+    };
+    text += &groups.describe(history);
+    let mut lines = Vec::from_iter(complaint.clone());
+    let lateness = lateness(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1);
+    lines.extend(lateness.map(|lateness| format!("note: {lateness}")));
+    lines.push(match is_real_time {
+        true => format!("ran for {seconds:.1} s"),
+        false => format!("simulated {seconds:.1} s in {wall_seconds:.2} s"),
+    });
+    lines.extend(figures(results));
     if let Some(wanted) = wanted.filter(|wanted| *wanted > 2.0 * results.stats.total.count as f64) {
-        let why = "its workers were waiting for answers, or had nothing to do (--concurrency sets how many there are)";
-        say(&mut text, format!("  the load was to be some {wanted:.0} operations: {why}"));
+        let why = "the clients were waiting for replies or had no work; --concurrency sets their number";
+        lines.push(format!("note: --rate asked for about {wanted:.0} operations, but {why}"));
     }
-    if let Some(lateness) = lateness(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1) {
-        say(&mut text, format!("  {lateness}"));
-    }
-    text += &findings(&results.violations, &results.errors.findings, &results.unjudged, &results.warnings);
-    if let Some(summary) = &results.workload.summary {
-        say(&mut text, format!("  {summary}"));
-    }
-    if let Some(complaint) = complaint {
-        say(&mut text, format!("  {complaint}"));
-    }
-    say(&mut text, format!("  replay: {replay}"));
-    text
+    text.extend(lines.iter().map(|text| line("  ", text)));
+    // A command is never wrapped, so that it can be copied.
+    text + &format!("  replay: {}\n", excerpt(replay, usize::MAX))
 }
 
 /// Why nodes that are right may fail where messages take so long, if they may.
@@ -101,20 +98,14 @@ fn lateness(latency_ms: u64) -> Option<&'static str> {
     match latency_ms {
         0..500 => None,
         500..10_000 => Some(
-            "an answer between nodes takes a second or more (--latency), and a call waits a second for it unless it is told \
-             to wait longer",
+            "a round trip between nodes takes a second or more (--latency), and calls time out after \
+             one second by default",
         ),
         _ => Some(
-            "messages take longer than the ten seconds of quiet before the last reads (--latency): what is under way then \
-             is missing there",
+            "messages take longer than the ten quiet seconds before the final reads (--latency), so \
+             those reads miss the messages still in flight",
         ),
     }
-}
-
-/// Appends exactly one line, whatever a node has put into it.
-fn say(text: &mut String, line: String) {
-    writeln!(text, "{}", excerpt(&line.replace('\t', "    "), usize::MAX))
-        .expect("a string takes everything");
 }
 
 /// What was found: the first few of each group and the first of each kind, a line each with its details below.
@@ -124,25 +115,7 @@ pub fn findings(
     unjudged: &[Finding],
     warnings: &[Finding],
 ) -> String {
-    let mut text = String::new();
-    let groups =
-        [("", violations), ("", errors), ("could not be judged: ", unjudged), ("warning: ", warnings)];
-    for (label, findings) in groups {
-        let (mut kinds, mut untold) = (AnomalySet::default(), 0);
-        for (place, finding) in findings.iter().enumerate() {
-            if !kinds.insert(finding.kind) && place >= MAX_FINDINGS {
-                untold += 1;
-                continue;
-            }
-            say(&mut text, format!("  {label}{}", finding.text));
-            finding.details.iter().for_each(|line| say(&mut text, format!("      {line}")));
-        }
-        if untold > 0 {
-            untold += findings.iter().map(|finding| finding.others).sum::<usize>();
-            say(&mut text, format!("  {label}… and {untold} more"));
-        }
-    }
-    text
+    Groups { violations, errors, unjudged, warnings, summary: None }.describe(None)
 }
 
 /// The figures people compare.

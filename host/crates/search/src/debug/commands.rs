@@ -12,44 +12,46 @@ use crate::bench::journal::MessageId;
 use crate::bench::nemesis::Action;
 use crate::bench::network::Links;
 use crate::bench::random::Seed;
+use crate::protocol::{HOST, with_command_name};
 use crate::report::verdict::word;
 use crate::trial::spec::shell::quoted_path;
 
 /// Everything that can be said.
 pub const HELP: &str = "\
-Forth and back
-  step [WHERE]          to the next event, or to the next that is WHERE
-  back [WHERE]          the same backwards
-  run [WHERE]           to the next breakpoint or WHERE, or to the end
-  rewind [WHERE]        the same backwards
-  go TIME|@EVENT|#MESSAGE  to a time in seconds since the load began, an event, or where a message is received
-  break [WHERE]         sets a breakpoint, or lists them; `clear [N]` takes one away, or all
-WHERE is
+Moving through the run
+  step [STOP]           go to the next event, or to the next STOP
+  back [STOP]           go to the previous event, or to the previous STOP
+  run [STOP]            go to the next breakpoint or STOP, or to the end
+  rewind [STOP]         go to the previous breakpoint or STOP, or to the start
+  go TIME|@EVENT|#MESSAGE  go to a time in seconds since the load began, an event, or a message's delivery
+  break [STOP]          set a breakpoint, or list the breakpoints
+  clear [N]             remove breakpoint N, or all breakpoints
+STOP is one of
   message [TYPE]        a node receives a message
-  NODE                  an event of this node
+  NODE                  this node handles an event
   change FIELD [NODE]   a field of a node's state changes, such as `change log.0.term n2`
-  assertion             an assertion is broken or met for the first time, an invariant does not hold
-  anomaly               something shows that is wrong with the run
-  a condition (CEL)     it becomes true, such as `nodes.exists(n, n.state.role == 'leader')` or `time > 1.5`
-What and why
-  state [NODE]          what nodes hold here
-  why FIELD [NODE]      what changed a field last, and what led to that
-What if: runs anew with one thing changed here, as a branch beside the run
-  lose [#MESSAGE]       a message is lost: the one received here, or another
-  delay [#MESSAGE] MS   it arrives later
-  duplicate [#MESSAGE] [MS]  it arrives twice
-  kill NODE… [for MS]   nodes die here and start anew, after a second unless it is said
-  pause NODE… [for MS]  nodes stop
-  cut NODE… [for MS]    nobody else hears these nodes, nor they others; `cut n1 -> n2`: n2 does not hear n1
-  heal                  faults that last end here
-  without [FAULT]       the next fault does not happen, or the next of a kind such as `kill`
-  reseed [SEED]         another seed decides from here on
+  assertion             an assertion fails or is first satisfied, or an invariant is violated
+  anomaly               a violation becomes visible
+  a CEL condition       it becomes true, such as `nodes.exists(n, n.state.role == 'leader')` or `time > 1.5`
+Inspecting state
+  state [NODE]          print the node states at this point
+  why FIELD [NODE]      show the last event that changed a field, and its causes
+Changing the run (each command replays it with one change at this point, as a new branch)
+  lose [#MESSAGE]       drop a message, by default the one delivered here
+  delay [#MESSAGE] MS   delay a message
+  duplicate [#MESSAGE] [MS]  deliver a message twice
+  kill NODE… [for MS]   crash nodes and restart them, by default after one second
+  pause NODE… [for MS]  pause nodes
+  cut NODE… [for MS]    partition nodes from the rest; `cut n1 -> n2` drops only messages from n1 to n2
+  heal                  end all active faults
+  without [FAULT]       skip the next fault, or the next of a kind such as `kill`
+  reseed [SEED]         continue with another seed
 Branches
-  branches              all of them, with their verdicts
-  branch N              looks at another; 0 is the original
-  compare [N]           what is different there
-  save FILE             writes the branch as a scenario for `host test --schedule` and `host shrink`
-  quit";
+  branches              list the branches and their verdicts
+  branch N              switch to a branch; 0 is the original run
+  compare [N]           compare this branch with branch N, by default with its parent
+  save FILE             save this branch as a scenario for `host test --schedule` and `host shrink`
+  quit                  leave the debugger";
 
 /// How long a fault lasts unless it is said.
 const LASTS_MS: u64 = 1_000;
@@ -79,10 +81,10 @@ impl Session {
         let mut lines =
             vec![format!("{} on {}: {}", about.workload, about.nodes.join(", "), word(track.valid))];
         lines.extend(track.violations.iter().take(3).map(|violation| format!("  {violation}")));
-        lines.push(format!("{} events; `help` lists what can be said", track.turns().len()));
+        lines.push(format!("{} events; type `help` for the commands", track.turns().len()));
         lines.extend(self.warnings());
         if !self.trial.can_inspect() {
-            lines.push(format!("{} shows nothing of its state: it does not export `inspect`", about.subject));
+            lines.push(format!("{} has no node state to show: it does not export `inspect`", about.subject));
         }
         lines
     }
@@ -147,15 +149,17 @@ impl Session {
             }
             ("save", [_, ..]) => {
                 self.save(self.current, Path::new(rest))?;
-                vec![format!("to do it again: host test --schedule {}", quoted_path(rest))].into()
+                vec![format!("replay: {HOST} test --schedule {}", quoted_path(rest))].into()
             }
-            ("help" | "h" | "?", _) => HELP.lines().map(str::to_owned).collect::<Vec<_>>().into(),
+            ("help" | "h" | "?", _) => {
+                with_command_name(HELP).lines().map(str::to_owned).collect::<Vec<_>>().into()
+            }
             ("quit" | "q" | "exit", _) => Reply { is_over: true, ..Reply::default() },
             _ => {
                 let known = HELP.lines().find(|known| known.trim_start().split(' ').next() == Some(verb));
                 match known {
-                    Some(known) => bail!("it goes so: {}", known.trim()),
-                    None => bail!("`{verb}` is nothing that can be said here; `help` lists what is"),
+                    Some(known) => bail!("usage: {}", known.trim()),
+                    None => bail!("unknown command `{verb}`; type `help` for the commands"),
                 }
             }
         })
@@ -167,7 +171,7 @@ impl Session {
             bail!(NO_STATES);
         }
         if !self.has_states() && matches!(stop, Stop::Change(..)) {
-            bail!("the plugin shows nothing of its state: it does not export `inspect`");
+            bail!("the plugin has no node state to show: it does not export `inspect`");
         }
         Ok(stop)
     }
@@ -175,7 +179,7 @@ impl Session {
     fn node(&self, name: &str) -> Result<usize> {
         let nodes = self.track().nodes();
         let place = nodes.iter().position(|node| node == name);
-        place.ok_or_else(|| anyhow!("there is no node {name}; there are {}", nodes.join(", ")))
+        place.ok_or_else(|| anyhow!("unknown node {name}; the nodes are {}", nodes.join(", ")))
     }
 
     fn number(&self, text: &str) -> Result<usize> {
@@ -191,7 +195,9 @@ impl Session {
         match search(self.track(), self.place, &[&stop], &self.work).map_err(|error| anyhow!(error))? {
             Some((place, _)) => self.place = place,
             None if matches!(stop, Stop::Event) && !is_forth => self.place = 0,
-            None => bail!("there is none {}", if is_forth { "after this" } else { "before this" }),
+            None => {
+                bail!("no matching event {}", if is_forth { "after this one" } else { "before this one" })
+            }
         }
         Ok(telling::place(self.track(), self.place))
     }
@@ -231,8 +237,9 @@ impl Session {
             place
                 .ok_or_else(|| anyhow!("there is no event {to}; the last one is @{}", track.turns().len()))?
         } else {
-            let seconds: f64 =
-                to.parse().map_err(|_| anyhow!("`{to}` is no time in seconds, no @EVENT and no #MESSAGE"))?;
+            let seconds: f64 = to
+                .parse()
+                .map_err(|_| anyhow!("expected a time in seconds, @EVENT or #MESSAGE, found `{to}`"))?;
             let time_ns = (seconds * 1e9).round() as i64;
             // Times are told in whole milliseconds: such a one means all of it.
             track.place_at(if time_ns % 1_000_000 == 0 { time_ns + 999_999 } else { time_ns })
@@ -265,7 +272,7 @@ impl Session {
         let track = self.track();
         let (states, only) = (track.states(self.place), node.map(|node| self.node(node)).transpose()?);
         let told = |(node, state): (usize, &Option<std::sync::Arc<serde_json::Value>>)| {
-            let state = state.as_ref().map_or_else(|| "shows nothing".to_owned(), |state| state.to_string());
+            let state = state.as_ref().map_or_else(|| "no state".to_owned(), |state| state.to_string());
             format!("{}  {state}", track.nodes()[node])
         };
         Ok(states
@@ -291,7 +298,7 @@ impl Session {
                 let fields = state.as_deref().and_then(serde_json::Value::as_object);
                 let fields: Vec<_> = fields.into_iter().flat_map(|fields| fields.keys().cloned()).collect();
                 let known = if fields.is_empty() { "nothing".to_owned() } else { fields.join(", ") };
-                bail!("{name} has had no `{field}` so far; it shows {known}")
+                bail!("the state of {name} has had no field `{field}` so far; its fields: {known}")
             }
         }
     }
@@ -303,7 +310,7 @@ impl Session {
             [message, rest @ ..] if message.starts_with('#') => (number_of_message(message)?, rest),
             rest => match self.track().turn_before(self.place).map(|turn| turn.cause) {
                 Some(Cause::Message(message)) => (message, rest),
-                _ => bail!("no message is received here; name one: `{verb} #NUMBER`"),
+                _ => bail!("this event receives no message; name one: `{verb} #NUMBER`"),
             },
         };
         let (what_if, how) = match (verb, rest) {
@@ -311,8 +318,8 @@ impl Session {
             ("delay", [by]) => (WhatIf::Delay(message, milliseconds(by)?), format!(" by {by} ms")),
             ("duplicate", []) => (WhatIf::Duplicate(message, 0), String::new()),
             ("duplicate", [by]) => (WhatIf::Duplicate(message, milliseconds(by)?), format!(" after {by} ms")),
-            ("delay", []) => bail!("by how many milliseconds? `delay [#MESSAGE] MS`"),
-            _ => bail!("`{}` is too much", rest.join(" ")),
+            ("delay", []) => bail!("the delay is missing; usage: `delay [#MESSAGE] MS`"),
+            _ => bail!("unexpected argument `{}`", rest.join(" ")),
         };
         let track = self.track();
         let (src, dest, kind) =
@@ -362,8 +369,8 @@ impl Session {
         let told = |(number, branch): (usize, &super::Branch)| {
             let here = if number == self.current { "*" } else { " " };
             let from = match number {
-                0 => "as it was".to_owned(),
-                _ => format!("{}, from {}", branch.change, branch.parent),
+                0 => "original run".to_owned(),
+                _ => format!("{}, from branch {}", branch.change, branch.parent),
             };
             format!("{here} {number}  {}  {from}", word(branch.track.valid))
         };
@@ -394,10 +401,10 @@ impl Session {
 
 fn number_of_message(text: &str) -> Result<MessageId> {
     let number = text.trim_start_matches('#').parse();
-    number.map_err(|_| anyhow!("`{text}` is no message: they are numbered, such as #31"))
+    number.map_err(|_| anyhow!("expected a message number such as #31, found `{text}`"))
 }
 
 fn milliseconds(text: &str) -> Result<u64> {
     let number = text.trim_end_matches("ms").parse().ok().filter(|number: &u64| *number <= 1_000_000_000);
-    number.ok_or_else(|| anyhow!("`{text}` is no number of milliseconds"))
+    number.ok_or_else(|| anyhow!("expected a number of milliseconds, found `{text}`"))
 }

@@ -85,7 +85,8 @@ impl Session {
     ) -> Result<Session> {
         ensure!(
             trial.subject.is_deterministic(),
-            "a run of native processes cannot be debugged, because it does not repeat; use --plugin or --program"
+            "a run of native processes cannot be debugged, because it is not deterministic; use \
+             --plugin or --program"
         );
         let (branches, breakpoints) = (Vec::new(), Vec::new());
         let work = Work::default();
@@ -161,7 +162,7 @@ impl Session {
             scenario::write(&mut out, &header, names, run.entries.iter().cloned())?;
             Ok(out.flush()?)
         };
-        ensure!(!file.exists(), "{} exists already; give it another name", file.display());
+        ensure!(!file.exists(), "{} already exists; choose another name", file.display());
         write().with_context(|| format!("cannot write {}", file.display()))
     }
 

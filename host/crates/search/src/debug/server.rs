@@ -118,19 +118,19 @@ impl Server {
                         live::write(&branch.track.recording, &mut text).expect("memory takes everything");
                         (page(text), false)
                     }
-                    None => (refused(404, "There is nothing here.\n"), false),
+                    None => (refused(404, "Not found.\n"), false),
                 }
             }
             (Method::Post, "say") => {
                 let mut said = String::new();
                 if request.as_reader().take(MAX_SAID).read_to_string(&mut said).is_err() {
-                    return (refused(400, "Commands are text.\n"), false);
+                    return (refused(400, "A command must be UTF-8 text.\n"), false);
                 }
                 let (told, is_over) = tell(session, &said);
                 let json = Header::from_bytes("Content-Type", "application/json").expect("it is well formed");
                 (plain(told).with_header(json), is_over)
             }
-            _ => (refused(404, "There is nothing here.\n"), false),
+            _ => (refused(404, "Not found.\n"), false),
         }
     }
 }

@@ -58,7 +58,7 @@ impl Stop {
     pub fn read(text: &str, nodes: &[String]) -> Result<Stop, String> {
         let node = |name: &str| {
             let place = nodes.iter().position(|node| node == name);
-            place.ok_or_else(|| format!("there is no node {name}; there are {}", nodes.join(", ")))
+            place.ok_or_else(|| format!("unknown node {name}; the nodes are {}", nodes.join(", ")))
         };
         Ok(match text.split_whitespace().collect::<Vec<_>>()[..] {
             [] => Stop::Event,

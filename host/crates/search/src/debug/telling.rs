@@ -8,7 +8,8 @@ use super::why::{Link, Reason};
 use crate::bench::inspection::turns::{Cause, Turn};
 use crate::bench::journal::{Happening, MessageId, Moment};
 use crate::checker::verdict::{plain_seconds, seconds};
-use crate::history::Op;
+use crate::history::{Op, notation};
+use crate::report::payload;
 
 /// Bytes of a value or a message that are told.
 const MAX_TEXT: usize = 160;
@@ -41,7 +42,7 @@ pub fn happened(track: &Track, event: usize) -> Vec<String> {
     let turn = &track.turns()[event];
     let mut lines = vec![self::event(track, event)];
     if let Cause::Message(message) = turn.cause {
-        lines.push(format!("    {}", short(&track.recording.messages.body(message))));
+        lines.push(format!("    {}", short(&payload::readable(&track.recording.messages.body(message)))));
     }
     let states = [event, event + 1].map(|place| track.state(place, turn.node));
     lines.extend(changes(states[0].as_deref(), states[1].as_deref()));
@@ -56,9 +57,9 @@ pub fn event(track: &Track, turn: usize) -> String {
         Cause::Start => "started".to_owned(),
         Cause::Message(message) => format!("received {}", received(track, message)),
         Cause::Timer => "a timer fired".to_owned(),
-        Cause::Sync(_) => "its disk had synced".to_owned(),
-        Cause::Swap => "its plugin was to be swapped".to_owned(),
-        Cause::End => format!("ended, and all its memory is lost{}", lost_on_disk(track, event)),
+        Cause::Sync(_) => "a disk sync completed".to_owned(),
+        Cause::Swap => "a plugin swap was requested".to_owned(),
+        Cause::End => format!("stopped and lost its memory{}", lost_on_disk(track, event)),
     };
     let sent: Vec<_> = event.messages().map(|message| sent(track, message)).collect();
     let sent = match &sent[..] {
@@ -76,7 +77,7 @@ fn lost_on_disk(track: &Track, end: &Turn) -> String {
         track.recording.faults.iter().filter(|fault| i64::try_from(fault.from_ns) == Ok(time_ns));
     let loss = faults.find_map(|fault| match fault.family == "wipe" && fault.nodes.contains(node) {
         true => Some("; its disk is empty".to_owned()),
-        false => fault.losses.get(node).map(|loss| format!("; its disk has lost {loss}")),
+        false => fault.losses.get(node).map(|loss| format!("; its disk lost {loss}")),
     });
     loss.unwrap_or_default()
 }
@@ -138,7 +139,7 @@ pub fn under_way(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
         let end_ns = moments[end..].iter().find(is_end)?.time_ns;
         let is_told = !track.nodes().iter().any(|node| node == src);
         let [time, end] = [what.time_ns, end_ns].map(|time_ns| moment(track.since_load_ns(time_ns)));
-        is_told.then(|| format!("  ~ {time}  {}, where it arrives at {end}", message_moment(track, what)))
+        is_told.then(|| format!("  ~ {time}  {}; it arrives at {end}", message_moment(track, what)))
     });
     told.take(MAX_LINES).collect()
 }
@@ -187,7 +188,7 @@ pub fn reason(track: &Track, field: &str, node: &str, reason: &Reason) -> Vec<St
         lines.push(format!("{because}{}", self::link(track, link)));
     }
     if links.len() > MAX_LINKS {
-        lines.push(format!("  ← and so on, {} more", links.len() - MAX_LINKS));
+        lines.push(format!("  ← and {} more", links.len() - MAX_LINKS));
     }
     lines
 }
@@ -197,15 +198,15 @@ fn link(track: &Track, link: &Link) -> String {
         Link::Turn(turn) => event(track, *turn),
         Link::Service(request) => {
             let (_, service, kind) = track.ends(*request).expect("it was recorded");
-            format!("{service} answered {kind} #{request}")
+            format!("{service} replied to {kind} #{request}")
         }
         Link::Client(message, operation) => {
             let (client, ..) = track.ends(*message).expect("it was recorded");
             match operation {
                 Some(index) => {
-                    format!("{client} asked for {}", asked(&track.recording.history.ops()[*index]))
+                    format!("{client} requested {}", asked(&track.recording.history.ops()[*index]))
                 }
-                None => format!("{client} asked for it"),
+                None => format!("{client} sent the request"),
             }
         }
     }
@@ -213,8 +214,7 @@ fn link(track: &Track, link: &Link) -> String {
 
 /// An operation by its question.
 fn asked(op: &Op) -> String {
-    let value = if op.value.is_null() { String::new() } else { format!(" {}", short(&op.value.to_string())) };
-    format!("{}{value} (process {}, {})", op.f, op.process, seconds(op.time_ns))
+    format!("{} (process {}, {})", notation::request(op), op.process, seconds(op.time_ns))
 }
 
 /// A text, cut if it is long.
@@ -227,14 +227,9 @@ pub fn short(text: &str) -> String {
 
 /// How an operation came out.
 fn answered(track: &Track, invocation: Option<usize>) -> String {
-    let Some(invocation) = invocation else { return "not asked".to_owned() };
-    match track.recording.history.completion_of(invocation) {
-        None => "no answer".to_owned(),
-        Some(end) => match &end.error {
-            Some(error) => format!("{} {}", end.kind.as_str(), short(&error.to_string())),
-            None => format!("{} {}", end.kind.as_str(), short(&end.value.to_string())),
-        },
-    }
+    let Some(invocation) = invocation else { return "not invoked".to_owned() };
+    let history = &track.recording.history;
+    notation::operation(&history.ops()[invocation], history.completion_of(invocation))
 }
 
 /// What is different in two runs, which go by these names.
@@ -247,7 +242,7 @@ pub fn comparison(runs: [&Track; 2], names: [&str; 2], comparison: &Comparison) 
     for (run, (name, at)) in names.iter().zip(moments).enumerate() {
         let what = at.map(|at| &runs[run].moments()[at]);
         let what = what.map_or_else(
-            || "it is over".to_owned(),
+            || "the run has ended".to_owned(),
             |what| {
                 format!(
                     "{}  {}",
@@ -260,15 +255,16 @@ pub fn comparison(runs: [&Track; 2], names: [&str; 2], comparison: &Comparison) 
     }
     let operations = &comparison.operations;
     match operations.len() {
-        0 => lines.push("all operations came out the same".to_owned()),
-        1 => lines.push("1 operation came out otherwise:".to_owned()),
-        count => lines.push(format!("{count} operations came out otherwise:")),
+        0 => lines.push("all operations have the same result".to_owned()),
+        1 => lines.push("1 operation has a different result:".to_owned()),
+        count => lines.push(format!("{count} operations have different results:")),
     }
     for pair in operations.iter().take(MAX_LINES) {
         let run = usize::from(pair[0].is_none());
-        let question = pair[run].map(|index| asked(&runs[run].recording.history.ops()[index]));
+        let op = pair[run].map(|index| &runs[run].recording.history.ops()[index]);
+        let who = op.map(|op| format!("process {} at {}", op.process, seconds(op.time_ns)));
         let [one, other] = [0, 1].map(|run| answered(runs[run], pair[run]));
-        lines.push(format!("  {}: {one} | {other}", question.unwrap_or_default()));
+        lines.push(format!("  {}: {one} | {other}", who.unwrap_or_default()));
     }
     if operations.len() > MAX_LINES {
         lines.push(format!("  and {} more", operations.len() - MAX_LINES));
@@ -289,7 +285,7 @@ pub fn states(runs: [&Track; 2], time_ns: i64) -> Vec<String> {
     let more = lines.len().saturating_sub(MAX_LINES);
     lines.truncate(MAX_LINES);
     lines.extend((more > 0).then(|| format!("  and {more} more")));
-    let what = if lines.is_empty() { "nodes hold the same" } else { "nodes hold otherwise" };
+    let what = if lines.is_empty() { "node states are equal" } else { "node states differ" };
     lines.insert(0, format!("{what} at {}", moment(time_ns)));
     lines
 }

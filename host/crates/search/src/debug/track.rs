@@ -71,10 +71,7 @@ impl Track {
         };
         Ok(Track {
             valid: results.valid,
-            violations: violations
-                .iter()
-                .map(|finding| format!("{}: {}", finding.problem(), finding.rest()))
-                .collect(),
+            violations: violations.iter().map(Finding::headline).collect(),
             outcome,
             marks,
             moments,
@@ -169,7 +166,7 @@ fn met(run: &Run, nodes: &[String]) -> impl Iterator<Item = Mark> {
     known.filter_map(|((claim, name), first)| {
         let (node, time_ns) = first.as_ref()?;
         let turn = turn_of(run, nodes, *time_ns, Some(node), None)?;
-        let text = format!("{node} met `{}: {name}`, for the first time in this run", claim.name());
+        let text = format!("{node} satisfied `{}: {name}` for the first time in this run", claim.name());
         Some(Mark { turn, kind: MarkKind::Met, text })
     })
 }

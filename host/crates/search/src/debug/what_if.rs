@@ -55,7 +55,7 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
         }
         WhatIf::Heal => {
             if end_faults(&mut entries, moment_after(run, at_ns)?, |_| true) == 0 {
-                return Err("nothing is wrong at this moment that could be healed".to_owned());
+                return Err("no fault is active at this point".to_owned());
             }
         }
         WhatIf::Without(family) => {
@@ -69,8 +69,9 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
             let time =
                 |entry: &&Entry| if let Entry::Fault(fault) = entry { fault.from_ns } else { u64::MAX };
             let next = entries.iter().filter(is_next).min_by_key(time).cloned();
-            let next = next
-                .ok_or_else(|| format!("there is no {} after this", family.as_deref().unwrap_or("fault")))?;
+            let next = next.ok_or_else(|| {
+                format!("there is no {} after this point", family.as_deref().unwrap_or("fault"))
+            })?;
             entries.retain(|entry| *entry != next);
         }
         WhatIf::Reseed(seed) => {
@@ -90,9 +91,9 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
 fn moment_after(run: &Candidate, at_ns: i64) -> Result<u64, String> {
     let load_ns = run.test.time_limit_ns;
     match u64::try_from(at_ns) {
-        Err(_) => Err("the load has not begun here: nothing can be done to the cluster before".to_owned()),
+        Err(_) => Err("cannot change the run before the load starts".to_owned()),
         Ok(at_ns) if at_ns >= load_ns => {
-            Err("the load is over here, and everything has been healed".to_owned())
+            Err("cannot change the run here: the load has ended and all faults are healed".to_owned())
         }
         Ok(at_ns) => Ok(at_ns + 1),
     }
@@ -143,7 +144,7 @@ fn name(track: &Track, message: MessageId) -> Result<MessageName, String> {
     };
     let (Some(from), Some(to)) = (place(src), place(dest)) else {
         return Err(format!(
-            "#{message} is from {src} to {dest}: the network does nothing to clients' messages"
+            "#{message} is from {src} to {dest}, and network faults do not apply to client messages"
         ));
     };
     let sent = messages.counted([(src.into(), dest.into())]).into_values().flatten();

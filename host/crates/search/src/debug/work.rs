@@ -35,6 +35,6 @@ impl Work {
 
     /// What is said of what has been stopped.
     pub(super) fn told(&self) -> String {
-        format!("stopped after {} %; you are where you were", self.percent())
+        format!("stopped at {}%; the position is unchanged", self.percent())
     }
 }

@@ -8,7 +8,8 @@ use anyhow::{Result, ensure};
 use super::shrink::Shrunk;
 use crate::checker::verdict::Finding;
 use crate::checker::{Anomaly, Problem};
-use crate::report::{store, story};
+use crate::protocol::HOST;
+use crate::report::{findings, store, story};
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, Kept, Outcome, Trial, scenario};
 
@@ -21,8 +22,8 @@ pub fn what_is_wrong(outcome: &Outcome) -> Option<Problem> {
 pub fn why_large(problem: &Problem) -> Option<String> {
     (problem.kind == Anomaly::NoSuccess).then(|| {
         format!(
-            "{problem}: not made small, because the fewer operations there are, the less it means that none succeeded; the verdict says \
-             what nodes answered"
+            "{problem}: not shrunk, because removing operations makes \"no operation succeeded\" \
+             trivially true; the verdict lists the errors that nodes returned"
         )
     })
 }
@@ -51,24 +52,29 @@ impl Counterexample {
         let test = shrunk.candidate.scripted();
         let mut outcome = trial.run_as(&test, &mut |_| {});
         trial.look_inside(&test, &mut outcome);
-        ensure!(!test.given_up.load(Relaxed), "nobody waits for it any more");
+        ensure!(!test.given_up.load(Relaxed), "the run was cancelled");
         let finding = outcome.results.violations.iter().find(|finding| finding.problem() == *problem);
-        let text = finding.map(|finding| finding.rest().to_owned()).unwrap_or_default();
-        // What nodes answered instead often says why.
-        let answered =
-            outcome.results.errors.findings.iter().find(|finding| finding.kind == Anomaly::ErrorReply);
-        let answered = answered.map(|finding| format!("\n  {}", finding.text)).unwrap_or_default();
-        let liveness =
-            finding.filter(|finding| matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged));
-        let details = liveness.iter().flat_map(|finding| &finding.details).map(|line| format!("\n  {line}"));
-        let answered = if liveness.is_some() { details.collect() } else { answered };
+        let mut text = match finding {
+            Some(finding) => {
+                findings::line("", &finding.headline())
+                    + &findings::evidence(finding, Some(&outcome.run.history))
+            }
+            None => problem.kind.title().to_owned(),
+        };
+        if problem.kind.is_mere_unavailability() {
+            // Here the errors of the nodes are the evidence.
+            let errors =
+                outcome.results.errors.findings.iter().find(|finding| finding.kind == Anomaly::ErrorReply);
+            text.extend(errors.map(|finding| findings::line("  ", &finding.text)));
+        }
+        text.truncate(text.trim_end().len());
         keeping.flags = spec.for_schedule(&test).to_string();
         keeping.expect = Some(problem.to_string());
         keeping.is_looked_at = true;
         let kept =
-            keeping.keep(&test, test.seed, "host test --schedule schedule.json".to_owned(), outcome)?;
+            keeping.keep(&test, test.seed, format!("{HOST} test --schedule schedule.json"), outcome)?;
         let story = kept.recording.as_ref().map(story::timeline).unwrap_or_default();
-        let text = format!("{}: {text}{answered}", problem.kind.title());
+
         Ok(Counterexample { text, story, kept, shrunk })
     }
 
@@ -77,9 +83,10 @@ impl Counterexample {
         store::file::find(&self.kept.folder.join(scenario::NAME))
     }
 
-    /// The description followed by the numbered events, one per line.
+    /// The description followed by the timeline, one event per line.
     pub fn narrative(&self) -> String {
-        let events = (1..).zip(&self.story).map(|(nth, sentence)| format!("\n  {nth}. {sentence}"));
-        self.text.clone() + &events.collect::<String>()
+        let events: String = self.story.iter().map(|event| findings::line("    ", event)).collect();
+        let heading = if events.is_empty() { "" } else { "\n  timeline:\n" };
+        format!("{}{heading}{}", self.text, events.trim_end())
     }
 }

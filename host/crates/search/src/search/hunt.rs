@@ -195,7 +195,7 @@ impl<'a> Hunt<'a> {
         if lesson.events >= MAX_EVENTS {
             (tally.endless, tally.futile) = (tally.endless + 1, tally.futile + 1);
             tally.example_endless.get_or_insert(seed);
-            tally.why_futile.get_or_insert_with(|| "nodes talk on and on".to_owned());
+            tally.why_futile.get_or_insert_with(|| "nodes never stop sending messages".to_owned());
             return None;
         }
         tally.invalid += u64::from(!lesson.wrong.is_empty());

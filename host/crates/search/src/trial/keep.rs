@@ -77,8 +77,9 @@ impl Keeping {
 
     /// Fails if there is no place for runs.
     pub fn prepare(&self) -> Result<()> {
-        store::prepare(&self.store)
-            .with_context(|| format!("cannot write to {}; --store names another place", self.store.display()))
+        store::prepare(&self.store).with_context(|| {
+            format!("cannot write to {}; choose another directory with --store", self.store.display())
+        })
     }
 
     /// Writes a run's files and its report. `replay` is the command that does the same again.

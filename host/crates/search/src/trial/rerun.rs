@@ -101,7 +101,7 @@ impl Trial {
 }
 
 const SIDE_EFFECT: &str =
-    "the plugin goes another way when its state is inspected, so `inspect` must have a side effect";
+    "the plugin behaves differently when its state is inspected, so `inspect` must have a side effect";
 
 /// How inspection changed a run, if it did.
 fn side_effect(plain: &Run, inspected: &Run) -> Option<String> {
@@ -110,12 +110,12 @@ fn side_effect(plain: &Run, inspected: &Run) -> Option<String> {
     if let Some(crash) = crash_by(TrapCause::MemoryLimit) {
         let node = &crash.node;
         return Some(format!(
-            "what nodes held cannot be shown: {node} comes to its memory limit, and to show a state takes memory too \
-             (--max-memory)"
+            "cannot capture node state: {node} reached its memory limit, and `inspect` needs extra \
+             memory; raise --max-memory"
         ));
     }
     if let Some(crash) = crash_by(TrapCause::Inspection) {
-        return Some(format!("what nodes held cannot be shown: {} died: {}", crash.node, crash.death.reason));
+        return Some(format!("cannot capture node state: {} died: {}", crash.node, crash.death.reason));
     }
     let Difference { one, other, .. } = difference;
     Some(format!("{SIDE_EFFECT}; the first difference is {}", quote(&one.or(other).unwrap_or_default())))
@@ -146,8 +146,9 @@ pub fn difference_from_stored(schedule: &Path, replay: &Run) -> Option<String> {
                 format!("cannot compare this run with the stored one: {}: {error}", path.display())
             }
             None => format!(
-                "this is not the stored run. The plugin, the schedule or the flags have changed, or the stored run used real \
-                 time or --inspect. Line {} of {}, then of this run:{difference}",
+                "this replay differs from the stored run. The plugin, the schedule or the flags have \
+                 changed, or the stored run used real time or --inspect. Line {} of {}, then the same \
+                 line of the replay:{difference}",
                 difference.at + 1,
                 path.display()
             ),

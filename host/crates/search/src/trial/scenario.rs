@@ -135,7 +135,7 @@ impl Scenario {
             let is_known = kind == "valid" || Anomaly::ALL.iter().any(|anomaly| anomaly.name() == kind);
             ensure!(
                 is_known,
-                "{}: `expect` must be `valid` or the kind of an anomaly, not `{kind}`",
+                "{}: `expect` must be `valid` or the name of an anomaly, not `{kind}`",
                 self.path.display()
             );
         }
@@ -171,11 +171,11 @@ pub fn paths(patterns: &[String]) -> Result<Vec<PathBuf>> {
             continue;
         }
         let before = paths.len();
-        for path in glob::glob(pattern).with_context(|| format!("{pattern} is not a pattern of paths"))? {
+        for path in glob::glob(pattern).with_context(|| format!("{pattern} is not a valid glob pattern"))? {
             paths.push(path?);
         }
         if paths.len() == before {
-            bail!("there is no file {pattern}");
+            bail!("no file matches {pattern}");
         }
     }
     Ok(paths)

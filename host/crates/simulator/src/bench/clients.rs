@@ -102,15 +102,15 @@ impl Stray {
     pub fn reason(&self, waiting_for: Option<i64>) -> String {
         let wanted = match waiting_for {
             Some(msg_id) => format!("must be {msg_id}"),
-            None => "must be the `msg_id` of a request that is open".to_owned(),
+            None => "must be the `msg_id` of a pending request".to_owned(),
         };
         match self {
-            Stray::Late(_) => "it came too late".to_owned(),
-            Stray::Again(msg_id) => format!("request {msg_id} has been answered before"),
-            Stray::Unasked(msg_id) => format!("`in_reply_to` is {msg_id}, it {wanted}"),
-            Stray::NoReply => format!("`in_reply_to` is missing, it {wanted}"),
+            Stray::Late(_) => "it arrived too late".to_owned(),
+            Stray::Again(msg_id) => format!("request {msg_id} was already answered"),
+            Stray::Unasked(msg_id) => format!("`in_reply_to` is {msg_id}, but it {wanted}"),
+            Stray::NoReply => format!("`in_reply_to` is missing; it {wanted}"),
             Stray::NotAnInteger(value) => {
-                format!("`in_reply_to` is {}, it {wanted}", quote(&value.to_string()))
+                format!("`in_reply_to` is {}, but it {wanted}", quote(&value.to_string()))
             }
         }
     }
@@ -352,15 +352,15 @@ mod tests {
         };
         client.ask(None);
         assert!(client.give_up(1, 0) && !client.give_up(1, 0));
-        assert_eq!(reason(client, "1"), Err("it came too late".to_owned()));
-        assert_eq!(reason(client, "1"), Err("request 1 has been answered before".to_owned()));
+        assert_eq!(reason(client, "1"), Err("it arrived too late".to_owned()));
+        assert_eq!(reason(client, "1"), Err("request 1 was already answered".to_owned()));
         client.ask(None);
         assert_eq!(reason(client, "\"2\""), Err("`in_reply_to` is \"2\", it must be 2".to_owned()));
         assert_eq!(reason(client, "2.0"), Err("`in_reply_to` is 2.0, it must be 2".to_owned()));
-        assert_eq!(reason(client, "null"), Err("`in_reply_to` is missing, it must be 2".to_owned()));
+        assert_eq!(reason(client, "null"), Err("`in_reply_to` is missing; it must be 2".to_owned()));
         assert_eq!(reason(client, "17"), Err("`in_reply_to` is 17, it must be 2".to_owned()));
         assert_eq!(reason(client, "2"), Ok(()));
-        assert_eq!(reason(client, "2"), Err("request 2 has been answered before".to_owned()));
+        assert_eq!(reason(client, "2"), Err("request 2 was already answered".to_owned()));
     }
 
     #[test]

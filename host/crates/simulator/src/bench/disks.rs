@@ -194,8 +194,8 @@ mod tests {
             }
             disk.crash(&Kept { writes: kept.to_vec(), torn_after }).to_string()
         };
-        assert_eq!(taken(&[], None, false), "4 writes that were not synced (log/1, term, log/2)");
-        let torn = "one write that was not synced (log/2), and the end of term, which was not synced";
+        assert_eq!(taken(&[], None, false), "4 unsynced writes (log/1, term, log/2)");
+        let torn = "one unsynced write (log/2), and the unsynced end of term";
         assert_eq!(taken(&[0, 1, 2], Some(0.5), false), torn);
         assert_eq!(taken(&[0, 1, 2, 3], Some(0.5), true), "", "what must be kept whole is not torn");
     }

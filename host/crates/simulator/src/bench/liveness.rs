@@ -136,8 +136,8 @@ impl Failure {
                 let (names, is_majority) = (nodes.join(", "), matches!(self, Failure::StuckMajority(_)));
                 let text = match is_majority {
                     true => format!(
-                        "the majority {names} still cannot complete a request {waited} after its own faults ended at \
-                         {healed}, while the faults of the other nodes last"
+                        "the majority {names} still cannot complete a request {waited} after its own \
+                         faults ended at {healed}, while the other nodes remain faulty"
                     ),
                     false => format!("{names} still cannot complete a request {after}"),
                 };

@@ -16,6 +16,7 @@ pub mod nemesis;
 pub mod network;
 pub mod offence;
 pub mod operator;
+pub mod payload;
 pub mod programs;
 pub mod random;
 pub mod readiness;

@@ -9,7 +9,7 @@ use crate::protocol::{excerpt, without_numbers};
 const MAX_CAUSES: usize = 8;
 
 /// What Maelstrom does about it, in words.
-pub const MUTED: &str = "Maelstrom would read nothing further from this node";
+pub const MUTED: &str = "Maelstrom would stop reading this node's output";
 
 /// A kind of misbehaviour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -37,7 +37,7 @@ impl FromStr for Seed {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Seed, String> {
-        text.parse().map(Seed).map_err(|_| "a seed is a whole number from 0 to 2^64 - 1".to_owned())
+        text.parse().map(Seed).map_err(|_| "a seed must be an integer from 0 to 2^64 - 1".to_owned())
     }
 }
 

@@ -38,7 +38,7 @@ impl Aborted {
     pub fn sentence(&self) -> String {
         match self.failure {
             Failure::Workload { .. } | Failure::Storm { .. } | Failure::Unsupported { .. } => self.reason(),
-            _ => format!("the test cannot begin: {}", self.reason()),
+            _ => format!("the test cannot start: {}", self.reason()),
         }
     }
 
@@ -95,7 +95,7 @@ impl fmt::Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Request::Init => "init",
-            Request::Setup => "the workload's set-up",
+            Request::Setup => "the workload's setup request",
         })
     }
 }
@@ -183,23 +183,27 @@ impl Failure {
     pub fn told_of(&self, node: &str) -> String {
         match self {
             Failure::Unanswered { request, within_s, cause, .. } => {
-                format!("{node} did not answer {request} within {within_s} s: {cause}")
+                format!("{node} did not reply to {request} within {within_s} s: {cause}")
             }
             Failure::Answered { request, body, why } => {
-                format!("{node} answered {request} wrongly: {why}: {}", quote(body))
+                format!("{node} sent an invalid reply to {request}: {why}: {}", quote(body))
             }
-            Failure::Refused { request, error } => format!("{node} answered {request} wrongly: {error}"),
+            Failure::Refused { request, error } => {
+                format!("{node} sent an invalid reply to {request}: {error}")
+            }
             Failure::Died { reason } => format!("{node} died before it was ready: {reason}"),
             Failure::Storm { kind, dest, is_timeless } if services::NAMES.contains(&&**dest) => {
-                let between = if *is_timeless { ", and no time passes between" } else { "" };
-                format!("{node} asks {dest} again and again{between}; the last message was `{kind}`")
+                let between = if *is_timeless { " while no time passes" } else { "" };
+                format!(
+                    "{node} sends requests to {dest} in an endless loop{between}; the last message was `{kind}`"
+                )
             }
             Failure::Storm { kind, dest, .. } => {
                 format!(
-                    "nodes send each other messages without end, such as this `{kind}` from {node} to {dest}"
+                    "nodes exchange messages in an endless loop, such as this `{kind}` from {node} to {dest}"
                 )
             }
-            Failure::Workload { reason } => format!("the workload has failed: {reason}"),
+            Failure::Workload { reason } => format!("the workload failed: {reason}"),
             Failure::Unsupported { reason } => {
                 format!("the simulation stopped without a verdict: {node} {reason}")
             }
@@ -210,7 +214,7 @@ impl Failure {
     pub(super) fn told_of_restarted(&self) -> String {
         let text = match self {
             Failure::Unanswered { request, within_s, cause, .. } => {
-                format!("it did not answer {request} within {within_s} s after it was restarted: {cause}")
+                format!("it did not reply to {request} within {within_s} s after it was restarted: {cause}")
             }
             _ => format!("after it was restarted {}", self.told_of("it")),
         };
@@ -224,13 +228,14 @@ impl Failure {
                 cause.advice().into_iter().chain(also(others)).collect()
             }
             Failure::Storm { dest, is_timeless, .. } if services::NAMES.contains(&&**dest) => {
-                let latency = if *is_timeless { "; with --latency 10 time passes" } else { "" };
-                vec![format!("wait a little before you try again, or read what is there now first{latency}")]
+                let latency = if *is_timeless { "; --latency 10 makes each message take time" } else { "" };
+                vec![format!("wait before you retry, or read the current value first{latency}")]
             }
             Failure::Storm { is_timeless, .. } => {
-                let rule = "a node must pass on only what is new to it, and must not answer an answer";
+                let rule =
+                    "a node must forward only values that are new to it, and must not reply to a reply";
                 let latency =
-                    "with --latency 10 time passes between messages, and the report shows the first of them";
+                    "with --latency 10 each message takes time, and the report shows the first messages";
                 [rule].into_iter().chain(is_timeless.then_some(latency)).map(str::to_owned).collect()
             }
             Failure::Answered { .. }
@@ -246,8 +251,8 @@ fn also(others: &[String]) -> Option<String> {
     let named = others.iter().take(MAX_NAMED).map(String::as_str).collect::<Vec<_>>().join(", ");
     match others.len() {
         0 => None,
-        1..=MAX_NAMED => Some(format!("{named} did not answer either")),
-        count => Some(format!("{named} and {} more did not answer either", count - MAX_NAMED)),
+        1..=MAX_NAMED => Some(format!("{named} did not reply either")),
+        count => Some(format!("{named} and {} more did not reply either", count - MAX_NAMED)),
     }
 }
 
@@ -259,8 +264,8 @@ mod tests {
     fn other_nodes_that_are_mute_are_named_as_far_as_there_is_room() {
         let also = |count: usize| also(&(2..2 + count).map(|node| format!("n{node}")).collect::<Vec<_>>());
         assert_eq!(also(0), None);
-        assert_eq!(also(2).as_deref(), Some("n2, n3 did not answer either"));
-        assert_eq!(also(24).as_deref(), Some("n2, n3, n4, n5, n6 and 19 more did not answer either"));
+        assert_eq!(also(2).as_deref(), Some("n2, n3 did not reply either"));
+        assert_eq!(also(24).as_deref(), Some("n2, n3, n4, n5, n6 and 19 more did not reply either"));
     }
 
     #[test]

@@ -32,6 +32,9 @@ pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 use self::nodes::offence_findings;
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
 
+/// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
+const MIN_TRIES: usize = 30;
+
 /// `results.json`.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -163,14 +166,23 @@ impl Results {
         violations.extend(assertions.findings(run).into_iter().chain(invariants.findings(run, false)));
         violations.extend(liveness.iter().flat_map(|liveness| liveness.violations.clone()));
         violations.extend_from_slice(availability.violations());
-        violations.extend_from_slice(stats.violations());
+        let incidental = if violations.is_empty() { Vec::new() } else { rarely_tried(history, &stats) };
+        let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
+        let is_relevant = |finding: &&Finding| !finding.which.as_deref().is_some_and(is_incidental);
+        violations.extend(stats.violations().iter().filter(is_relevant).cloned());
         let offences = offence_findings(&oddities).chain(nodes.refusals()).chain(harmless(test, run));
         let exceptions = Exceptions::of(history);
         let mut warnings: Vec<Finding> =
             offences.chain(exceptions.findings(history)).chain(checked.warnings.iter().cloned()).collect();
         // That a verdict says nothing is what must not be overlooked.
         warnings.sort_by_key(|warning| !warning.says_that_nothing_was_judged());
-        let errors = Errors::of(history, valid, &nodes.reasons());
+        let mut errors = Errors::of(history, valid, &nodes.reasons());
+        let only_expected: Vec<&String> =
+            incidental.iter().filter(|f| errors.unexpected(f, &stats.by_f[*f]) == 0).collect();
+        errors.findings.retain(|finding| {
+            let op = finding.op_index.and_then(|op| history.outline(op));
+            op.is_none_or(|op| only_expected.iter().all(|f| *f != op.f))
+        });
         let doubt =
             (valid == Valid::True).then(|| doubt::of(test, run, workload, &stats, &errors, &warnings));
         let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true));
@@ -198,10 +210,14 @@ impl Results {
         }
     }
 
-    /// Why the run is not valid, or proves little, in a line: the first reason, and what nodes answered instead.
+    /// Why the run is not valid, or proves little, in a line. If operations merely did not succeed, it adds the errors of the nodes.
     pub fn reason(&self) -> String {
         let of_doubt = self.warnings.iter().filter(|warning| warning.says_that_nothing_was_judged());
-        let first = self.violations.iter().chain(&self.unjudged).chain(of_doubt).next();
+        let violation = self.gravest().filter(|_| self.aborted.is_none());
+        let first = self.gravest().or_else(|| self.unjudged.iter().chain(of_doubt).next());
+        if let Some(grave) = violation.filter(|finding| !finding.kind.is_mere_unavailability()) {
+            return grave.headline();
+        }
         let misunderstood =
             self.warnings.iter().filter(|warning| warning.kind == Anomaly::UnhandledException);
         let answered = self.errors.findings.iter().chain(misunderstood).next();
@@ -218,7 +234,10 @@ impl Results {
 
     /// What is wrong and is meant by this text, as [`Problem::is`] has it.
     pub fn problem(&self, text: &str) -> Option<Problem> {
-        self.problems().into_iter().find(|problem| problem.is(text))
+        // A scenario may expect an operation without success that `violations` leaves out.
+        let unsuccessful =
+            self.stats.violations().iter().filter(|_| self.aborted.is_none()).map(Finding::problem);
+        self.problems().into_iter().chain(unsuccessful).find(|problem| problem.is(text))
     }
 
     /// The first thing that is wrong, but for what only was not done, if there is anything else.
@@ -271,6 +290,17 @@ impl Results {
     }
 }
 
+/// The operations that never succeeded, but that the load tried so rarely that this says nothing next to another violation.
+/// Shrinking leaves such operations behind.
+fn rarely_tried(history: &History, stats: &StatsResult) -> Vec<String> {
+    let is_rare = |f: &String| {
+        let tries = history.requests().filter(|op| op.f == *f);
+        let of_load = tries.filter(|op| history.op(op.index).is_some_and(|op| !op.is_final));
+        of_load.take(MIN_TRIES).count() < MIN_TRIES
+    };
+    stats.violations().iter().filter_map(|finding| finding.which.clone()).filter(is_rare).collect()
+}
+
 /// Whether faults were wanted, and there was none that a node could have noticed: then the run says nothing of them.
 pub fn is_harmless(test: &Test, run: &Run) -> bool {
     let is_wanted = test.faults != Faults::default() && test.script.is_none() && run.aborted.is_none();
@@ -281,10 +311,13 @@ pub fn is_harmless(test: &Test, run: &Run) -> bool {
 fn harmless(test: &Test, run: &Run) -> Option<Finding> {
     is_harmless(test, run).then(|| {
         let why = match test.options.nodes.len() {
-            1 => "of a single node chance picks none or all, and it has no links to cut",
-            _ => "chance may pick nobody, as in Maelstrom; try another --seed or a longer --time-limit",
+            1 => "a single node has no links to cut, and a random choice of targets can be empty",
+            _ => {
+                "a random choice of targets can be empty, as in Maelstrom; try another --seed or a longer \
+             --time-limit"
+            }
         };
-        let text = format!("no fault hit any node, though --nemesis asks for faults: {why}");
+        let text = format!("no fault affected any node, although --nemesis is set: {why}");
         Finding::overall(Anomaly::NothingJudged, text)
     })
 }

@@ -76,7 +76,7 @@ impl FromStr for Strategies {
         match [Strategy::Triggers, Strategy::Holds].into_iter().find(|strategy| strategies.contain(*strategy))
         {
             Some(strategy) if !strategies.contain(Strategy::Rounds) => {
-                Err(format!("`{}` only acts in rounds; add `rounds`", strategy.as_str()))
+                Err(format!("`{}` needs the strategy `rounds`; add it", strategy.as_str()))
             }
             _ => Ok(strategies),
         }

@@ -135,7 +135,7 @@ impl AwkwardWorkload {
             "txn-list-append" => Layout::ListTransactions,
             _ => {
                 return Err(format!(
-                    "--awkward-values: {name} sends no arbitrary keys or values; leave the flag out"
+                    "--awkward-values: {name} sends no arbitrary keys or values; remove the flag"
                 ));
             }
         };

@@ -25,7 +25,7 @@ static READ_OK: Schema = Schema::with("read_ok", "messages", Type::List(&Type::A
 #[derive(Args, Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Flags {
-    /// Neighbours for broadcast.
+    /// Neighbour topology for the broadcast workload.
     #[arg(long, value_name = "T", default_value = "grid", value_parser = topology(),
         help_heading = "Load")]
     pub topology: Topology,

@@ -39,7 +39,7 @@ impl Definition {
     /// The workload of that name that is compiled in. Fails, in words, if there is none.
     pub fn named(name: &str) -> Result<Definition, String> {
         let known = NAMES.into_iter().find(|known| *known == name);
-        let unknown = || format!("unknown workload {}; there are {}", quote(name), NAMES.join(", "));
+        let unknown = || format!("unknown workload {}; expected one of: {}", quote(name), NAMES.join(", "));
         known.map(Definition::BuiltIn).ok_or_else(unknown)
     }
 
@@ -64,9 +64,7 @@ impl Definition {
         options.check()?;
         let name = match self {
             Definition::Component(_) if !options.flags.awkward_values.is_empty() => {
-                return Err(
-                    "--awkward-values works only with built-in workloads; leave the flag out".to_owned()
-                );
+                return Err("--awkward-values works only with built-in workloads; remove the flag".to_owned());
             }
             Definition::Component(component) => return Ok(Box::new(component.begin(options)?)),
             Definition::BuiltIn(name) => *name,
@@ -74,7 +72,7 @@ impl Definition {
         if let Some((option, _)) = options.flags.options.first() {
             let option = quote(option);
             return Err(format!(
-                "--option {option}: {name} is compiled in and has flags, which --help shows"
+                "--option {option}: {name} is a built-in workload and takes flags instead; see --help"
             ));
         }
         let workload: Box<dyn Workload> = match name {

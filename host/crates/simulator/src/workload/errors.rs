@@ -193,21 +193,26 @@ impl Failures {
     }
 
     fn finding(&self, f: &str, deaths: &[String], history: &History) -> Finding {
-        let mut told: Vec<String> =
-            self.errors.iter().take(MAX_TOLD).map(|answer| answer.told(deaths)).collect();
-        let counted: usize = self.errors.iter().take(MAX_TOLD).map(|answer| answer.count).sum();
-        if self.error_count > counted {
-            told.push(format!("other errors ({})", times(self.error_count - counted)));
+        // Errors that a correct node returns too are listed only if there are no others.
+        let is_unexpected =
+            |answer: &&Answer| !answer.code.is_some_and(|code| is_expected(f, ErrorCode(code)));
+        let omitted = if self.all() > self.expected_count { self.expected_count } else { 0 };
+        let answers =
+            self.errors.iter().filter(|answer| omitted == 0 || is_unexpected(answer)).take(MAX_TOLD);
+        let mut told: Vec<String> = answers.clone().map(|answer| answer.told(deaths)).collect();
+        let others = self.error_count - omitted - answers.clone().map(|answer| answer.count).sum::<usize>();
+        if others > 0 {
+            told.push(format!("other errors ({})", times(others)));
         }
         if self.no_answer_count > 0 {
-            told.push(format!("no answer ({})", times(self.no_answer_count)));
+            told.push(format!("timed out ({})", times(self.no_answer_count)));
         }
-        let text = format!("`{f}`: {} of {} did not succeed: {}", self.all(), self.count, told.join(", "));
-        let kind = if self.error_count > 0 { Anomaly::ErrorReply } else { Anomaly::NetTimeout };
-        let answers = self.errors.iter().take(MAX_TOLD);
+        let how = if omitted > 0 { "had unexpected errors" } else { "did not succeed" };
+        let text = format!("`{f}`: {} of {} {how}: {}", self.all() - omitted, self.count, told.join(", "));
+        let kind = if self.error_count > omitted { Anomaly::ErrorReply } else { Anomaly::NetTimeout };
         let mut examples: Vec<(usize, String)> =
             answers.map(|answer| (answer.example, answer.name.clone())).collect();
-        examples.extend(self.unanswered_example.map(|op| (op, "no answer".to_owned())));
+        examples.extend(self.unanswered_example.map(|op| (op, "timed out".to_owned())));
         let finding = match examples.first().and_then(|(op, _)| history.op(*op)) {
             Some(op) => Finding::at(kind, &op, text),
             None => Finding::overall(kind, text),
@@ -222,12 +227,12 @@ impl Answer {
         let text = match &self.text {
             None => String::new(),
             Some(text) if deaths.contains(text) => ": its node died".to_owned(),
-            Some(text) if self.varies => format!(": \"{text}\" and the like"),
+            Some(text) if self.varies => format!(": \"{text}\" and similar"),
             Some(text) => format!(": \"{text}\""),
         };
         let nodes: Vec<&str> = self.nodes.iter().take(MAX_TOLD).map(String::as_str).collect();
         let more = if self.nodes.len() > MAX_TOLD { " and others" } else { "" };
-        let by = if nodes.is_empty() { String::new() } else { format!(", by {}{more}", nodes.join(", ")) };
+        let by = if nodes.is_empty() { String::new() } else { format!(", from {}{more}", nodes.join(", ")) };
         format!("{}{code}{text} ({}{by})", self.name, times(self.count))
     }
 }
@@ -354,8 +359,8 @@ mod tests {
             )
             .collect();
         let ends: Vec<_> = ends.iter().map(|error| ("fail", error.as_str())).collect();
-        let expected = "`add`: 14 of 14 did not succeed: abort (14): \"term 0 is over\" and the like (9 times), abort (14): \"reason a\" (once), \
-            abort (14): \"reason b\" (once), other errors (3 times)";
+        let expected = "`add`: 14 of 14 did not succeed: abort (14): \"term 0 is over\" and similar (9 times), abort \
+         (14): \"reason a\" (once), abort (14): \"reason b\" (once), other errors (3 times)";
         assert_eq!(told(&ends, Valid::False), [expected]);
     }
 

@@ -305,11 +305,11 @@ impl Workload for Kafka {
 
 fn uncommitted(first: &Op, count: usize) -> Finding {
     let polls =
-        if count == 1 { "1 poll does not count".to_owned() } else { format!("{count} polls do not count") };
+        if count == 1 { "1 poll was ignored".to_owned() } else { format!("{count} polls were ignored") };
     let reason = first.error.as_deref().map(|error| error.told().to_string()).unwrap_or_default();
     let text = format!(
-        "{polls}, although messages came back: the `commit_offsets` that followed did not succeed ({reason}); first that of \
-         process {} at {}",
+        "{polls} despite returning messages, because the following `commit_offsets` did not succeed \
+         ({reason}); the first was by process {} at {}",
         first.process,
         seconds(first.time_ns)
     );

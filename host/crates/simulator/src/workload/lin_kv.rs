@@ -21,8 +21,9 @@ const PROCESSES_PER_KEY: usize = 20;
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Flags {
-    /// How many different values clients write (lin-kv). With more of them a wrong read is easier to see, and a cas seldom
-    /// succeeds.
+    /// Number of distinct values that lin-kv clients write.
+    ///
+    /// More values make a wrong read easier to detect, but fewer compare-and-sets succeed.
     #[arg(long, value_name = "N", default_value_t = 5, help_heading = "Load",
         value_parser = clap::value_parser!(i64).range(1..))]
     pub values: i64,
@@ -62,8 +63,8 @@ impl LinKv {
         let group_size = 2 * nodes;
         if !concurrency.is_multiple_of(group_size) {
             return Err(format!(
-                "lin-kv needs two workers a node for each key: --concurrency must be a positive multiple of {group_size} \
-                 for {nodes} nodes, such as 2n, and not {concurrency}"
+                "lin-kv needs two workers per node for each key: with {nodes} nodes, --concurrency \
+                 must be a positive multiple of {group_size}, such as 2n, not {concurrency}"
             ));
         }
         let keys = (concurrency / group_size) as i64;

@@ -155,7 +155,7 @@ impl dyn Workload + '_ {
         let Some((kind, argument)) = argument else {
             let begun = self.operations().iter().filter(|kind| kind.argument.is_some());
             let names: Vec<_> = begun.map(|kind| &*kind.name).collect();
-            return Err(format!("there is no operation {}; there are {}", quote(f), names.join(", ")));
+            return Err(format!("unknown operation {}; expected one of: {}", quote(f), names.join(", ")));
         };
         if let Some(fault) = argument.fault_of("value", &value) {
             return Err(format!("{f}: {fault}"));
@@ -208,13 +208,13 @@ mod tests {
     #[test]
     fn options_that_leave_nothing_to_do_are_refused() {
         let error = |options: Options| named("kafka", &options).err().unwrap();
-        assert_eq!(error(Options { nodes: Vec::new(), ..options() }), "--nodes: there must be at least 1");
-        assert_eq!(error(Options { concurrency: 0, ..options() }), "--concurrency: there must be at least 1");
+        assert_eq!(error(Options { nodes: Vec::new(), ..options() }), "--nodes must be at least 1");
+        assert_eq!(error(Options { concurrency: 0, ..options() }), "--concurrency must be at least 1");
         let mut no_keys = options();
         no_keys.flags.txn.key_count = 0;
-        assert_eq!(error(no_keys), "--key-count: there must be at least 1");
+        assert_eq!(error(no_keys), "--key-count must be at least 1");
         let mut no_writes = options();
         no_writes.flags.txn.max_writes_per_key = 0;
-        assert_eq!(error(no_writes), "--max-writes-per-key: there must be at least 1");
+        assert_eq!(error(no_writes), "--max-writes-per-key must be at least 1");
     }
 }

@@ -34,15 +34,19 @@ pub struct Flags {
     #[command(flatten)]
     #[serde(flatten)]
     pub txn: txn::Flags,
-    /// Where a kafka client starts polling a key that is new to it.
+    /// Offset at which a kafka client starts polling a new key.
     #[arg(long, value_name = "WHERE", default_value = "zero", help_heading = "Load")]
     pub kafka_start: KafkaStart,
-    /// Send keys and values that serialization code often changes, and check that they come back unchanged. Without KINDS, all
+    /// Send keys and values that serializers often corrupt.
+    ///
+    /// The checker verifies that they come back unchanged. KINDS is a comma-separated list; without it, all
     /// kinds are used.
     #[arg(long, value_name = "KINDS", value_delimiter = ',', num_args = 0..=1, help_heading = "Load",
         default_missing_value = "floats,big-integers,unicode,large,nested")]
     pub awkward_values: Vec<ValueKind>,
-    /// An option of a workload that is a component. May be repeated; `host inspect` shows which there are.
+    /// Set an option of a workload component.
+    ///
+    /// `host inspect` lists the options of a workload. Can be repeated.
     #[arg(long = "option", value_name = "NAME=VALUE", value_parser = option, help_heading = "Load")]
     #[serde(rename = "option")]
     pub options: Vec<(String, String)>,
@@ -114,8 +118,8 @@ impl Options {
             ("max-writes-per-key", usize::from(self.flags.txn.max_writes_per_key > 0)),
         ];
         match counts.iter().find(|(_, count)| !(1..=MOST).contains(count)) {
-            Some((option, 0)) => Err(format!("--{option}: there must be at least 1")),
-            Some((option, _)) => Err(format!("--{option}: there can be at most {MOST}")),
+            Some((option, 0)) => Err(format!("--{option} must be at least 1")),
+            Some((option, _)) => Err(format!("--{option} must be at most {MOST}")),
             None => Ok(()),
         }
     }

@@ -93,7 +93,7 @@ impl FromStr for Topology {
             Some((_, topology)) => Ok(*topology),
             None => {
                 let names: Vec<&str> = Topology::NAMES.iter().map(|(name, _)| *name).collect();
-                Err(format!("unknown topology {text}; there are {}", names.join(", ")))
+                Err(format!("unknown topology {text}; expected one of: {}", names.join(", ")))
             }
         }
     }

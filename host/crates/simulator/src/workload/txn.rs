@@ -16,19 +16,23 @@ pub(super) const CLIENTS: Clients = Clients { reusable: true, timeout_ms: RPC_TI
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Flags {
-    /// Keys active at the same time (kafka, transactions).
+    /// Number of keys in use at a time (kafka, transactions).
     #[arg(long, value_name = "N", default_value_t = 10, help_heading = "Load")]
     pub key_count: usize,
 
-    /// Most micro-operations in a transaction.
+    /// Maximum number of micro-operations in a transaction.
     #[arg(long, value_name = "N", default_value_t = 4, help_heading = "Load")]
     pub max_txn_length: usize,
 
-    /// Most writes to a key before it is retired (kafka, transactions).
+    /// Maximum number of writes to a key (kafka, transactions).
+    ///
+    /// A new key then replaces it.
     #[arg(long, value_name = "N", default_value_t = 16, help_heading = "Load")]
     pub max_writes_per_key: u64,
 
-    /// The consistency models that transactions must satisfy, comma separated.
+    /// Consistency models that transactions must satisfy.
+    ///
+    /// Takes a comma-separated list.
     #[arg(long, value_name = "M,M", default_value = "strict-serializable", help_heading = "Verdict")]
     pub consistency_models: String,
 }

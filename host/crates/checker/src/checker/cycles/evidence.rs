@@ -13,6 +13,9 @@ use super::search::{CutShort, FoundCycle, Naming};
 use crate::checker::Anomaly;
 use crate::history::{History, Op, Value};
 
+/// How many transactions of a cycle a finding names.
+const MAX_NAMED: usize = 12;
+
 /// One instance of an anomaly.
 #[derive(Clone, Debug)]
 pub enum Evidence {
@@ -41,8 +44,9 @@ pub struct Cycle {
     pub steps: Vec<Step>,
     /// The proof in words, in several lines.
     pub explanation: String,
+    /// Why each transaction precedes the next, one sentence each.
     #[serde(skip)]
-    sentence: String,
+    reasons: Vec<String>,
 }
 
 /// Why one transaction of a cycle precedes the next.
@@ -114,8 +118,8 @@ pub(in crate::checker) fn explain_cycle(found: FoundCycle, explainer: &impl Expl
         (None, (from, to, dependency)) => time_reason(history, (from, to), dependency, a, b),
     };
     let explanation = proof(&found.ops, history, &reason);
-    let sentence = sentence(&found.ops, history, &reason);
-    Cycle { anomaly: found.anomaly, ops: found.ops, steps, explanation, sentence }
+    let reasons = reasons(found.ops.len(), &reason);
+    Cycle { anomaly: found.anomaly, ops: found.ops, steps, explanation, reasons }
 }
 
 fn time_reason(history: &History, (from, to): (usize, usize), by: Dependency, a: &str, b: &str) -> String {
@@ -149,14 +153,22 @@ fn proof(ops: &[usize], history: &History, reason: &impl Fn(usize, &str, &str) -
     text
 }
 
-fn sentence(ops: &[usize], history: &History, reason: &impl Fn(usize, &str, &str) -> String) -> String {
-    let introduced: Vec<_> = ops.iter().map(|op| named(history, *op)).collect();
-    let reasons = (0..ops.len()).map(|place| {
-        let (a, b) = (ops[place], ops[(place + 1) % ops.len()]);
-        reason(place, &format!("operation {a}"), &format!("operation {b}"))
-    });
-    let reasons: Vec<_> = reasons.collect();
-    format!("no order fits {}: {}", introduced.join(", "), reasons.join("; "))
+fn reasons(length: usize, reason: &impl Fn(usize, &str, &str) -> String) -> Vec<String> {
+    let precedes = |place: usize| {
+        let (a, b) = (format!("T{}", place + 1), format!("T{}", (place + 1) % length + 1));
+        format!("{a} must precede {b}, because {}", reason(place, &a, &b))
+    };
+    (0..length).map(precedes).collect()
+}
+
+impl Cycle {
+    /// Names the transactions of the cycle.
+    fn summary(&self) -> String {
+        let named = (1..).zip(&self.ops).take(MAX_NAMED).map(|(nth, op)| format!("T{nth} (operation {op})"));
+        let more = self.ops.len().checked_sub(MAX_NAMED).filter(|more| *more > 0);
+        let named: Vec<String> = named.chain(more.map(|more| format!("{more} more"))).collect();
+        format!("dependency cycle of {}", named.join(" → "))
+    }
 }
 
 fn in_full(op: &Op) -> String {
@@ -233,11 +245,11 @@ impl Evidence {
     /// What was found, in one sentence without a full stop.
     pub fn sentence(&self) -> String {
         match self {
-            Evidence::Cycle(cycle) => cycle.sentence.clone(),
+            Evidence::Cycle(cycle) => format!("{}: {}", cycle.summary(), cycle.reasons.join("; ")),
             Evidence::Case(case) => case.text.clone(),
             Evidence::CycleExists(existing) => existence_sentence(existing),
             Evidence::CutShort(search) => format!(
-                "the search for {} among {} transactions was given up after a fixed number of steps",
+                "the search for {} among {} transactions reached its step limit",
                 search.sought, search.scc_size
             ),
             Evidence::EmptyGraph => {
@@ -255,12 +267,19 @@ impl Evidence {
             Evidence::Case(case) => case.op,
             Evidence::CutShort(_) | Evidence::EmptyGraph => None,
         };
-        let text = format!("{anomaly}: {}", self.sentence());
+        let (text, details) = match self {
+            Evidence::Cycle(cycle) => {
+                (cycle.summary(), cycle.reasons.iter().take(MAX_NAMED).cloned().collect())
+            }
+            _ => (self.sentence(), Vec::new()),
+        };
+        let text = format!("{anomaly}: {text}");
         let finding = match op.and_then(|op| history.ops().get(op)) {
             Some(op) => Finding::at(anomaly, op, text),
             None => Finding::overall(anomaly, text),
         };
-        finding.involving(self.parts())
+
+        Finding { details, ..finding.involving(self.parts()) }
     }
 
     /// The operations that have a part in it, with the names the explanation gives them.
@@ -287,13 +306,13 @@ impl Case {
         };
         for (name, field) in &self.fields {
             match field {
-                Field::Op(op) if *name == "op" => add(*op, "here".to_owned()),
+                Field::Op(op) if *name == "op" => add(*op, "anomaly".to_owned()),
                 Field::Op(op) => add(*op, (*name).to_owned()),
                 Field::Ops(ops) => (1..).zip(ops).for_each(|(place, op)| add(*op, format!("T{place}"))),
                 Field::Value(_) => {}
             }
         }
-        self.op.into_iter().for_each(|op| add(op, "here".to_owned()));
+        self.op.into_iter().for_each(|op| add(op, "anomaly".to_owned()));
         parts
     }
 }

@@ -217,7 +217,7 @@ impl fmt::Display for UnknownAnomaly {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut known: Vec<_> = Anomaly::of_transactions().map(Anomaly::name).chain(["G1"]).collect();
         known.sort_unstable();
-        write!(f, "unknown anomaly {:?}; known are {}", self.0, known.join(", "))
+        write!(f, "unknown anomaly {:?}; expected one of: {}", self.0, known.join(", "))
     }
 }
 

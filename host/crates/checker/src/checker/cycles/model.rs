@@ -149,7 +149,7 @@ impl fmt::Display for UnknownModel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut known: Vec<_> = Model::ALL.iter().flat_map(|model| model.names()).collect();
         known.sort_unstable();
-        write!(f, "unknown consistency model {:?}; known are {}", self.0, known.join(", "))
+        write!(f, "unknown consistency model {:?}; expected one of: {}", self.0, known.join(", "))
     }
 }
 
@@ -348,7 +348,7 @@ mod tests {
     fn an_unknown_name_is_answered_with_the_known_ones() {
         let error = "serialisable".parse::<Model>().unwrap_err().to_string();
         assert!(
-            error.starts_with("unknown consistency model \"serialisable\"; known are 1SR, PL-1,"),
+            error.starts_with("unknown consistency model \"serialisable\"; expected one of: 1SR, PL-1,"),
             "{error}"
         );
         assert!(error.ends_with("view-serializable, writes-follow-reads"), "{error}");

@@ -155,7 +155,7 @@ pub(super) fn unwritten_reads(records: &Records) -> Cases {
         cases.add(|| {
             let (key, value) = described(records, message);
             let text = format!(
-                "{} polled message {} of key {}, which nobody tried to send",
+                "{} polled message {} of key {}, which no client sent",
                 reader.name(records),
                 value.told(),
                 key.told()
@@ -176,7 +176,7 @@ pub(super) fn unfinished_sends(records: &Records) -> impl Iterator<Item = Findin
     unsent(records).filter(|(message, _)| records.is_attempted[*message]).map(|(message, reader)| {
         let (key, value) = described(records, message);
         let text = format!(
-            "{} polled message {} of key {}, whose send never ended; Maelstrom's checker fails on that",
+            "{} polled message {} of key {}, whose send never completed; Maelstrom's checker cannot handle that",
             reader.name(records),
             value.told(),
             key.told()
@@ -199,8 +199,8 @@ pub(super) fn keys_polled_in_vain(records: &Records, logs: &Logs) -> impl Iterat
     let in_vain = polled.into_iter().filter(move |key| bounds[*key].is_none());
     in_vain.map(|key| {
         let text = format!(
-            "polls listed key {} but never returned a message of it; Maelstrom's checker fails on that, so leave out \
-             keys that have no messages",
+            "polls listed key {} but never returned a message for it; Maelstrom's checker cannot \
+             handle that, so omit keys that have no messages",
             records.keys[key].told()
         );
         Finding::overall(Anomaly::EmptyKey, text)

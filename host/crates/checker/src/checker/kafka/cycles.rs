@@ -125,7 +125,7 @@ impl<'a> Dependencies<'a> {
             ("steps", Field::Value(Value::List(steps))),
             ("type", Field::Value(Value::from(cycle.anomaly.name()))),
         ];
-        let text = format!("no order fits: {}", reasons.join("; "));
+        let text = format!("dependency cycle: {}", reasons.join("; "));
         Case { op: cycle.ops.iter().min().copied(), fields, text }
     }
 
@@ -139,7 +139,7 @@ impl<'a> Dependencies<'a> {
 
     fn reason(&self, from: &Record, to: &Record, step: Option<&Step>) -> String {
         let (from, to) = (from.name(self.records), to.name(self.records));
-        let Some(step) = step else { return format!("{from} had ended before {to} began") };
+        let Some(step) = step else { return format!("{from} completed before {to} began") };
         let sent = format!(
             "{from} sent message {} of key {}",
             self.records.value(step.message).told(),

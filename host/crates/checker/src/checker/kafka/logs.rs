@@ -141,7 +141,7 @@ impl Logs {
             self.by_offset.iter().enumerate().filter_map(|(key, log)| Some((key, *log.keys().next()?)));
         lowest.filter(|(_, offset)| *offset < 0).map(|(key, offset)| {
             let key = records.keys[key].told();
-            let text = format!("key {key} has a message at offset {offset}, but offsets count from 0");
+            let text = format!("key {key} has a message at offset {offset}, but offsets start at 0");
             Finding::overall(Anomaly::NegativeOffset, text)
         })
     }
@@ -199,7 +199,7 @@ fn witness(records: &Records, message: MessageId, offset: i64) -> Option<String>
     let is_there = |placed: &Placed| placed.message() == message && placed.offset() == Some(offset);
     records.ops.iter().find_map(|record| {
         let learnt = match (record.sent().any(is_there), record.polled().any(is_there)) {
-            (true, _) => "sent it and was told",
+            (true, _) => "sent it and got offset",
             (_, true) => "polled it at",
             _ => return None,
         };

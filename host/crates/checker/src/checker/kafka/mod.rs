@@ -105,7 +105,7 @@ pub fn check(history: &History, options: &Options) -> KafkaResult {
     let unseen = contents::unseen(&records, !unjudged.is_empty()).filter(|_| records.malformed.is_empty());
     let is_bad = unseen.is_some() || errors.iter().any(|errors| errors.are_bad(options));
     if !cycles.is_complete {
-        let text = "the search for cycles was given up after a fixed number of steps";
+        let text = "the search for cycles reached its step limit";
         unjudged.push(Finding::overall(Anomaly::CycleSearchTimeout, text.to_owned()));
     }
     let valid = match (is_bad, unjudged.is_empty()) {

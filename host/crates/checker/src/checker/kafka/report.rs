@@ -126,11 +126,11 @@ impl Unseen {
         let keys: Vec<String> = keys.take(FINDINGS).collect();
         let more = match self.messages.len() - keys.len() {
             0 => String::new(),
-            more => format!("; and of {more} more keys"),
+            more => format!("; and messages of {more} more keys"),
         };
         let what = match self.is_polled {
-            true => "the last poll returned these messages, which no acknowledged send has sent",
-            false => "no poll that counts returned these messages",
+            true => "the last poll returned these messages, but no acknowledged send wrote them",
+            false => "no successful poll returned these messages",
         };
         format!("unseen: {what}: {}{more}", keys.join("; "))
     }

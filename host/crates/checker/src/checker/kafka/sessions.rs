@@ -39,7 +39,8 @@ pub(super) fn polls(history: &History, records: &Records, logs: &Logs) -> Steps 
                     let (polled, before_polled) = (record.name(records), before.name(records));
                     let (key, from, to) = (step.key().told(), step.from().told(), step.to().told());
                     let text = format!(
-                        "{polled} polled key {key} from message {to} on, though {before_polled} had already reached {from}"
+                        "{polled} polled key {key} starting at message {to}, though {before_polled} \
+                         had already reached {from}"
                     );
                     step.nonmonotonic_between(before, record, text)
                 }),
@@ -68,8 +69,8 @@ pub(super) fn nonmonotonic_sends(history: &History, records: &Records, logs: &Lo
                 let (sent, before_sent) = (record.name(records), before.name(records));
                 let (key, from, to) = (step.key().told(), step.from().told(), step.to().told());
                 let text = format!(
-                    "{sent} sent message {to} to key {key}, but in the log it does not come after {from}, which \
-                     {before_sent} had sent before"
+                    "{sent} sent message {to} to key {key}, but the log does not have it after \
+                     {from}, which {before_sent} sent earlier"
                 );
                 step.nonmonotonic_between(before, record, text)
             });
@@ -193,7 +194,7 @@ impl<'a> Step<'a> {
             some => format!(", skipping {some}"),
         };
         let text = format!(
-            "{} polled key {} from message {} on{skipped}, though {} had left off at {}",
+            "{} polled key {} starting at message {}{skipped}, though {} had stopped at {}",
             record.name(self.records),
             self.key().told(),
             self.to().told(),
@@ -219,7 +220,7 @@ impl<'a> Step<'a> {
                 fields.push(self.skipped_field());
                 match listed(self.others_skipped()) {
                     none if none.is_empty() => {
-                        format!("after {}, from farther on in the log", self.from().told())
+                        format!("after {}, from later in the log", self.from().told())
                     }
                     skipped => format!("right after {}, skipping {skipped}", self.from().told()),
                 }

@@ -66,7 +66,7 @@ fn a_message_left_out_of_all_polls_is_lost() {
         [
             "lost-write: no poll returned message 1 of key \"0\", which operation 3 (process 1, 0.003 s) sent, \
              though operation 7 (process 0, 0.007 s) returned a later one",
-            "unseen: no poll that counts returned these messages: 1 of key \"0\"",
+            "unseen: no successful poll returned these messages: 1 of key \"0\"",
         ]
     );
 }
@@ -151,8 +151,8 @@ fn a_poll_that_goes_back_is_not_monotonic() {
     assert_eq!(result.error_types(), ["nonmonotonic-poll"]);
     assert_eq!(
         explanations(&result),
-        ["nonmonotonic-poll: operation 11 (process 0, 0.011 s) polled key \"0\" from message 2 on, \
-          though operation 9 (process 0, 0.009 s) had already reached 3"]
+        ["nonmonotonic-poll: operation 11 (process 0, 0.011 s) polled key \"0\" starting at message 2, \
+         though operation 9 (process 0, 0.009 s) had already reached 3"]
     );
 }
 
@@ -236,7 +236,7 @@ fn one_message_must_not_be_at_two_offsets() {
         told.starts_with("duplicate: message 1 of key \"0\" is at 2 offsets: 0, 3; operation "),
         "{told}"
     );
-    assert!(told.contains(" sent it and was told 0, ") && told.ends_with(" polled it at 3"), "{told}");
+    assert!(told.contains(" sent it and got offset 0, ") && told.ends_with(" polled it at 3"), "{told}");
 }
 
 #[test]
@@ -308,7 +308,7 @@ fn a_poll_must_not_return_what_is_sent_after_it() {
         "operation 3 (process 1, 0.003 s) sent message 1 of key \"0\", which operation 1 (process 0, 0.001 s) polled"
     ));
     assert!(explanations(&before)[0].contains(
-        "operation 1 (process 0, 0.001 s) had ended before operation 3 (process 1, 0.003 s) began"
+        "operation 1 (process 0, 0.001 s) completed before operation 3 (process 1, 0.003 s) began"
     ));
     let during = judged(&[
         r#"1 invoke send [["send","0",1]]"#,

@@ -38,13 +38,14 @@ pub(super) fn of(history: &History, parts: Parts) -> Option<Finding> {
     let (read, write, key) = first?;
     let what = if key.is_null() { "the register".to_owned() } else { format!("key {}", key.told()) };
     let text = format!(
-        "{what}: a read by {}{} found nothing, although a {} had been acknowledged{}; Maelstrom does not judge that",
+        "{what}: a read by {}{} found no value, although a {} had been acknowledged{}; Maelstrom does \
+         not check this",
         history.speaker(read.process),
         at_time(history, read.time_ns),
         write.f,
         at_time(history, write.time_ns),
     );
-    let parts = [(write.index, "acknowledged"), (read.index, "found nothing")];
+    let parts = [(write.index, "acknowledged"), (read.index, "found no value")];
     let finding = Finding::at(Anomaly::NotLinearizable, read, text).involving(parts);
     Some(Finding { others, ..finding }.strictly())
 }

@@ -8,11 +8,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::calls::{Call, CallId, Calls, Effect, INITIAL, Object, ValueId, key_and_rest, whole};
+use super::conflict::{FAILING, Roles};
 use super::prefixes::{Prefixes, UNOBSERVED};
+use super::report::{NO_ORDER, failing_operation};
 use super::search::{self, Outcome};
 use super::{Budget, Failure, LinearResult, Verdict};
 use crate::checker::Anomaly;
-use crate::checker::verdict::{Unjudgeable, at_time};
+use crate::checker::verdict::Unjudgeable;
 use crate::history::{History, Kind, Op, Value};
 
 /// Checks a history of `get [k, v]`, `put [k, v]` and `append [k, v]`, or of one key with plain values. Failed
@@ -22,11 +24,13 @@ pub fn check(history: &History, budget: &Budget) -> LinearResult {
         Ok(keys) => keys,
         Err(error) => return LinearResult::unjudged(&error, history),
     };
+    let mut conflicts = HashMap::new();
     let results = keys.into_iter().map(|(key, accesses)| {
-        let verdict = check_key(history, key, &accesses, budget);
+        let (verdict, conflict) = check_key(history, key, &accesses, budget);
+        conflicts.extend(conflict);
         (key.clone(), verdict)
     });
-    LinearResult::of(results.collect(), None, history)
+    LinearResult::of(results.collect(), None, history).with_conflicts(conflicts)
 }
 
 /// An operation on one key that took effect, or may have.
@@ -52,7 +56,7 @@ impl Access<'_> {
             Value::Str(text) => Ok(text.clone()),
             Value::Null if !self.is("append") => Ok("".into()),
             other => {
-                let reason = format!("a key with appends holds strings, not {}", other.told());
+                let reason = format!("a key with appends must hold strings, not {}", other.told());
                 Err(Unjudgeable::malformed(self.completion.unwrap_or(self.invocation), reason))
             }
         }
@@ -85,25 +89,36 @@ fn by_key(history: &History) -> Result<Vec<(&Value, Vec<Access<'_>>)>, Unjudgeab
     Ok(keys)
 }
 
-fn check_key(history: &History, key: &Value, accesses: &[Access<'_>], budget: &Budget) -> Verdict {
+/// The verdict on a key and, if it is known, the failing operation with those that conflict with it.
+fn check_key(
+    history: &History,
+    key: &Value,
+    accesses: &[Access<'_>],
+    budget: &Budget,
+) -> (Verdict, Option<(usize, Roles)>) {
     if let Some(other) = accesses.iter().find(|access| !["get", "put", "append"].iter().any(|f| access.is(f)))
     {
         let reason = format!("a key-value store has no operation {}", other.invocation.f);
-        return Verdict::malformed(&Unjudgeable::malformed(other.invocation, reason));
+        return (Verdict::malformed(&Unjudgeable::malformed(other.invocation, reason)), None);
     }
     if !accesses.iter().any(|access| access.is("append")) {
-        return super::judge(history, key, &register_calls(accesses), budget);
+        let calls = register_calls(accesses);
+        let verdict = super::judge(history, key, &calls, budget);
+        let conflict = super::explain(history, key, &calls, &verdict);
+        return (verdict, conflict);
     }
     let calls = match string_calls(accesses) {
         Ok(calls) => calls,
-        Err(error) => return Verdict::malformed(&error),
+        Err(error) => return (Verdict::malformed(&error), None),
     };
     match search::search(&calls, None, budget).0 {
-        Outcome::Linearizable => Verdict::Linearizable,
+        Outcome::Linearizable => (Verdict::Linearizable, None),
         Outcome::Stuck(stuck) => {
-            Verdict::Violated(Box::new(failure(history, key, accesses, &calls, stuck.call)))
+            let (failure, roles) = failure(history, accesses, &calls, stuck.call);
+            let conflict = (failure.op.index, roles);
+            (Verdict::Violated(Box::new(failure)), Some(conflict))
         }
-        Outcome::GaveUp { call, reason } => Verdict::gave_up(&calls.calls[call], reason),
+        Outcome::GaveUp { call, reason } => (Verdict::gave_up(&calls.calls[call], reason), None),
     }
 }
 
@@ -141,35 +156,25 @@ fn string_calls(accesses: &[Access<'_>]) -> Result<Calls, Unjudgeable> {
 }
 
 /// Only a `get` can be stuck: puts and appends are legal in every state.
-fn failure(history: &History, key: &Value, accesses: &[Access<'_>], calls: &Calls, stuck: CallId) -> Failure {
+fn failure(history: &History, accesses: &[Access<'_>], calls: &Calls, stuck: CallId) -> (Failure, Roles) {
     let invoked = calls.calls[stuck].invoked;
     let get = &accesses[accesses.partition_point(|access| access.invocation.index < invoked)];
     let op = get.completion.unwrap_or(get.invocation);
-    let cause = match missed_append(accesses, get) {
-        Some((append, index)) => format!(
-            "it lacks {}, although that append (operation {index}) was acknowledged before the get began, and no put \
-             can have replaced it",
-            append.told()
-        ),
-        None => "no order of the puts and appends explains both this and the earlier gets".to_owned(),
+    let missed = missed_append(accesses, get);
+    let cause = match missed {
+        Some((append, index)) => {
+            format!(
+                " lacks {}, although that append (operation {index}) was acknowledged before the get began",
+                append.told()
+            )
+        }
+        None => NO_ORDER.to_owned(),
     };
-    let object = if key.is_null() { String::new() } else { format!(" on key {}", key.told()) };
-    let explanation = format!(
-        "get by process {} (operation {}){object} returned {}{}: {cause}.",
-        op.process,
-        op.index,
-        get.value.told(),
-        at_time(history, op.time_ns)
-    );
-    Failure {
-        op: op.clone(),
-        previous_ok: calls.ok_before(op.index).map(|index| history.ops()[index].clone()),
-        last_op: None,
-        configs: Vec::new(),
-        final_paths: Vec::new(),
-        explanation,
-        kind: Anomaly::NotLinearizable,
-    }
+    let previous_ok = calls.ok_before(op.index).map(|index| &history.ops()[index]);
+    let failure =
+        Failure::at(op, previous_ok, Anomaly::NotLinearizable, failing_operation(history, op) + &cause);
+    let missed = missed.map(|(_, index)| (index, "acknowledged, and no put can have replaced it"));
+    (failure, missed.into_iter().chain([(op.index, FAILING)]).collect())
 }
 
 /// An append that a `get` must show and does not: its value, and the index of its completion.

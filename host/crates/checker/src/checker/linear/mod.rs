@@ -6,6 +6,7 @@
 //! says what was found in Maelstrom's terms. `kv` adds appends. `object` judges whatever has a model.
 
 mod calls;
+mod conflict;
 mod detour;
 mod distinct;
 mod forgotten;
@@ -19,6 +20,7 @@ mod set;
 #[cfg(test)]
 mod tests;
 
+use std::collections::HashMap;
 use std::time::Instant;
 
 use super::verdict::{Explain, Finding, Unjudgeable};
@@ -26,6 +28,7 @@ use super::{Anomaly, Valid};
 use crate::history::{History, Value};
 pub use calls::Object;
 use calls::{Call, Calls};
+use conflict::Roles;
 pub use report::{Configuration, Failure, Model, Transition};
 use search::Outcome;
 
@@ -97,7 +100,7 @@ impl Verdict {
 
     fn gave_up(call: &Call, reason: &str) -> Verdict {
         let op = call.returned.unwrap_or(call.invoked);
-        let reason = format!("the search gave up at operation {op}: {reason}");
+        let reason = format!("the search stopped at operation {op}: {reason}");
         Verdict::Undecided { kind: Anomaly::Undecided, op, reason }
     }
 
@@ -136,6 +139,16 @@ impl LinearResult {
         let (results, violations) = (Vec::new(), Vec::new());
         let (error, unjudged) = (Some(error.to_string()), vec![error.finding(history)]);
         LinearResult { valid: Valid::Unknown, results, error, violations, unjudged, warnings: Vec::new() }
+    }
+
+    /// Replaces the operations of each violation by those that conflict, given by the index of the failing operation.
+    fn with_conflicts(mut self, mut conflicts: HashMap<usize, Roles>) -> LinearResult {
+        let explain = |finding: Finding| match finding.op_index.and_then(|op| conflicts.remove(&op)) {
+            Some(roles) => finding.involving(roles),
+            None => finding,
+        };
+        self.violations = self.violations.into_iter().map(explain).collect();
+        self
     }
 
     /// The keys that are not linearizable.
@@ -182,11 +195,28 @@ pub fn check_one(history: &History, object: &Object, budget: &Budget) -> LinearR
 
 fn check_keys(history: &History, keys: Vec<(Value, Calls)>, budget: &Budget) -> LinearResult {
     let error = keys.iter().find_map(|(_, calls)| calls.malformed.as_ref()).map(Unjudgeable::to_string);
+    let mut conflicts = HashMap::new();
     let judged = |(key, calls): (Value, Calls)| {
         let verdict = judge(history, &key, &calls, budget);
+        conflicts.extend(explain(history, &key, &calls, &verdict));
         (key, verdict)
     };
-    LinearResult::of(keys.into_iter().map(judged).collect(), error, history)
+    LinearResult::of(keys.into_iter().map(judged).collect(), error, history).with_conflicts(conflicts)
+}
+
+/// The failing operation of a register that is not linearizable, and the operations that explain it.
+fn explain(history: &History, key: &Value, calls: &Calls, verdict: &Verdict) -> Option<(usize, Roles)> {
+    let Verdict::Violated(failure) = verdict else { return None };
+    let failing = failure.op.index;
+    let roles = match failure.kind {
+        Anomaly::NotLinearizable => conflict::find(calls, failing)?,
+        _ => {
+            let call = calls.calls.iter().position(|call| call.returned == Some(failing))?;
+            let refused = report::failed_write(history, key, calls, call).map(|op| (op.index, "failed"));
+            refused.into_iter().chain([(failing, conflict::FAILING)]).collect()
+        }
+    };
+    Some((failing, roles))
 }
 
 /// How many configurations are spent on explaining why a key is not linearizable, once that is certain.

@@ -108,7 +108,7 @@ fn judge(history: &History, part: &Value, calls: &Calls, model: &mut dyn Model, 
         }
         Outcome::GaveUp { call, reason } => {
             let op = calls.calls[call].returned.unwrap_or(calls.calls[call].invoked);
-            let reason = format!("the search gave up at operation {op}: {reason}");
+            let reason = format!("the search stopped at operation {op}: {reason}");
             undecided(Anomaly::Undecided, Some(call), reason)
         }
         Outcome::Broken { call, reason } => undecided(Anomaly::WorkloadFailed, Some(call), reason),

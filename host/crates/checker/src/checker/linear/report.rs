@@ -8,10 +8,11 @@ use serde::ser::{SerializeMap, Serializer};
 use super::super::verdict::{Finding, at_time};
 use super::super::{Anomaly, Valid};
 use super::calls::{Call, CallId, Calls, Effect, INITIAL, Object, ValueId, key_and_rest, left_by, whole};
+use super::conflict::FAILING;
 use super::frontier::Config;
 use super::search::{Path, SHOWN, Stuck};
 use super::{LinearResult, Verdict};
-use crate::history::{History, Op, Value};
+use crate::history::{History, Op, Value, notation};
 
 /// Why a key is not linearizable.
 #[derive(Clone, Debug, Serialize)]
@@ -67,53 +68,11 @@ pub enum Model {
 }
 
 impl Failure {
-    pub(super) fn new(history: &History, key: &Value, calls: &Calls, stuck: &Stuck) -> Failure {
-        let story = Story { history, key, calls };
-        let op = story.op(stuck.call);
-        let previous_ok = calls.ok_before(op.index).map(|index| &history.ops()[index]);
-        let last_op = stuck.configs.iter().filter_map(|config| config.last).map(|id| story.op(id));
-        let is_impossible = calls.object != Object::Mutex && calls.impossible() == Some(stuck.call);
-        let unwritten = if is_impossible { story.unwritten(stuck.call, "") } else { None };
-        let (kind, why) = unwritten.unwrap_or((Anomaly::NotLinearizable, String::new()));
+    /// A failure of `op`, without the states that the object may have had before it.
+    pub(super) fn at(op: &Op, previous_ok: Option<&Op>, kind: Anomaly, explanation: String) -> Failure {
         Failure {
             op: op.clone(),
             previous_ok: previous_ok.cloned(),
-            last_op: last_op.max_by_key(|op| op.index).cloned(),
-            configs: stuck
-                .configs
-                .iter()
-                .take(SHOWN)
-                .map(|config| story.configuration(config, op.index))
-                .collect(),
-            final_paths: stuck.paths.iter().map(|path| story.final_path(path, stuck.call)).collect(),
-            explanation: story.explanation(stuck, previous_ok, &why),
-            kind,
-        }
-    }
-}
-
-impl Failure {
-    /// A call that no order lets return; often it returned what nobody can have put there. What the register may have held
-    /// before it is not known.
-    pub(super) fn impossible(history: &History, key: &Value, calls: &Calls, call: CallId) -> Failure {
-        let story = Story { history, key, calls };
-        let op = story.op(call);
-        let is_impossible = calls.impossible() == Some(call);
-        let unwritten = if is_impossible { story.unwritten(call, " before") } else { None };
-        let (kind, why) = unwritten.unwrap_or_else(|| {
-            (Anomaly::NotLinearizable, ", which fits into no order of the operations before it".to_owned())
-        });
-        let explanation = format!(
-            "{} by process {} (operation {}) on {} returned{}{why}.",
-            story.name(call),
-            op.process,
-            op.index,
-            story.object(),
-            at_time(history, op.time_ns),
-        );
-        Failure {
-            op: op.clone(),
-            previous_ok: calls.ok_before(op.index).map(|index| history.ops()[index].clone()),
             last_op: None,
             configs: Vec::new(),
             final_paths: Vec::new(),
@@ -122,16 +81,66 @@ impl Failure {
         }
     }
 
-    /// The failure as a finding: what can still be put in order, and what fits nowhere.
+    /// A call at which the search of a register got stuck.
+    pub(super) fn new(history: &History, key: &Value, calls: &Calls, stuck: &Stuck) -> Failure {
+        let story = Story { history, key, calls };
+        let values = story.alternatives(&story.left(stuck));
+        let failure = story.failure(stuck.call, &format!(", but {} could only be {values}", story.object()));
+        let last_op = stuck.configs.iter().filter_map(|config| config.last).map(|id| story.op(id));
+        let configs =
+            stuck.configs.iter().take(SHOWN).map(|config| story.configuration(config, failure.op.index));
+        Failure {
+            last_op: last_op.max_by_key(|op| op.index).cloned(),
+            configs: configs.collect(),
+            final_paths: stuck.paths.iter().map(|path| story.final_path(path, stuck.call)).collect(),
+            ..failure
+        }
+    }
+
+    /// A call that no order lets return, where the values that the register may have held before it are not known.
+    pub(super) fn impossible(history: &History, key: &Value, calls: &Calls, call: CallId) -> Failure {
+        Story { history, key, calls }.failure(call, NO_ORDER)
+    }
+
+    /// The failure as a finding. It names the end of the longest valid order, some concurrent operations and the failing one.
     pub(super) fn finding(&self) -> Finding {
-        let last = self.last_op.iter().map(|op| (op.index, "last in order"));
-        let previous = self.previous_ok.iter().filter(|_| !self.configs.is_empty());
-        let previous = previous.map(|op| (op.index, "everything up to here fits"));
-        let mut parts: Vec<_> = last.chain(previous).collect();
-        parts.dedup_by_key(|(index, _)| *index);
-        parts.push((self.op.index, "fits nowhere"));
+        let last = self.last_op.iter().map(|op| (op.index, "last in a valid order"));
+        let pending = self.configs.iter().take(1).flat_map(|config| &config.pending);
+        let concurrent = pending.filter(|op| op.process != self.op.process).rev().take(MAX_CONCURRENT);
+        let mut concurrent: Vec<_> = concurrent.map(|op| (op.index, "concurrent")).collect();
+        concurrent.reverse();
+        let parts = last.chain(concurrent).chain([(self.op.index, FAILING)]);
         Finding::at(self.kind, &self.op, self.explanation.clone()).involving(parts)
     }
+}
+
+/// How many concurrent operations a finding names if the conflicting ones are not known.
+const MAX_CONCURRENT: usize = 4;
+
+/// The end of an explanation that knows no more specific cause.
+pub(super) const NO_ORDER: &str = " is inconsistent with every order of the earlier operations";
+
+/// The start of an explanation: `read x → 1 (operation 7 at 0.412 s)`.
+pub(super) fn failing_operation(history: &History, op: &Op) -> String {
+    let operation = notation::operation(history.invocation_of(op.index).unwrap_or(op), Some(op));
+    format!("{operation} (operation {}{})", op.index, at_time(history, op.time_ns))
+}
+
+/// A failed operation that tried to write the value that `call` observed.
+pub(super) fn failed_write<'h>(
+    history: &'h History,
+    key: &Value,
+    calls: &Calls,
+    call: CallId,
+) -> Option<&'h Op> {
+    let Call { effect, invoked, returned, .. } = calls.calls[call];
+    let wanted = &calls.values[effect.needs()? as usize];
+    let parts = if key.is_null() { whole } else { key_and_rest };
+    calls.failed.iter().map(|index| &history.ops()[*index]).find(|op| {
+        let began = history.invocation_of(op.index).map(|began| began.index);
+        parts(op).is_ok_and(|(its, argument)| its == key && left_by(&op.f, argument) == Some(wanted))
+            && began < Some(returned.unwrap_or(invoked))
+    })
 }
 
 /// What is needed to describe calls.
@@ -148,29 +157,25 @@ impl<'a> Story<'a> {
         &self.history.ops()[call.returned.unwrap_or(call.invoked)]
     }
 
-    /// What is wrong with a call that found what nobody can have put there: that, or that somebody was told it had not
-    /// happened.
-    fn unwritten(&self, call: CallId, when: &str) -> Option<(Anomaly, String)> {
-        let wanted = self.value(self.calls.calls[call].effect.needs()?);
-        let parts = if self.key.is_null() { whole } else { key_and_rest };
-        let refused = self.calls.failed.iter().map(|index| &self.history.ops()[*index]).find(|op| {
-            let would_write = || {
-                parts(op)
-                    .is_ok_and(|(key, argument)| key == self.key && left_by(&op.f, argument) == Some(wanted))
-            };
-            let began = || self.history.invocation_of(op.index).map(|began| began.index);
-            would_write() && began() < Some(self.op(call).index)
-        });
-        let why = format!(", and no operation that may have happened{when} puts {} there", wanted.told());
-        Some(match refused {
-            None => (Anomaly::UnwrittenRead, why),
-            Some(op) => {
-                let index = op.index;
-                let refused =
-                    format!("; operation {index}, which wanted to, was answered that it had failed");
-                (Anomaly::G1a, why + &refused)
+    /// The failure of a call. `cause` ends its explanation, unless it observed a value that no operation can have written.
+    fn failure(&self, call: CallId, cause: &str) -> Failure {
+        let Story { history, key, calls } = *self;
+        let is_unwritten = calls.object != Object::Mutex && calls.impossible() == Some(call);
+        let unwritten =
+            calls.calls[call].effect.needs().filter(|_| is_unwritten).map(|id| self.value(id).told());
+        let (kind, cause) = match unwritten.map(|value| (value, failed_write(history, key, calls, call))) {
+            None => (Anomaly::NotLinearizable, cause.to_owned()),
+            Some((value, None)) => {
+                (Anomaly::UnwrittenRead, format!(", but no operation can have written {value} by then"))
             }
-        })
+            Some((value, Some(write))) => (
+                Anomaly::G1a,
+                format!(", but operation {}, which tried to write {value}, failed", write.index),
+            ),
+        };
+        let op = self.op(call);
+        let previous_ok = calls.ok_before(op.index).map(|index| &history.ops()[index]);
+        Failure::at(op, previous_ok, kind, failing_operation(history, op) + &cause)
     }
 
     fn value(&self, id: ValueId) -> &'a Value {
@@ -218,29 +223,6 @@ impl<'a> Story<'a> {
         path.iter().map(step).chain([end]).collect()
     }
 
-    fn explanation(&self, stuck: &Stuck, previous_ok: Option<&Op>, why: &str) -> String {
-        let op = self.op(stuck.call);
-        let what = self.name(stuck.call);
-        let left = self.alternatives(&self.left(stuck));
-        let mut text = format!(
-            "{what} by process {} (operation {}) returned{}: every order of the operations before \
-             it leaves {} at {left}",
-            op.process,
-            op.index,
-            at_time(self.history, op.time_ns),
-            self.object(),
-        );
-        text += why;
-        if let Some(previous) = previous_ok {
-            text += &format!(". The operations up to {} have an order", previous.index);
-        }
-        if let Some(last) = stuck.configs.first().and_then(|config| config.last) {
-            let (last, index) = (self.name(last), self.op(last).index);
-            text += &format!("; one such order ends with the {last} (operation {index})");
-        }
-        text + "."
-    }
-
     /// What the register may hold just before the call: also what those writes leave that have not ended, for each may come last.
     fn left(&self, stuck: &Stuck) -> Vec<ValueId> {
         let (needed, at) = (self.calls.calls[stuck.call].effect.needs(), self.op(stuck.call).index);
@@ -259,19 +241,7 @@ impl<'a> Story<'a> {
         match (&self.calls.object, self.key) {
             (Object::Mutex, _) => "the mutex".to_owned(),
             (Object::Register(_), Value::Null) => "the register".to_owned(),
-            (Object::Register(_), key) => format!("key {}", key.told()),
-        }
-    }
-
-    fn name(&self, id: CallId) -> String {
-        let op = self.op(id);
-        match self.calls.calls[id].effect {
-            _ if self.calls.object == Object::Mutex => op.f.to_string(),
-            Effect::Cas { from, to } => {
-                format!("compare-and-set from {} to {}", self.value(from).told(), self.value(to).told())
-            }
-            Effect::Append(_) => op.f.to_string(),
-            Effect::Read(value) | Effect::Write(value) => format!("{} of {}", op.f, self.value(value).told()),
+            (Object::Register(_), key) => notation::key(key),
         }
     }
 

@@ -232,14 +232,14 @@ impl<'c> Search<'c> {
         let before = self.spent;
         self.spent += work as u64;
         if self.spent > self.budget.configurations {
-            return Err("it would have to look at more configurations than it may");
+            return Err("it reached the limit on explored configurations");
         }
         if alive > self.budget.alive {
-            return Err("it would have to remember more configurations than it may");
+            return Err("it reached the limit on configurations in memory");
         }
         let is_time_to_look = before / 1024 != self.spent / 1024;
         if is_time_to_look && self.budget.deadline.is_some_and(|deadline| Instant::now() > deadline) {
-            return Err("it would take longer than it may");
+            return Err("it reached the time limit");
         }
         Ok(())
     }

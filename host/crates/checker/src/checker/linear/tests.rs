@@ -110,9 +110,7 @@ fn the_failure_is_explained_in_words() {
     let (_, Verdict::Violated(failure)) = &result.results[0] else { panic!("{result:?}") };
     assert_eq!(
         failure.explanation,
-        "read of 3 by process 2 (operation 4) returned at 0.004 s: every order of the operations before it leaves \
-         key 0 at 1 or 2, and no operation that may have happened puts 3 there. The operations up to 1 have an order; \
-         one such order ends with the write of 1 (operation 1)."
+        "read key 0 → 3 (operation 4 at 0.004 s), but no operation can have written 3 by then"
     );
 }
 
@@ -287,8 +285,8 @@ fn a_spent_budget_makes_the_verdict_unknown_and_says_where() {
     let result = check(&history, &budget);
     let (_, Verdict::Undecided { reason, .. }) = &result.results[0] else { panic!("{result:?}") };
     assert_eq!(result.valid, Valid::Unknown);
-    assert!(reason.starts_with("the search gave up at operation "), "{reason}");
-    assert!(reason.ends_with("more configurations than it may"), "{reason}");
+    assert!(reason.starts_with("the search stopped at operation "), "{reason}");
+    assert!(reason.ends_with("explored configurations"), "{reason}");
     assert_eq!(format!("{:?}", check(&history, &budget).results), format!("{:?}", result.results));
 }
 

@@ -106,7 +106,7 @@ fn finding(history: &History, element: &Element, reads: &LatestReads<'_>) -> Opt
         (Some(present), [with, without]) if with.is_empty() => {
             let (by, time) = (history.speaker(ops[present].process), at_time(history, ops[present].time_ns));
             format!(
-                "is missing from the last reads of {}; last seen by the one that {by} began{time}",
+                "is missing from the last reads of {}; it was last seen in a read that {by} began{time}",
                 listed(&without)
             )
         }

@@ -277,7 +277,7 @@ impl Element {
 
 fn nothing_stable(attempted: usize) -> String {
     match attempted {
-        0 => "nobody tried to add anything".to_owned(),
+        0 => "no client tried to add an element".to_owned(),
         count => format!("no read shows whether any of the {count} added elements was kept"),
     }
 }

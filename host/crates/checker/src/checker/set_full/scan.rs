@@ -248,8 +248,8 @@ impl<'h> Oddities<'h> {
 
     pub fn warnings(&self, history: &History) -> Vec<Finding> {
         let all = [
-            (&self.never_added, Anomaly::UnwrittenRead, "that nobody ever tried to add"),
-            (&self.premature, Anomaly::PrematureRead, "before anybody tried to add it"),
+            (&self.never_added, Anomaly::UnwrittenRead, "that no client ever added"),
+            (&self.premature, Anomaly::PrematureRead, "before any client tried to add it"),
             (&self.failed, Anomaly::G1a, "although every attempt to add it failed"),
             (&self.duplicated, Anomaly::DuplicateElements, "more than once"),
         ];

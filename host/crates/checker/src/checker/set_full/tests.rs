@@ -51,7 +51,7 @@ fn an_acknowledged_element_missing_from_the_last_read_is_lost() {
     assert_eq!((result.valid, &result.lost), (Valid::False, &vec![Value::Int(17)]));
     assert_eq!(result.lost_latencies, Some(Quantiles([1; 5])));
     let text = "element 17 (acknowledged to process 3 at 0.001 s) is missing from the last reads of processes 1, 2; \
-                last seen by the one that process 1 began at 0.002 s";
+     it was last seen in a read that process 1 began at 0.002 s";
     assert_eq!(result.violations()[0].text, text);
     assert_eq!(result.violations()[0].op_index, Some(4));
 }
@@ -195,8 +195,8 @@ fn phantoms_duplicates_and_premature_reads_are_warnings() {
     let texts: Vec<&str> = result.warnings().iter().map(|warning| warning.text.as_str()).collect();
     let read = "the read by process 1 at 0.001 s contains element";
     let expected = [
-        format!("{read} 8 that nobody ever tried to add (2 such cases)"),
-        format!("{read} 1 before anybody tried to add it"),
+        format!("{read} 8 that no client ever added (2 such cases)"),
+        format!("{read} 1 before any client tried to add it"),
         format!("{read} 8 more than once"),
     ];
     assert_eq!(texts, expected);
@@ -222,7 +222,7 @@ fn quantiles_round_down_and_end_at_the_maximum() {
 
 #[test]
 fn an_unknown_verdict_is_explained() {
-    assert_eq!(judged(&[]).unjudged()[0].text, "nobody tried to add anything");
+    assert_eq!(judged(&[]).unjudged()[0].text, "no client tried to add an element");
     let unread = judged(&["0 invoke add 1", "0 ok add 1"]);
     let text = "no read shows whether any of the 1 added elements was kept";
     assert_eq!(unread.unjudged()[0].text, text);

@@ -198,7 +198,7 @@ fn fork(transactions: &Transactions, a: &Read, b: &Read) -> Option<Finding> {
     let [key_a, key_b] = [only_a, only_b].map(|key| transactions.key_value(key).told().to_string());
     let history = transactions.history;
     let text = format!(
-        "{} saw the write of key {key_a} but not that of key {key_b}, {} the other way round",
+        "{} saw the write of key {key_a} but not that of key {key_b}; {} saw the opposite",
         named(history, a.op),
         named(history, b.op)
     );
@@ -243,8 +243,8 @@ mod tests {
         assert_eq!((forked.valid, forked.forks.len()), (Valid::False, 1));
         assert_eq!(
             forked.violations[0].text,
-            "operation 8 (process 2, 0.012 s) saw the write of key 1 but not that of key 2, operation 9 (process 3, \
-             0.013 s) the other way round"
+            "operation 8 (process 2, 0.012 s) saw the write of key 1 but not that of key 2; operation 9 \
+             (process 3, 0.013 s) saw the opposite"
         );
     }
 

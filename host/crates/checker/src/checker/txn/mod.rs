@@ -140,7 +140,7 @@ impl Explain for TxnResult {
         let counts = counts.collect::<Vec<_>>().join(", ");
         let not: Vec<&str> = self.not.iter().map(|model| model.name()).collect();
         let text = || {
-            format!("found in all: {counts}; so this is not {}, nor anything stronger", not.join(", not "))
+            format!("anomalies found: {counts}; this rules out {} and every stronger model", not.join(", "))
         };
         // A history that proves nothing rules out nothing.
         (self.valid == Valid::False && !self.not.is_empty()).then(text)
@@ -211,7 +211,8 @@ impl TxnResult {
             warnings,
         };
         if forbidden == AnomalySet::default() {
-            let text = "the consistency models that were asked for forbid nothing that transactions can show, so nothing was judged";
+            let text = "the requested consistency models forbid no anomaly that transactions can show, so \
+             nothing was checked";
             result.warnings.push(Finding::nothing_judged(text));
         }
         result.summarize(history, Anomaly::is_inconclusive);

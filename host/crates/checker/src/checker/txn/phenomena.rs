@@ -189,7 +189,7 @@ pub(super) fn blindness(transactions: &Transactions) -> Option<Finding> {
     };
     let missed = committed_reads(transactions).filter(|(reader, read, _)| is_late(reader, read.key)).count();
     let text = format!(
-        "no read found anything, {missed} of them after a write of the same key, so nothing was judged"
+        "every read was empty, including {missed} after a write of the same key, so nothing was checked"
     );
     (missed > 0).then(|| Finding::nothing_judged(&text))
 }
@@ -203,7 +203,7 @@ pub(super) fn internal(
     should: &str,
 ) -> Case {
     let text = format!(
-        "{} read {}, though by its own earlier steps it should have seen {should}",
+        "{} read {}, but its own earlier steps imply {should}",
         named(transactions.history, op),
         transactions.micro_op_value(micro_op).told(),
     );

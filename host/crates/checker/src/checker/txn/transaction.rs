@@ -174,7 +174,7 @@ impl<'h> Transactions<'h> {
             (Shape::Register, value) => Elements::of(std::slice::from_ref(value)),
             (Shape::List, value) => value
                 .elements()
-                .ok_or_else(|| format!("a read must show a list or null, not {}", value.told()))?,
+                .ok_or_else(|| format!("a read must return a list or null, not {}", value.told()))?,
         };
         let (start, len) = (self.elements.len() as u32, elements.len() as u32);
         for element in elements {
@@ -320,12 +320,12 @@ impl<'h> Transactions<'h> {
             };
             let place = asked.iter().zip(shown).position(|steps| !is_same(steps));
             let what = match place {
-                Some(place) => format!("it shows {} for {}", shown[place].told(), asked[place].told()),
+                Some(place) => format!("it has {} in place of {}", shown[place].told(), asked[place].told()),
                 // Some tools do not write down what was asked.
                 None if asked.is_empty() || asked.len() == shown.len() => return None,
                 None => {
                     let plural = if shown.len() == 1 { "" } else { "s" };
-                    format!("it shows {} step{plural} instead of {}", shown.len(), asked.len())
+                    format!("it has {} step{plural} instead of {}", shown.len(), asked.len())
                 }
             };
             Some((done, what))
@@ -335,10 +335,10 @@ impl<'h> Transactions<'h> {
         let time = at_time(self.history, first.time_ns);
         let text = match 1 + altered.count() {
             1 => {
-                format!("the answer to the transaction of {who}{time} does not match what was asked: {what}")
+                format!("the reply to the transaction of {who}{time} does not match the request: {what}")
             }
             count => format!(
-                "{count} answers to transactions do not match what was asked, first that to {who}{time}: {what}"
+                "{count} transaction replies do not match their requests, first the reply to {who}{time}: {what}"
             ),
         };
         vec![Finding::at(Anomaly::MalformedOperation, first, text).strictly()]

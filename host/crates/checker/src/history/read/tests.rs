@@ -143,9 +143,9 @@ fn operations_without_process_and_f_are_told_by_what_they_do() {
     let processes: Vec<_> = ops.iter().map(|op| op.process.to_string()).collect();
     assert_eq!(processes, ["0", "1", "2", "1", "0", "2", "3", "3"]);
     let error = read(b"{:type :ok :f :add :value 1}").unwrap_err();
-    assert!(error.starts_with("line 1, column 1: a completion, but no invocation"), "{error}");
+    assert!(error.starts_with("line 1, column 1: this completion matches no open invocation"), "{error}");
     let late = read(b"{:type :invoke :value []} {:type :ok :value []} {:type :ok :value []}").unwrap_err();
-    assert!(late.starts_with("line 1, column 49: a completion, but no invocation"), "{late}");
+    assert!(late.starts_with("line 1, column 49: this completion matches no open invocation"), "{late}");
     let mixed = read(b"{:type :invoke :f :add :value 1 :process 0} {:type :ok :f :add :value 1}");
     let told = "line 1, column 45: `process` must be in every operation or in none";
     assert_eq!(mixed.unwrap_err(), told);
@@ -178,7 +178,7 @@ fn damage_is_reported_with_its_line() {
     assert_eq!(reason("{:type :invoke"), cut);
     assert_eq!(
         reason("hello"),
-        "line 1, column 1: this is no history: it is not JSON or EDN, and no line is an operation as Jepsen logs it"
+        "line 1, column 1: this is not a history: it is neither JSON nor EDN, and no line is a Jepsen log entry for an operation"
     );
     assert_eq!(reason("[1]"), "line 1, column 2: an operation must be a map");
     assert_eq!(reason("{}"), "line 1, column 1: an operation must have a `type`");
@@ -193,10 +193,10 @@ fn damage_is_reported_with_its_line() {
     assert_eq!(read(b"{\"f\":\"\xff\"}").unwrap_err(), "line 1, column 7: not UTF-8");
     let open = "line 1, column 44: the file ends before the `]` around the operations";
     assert_eq!(reason("[{:type :info :process :nemesis :f :kill}; "), open);
-    assert_eq!(reason("[] {}"), "line 1, column 4: nothing may follow the list of operations");
+    assert_eq!(reason("[] {}"), "line 1, column 4: unexpected text after the list of operations");
     let comma = format!("[{first} {first}]");
     assert!(reason(&comma).ends_with("expected `,` or `]` after an operation"));
-    assert!(reason(&format!("[{first},]")).contains("in this JSON, this does not begin a JSON value"));
+    assert!(reason(&format!("[{first},]")).contains("in this JSON, expected a JSON value"));
 }
 
 #[test]
@@ -241,7 +241,7 @@ fn an_operation_that_began_before_the_file_does_is_known_by_its_end() {
     let twice = read(format!("{cut}\n{{:process 0 :type :ok :f :add :value 2}}").as_bytes());
     assert_eq!(
         twice.unwrap_err(),
-        "line 3, column 1: operation 4: a completion, but its process has invoked nothing"
+        "line 3, column 1: operation 4: its process has no open invocation to complete"
     );
 }
 
@@ -250,7 +250,7 @@ fn without_processes_nobody_knows_what_was_cut_off() {
     let done = r#"{"type":"ok","f":"txn","value":[["append",1,1]]}"#;
     let begun = r#"{"type":"invoke","f":"txn","value":[["r",1,null]]}"#;
     let error = read(format!("{done}\n{begun}\n").as_bytes()).unwrap_err();
-    assert!(error.ends_with("cut off at its beginning needs `process`"), "{error}");
+    assert!(error.ends_with("missing needs `process`"), "{error}");
 }
 
 #[test]
@@ -268,7 +268,7 @@ fn damaged_compression_is_reported() {
     let whole = gzipped(RECORDS);
     assert_eq!(
         read(&whole[..whole.len() - 9]).unwrap_err(),
-        "line 4, column 1: the compressed file ends too early"
+        "line 4, column 1: the compressed file is truncated"
     );
     let mut corrupt = whole.clone();
     corrupt[20] ^= 0xff;

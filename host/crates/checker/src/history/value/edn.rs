@@ -13,7 +13,7 @@ pub(super) fn parse(text: &str) -> Result<Value, ParseError> {
     let value = parser.value(0)?;
     match parser.peek_token(0)? {
         None => Ok(value),
-        Some(_) => Err(parser.cursor.error("nothing may follow the value")),
+        Some(_) => Err(parser.cursor.error("unexpected text after the value")),
     }
 }
 
@@ -43,7 +43,7 @@ impl<'t> Parser<'t> {
             return Err(self.cursor.error("nested too deeply"));
         }
         match self.peek_token(depth)? {
-            None => Err(self.cursor.error("the text ends where a value should be")),
+            None => Err(self.cursor.error("expected a value, found the end of the text")),
             Some(b'[') => Ok(Value::List(self.elements(b']', depth)?)),
             Some(b'(') => Ok(Value::List(self.elements(b')', depth)?)),
             Some(b'{') => self.map(depth),
@@ -107,7 +107,10 @@ impl<'t> Parser<'t> {
                 let namespace = self.token().trim_start_matches(':');
                 match self.value(depth + 1)? {
                     Value::Map(entries) => Ok(Value::map_of(in_namespace(namespace, entries))),
-                    _ => Err(ParseError { offset: start, reason: "only a map has a namespace".to_owned() }),
+                    _ => Err(ParseError {
+                        offset: start,
+                        reason: "only a map can have a namespace".to_owned(),
+                    }),
                 }
             }
             Some(letter) if letter.is_ascii_alphabetic() => {
@@ -185,7 +188,7 @@ impl<'t> Parser<'t> {
         let token = self.token();
         let at_start = |reason: &str| ParseError { offset: start, reason: reason.to_owned() };
         match token {
-            "" => Err(at_start("this does not begin an EDN value")),
+            "" => Err(at_start("expected an EDN value")),
             "nil" => Ok(Value::Null),
             "true" => Ok(Value::Bool(true)),
             "false" => Ok(Value::Bool(false)),
@@ -250,7 +253,7 @@ fn ratio(numerator: &str, denominator: &str) -> Result<Value, String> {
     let unsigned = numerator.strip_prefix(['+', '-']).unwrap_or(numerator);
     let (mut above, below) = (part(unsigned)?, part(denominator)?);
     if below == BigInt::ZERO {
-        return Err("a ratio cannot have 0 below".to_owned());
+        return Err("the denominator of a ratio cannot be 0".to_owned());
     }
     if numerator.starts_with('-') {
         above = -above;
@@ -299,12 +302,12 @@ fn number(token: &str) -> Result<Value, String> {
         return ratio(above, below);
     }
     if !token.bytes().all(|byte| byte.is_ascii_digit() || b"+-.eENM".contains(&byte)) {
-        return Err("not a number in decimal notation".to_owned());
+        return Err("not a decimal number".to_owned());
     }
     let is_float = token.contains(['.', 'e', 'E', 'M']);
     match whole.strip_prefix('0').filter(|digits| !is_float && !digits.is_empty()) {
         Some(octal) if octal.contains(['8', '9']) => {
-            Err("an integer that begins with 0 is octal, which knows no 8 or 9".to_owned())
+            Err("an integer with a leading 0 is octal and cannot contain 8 or 9".to_owned())
         }
         Some(octal) => in_radix(octal, 8),
         None if is_float => number_of(token.strip_suffix('M').unwrap_or(token), true),
@@ -377,10 +380,10 @@ mod tests {
     #[test]
     fn an_integer_is_limited_before_it_is_read() {
         let long = "7".repeat(5_000_000);
-        let told = "byte 0: an integer of 5000000 digits; at most 10000 are read";
+        let told = "byte 0: an integer has 5000000 digits; the limit is 10000";
         assert_eq!(reason(&long), told);
         for text in [format!("0x{long}"), format!("0{long}"), format!("36r{long}"), format!("{long}N")] {
-            assert!(reason(&text).contains(" digits; at most 10000 are read"));
+            assert!(reason(&text).contains(" digits; the limit is 10000"));
         }
     }
 
@@ -389,19 +392,19 @@ mod tests {
         assert_eq!(reason("{:a}"), "byte 0: a map has a key without a value");
         assert_eq!(reason("[{[1 {}] 2}]"), "byte 1: a map may not be part of a key");
         assert_eq!(reason("[1 2"), "byte 4: the text ends inside a collection");
-        assert_eq!(reason("[1 2)"), "byte 4: this does not begin an EDN value");
-        assert_eq!(reason("1/0"), "byte 0: a ratio cannot have 0 below");
+        assert_eq!(reason("[1 2)"), "byte 4: expected an EDN value");
+        assert_eq!(reason("1/0"), "byte 0: the denominator of a ratio cannot be 0");
         assert_eq!(reason("1/x"), "byte 0: not a ratio of two integers");
         assert_eq!(reason("0x"), "byte 0: no digits after the radix");
         assert_eq!(reason("1-2"), "byte 0: not an integer");
-        assert_eq!(reason("1.2.3"), "byte 0: the number is too large or not one");
-        assert_eq!(reason("#:a[]"), "byte 1: only a map has a namespace");
+        assert_eq!(reason("1.2.3"), "byte 0: the number is too large or malformed");
+        assert_eq!(reason("#:a[]"), "byte 1: only a map can have a namespace");
         assert_eq!(reason("#\"a"), "byte 3: the text ends inside a regular expression");
         assert_eq!(reason("#'a"), "byte 1: expected a set or a tag after `#`");
-        assert_eq!(reason("^{:a 1}"), "byte 7: the text ends where a value should be");
+        assert_eq!(reason("^{:a 1}"), "byte 7: expected a value, found the end of the text");
         assert_eq!(reason(r"\nope"), "byte 0: unknown character");
-        assert_eq!(reason("1 2"), "byte 2: nothing may follow the value");
-        assert_eq!(reason("#_1"), "byte 3: the text ends where a value should be");
+        assert_eq!(reason("1 2"), "byte 2: unexpected text after the value");
+        assert_eq!(reason("#_1"), "byte 3: expected a value, found the end of the text");
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub(super) fn parse(text: &str, sharing: Option<&mut Sharing>) -> Result<Value, 
     let value = parser.value(0)?;
     match parser.peek_token() {
         None => Ok(value),
-        Some(_) => Err(parser.cursor.error("nothing may follow the value")),
+        Some(_) => Err(parser.cursor.error("unexpected text after the value")),
     }
 }
 
@@ -46,7 +46,7 @@ impl Parser<'_, '_> {
     fn value(&mut self, depth: usize) -> Result<Value, ParseError> {
         self.cursor.ensure_room()?;
         match self.peek_token() {
-            None => Err(self.cursor.error("the text ends where a value should be")),
+            None => Err(self.cursor.error("expected a value, found the end of the text")),
             Some(b'[' | b'{') if depth == MAX_DEPTH => Err(self.cursor.error("nested too deeply")),
             Some(b'[') => self.array(depth),
             Some(b'{') => self.object(depth),
@@ -127,7 +127,7 @@ impl Parser<'_, '_> {
     fn word(&mut self) -> Result<Value, ParseError> {
         let words = [("null", Value::Null), ("true", Value::Bool(true)), ("false", Value::Bool(false))];
         let found = words.into_iter().find(|(word, _)| self.cursor.take(word));
-        found.map(|(_, value)| value).ok_or_else(|| self.cursor.error("this does not begin a JSON value"))
+        found.map(|(_, value)| value).ok_or_else(|| self.cursor.error("expected a JSON value"))
     }
 
     fn number(&mut self) -> Result<Value, ParseError> {
@@ -252,7 +252,7 @@ mod tests {
 
     #[test]
     fn an_integer_is_limited_before_it_is_read() {
-        let told = "byte 1: an integer of 5000000 digits; at most 10000 are read";
+        let told = "byte 1: an integer has 5000000 digits; the limit is 10000";
         assert_eq!(reason(&format!("[{}]", "7".repeat(5_000_000))), told);
     }
 
@@ -261,12 +261,12 @@ mod tests {
         assert_eq!(reason(r#"{"a":1,}"#), "byte 7: expected a key in double quotes");
         assert_eq!(reason("[1 2]"), "byte 3: expected `,` or `]`");
         assert_eq!(reason("[1"), "byte 2: expected `,` or `]`");
-        assert_eq!(reason(""), "byte 0: the text ends where a value should be");
-        assert_eq!(reason("nul"), "byte 0: this does not begin a JSON value");
-        assert_eq!(reason("1 1"), "byte 2: nothing may follow the value");
+        assert_eq!(reason(""), "byte 0: expected a value, found the end of the text");
+        assert_eq!(reason("nul"), "byte 0: expected a JSON value");
+        assert_eq!(reason("1 1"), "byte 2: unexpected text after the value");
         assert_eq!(reason("01"), "byte 0: a number may not begin with 0");
         assert_eq!(reason("1."), "byte 2: expected a digit");
-        assert_eq!(reason("1e999"), "byte 0: the number is too large or not one");
+        assert_eq!(reason("1e999"), "byte 0: the number is too large or malformed");
         assert_eq!(reason(r#""\u00g0""#), "byte 3: expected four hexadecimal digits");
         assert_eq!(reason("\"ab"), "byte 3: the text ends inside a string");
     }

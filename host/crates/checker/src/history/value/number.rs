@@ -12,7 +12,7 @@ pub(super) fn number_of(text: &str, is_float: bool) -> Result<Value, String> {
     if is_float {
         return match text.parse::<f64>() {
             Ok(float) if float.is_finite() => Ok(Value::Float(float)),
-            _ => Err("the number is too large or not one".to_owned()),
+            _ => Err("the number is too large or malformed".to_owned()),
         };
     }
     match text.parse() {
@@ -24,7 +24,7 @@ pub(super) fn number_of(text: &str, is_float: bool) -> Result<Value, String> {
 /// An integer in some radix, with or without a sign.
 pub(super) fn integer_of(text: &str, radix: u32) -> Result<Value, String> {
     if text.len() > MAX_DIGITS {
-        return Err(format!("an integer of {} digits; at most {MAX_DIGITS} are read", text.len()));
+        return Err(format!("an integer has {} digits; the limit is {MAX_DIGITS}", text.len()));
     }
     let integer = BigInt::parse_bytes(text.as_bytes(), radix);
     integer.map(Value::from_big).ok_or_else(|| "not an integer".to_owned())

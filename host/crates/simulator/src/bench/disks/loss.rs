@@ -59,11 +59,11 @@ impl fmt::Display for Loss {
         let more = if self.keys.len() > MAX_KEYS { " and others" } else { "" };
         let writes = match self.writes {
             0 => None,
-            1 => Some(format!("one write that was not synced ({named}{more})")),
-            count => Some(format!("{count} writes that were not synced ({named}{more})")),
+            1 => Some(format!("one unsynced write ({named}{more})")),
+            count => Some(format!("{count} unsynced writes ({named}{more})")),
         };
-        let torn = self.torn.as_ref().map(|key| format!("the end of {key}, which was not synced"));
-        let unreadable = self.unreadable.as_ref().map(|key| format!("{key}, which cannot be read any more"));
+        let torn = self.torn.as_ref().map(|key| format!("the unsynced end of {key}"));
+        let unreadable = self.unreadable.as_ref().map(|key| format!("{key}, which is now unreadable"));
         let parts: Vec<String> = [writes, torn, unreadable].into_iter().flatten().collect();
         f.write_str(&parts.join(", and "))
     }

@@ -80,7 +80,9 @@ impl Condition {
             let parser = thread::Builder::new().stack_size(PARSER_STACK_BYTES);
             let parser = parser.spawn_scoped(scope, || Condition::compile(text));
             let parser = parser.map_err(|error| format!("cannot start the parser: {error}"))?;
-            parser.join().unwrap_or_else(|_| Err(format!("`{}` is no expression", excerpt(text, QUOTED))))
+            parser
+                .join()
+                .unwrap_or_else(|_| Err(format!("`{}` is not a valid expression", excerpt(text, QUOTED))))
         })
     }
 
@@ -93,7 +95,7 @@ impl Condition {
                 let what = what.split(" expecting ").next().unwrap_or_default();
                 at(usize::try_from(error.pos.1).unwrap_or_default(), what)
             }
-            None => format!("`{shown}` is no expression"),
+            None => format!("`{shown}` is not a valid expression"),
         })?;
         if let Some((expression, what)) =
             misfit(program.expression(), &mut VARIABLES.map(str::to_owned).to_vec(), 0)
@@ -112,13 +114,13 @@ impl Condition {
         context.add_variable_from_value("time", Value::Float(seconds));
         match self.program.execute(&context) {
             Ok(Value::Bool(holds)) => Ok(holds),
-            Ok(other) => Err(format!("it is neither true nor false, but {:?}", other.type_of())),
+            Ok(other) => Err(format!("it evaluates to {:?}, not to true or false", other.type_of())),
             Err(ExecutionError::NoSuchKey(key)) => Err(format!("no state has a field `{key}`")),
             Err(ExecutionError::UnsupportedBinaryOperator(
                 _,
                 Value::Float(_) | Value::Int(_),
                 Value::Float(_) | Value::Int(_),
-            )) => Err("it calculates with a whole number and a fraction; write 1.0 for 1, or `double(…)` around a field"
+            )) => Err("it mixes an integer and a floating-point number; write 1.0 for 1, or `double(…)` around a field"
                 .to_owned()),
             Err(error) => Err(error.to_string()),
         }
@@ -150,12 +152,12 @@ fn misfit(part: &IdedExpr, names: &mut Vec<String>, depth: usize) -> Option<(u64
     match &part.expr {
         Expr::Ident(name) if !names.contains(name) => {
             let known = VARIABLES.join("` and `");
-            Some((part.id, format!("there is no `{name}`, only `{known}`")))
+            Some((part.id, format!("unknown variable `{name}`; expected `{known}`")))
         }
         Expr::Call(call) => {
             let name = &call.func_name;
             if !is_function(name, call.target.is_some()) {
-                return Some((part.id, format!("there is no function `{name}`")));
+                return Some((part.id, format!("unknown function `{name}`")));
             }
             call.target.as_deref().into_iter().chain(&call.args).find_map(|part| misfit(part, names))
         }
@@ -235,8 +237,8 @@ mod tests {
             ("nodes.all(n, n.state.term = 3)", "column 27 of"),
             ("node.all(n, true)", "column 1 of `node.all(n, true)`: there is no `node`"),
             ("nodes.all(n, m.id == 'n1')", "column 14 of `nodes.all(n, m.id == 'n1')`: there is no `m`"),
-            ("nodes.al(n, true)", "there is no function `al`"),
-            ("size(nodes) > least(1)", "there is no function `least`"),
+            ("nodes.al(n, true)", "unknown function `al`"),
+            ("size(nodes) > least(1)", "unknown function `least`"),
             ("", "column 1 of"),
         ] {
             let error = Condition::parse(text).unwrap_err();

@@ -84,7 +84,7 @@ impl FromStr for Fault {
     fn from_str(text: &str) -> Result<Fault, String> {
         Fault::ALL.into_iter().find(|fault| fault.as_str() == text).ok_or_else(|| {
             let known = Fault::ALL.map(Fault::as_str).join(", ");
-            format!("`{text}` is not a fault; there are {known}, swap=FILE, upgrade=FILE, rollback")
+            format!("unknown fault `{text}`; expected one of: {known}, swap=FILE, upgrade=FILE, rollback")
         })
     }
 }
@@ -218,8 +218,9 @@ mod tests {
             assert_eq!(
                 text.parse::<Faults>().unwrap_err(),
                 format!(
-                    "`{unknown}` is not a fault; there are partition, one-way, kill, pause, loss, duplicate, \
-                     slow, skew, wipe, corrupt, slow-disk, kill-server, pause-server, swap=FILE, upgrade=FILE, rollback"
+                    "unknown fault `{unknown}`; expected one of: partition, one-way, kill, pause, loss, \
+                     duplicate, slow, skew, wipe, corrupt, slow-disk, kill-server, pause-server, \
+                     swap=FILE, upgrade=FILE, rollback"
                 )
             );
         }

@@ -47,7 +47,7 @@ impl FromStr for Distribution {
     fn from_str(text: &str) -> Result<Distribution, String> {
         let known = Distribution::ALL.into_iter().find(|distribution| distribution.as_str() == text);
         known.ok_or_else(|| {
-            format!("`{text}` is not a latency distribution; there are constant, uniform and exponential")
+            format!("unknown latency distribution `{text}`; expected constant, uniform or exponential")
         })
     }
 }

@@ -61,11 +61,11 @@ impl fmt::Display for Cause {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Cause::NoInReplyTo(sent) if sent.body == "{}" => f.write_str(
-                "it sent a message with no `body`, or an empty one; `type` and `in_reply_to` belong in it",
+                "it sent a message with a missing or empty `body`; `type` and `in_reply_to` belong in the body",
             ),
             Cause::NoInReplyTo(sent) => match lookalike(&sent.body) {
                 Some(key) => {
-                    write!(f, "it sent a message with `{key}` in the place of `in_reply_to`: {sent}")
+                    write!(f, "it sent a message with `{key}` instead of `in_reply_to`: {sent}")
                 }
                 None => write!(f, "it sent a message without `in_reply_to`: {sent}"),
             },
@@ -81,31 +81,31 @@ impl fmt::Display for Cause {
                 };
                 write!(f, "it sent a message whose `in_reply_to` is {what}; it must be {asked}: {sent}")
             }
-            Cause::Unreadable(sent, why) => write!(f, "its message cannot be read: {why}: {sent}"),
-            Cause::Late(sent) => write!(f, "its answer came too late: {sent}"),
+            Cause::Unreadable(sent, why) => write!(f, "its message cannot be parsed: {why}: {sent}"),
+            Cause::Late(sent) => write!(f, "its reply arrived too late: {sent}"),
             Cause::OtherDest(sent, dest, client) => {
-                write!(f, "it sent its answer to {dest:?}, not to {client:?}, which asked: {sent}")
+                write!(f, "it sent its reply to {dest:?} instead of the requester {client:?}: {sent}")
             }
             Cause::NotSwapped(sent, client, node) => {
                 write!(
                     f,
-                    "it sent a message from {client:?} to {node:?}, as the request went, and none back: {sent}"
+                    "it sent a message from {client:?} to {node:?}, in the same direction as the request: {sent}"
                 )
             }
             Cause::OtherSrc(sent, src, node) => {
-                write!(f, "a message came from {src:?}, which does not exist, and none from {node:?}: {sent}")
+                write!(f, "it sent a message from {src:?}, which does not exist, instead of {node:?}: {sent}")
             }
             Cause::NoLineBreak(partial) => write!(f, "it wrote {partial}: {}", quote(&partial.begin)),
             Cause::NoMessage(line, why) => {
                 write!(f, "a line of its output is not a message: {why}: {}", quote(line))
             }
-            Cause::OnlyOtherRequests(_, kind) => write!(f, "it answered other requests, but not `{kind}`"),
+            Cause::OnlyOtherRequests(_, kind) => write!(f, "it replied to other requests, but not to `{kind}`"),
             Cause::OnlyOthers(count, first, dest, client) => {
                 let messages = if *count == 1 { "a message" } else { "messages" };
-                write!(f, "it sent {messages} to {dest:?} and none to {client:?}, which asked: {first}")
+                write!(f, "it sent {messages} to {dest:?} and none to the requester {client:?}: {first}")
             }
             Cause::HeldBack(line) => {
-                write!(f, "it wrote something only when its input was closed: {}", quote(line))
+                write!(f, "it wrote output only after its input was closed: {}", quote(line))
             }
             Cause::Nothing(true, kind) if kind == "init" => write!(f, "it wrote nothing to standard output"),
             Cause::Nothing(true, kind) => write!(f, "it wrote nothing after `{kind}`"),
@@ -136,31 +136,29 @@ impl Cause {
     pub(in crate::bench) fn advice(&self) -> Option<String> {
         let text = match self {
             Cause::NoInReplyTo(_) | Cause::OtherInReplyTo(..) => {
-                "an answer's `in_reply_to` is the `msg_id` of its request, the same integer"
+                "a reply's `in_reply_to` must be the integer `msg_id` of its request"
             }
             Cause::Unreadable(..) | Cause::Late(_) => return None,
-            Cause::OtherDest(..) => "an answer's `dest` is the `src` of its request",
-            Cause::NotSwapped(..) => {
-                "an answer's `src` is the `dest` of its request, and its `dest` the `src`"
-            }
-            Cause::OtherSrc(..) => "a message's `src` is the node's own name, the `node_id` of init",
+            Cause::OtherDest(..) => "a reply's `dest` must be the `src` of its request",
+            Cause::NotSwapped(..) => "a reply must swap the `src` and `dest` of its request",
+            Cause::OtherSrc(..) => "a message's `src` must be the node's own name, the `node_id` from `init`",
             Cause::NoLineBreak(_) => "end each message with a newline, and flush standard output",
             // Why it is none says what to do.
             Cause::NoMessage(line, _) if is_meant_as_message(line) => return None,
             Cause::NoMessage(..) => {
-                "standard output is for messages, one JSON object a line; write logs to standard error"
+                "standard output is for messages, one JSON object per line; write logs to standard error"
             }
             Cause::OnlyOtherRequests(_, kind) if kind == "init" => {
-                "a node that is started again is sent `init` again"
+                "a restarted node receives `init` again and must reply to it"
             }
-            Cause::OnlyOtherRequests(..) | Cause::OnlyOthers(..) => {
-                "each request needs an answer to its `src`"
-            }
+            Cause::OnlyOtherRequests(..) | Cause::OnlyOthers(..) => "reply to the `src` of each request",
             Cause::HeldBack(_) => "flush standard output after each message",
             Cause::Nothing(true, kind) => {
-                return Some(format!("is standard output flushed after each message? is `{kind}` handled?"));
+                return Some(format!(
+                    "check that the node handles `{kind}` and flushes standard output after each message"
+                ));
             }
-            Cause::Nothing(false, kind) => return Some(format!("is `{kind}` handled?")),
+            Cause::Nothing(false, kind) => return Some(format!("check that the node handles `{kind}`")),
         };
         Some(text.to_owned())
     }

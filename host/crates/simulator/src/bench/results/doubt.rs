@@ -18,7 +18,7 @@ pub(super) fn of(
     warnings: &[Finding],
 ) -> Option<String> {
     if warnings.iter().any(Finding::says_that_nothing_was_judged) {
-        return Some("nothing was judged".to_owned());
+        return Some("nothing was checked".to_owned());
     }
     let is_refused = |f: &str| {
         let counts = &stats.by_f[f];

@@ -4,10 +4,10 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::nodes::involved;
-use crate::bench::Run;
 use crate::bench::inspection::assertions::{self, Name};
 use crate::bench::inspection::turns::Cause;
 use crate::bench::inspection::{self};
+use crate::bench::{Run, payload};
 use crate::checker::verdict::{Finding, seconds};
 use crate::checker::{Anomaly, Valid};
 use crate::protocol::quote;
@@ -93,14 +93,15 @@ fn raw(json: &str) -> Option<Box<RawValue>> {
 fn doing(run: &Run, cause: Cause) -> (String, Option<u32>) {
     match cause {
         Cause::Message(message) => {
-            let (src, body) = (run.journal.src(message), quote(&run.journal.body(message)));
-            (format!("while it handled a message from {src}: {body}"), Some(message))
+            let (src, body) =
+                (run.journal.src(message), quote(&payload::readable(&run.journal.body(message))));
+            (format!("while handling a message from {src}: {body}"), Some(message))
         }
         Cause::Timer => ("when a timer fired".to_owned(), None),
-        Cause::Sync(message) => ("when its disk had synced".to_owned(), message),
+        Cause::Sync(message) => ("when a disk sync completed".to_owned(), message),
         Cause::Start => ("when it started".to_owned(), None),
         Cause::Swap => ("when its plugin was swapped".to_owned(), None),
-        Cause::End => ("when it ended".to_owned(), None),
+        Cause::End => ("when it stopped".to_owned(), None),
     }
 }
 
@@ -144,14 +145,10 @@ impl Assertions {
         let others = others.collect::<String>();
         let BrokenReport { assertion, node, time, details, state, cause, .. } = first;
         let details = details.as_ref().map(|details| format!(" ({})", quote(details.get())));
-        let text = format!(
-            "{node} broke an assertion at {}{others}: {assertion}{}",
-            at(*time),
-            details.unwrap_or_default()
-        );
+        let text = format!("on {node} at {}{others}: {assertion}{}", at(*time), details.unwrap_or_default());
         let nodes = all().map(|broken| involved(&broken.node, broken.time)).collect();
         let (doing, message) = doing(run, *cause);
-        let state = state.as_ref().map(|state| format!("its state: {}", quote(state.get())));
+        let state = state.as_ref().map(|state| format!("node state: {}", quote(state.get())));
         Finding {
             which: Some(assertion.clone()),
             messages: message.into_iter().collect(),
@@ -190,19 +187,19 @@ impl BreachReport {
     fn finding(&self, run: &Run) -> Finding {
         let BreachReport { invariant, node, time, states, undecided, cause } = self;
         let (kind, text) = match undecided {
-            None => (
-                Anomaly::BrokenInvariant,
-                format!("an invariant does not hold from {} on: {invariant}", at(*time)),
-            ),
+            None => {
+                (Anomaly::BrokenInvariant, format!("an invariant became false at {}: {invariant}", at(*time)))
+            }
             Some(reason) => (
                 Anomaly::UndecidedInvariant,
-                format!("nobody can say whether an invariant holds at {}: {invariant}: {reason}", at(*time)),
+                format!("an invariant cannot be evaluated at {}: {invariant}: {reason}", at(*time)),
             ),
         };
         let (doing, message) = doing(run, *cause);
         let shown =
             |(node, state): (&String, &serde_json::Value)| format!("{node}: {}", quote(&state.to_string()));
-        let details = [format!("since {node} changed, {doing}")].into_iter().chain(states.iter().map(shown));
+        let details =
+            [format!("after {node} changed its state {doing}")].into_iter().chain(states.iter().map(shown));
         Finding {
             which: Some(invariant.clone()),
             messages: message.into_iter().collect(),

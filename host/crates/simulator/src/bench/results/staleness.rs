@@ -34,8 +34,9 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run, options: &Options) {
         let when = seconds(answers[known - 1].time_ns.saturating_sub(run.load_began_ns));
         let (name, plural) = (&options.nodes[node], if *versions == 1 { "" } else { "s" });
         finding.details.push(format!(
-            "seq-kv answered {name} at {when} with what it held {versions} version{plural} before, as it may; once a node \
-             has written something new there, it reads no older version"
+            "seq-kv returned {name} a value at {when} that was {versions} version{plural} old, which \
+             sequential consistency allows; a node reads no older version after it has written a new \
+             value to seq-kv"
         ));
     }
 }

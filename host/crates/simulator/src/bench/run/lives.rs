@@ -134,8 +134,8 @@ impl Loop<'_> {
         let has_answered = state.answers.last_ns.is_some_and(|last_ns| last_ns > others_ns);
         let is_slow = state.has_run_since(now_ns.saturating_sub(3_000 * NS_PER_MS + latencies_ns));
         let what = match (has_answered, is_slow) {
-            (true, _) => "has answered other requests since, but not `init`",
-            (false, true) => "has not answered `init` since",
+            (true, _) => "has replied to other requests since, but not to `init`",
+            (false, true) => "has not replied to `init` since",
             (false, false) => return,
         };
         let since = seconds(state.began_ns.saturating_sub(self.world.load_began_ns));
@@ -164,7 +164,7 @@ impl Loop<'_> {
             let requests = if count == 1 { "1 request" } else { &*format!("{count} requests") };
             let written = self.nodes.cluster.written(index);
             let partial = written.pipe.as_ref().and_then(|pipe| pipe.partial.clone());
-            let text = format!("it answered nothing {since}: {requests} timed out");
+            let text = format!("it sent no reply {since}: {requests} timed out");
             // What a node that is not silent writes meanwhile has not been held back.
             let cause = self.why_unanswered(index, &written);
             let is_silent = matches!(cause, Some(readiness::Cause::Nothing(..)));
@@ -175,7 +175,7 @@ impl Loop<'_> {
             let said = if let Some(partial) = partial {
                 (format!("{text}; it has written {partial}"), Some(partial.begin))
             } else if let Some(line) = is_looked_at.then(&mut held_back).flatten() {
-                let why = "it wrote something only when its input was closed; flush standard output after each message";
+                let why = "it wrote output only after its input was closed; flush standard output after each message";
                 (format!("{text}; {why}"), Some(quote(&line)))
             } else {
                 (text + &why_mute(cause, &written, self.nodes.cluster.dropped_reply(index)), None)
@@ -196,10 +196,10 @@ impl Loop<'_> {
 /// look at.
 fn why_mute(cause: Option<readiness::Cause>, written: &Written, dropped: Option<DroppedReply>) -> String {
     if let Some(readiness::Cause::OtherDest(sent, dest, client)) = &cause {
-        let kind = json::field(&sent.body, "type").unwrap_or("an answer");
+        let kind = json::field(&sent.body, "type").unwrap_or("a reply");
         format!("; its {kind} to {client} went to {dest}")
     } else if let Some(complaint) = written.lines_from(Origin::Stderr).next_back() {
-        format!("; the last it wrote to standard error: {}", quote(complaint))
+        format!("; its last line on standard error: {}", quote(complaint))
     } else {
         let silence = cause.filter(|cause| matches!(cause, readiness::Cause::Nothing(..)));
         let hint = dropped.map(|reply| reply.to_string()).or_else(|| silence?.advice());

@@ -134,11 +134,11 @@ impl Outgoing<'_> {
         if src != name
             && let Some((kind, note)) = match self.find(src) {
                 Ok(()) if self.passes_on(src, body) => None,
-                Ok(()) => Some((Offending::FalseSource, "; Maelstrom would believe it")),
-                Err(_) => Some((Offending::UnknownSource, ", who does not exist")),
+                Ok(()) => Some((Offending::FalseSource, "; Maelstrom would accept it")),
+                Err(_) => Some((Offending::UnknownSource, ", which does not exist")),
             }
         {
-            let text = || format!("it sent a message to {dest} in the name of {src}{note}");
+            let text = || format!("it sent a message to {dest} with the sender {src}{note}");
             self.incidents.offences.note(name, self.world.now_ns, kind, text).shown_by(message);
         }
         let Err(kind) = self.find(dest) else {
@@ -160,15 +160,15 @@ impl Outgoing<'_> {
         };
         if is_offence {
             let text = || match kind {
-                Offending::TooEarly => format!("it sent a message to {dest} before {dest} was there"),
+                Offending::TooEarly => format!("it sent a message to {dest} before {dest} had started"),
                 Offending::TooLate if let Some(request) = self.clients.second_reply(dest, body) => {
-                    format!("it answered {request} twice, and that client was gone after the first reply")
+                    format!("it replied to {request} twice, and that client had closed after the first reply")
                 }
                 Offending::TooLate if is_answer => {
                     let late = seconds(self.world.now_ns.saturating_sub(closed_ns.unwrap_or_default()));
-                    format!("it answered {dest}, a client that was gone, {late} too late")
+                    format!("it replied to {dest} {late} after that client had closed")
                 }
-                Offending::TooLate => format!("it sent a message to {dest}, a client that was gone"),
+                Offending::TooLate => format!("it sent a message to {dest}, a client that had closed"),
                 _ => format!("it sent a message to {dest}, which does not exist"),
             };
             self.incidents.offences.note(name, self.world.now_ns, kind, text).shown_by(message);

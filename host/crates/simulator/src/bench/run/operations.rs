@@ -93,7 +93,7 @@ impl<'t> Operations<'t> {
         in_hand.requests += 1;
         (in_hand.requests > MAX_REQUESTS).then(|| {
             let f = &in_hand.invocation.f;
-            Trap::new(format!("its operation `{f}` sent {MAX_REQUESTS} requests and would send another"))
+            Trap::new(format!("its operation `{f}` exceeded the limit of {MAX_REQUESTS} requests"))
         })
     }
 

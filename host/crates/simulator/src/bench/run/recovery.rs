@@ -15,7 +15,7 @@ use crate::bench::liveness::{Failure, Recovery, Scope, StuckProbe};
 use crate::bench::nemesis::{Action, Targets};
 use crate::bench::network::{Links, majority};
 use crate::bench::random::Stream;
-use crate::history::{Kind, Op, Value};
+use crate::history::{Kind, Op, Value, notation};
 use crate::protocol::ErrorCode;
 use crate::workload::probes::{Data, touch};
 use crate::workload::{Definition, Invocation};
@@ -342,7 +342,7 @@ impl Loop<'_> {
             let mut requests = self.operations.exchanges.iter().rev().map(|(message, _)| *message);
             Some(StuckProbe {
                 node: node.clone(),
-                operation: describe(&op.f, &op.value),
+                operation: notation::call(&op.f, &op.value),
                 attempts: probe.attempts,
                 error: op.error.as_ref().map(|error| error.to_string()).unwrap_or_default(),
                 message: requests.find(|message| self.world.journal.dest(*message) == node),
@@ -365,7 +365,7 @@ impl Loop<'_> {
             let results: Vec<(String, String)> = probes.iter().filter_map(result).collect();
             match results.iter().all(|(_, result)| *result == results[0].1) {
                 true => Ok(()),
-                false => Err(Failure::Diverged { read: describe(&read.f, &read.value), results }),
+                false => Err(Failure::Diverged { read: notation::call(&read.f, &read.value), results }),
             }
         })
     }
@@ -391,10 +391,6 @@ impl Loop<'_> {
             self.advance(deadline.at_ns.min(self.world.now_ns + pause_ns(attempts)), |_| false);
         }
     }
-}
-
-fn describe(f: &str, value: &Value) -> String {
-    if value.is_null() { f.to_owned() } else { format!("{f} {value}") }
 }
 
 /// The part of a fault that spares the `core` nodes and the links between them.

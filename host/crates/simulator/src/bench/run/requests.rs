@@ -34,7 +34,7 @@ impl Loop<'_> {
             let repeated = self.clients.second_reply(dest, &body);
             drop(body);
             if let Some(request) = repeated {
-                self.answers_nothing(message, &format!("it answered {request} twice"));
+                self.answers_nothing(message, &format!("it replied to {request} twice"));
             }
             self.world.lose(message, DropReason::Unknown);
             return;
@@ -42,7 +42,9 @@ impl Loop<'_> {
         self.world.journal.recv(self.world.now_ns, message);
         let body = match self.operations.sharing.read(&self.world.journal.body(message)) {
             Ok(body) => body,
-            Err(error) => return self.answers_nothing(message, &format!("its body cannot be read: {error}")),
+            Err(error) => {
+                return self.answers_nothing(message, &format!("its body cannot be parsed: {error}"));
+            }
         };
         let state = self.clients.get(client);
         let waiting_for = state.waiting_for;
@@ -77,7 +79,7 @@ impl Loop<'_> {
             return; // Partitions hold its answers back, and nobody minds.
         }
         let late = seconds(self.world.now_ns.saturating_sub(since_ns));
-        let text = || format!("it answered {dest} {late} after {dest} had given up");
+        let text = || format!("it replied to {dest} {late} after the request had timed out");
         self.incidents.offences.note(src, self.world.now_ns, Offending::Late, text).shown_by(message);
     }
 
@@ -85,7 +87,7 @@ impl Loop<'_> {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
         let body = self.world.journal.body(message);
         let text = || {
-            let text = format!("its message to {dest} answers nothing: {reason}");
+            let text = format!("its message to {dest} matches no pending request: {reason}");
             (text, Some(quote(&body)))
         };
         let offence =

@@ -196,11 +196,14 @@ fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_s
     let short = Test { time_limit_ns: 8_000 * MS, rate: 50.0, ..test("unique-ids", 3) };
     let killed = scripted(&short, Schedule { entries: vec![kill] }, Some((300 * MS, Seed(2))));
     let told: Vec<_> = run(&killed, forgetful).offences.into_iter().map(|offence| offence.text).collect();
-    assert_eq!(told, ["it was restarted at 0.700 s, and has answered other requests since, but not `init`"]);
+    assert_eq!(
+        told,
+        ["it was restarted at 0.700 s, and has replied to other requests since, but not to `init`"]
+    );
     assert!(run(&killed, answer).offences.is_empty());
     // Nobody asks it anything else before the load is over.
     let told: Vec<_> = run(&Test { time_limit_ns: 2_000 * MS, ..killed }, forgetful).offences;
-    assert_eq!(told[0].text, "it was restarted at 0.700 s, and has not answered `init` since");
+    assert_eq!(told[0].text, "it was restarted at 0.700 s, and has not replied to `init` since");
 }
 
 #[test]

@@ -209,7 +209,7 @@ impl World {
         };
         let complaint = match &reply {
             Ok(reply) => complaint(&dest, &body, reply),
-            Err(reason) => Some((Offending::BadRequest, format!("{dest} did not answer it: {reason}"))),
+            Err(reason) => Some((Offending::BadRequest, format!("{dest} did not reply to it: {reason}"))),
         };
         drop(body);
         self.journal.recv(self.now_ns, message);
@@ -225,7 +225,7 @@ impl World {
 fn complaint(service: &str, request: &str, reply: &str) -> Option<(Offending, String)> {
     if reply.starts_with(r#"{"type":"error","code":12,"#) {
         let text = json::field(reply, "text").unwrap_or_default();
-        return Some((Offending::BadRequest, format!("{service} refused it as malformed: {text}")));
+        return Some((Offending::BadRequest, format!("{service} rejected it as malformed: {text}")));
     }
     if let Some(field) = kv::left_out(request) {
         let text = format!("it sent {service} a request without `{field}`, which counts as null");
@@ -234,9 +234,8 @@ fn complaint(service: &str, request: &str, reply: &str) -> Option<(Offending, St
     let is_nameless =
         reply.ends_with(r#""in_reply_to":null}"#) && json::field(request, "type") != Some(r#""write""#);
     is_nameless.then(|| {
-        let text = format!(
-            "it asked {service} without `msg_id`, so the answer cannot say which request it belongs to"
-        );
+        let text =
+            format!("it sent {service} a request without `msg_id`, so the reply cannot be matched to it");
         (Offending::NamelessRequest, text)
     })
 }

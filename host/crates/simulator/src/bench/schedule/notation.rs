@@ -45,15 +45,19 @@ fn check_parts(text: &str) -> Result<(), String> {
     let mut parts: SmallVec<[RawStr<'_>; 8]> = SmallVec::new();
     json::scan_object(text, |member| parts.push(member.key)).map_err(|error| error.to_string())?;
     let Some((kind, others)) = KINDS.iter().find(|(kind, _)| parts.iter().any(|part| part.is(kind))) else {
-        return Err("it is none of the things that can be decided: an operation has `f`, a fault `fault`, the others begin with \
+        return Err(
+            "unknown kind of entry: an operation has `f`, a fault has `fault`, and other entries have \
              `action`, `message`, `link`, `start`, `turn`, `sync` or `crash`"
-            .to_owned());
+                .to_owned(),
+        );
     };
     let belongs = |part: &RawStr<'_>| part.is(kind) || others.split(' ').any(|other| part.is(other));
     match parts.into_iter().find(|part| !belongs(part)).and_then(RawStr::decode) {
         Some(stranger) => {
             let others = others.replace(' ', ", ");
-            Err(format!("`{stranger}` says nothing in an entry with `{kind}`, where only {others} can stand"))
+            Err(format!(
+                "unexpected key `{stranger}` in an entry with `{kind}`; the allowed keys are {others}"
+            ))
         }
         None => Ok(()),
     }
@@ -200,15 +204,15 @@ impl<'a> Names<'a> {
                 replicas: written.replicas,
             };
             if fate.is_lost && (fate.latency_ms.is_some() || fate.again_ms.is_some()) {
-                return Err("a message that is `lost` never arrives: no `latency-ms` or `again-ms` can stand beside it"
-                    .to_owned());
+                return Err(
+                    "a `lost` message never arrives, so it cannot have `latency-ms` or `again-ms`".to_owned()
+                );
             }
             return match fate == Fate::default() {
-                true => {
-                    Err("what becomes of the message? `lost`, `latency-ms`, `again-ms`, `versions-back` or \
-                    `replicas` says it"
-                        .to_owned())
-                }
+                true => Err(
+                    "a message entry needs `lost`, `latency-ms`, `again-ms`, `versions-back` or `replicas`"
+                        .to_owned(),
+                ),
                 false => Ok(Entry::Message(Message { name, fate })),
             };
         }
@@ -220,11 +224,12 @@ impl<'a> Names<'a> {
             return Ok(Entry::Turn { node: self.node(node)?, nth, after_ns: after_ns(&written)? });
         }
         if let Some(node) = &written.sync {
-            let after_ms = written.latency_ms.ok_or("how long does it take? `latency-ms` says it")?;
+            let after_ms = written.latency_ms.ok_or("`latency-ms` is missing")?;
             return Ok(Entry::Sync { node: self.node(node)?, nth: written.nth.unwrap_or(1), after_ms });
         }
         if let Some(node) = &written.crash {
-            let writes = written.kept.ok_or("what does it keep? `kept` names the writes, from 0")?;
+            let writes =
+                written.kept.ok_or("`kept` is missing; it lists the writes that survive, numbered from 0")?;
             if !writes.is_sorted_by(|one, next| one < next) {
                 return Err("`kept` must name each write once, in ascending order".to_owned());
             }
@@ -234,7 +239,7 @@ impl<'a> Names<'a> {
                 Some(Torn::After(share)) if (0.0..1.0).contains(&share) => Some(share),
                 Some(Torn::After(_)) => {
                     return Err(
-                        "`torn` must be the share of the value that is left, from 0 and below 1".to_owned()
+                        "`torn` is the fraction of the value that remains, and must be at least 0 and less than 1".to_owned()
                     );
                 }
             };
@@ -245,7 +250,7 @@ impl<'a> Names<'a> {
         let flaw = match written.always.as_deref() {
             Some("cut") => Flaw::Cut,
             Some("slow") => Flaw::Slow,
-            _ => return Err("`always` must say what the link is: \"cut\" or \"slow\"".to_owned()),
+            _ => return Err("`always` must be \"cut\" or \"slow\"".to_owned()),
         };
         let count = self.options.nodes.len();
         if src.max(dest) >= count {
@@ -260,7 +265,8 @@ impl<'a> Names<'a> {
                 let its = self.name(worker % self.options.nodes.len());
                 if let Some(node) = node.as_ref().filter(|node| *node != its) {
                     return Err(format!(
-                        "worker {worker} talks to {its}, not to {node}; one of the two is enough"
+                        "worker {worker} is connected to {its}, not to {node}; give only one of \
+                         `worker` and `node`"
                     ));
                 }
                 worker
@@ -272,7 +278,7 @@ impl<'a> Names<'a> {
                 ));
             }
             (None, Some(node)) => self.node(node)?,
-            (None, None) => return Err("who does it? `node` or `worker` says it".to_owned()),
+            (None, None) => return Err("an operation needs `node` or `worker`".to_owned()),
         };
         let (f, value) = (written.f.unwrap_or_default(), written.value.unwrap_or_default());
         let invocation = self.workload.invocation(&f, value, written.seek_to_beginning)?;
@@ -283,7 +289,7 @@ impl<'a> Names<'a> {
     fn node(self, name: &str) -> Result<usize, String> {
         let nodes = &self.options.nodes;
         let place = nodes.iter().position(|node| node == name);
-        place.ok_or_else(|| format!("there is no node {name}; there are {}", nodes.join(", ")))
+        place.ok_or_else(|| format!("unknown node {name}; the nodes are {}", nodes.join(", ")))
     }
 
     /// Both ends of a message or a link.
@@ -385,8 +391,8 @@ impl<'a> Names<'a> {
 
 /// A moment in seconds since the load began, as nanoseconds.
 fn moment_ns(name: &str, seconds: Option<f64>) -> Result<u64, String> {
-    let seconds =
-        seconds.ok_or_else(|| format!("when? `{name}` says it, in seconds since the load began"))?;
+    let seconds = seconds
+        .ok_or_else(|| format!("`{name}` is missing; it is a time in seconds since the load began"))?;
     match (0.0..=1e9).contains(&seconds) {
         true => Ok((seconds * 1e9).round() as u64),
         false => Err(format!("`{name}` must be from 0 to 10^9 seconds")),
@@ -394,7 +400,7 @@ fn moment_ns(name: &str, seconds: Option<f64>) -> Result<u64, String> {
 }
 
 fn after_ns(written: &Written) -> Result<u64, String> {
-    let after_ms = written.after_ms.ok_or("after how long? `after-ms` says it")?;
+    let after_ms = written.after_ms.ok_or("`after-ms` is missing")?;
     match (0.0..=1e12).contains(&after_ms) {
         true => Ok((after_ms * 1e6).round() as u64),
         false => Err("`after-ms` must not be negative".to_owned()),

@@ -31,12 +31,12 @@ pub fn read_line(line: &[u8], take: &mut dyn FnMut(Output<'_>)) -> Option<String
         Ok((Envelope { src, dest, body, .. }, stray)) => {
             take(Output::Message { src: &src, dest: &dest, body });
             stray.map(|key| match &*key {
-                "type" | "msg_id" | "in_reply_to" => format!("`{key}` belongs in `body`, not beside it"),
+                "type" | "msg_id" | "in_reply_to" => format!("`{key}` belongs inside `body`"),
                 "id" => {
                     let id = json::field(&text, "id").unwrap_or_default();
                     format!("`id` must be an integer, got {}", quote(id))
                 }
-                _ => format!("`{key}` does not belong beside src, dest and body"),
+                _ => format!("unexpected key `{key}` next to src, dest and body"),
             })
         }
         Err(reason @ Malformed::Followed(_)) => {

@@ -30,7 +30,7 @@ impl Foreign {
         let Some(kind) = kinds.iter().find(|kind| kind.name == operation.f) else {
             let f = quote(&operation.f);
             self.instance
-                .fail(format!("`{function}` returned an operation {f}, which `describe` does not name"));
+                .fail(format!("`{function}` returned an operation {f}, which `describe` does not list"));
             return None;
         };
         Some(Invocation::new(kind.name.clone(), value))

@@ -43,7 +43,7 @@ impl Instance {
 
     /// A fresh instance that has begun a run with these options. Fails, in words, if it does not want to.
     pub fn begun(component: &Arc<Component>, options: &Options) -> Result<(Instance, Behaviour), String> {
-        let told = |trap: &Trap| format!("{} has failed: {}", component.name(), told(trap));
+        let told = |trap: &Trap| format!("{} failed: {}", component.name(), told(trap));
         let instance = Instance::new(component).map_err(|trap| told(&trap))?;
         let values = component.values(&options.flags)?;
         let context = Context {

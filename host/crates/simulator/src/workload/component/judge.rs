@@ -21,7 +21,9 @@ const NS_PER_MS: u64 = 1_000_000;
 /// Whether the component has what its checks need. Fails, in words, if not.
 pub(super) fn check(checks: &[Check], watched: Watched, exports: &Exports) -> Result<(), String> {
     if watched != Watched::default() && !exports.has_monitor() {
-        return Err("it watches something, but does not export the interface monitor".to_owned());
+        return Err(
+            "it watches messages or node state, but does not export the interface `monitor`".to_owned()
+        );
     }
     for Check { name, judge, is_projected } in checks {
         let missing = match judge {
@@ -92,7 +94,7 @@ fn project<'h>(instance: &Instance, check: &str, history: &'h History) -> Option
     match history.derive(shown) {
         Ok(history) => Some(Cow::Owned(history)),
         Err(error) => {
-            instance.fail(format!("what `project` shows to {check} is no history: {error}"));
+            instance.fail(format!("`project` returned an invalid history for {check}: {error}"));
             None
         }
     }

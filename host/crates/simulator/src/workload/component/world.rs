@@ -39,7 +39,7 @@ impl World {
     /// `host.random`
     pub fn draw(&mut self) -> Result<u32> {
         let draws = self.draws.as_mut().ok_or_else(|| {
-            format_err!("the workload drew a random number outside `next`, where a replay would not come by")
+            format_err!("the workload drew a random number outside `next`, which a replay cannot reproduce")
         });
         Ok(draws?.next_u32())
     }

@@ -95,17 +95,17 @@ impl Commits {
                 // Where none was committed, 0 says so as well: it is where a client begins.
                 (Some(offset), _) if offset > highest.unwrap_or(0) => match highest {
                     Some(highest) => format!(
-                        "offset {offset} as the committed one of key {told}, beyond {highest}, the highest that was committed"
+                        "committed offset {offset} for key {told}, but the highest committed offset was {highest}"
                     ),
-                    None => format!(
-                        "offset {offset} as the committed one of key {told}, of which none was committed"
-                    ),
+                    None => {
+                        format!("committed offset {offset} for key {told}, but no offset had been committed")
+                    }
                 },
                 (Some(offset), Some(floor)) if offset < floor => format!(
-                    "offset {offset} as the committed one of key {told}, though {floor} had been committed: it ran back"
+                    "committed offset {offset} for key {told}, but {floor} had already been committed"
                 ),
                 (None, Some(floor)) => {
-                    format!("no committed offset of key {told}, though {floor} had been committed")
+                    format!("no committed offset for key {told}, but {floor} had been committed")
                 }
                 _ => continue,
             };
@@ -121,14 +121,14 @@ impl Commits {
                 continue;
             }
             let (process, time) = (completion.process, seconds(completion.time_ns));
-            let text = format!("process {process} was told at {time} {text}");
+            let text = format!("at {time}, process {process} received {text}");
             self.warnings.push(Finding::at(Anomaly::ImpossibleCommit, completion, text));
         }
     }
 
     pub fn warnings(&self) -> impl Iterator<Item = Finding> {
         let more = (self.more > 0).then(|| {
-            let text = format!("{} more answers about committed offsets cannot be right", self.more);
+            let text = format!("{} more replies contain impossible committed offsets", self.more);
             Finding::overall(Anomaly::ImpossibleCommit, text)
         });
         self.warnings.iter().cloned().chain(more)

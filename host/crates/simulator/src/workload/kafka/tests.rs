@@ -325,9 +325,9 @@ fn broken_logs_are_invalid_and_told() {
 #[test]
 fn committed_offsets_that_cannot_be_right_are_warnings() {
     for (fault, what) in [
-        (Fault::KeepsFirstCommit, "it ran back"),
+        (Fault::KeepsFirstCommit, "had already been committed"),
         (Fault::ListsMore, "the highest that was committed"),
-        (Fault::ForgetsCommits, "no committed offset of key"),
+        (Fault::ForgetsCommits, "no committed offset for key"),
         (Fault::None, ""),
     ] {
         let mut logs = Logs::default();
@@ -359,10 +359,10 @@ fn of_commits_at_the_same_time_any_may_be_the_last() {
     commits.begin(1, &offsets([("9", 9)]));
     assert!(told(&mut commits, r#"{"9":5}"#).is_empty() && told(&mut commits, r#"{"9":9}"#).is_empty());
     commits.acknowledge(1);
-    let text = "process 2 was told at 0.001 s offset 7 as the committed one of key \"9\", though 9 had been \
-                committed: it ran back";
+    let text =
+        "at 0.001 s, process 2 received committed offset 7 for key \"9\", but 9 had already been committed";
     assert_eq!(told(&mut commits, r#"{"9":7}"#), [text]);
     let mut untouched = commits::Commits::new(3);
     assert!(told(&mut untouched, r#"{"9":0}"#).is_empty() && told(&mut untouched, "{}").is_empty());
-    assert!(told(&mut untouched, r#"{"9":1}"#)[0].ends_with("of which none was committed"));
+    assert!(told(&mut untouched, r#"{"9":1}"#)[0].ends_with("but no offset had been committed"));
 }

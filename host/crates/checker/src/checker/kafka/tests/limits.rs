@@ -20,13 +20,13 @@ fn what_maelstrom_cannot_judge_is_unknown_and_the_reason_told() {
         (
             [&[r#"1 invoke send [["send","0",1]]"#][..], &poll(r#"0 ok poll [["poll",{"0":[[0,1]]}]]"#)]
                 .concat(),
-            "operation 2 (process 0, 0.002 s) polled message 1 of key \"0\", whose send never ended; Maelstrom's \
-             checker fails on that",
+            "operation 2 (process 0, 0.002 s) polled message 1 of key \"0\", whose send never completed; \
+             Maelstrom's checker cannot handle that",
         ),
         (
             poll(r#"0 ok poll [["poll",{"0":[]}]]"#).to_vec(),
-            "polls listed key \"0\" but never returned a message of it; Maelstrom's checker fails on that, so leave \
-             out keys that have no messages",
+            "polls listed key \"0\" but never returned a message for it; Maelstrom's checker cannot \
+             handle that, so omit keys that have no messages",
         ),
         (
             [
@@ -34,7 +34,7 @@ fn what_maelstrom_cannot_judge_is_unknown_and_the_reason_told() {
                 &poll(r#"0 ok poll [["poll",{"0":[[-3,1]]}]]"#),
             ]
             .concat(),
-            "key \"0\" has a message at offset -3, but offsets count from 0",
+            "key \"0\" has a message at offset -3, but offsets start at 0",
         ),
         (
             poll(r#"0 ok poll [["poll",[1]]]"#).to_vec(),
@@ -73,7 +73,7 @@ fn a_message_that_nobody_tried_to_send_is_invalid() {
     assert_eq!(
         explanations(&result),
         [
-            "unwritten-read: operation 5 (process 0, 0.005 s) polled message 7 of key \"0\", which nobody tried to send"
+            "unwritten-read: operation 5 (process 0, 0.005 s) polled message 7 of key \"0\", which no client sent"
         ]
     );
 }

@@ -1,13 +1,12 @@
 //! What the search found, in the form of [`super::super::report`], and in words.
 
-use super::super::report::{Configuration, Failure, Model, Transition};
+use super::super::report::{Configuration, Failure, Model, NO_ORDER, Transition, failing_operation};
 use super::super::search::SHOWN;
 use super::calls::{Call, CallId, Calls};
 use super::memory::Memory;
 use super::search::{Config, Stuck};
 use crate::checker::Anomaly;
-use crate::checker::verdict::at_time;
-use crate::history::{History, Op, Value};
+use crate::history::{History, Value};
 
 /// Why an object is not linearizable.
 pub(super) fn failure(
@@ -22,7 +21,7 @@ pub(super) fn failure(
         &history.ops()[returned.unwrap_or(invoked)]
     };
     let op = op_of(stuck.call);
-    let previous_ok = calls.ok_before(op.index).map(|index| history.ops()[index].clone());
+    let previous_ok = calls.ok_before(op.index).map(|index| &history.ops()[index]);
     let last_op = stuck.configs.iter().filter_map(|config| config.last).map(op_of);
     let pending = |config: &Config| {
         let is_pending = |call: &&Call| {
@@ -49,15 +48,20 @@ pub(super) fn failure(
         let expected = expected(&memory.outcomes(config.state, asked), &op.value);
         final_paths.push(vec![start, Transition { op: Some(op.clone()), model: Model::Msg(expected) }]);
     }
-    let explanation = explanation(part, history, previous_ok.as_ref(), stuck, asked, memory, &op_of);
+    let cause = match *stuck.states {
+        [state] => {
+            let expected = expected(&memory.outcomes(state, asked), &op.value);
+            format!(", but the state could only be {}, in which {expected}", memory.shown(state).told())
+        }
+        _ => NO_ORDER.to_owned(),
+    };
+    let object = if part.is_null() { String::new() } else { format!("on {}, ", part.told()) };
+    let explanation = format!("{object}{}{cause}", failing_operation(history, op));
     Failure {
-        op: op.clone(),
-        previous_ok,
         last_op: last_op.max_by_key(|op| op.index).cloned(),
         configs,
         final_paths,
-        explanation,
-        kind: Anomaly::NotLinearizable,
+        ..Failure::at(op, previous_ok, Anomaly::NotLinearizable, explanation)
     }
 }
 
@@ -70,39 +74,7 @@ fn expected(outcomes: &[Value], seen: &Value) -> String {
         .map(|value| value.told().to_string())
         .collect();
     match others.is_empty() {
-        true => "it cannot happen".to_owned(),
+        true => "it is not allowed".to_owned(),
         false => format!("it returns {}", others.join(" or ")),
     }
-}
-
-fn explanation<'h>(
-    part: &Value,
-    history: &History,
-    previous_ok: Option<&Op>,
-    stuck: &Stuck,
-    asked: usize,
-    memory: &mut Memory<'_>,
-    op_of: &dyn Fn(CallId) -> &'h Op,
-) -> String {
-    let op = op_of(stuck.call);
-    let about = if part.is_null() { String::new() } else { format!(" on {}", part.told()) };
-    let mut text = format!(
-        "`{}`{about} by process {} (operation {}) returned {}{}, which fits into no order of the operations before it",
-        op.f,
-        op.process,
-        op.index,
-        op.value.told(),
-        at_time(history, op.time_ns),
-    );
-    if let [state] = *stuck.states {
-        let would = expected(&memory.outcomes(state, asked), &op.value);
-        text += &format!(": they all lead to {}, where {would}", memory.shown(state).told());
-    }
-    if let Some(previous) = previous_ok {
-        text += &format!(". The operations up to {} have an order", previous.index);
-    }
-    if let Some(last) = stuck.configs.first().and_then(|config| config.last).map(op_of) {
-        text += &format!("; one such order ends with `{}` (operation {})", last.f, last.index);
-    }
-    text + "."
 }

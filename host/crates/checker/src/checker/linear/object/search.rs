@@ -181,7 +181,7 @@ impl<'c, 'm> Search<'c, 'm> {
                 [state] if *state == config.state => config.done.insert(call.slot),
                 _ => {
                     let f = &self.calls.asked[call.asked].f;
-                    let reason = format!("`{f}` is said to be a read, but its step changes the state");
+                    let reason = format!("`{f}` is declared as a read, but its step changes the state");
                     return Err(Stop::Model(reason));
                 }
             }
@@ -233,14 +233,14 @@ impl<'c, 'm> Search<'c, 'm> {
         let before = self.spent;
         self.spent += work as u64;
         if self.spent > self.budget.configurations {
-            return Err(Stop::Budget("it would have to look at more configurations than it may"));
+            return Err(Stop::Budget("it reached the limit on explored configurations"));
         }
         if alive > self.budget.alive {
-            return Err(Stop::Budget("it would have to remember more configurations than it may"));
+            return Err(Stop::Budget("it reached the limit on configurations in memory"));
         }
         let is_time_to_look = before / 1024 != self.spent / 1024;
         if is_time_to_look && self.budget.deadline.is_some_and(|deadline| Instant::now() > deadline) {
-            return Err(Stop::Budget("it would take longer than it may"));
+            return Err(Stop::Budget("it reached the time limit"));
         }
         Ok(())
     }

@@ -110,9 +110,7 @@ fn what_fits_nowhere_is_told_with_what_would() {
     let (_, Verdict::Violated(failure)) = &result.results[0] else { panic!("{result:?}") };
     assert_eq!(
         failure.explanation,
-        "`take` by process 0 (operation 3) returned 7 at 0.003 s, which fits into no order of the operations before it: \
-         they all lead to [1], where it returns 1. The operations up to 1 have an order; one such order ends with `put` \
-         (operation 1)."
+        "take → 7 (operation 3 at 0.003 s), but the state could only be [1], in which it returns 1"
     );
 }
 

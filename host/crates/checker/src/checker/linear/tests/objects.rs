@@ -28,8 +28,7 @@ fn a_mutex_is_held_once_at_a_time() {
     assert_eq!(result.violations()[0].kind, Anomaly::NotLinearizable);
     assert_eq!(
         result.violations()[0].text,
-        "acquire by process 2 (operation 7) returned at 0.007 s: every order of the operations before it leaves the \
-         mutex at held. The operations up to 5 have an order; one such order ends with the acquire (operation 4)."
+        "acquire → ok (operation 7 at 0.007 s), but the mutex could only be held"
     );
 }
 

@@ -56,7 +56,7 @@ pub fn check(history: &History, options: &Options) -> TxnResult {
 fn unwritten_read(history: &History, op: usize, key: &Value, element: &Value) -> Case {
     let reader = named(history, op);
     let text =
-        format!("{reader} read {} of key {}, which nobody tried to append", element.told(), key.told());
+        format!("{reader} read {} from key {}, which no transaction appended", element.told(), key.told());
     let fields = vec![
         ("op", Field::Op(op)),
         ("key", Field::Value(key.clone())),
@@ -96,7 +96,7 @@ fn dirty_update(transactions: &Transactions, versions: &[Version], failed: usize
     let key = transactions.key_value(transactions.key_of_version(versions[0])).clone();
     let values = transactions.list(versions);
     let text = format!(
-        "{} appended to key {key} on top of what {} appended, which failed; the key shows {values}",
+        "{} appended to key {key} after an append by {}, which failed; the key holds {values}",
         named(transactions.history, committed),
         named(transactions.history, failed),
         key = key.told(),

@@ -195,8 +195,7 @@ fn reading_what_nobody_appended_is_invalid_under_every_model() {
     for model in ["read-uncommitted", "strict-serializable"] {
         let result = List.judge(lines, model);
         assert_eq!((result.valid, List.found(lines, model).as_str()), (Valid::False, "unwritten-read"));
-        let text =
-            "unwritten-read: operation 3 (process 1, 0.003 s) read 9 of key 1, which nobody tried to append";
+        let text = "unwritten-read: operation 3 (process 1, 0.003 s) read 9 from key 1, which no transaction appended";
         assert_eq!(result.violations()[0].text, text);
         assert!(result.unjudged().is_empty() && result.error.is_none());
     }
@@ -230,7 +229,7 @@ fn anomalies_count_beside_what_cannot_be_judged() {
     let malformed: &[Line] = &[(8, 9, 4, "ok", "r 1 7")];
     let result = List.judge(&[&twice[..1], aborted, malformed].concat(), "serializable");
     assert_eq!((result.valid, result.violations().len()), (Valid::False, 2));
-    assert!(result.unjudged()[0].text.contains("a read must show a list or null, not 7"));
+    assert!(result.unjudged()[0].text.contains("a read must return a list or null, not 7"));
 }
 
 #[test]
@@ -277,7 +276,7 @@ fn malformed_transactions_are_refused_with_their_place() {
         error_of(r#"[["w",1,2]]"#),
         r#"operation 1: a micro-operation must be "r" or "append", not "w""#
     );
-    assert_eq!(error_of(r#"[["r",1,2]]"#), "operation 1: a read must show a list or null, not 2");
+    assert_eq!(error_of(r#"[["r",1,2]]"#), "operation 1: a read must return a list or null, not 2");
 }
 
 use crate::history::Op;
@@ -298,9 +297,14 @@ Then:
     );
     assert_eq!(
         result.violations()[0].text,
-        "G-single-item: no order fits operation 3 (process 1, 0.011 s), operation 2 (process 0, 0.010 s): operation 3 \
-         observed the initial state of key 1, to which operation 2 appended 1; operation 3 observed operation 2's \
-         append of 1 to key 2"
+        "G-single-item: dependency cycle of T1 (operation 3) → T2 (operation 2)"
+    );
+    assert_eq!(
+        result.violations()[0].details,
+        [
+            "T1 must precede T2, because T1 observed the initial state of key 1, to which T2 appended 1",
+            "T2 must precede T1, because T1 observed T2's append of 1 to key 2",
+        ]
     );
 }
 

@@ -99,7 +99,7 @@ impl<'h> Steps<'h> {
         missed: &mut Vec<Case>,
     ) -> Result<(), Unjudgeable> {
         let malformed = || {
-            let reason = format!("a read by a predicate cannot be {}", micro_op.told());
+            let reason = format!("invalid predicate read: {}", micro_op.told());
             Unjudgeable::malformed(op, reason)
         };
         let parts = micro_op.as_list().unwrap_or_default();
@@ -205,7 +205,7 @@ impl<'h> Steps<'h> {
 fn miss(history: &History, op: &Op, micro_op: &Value, key: &Key) -> Case {
     let versions = key.versions.iter().map(|(version, _)| version.to_value()).collect::<Value>();
     let text = format!(
-        "{} read {} without key {}, which was never anything else than {}",
+        "{} read {} without key {}, whose only values were {}",
         named(history, op.index),
         micro_op.told(),
         key.name.told(),
@@ -238,16 +238,18 @@ impl Explainer for Steps<'_> {
         let (key, value) = (step.key.told(), step.value.told());
         let next = step.next_value.clone().unwrap_or_default();
         match (dependency, &step.predicate_read) {
-            (Dependency::Ww, _) => format!("{a} left key {key} at {value}, and {b} made it {}", next.told()),
-            (Dependency::Wr, None) => format!("{a} made key {key} {value}, which {b} read"),
-            (Dependency::Wr, Some(read)) => {
-                format!("{a} made key {key} {value}, which {b} must have met to read {}", read.told())
+            (Dependency::Ww, _) => {
+                format!("{a} set key {key} to {value}, and {b} changed it to {}", next.told())
             }
-            (_, None) => format!("{a} read key {key} as {value}, and {b} made it {}", next.told()),
+            (Dependency::Wr, None) => format!("{a} set key {key} to {value}, which {b} read"),
+            (Dependency::Wr, Some(read)) => {
+                format!("{a} set key {key} to {value}, which {b} must have observed to read {}", read.told())
+            }
+            (_, None) => format!("{a} read key {key} as {value}, and {b} changed it to {}", next.told()),
             (_, Some(read)) => {
                 let next = next.told();
                 format!(
-                    "{a} must have met key {key} as {value} to read {}, and {b} made it {next}",
+                    "{a} must have observed key {key} as {value} to read {}, and {b} changed it to {next}",
                     read.told()
                 )
             }

@@ -51,9 +51,10 @@ fn what_a_predicate_does_not_find_it_has_met_in_another_state() {
     assert_eq!(names(&result), ["G-single"]);
     assert_eq!(
         result.anomalies[&Anomaly::GSingle][0].sentence(),
-        "no order fits operation 5 (process 2, 0.005 s), operation 3 (process 1, 0.003 s): operation 5 must have met key \
-         \"a\" as 0 to read [\"rp\",\"true\",{\"a\":0}], and operation 3 made it :elle/dead; operation 3 made key \"b\" \
-         :elle/dead, which operation 5 must have met to read [\"rp\",\"true\",{\"a\":0}]"
+        "dependency cycle of T1 (operation 5) → T2 (operation 3): T1 must precede T2, because T1 must have \
+         observed key \"a\" as 0 to read [\"rp\",\"true\",{\"a\":0}], and T2 changed it to :elle/dead; T2 must \
+         precede T1, because T2 set key \"b\" to :elle/dead, which T1 must have observed to read \
+         [\"rp\",\"true\",{\"a\":0}]"
     );
 }
 
@@ -101,7 +102,7 @@ fn a_key_that_was_changed_twice_says_nothing() {
     assert_eq!(result.valid, Valid::Unknown);
     assert_eq!(
         result.error.unwrap().to_string(),
-        "operation 3: changes key \"x\" once more; each must be changed once"
+        "operation 3: changes key \"x\" again; each key may be changed only once"
     );
     assert_eq!(judged(&[r#"[["rp","odd",{}]]"#], "serializable").valid, Valid::Unknown);
 }

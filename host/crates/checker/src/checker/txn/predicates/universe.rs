@@ -82,7 +82,8 @@ impl<'h> Universe<'h> {
         }
         for key in &mut universe.keys {
             if let [_, _, (_, Some(writer)), ..] = key.versions[..] {
-                let reason = format!("changes key {} once more; each must be changed once", key.name.told());
+                let reason =
+                    format!("changes key {} again; each key may be changed only once", key.name.told());
                 obstacles.push(Unjudgeable { kind: Anomaly::AmbiguousWrite, op: writer.op, reason });
                 key.versions.clear();
             }
@@ -109,7 +110,7 @@ impl<'h> Universe<'h> {
                 Some([name, _, ..]) if name.as_str() == Some("delete") => Version::Dead,
                 Some([name, _, ..]) if matches!(name.as_str(), Some("r" | "rp")) => continue,
                 _ => {
-                    let reason = format!("a micro-operation cannot be {}", micro_op.told());
+                    let reason = format!("invalid micro-operation: {}", micro_op.told());
                     return Err(Unjudgeable::malformed(op, reason));
                 }
             };

@@ -122,11 +122,11 @@ pub(super) fn unwritten_reads(transactions: &Transactions, attempts: &Attempts) 
         let is_empty =
             value.as_i64() == Some(0) || value.as_str() == Some("") || value.as_bool() == Some(false);
         let text = format!(
-            "{} read {} from key {}, which nobody tried to write{}",
+            "{} read {} from key {}, which no transaction wrote{}",
             named(transactions.history, reader),
             value.told(),
             key.told(),
-            if is_empty { "; a key without a value is answered with null" } else { "" }
+            if is_empty { "; a read of a key without a value must return null" } else { "" }
         );
         let reader = &transactions.history.ops()[reader];
         warnings.push(Finding::at(Anomaly::UnwrittenRead, reader, text).strictly());
@@ -134,7 +134,7 @@ pub(super) fn unwritten_reads(transactions: &Transactions, attempts: &Attempts) 
     let more = warnings.len().saturating_sub(UNWRITTEN_TOLD);
     warnings.truncate(UNWRITTEN_TOLD);
     if more > 0 {
-        let text = format!("{more} more values were read that nobody tried to write");
+        let text = format!("{more} more values were read that no transaction wrote");
         warnings.push(Finding::overall(Anomaly::UnwrittenRead, text).strictly());
     }
     warnings
@@ -159,7 +159,7 @@ fn future_reads(transactions: &Transactions) -> Vec<Finding> {
     };
     let finding = |transaction: &Transaction, key, version| {
         let text = format!(
-            "{} read {} from key {} before it wrote that itself",
+            "{} read {} from key {} before it wrote that value itself",
             named(transactions.history, transaction.op),
             transactions.value(version).told(),
             transactions.key_value(key).told()

@@ -30,8 +30,8 @@ pub(super) fn warning(
     let step = closing(&successions, cycles.iter().min_by_key(|versions| versions.iter().min())?)?;
     let (history, value) = (transactions.history, |version| transactions.value(version).told());
     let text = format!(
-        "stale read: {} has {} in key {}, but {} had already completed with {}, which real time shows to be \
-         newer. The consistency model forbids this, but it counts only with --strict or --linearizable-keys",
+        "{} has {} in key {}, but {} had already completed with the newer value {}; the consistency \
+         model forbids this stale read, but only --strict or --linearizable-keys makes it a violation",
         named(history, step.later_op),
         value(step.after),
         transactions.key_value(transactions.key_of_version(step.after)).told(),

@@ -143,7 +143,7 @@ fn a_cyclic_version_order_is_an_anomaly_and_not_relied_on() {
     assert_eq!(Register.found(lines, "serializable"), "G1c cyclic-versions");
     assert_eq!(
         result.anomalies[&Anomaly::CyclicVersions][0].sentence(),
-        "if writes follow reads in each transaction, the values [1,2] of key 1 each came before the others"
+        "if writes follow reads in each transaction, the version order of key 1 has a cycle through the values [1,2]"
     );
 }
 
@@ -199,7 +199,7 @@ fn a_read_of_what_the_transaction_itself_writes_later_is_a_warning() {
         result.warnings().iter().map(|warning| (warning.is_strict, warning.text.clone())).collect::<Vec<_>>()
     };
     let own: &[Line] = &[(0, 1, 0, "ok", "r 1 1; w 1 1"), (2, 3, 0, "ok", "r 1 1")];
-    let told = "operation 1 (process 0, 0.001 s) read 1 from key 1 before it wrote that itself";
+    let told = "operation 1 (process 0, 0.001 s) read 1 from key 1 before it wrote that value itself";
     assert_eq!(judge(own), [(true, told.to_owned())]);
     let of_others: &[Line] =
         &[(0, 5, 0, "info", "w 1 1"), (2, 3, 1, "ok", "r 1 1; w 1 1"), (6, 7, 1, "ok", "w 1 2; r 1 2")];
@@ -214,9 +214,9 @@ fn a_read_of_what_nobody_wrote_is_a_warning_that_counts_when_strict() {
     assert_eq!(result.valid, Valid::True);
     let texts: Vec<_> = result.warnings().iter().map(|warning| warning.text.as_str()).collect();
     let expected = [
-        "operation 3 (process 0, 0.003 s) read 9 from key 1, which nobody tried to write",
-        "operation 5 (process 0, 0.005 s) read 0 from key 2, which nobody tried to write; a key without \
-         a value is answered with null",
+        "operation 3 (process 0, 0.003 s) read 9 from key 1, which no transaction wrote",
+        "operation 5 (process 0, 0.005 s) read 0 from key 2, which no transaction wrote; a read of a key \
+         without a value must return null",
     ];
     assert_eq!(texts, expected);
     assert!(result.warnings().iter().all(|warning| warning.is_strict));

@@ -168,7 +168,7 @@ impl Source {
     fn assumption(self) -> &'static str {
         match self {
             Source::WritesFollowReads => "writes follow reads in each transaction",
-            Source::Sequential => "each process sees a key go forward only",
+            Source::Sequential => "each key is sequentially consistent",
             Source::Linearizable => "each key is linearizable",
         }
     }
@@ -346,7 +346,7 @@ fn cyclic_versions(transactions: &Transactions, states: &[State], source: Source
     values.sort_unstable();
     let scc = Value::List(values);
     let text = format!(
-        "if {}, the values {scc} of key {key} each came before the others",
+        "if {}, the version order of key {key} has a cycle through the values {scc}",
         source.assumption(),
         scc = scc.told(),
         key = key.told()

@@ -22,7 +22,7 @@ fn told(messages: &[(&str, &str, &str)]) -> String {
 #[test]
 fn a_message_that_quotes_the_request_wrongly_is_shown_with_what_it_quotes() {
     for (in_reply_to, expected) in [
-        (r#","InReplyTo":1"#, "it sent a message with `InReplyTo` in the place of `in_reply_to`: "),
+        (r#","InReplyTo":1"#, "it sent a message with `InReplyTo` instead of `in_reply_to`: "),
         ("", "it sent a message without `in_reply_to`: "),
         (r#","in_reply_to":null"#, "it sent a message whose `in_reply_to` is null; it must be 1: "),
         (
@@ -74,7 +74,7 @@ fn an_answer_that_goes_the_way_of_its_request_is_told() {
 #[test]
 fn a_node_that_answers_everybody_else_is_not_blamed_for_these_answers() {
     let ok = r#"{"type":"echo_ok","in_reply_to":1}"#;
-    assert_eq!(told(&[("n1", "c7", ok)]), "it answered other requests, but not `init`");
+    assert_eq!(told(&[("n1", "c7", ok)]), "it replied to other requests, but not to `init`");
 }
 
 #[test]

@@ -30,9 +30,10 @@ fn check_parts(written: &Written) -> Result<(), String> {
         ("key", written.key.is_some()),
     ];
     match said.into_iter().find(|(part, is_said)| *is_said && !own.contains(part)) {
-        Some((stranger, _)) => {
-            Err(format!("`{stranger}` says nothing of this {fault}, which takes only {}", own.join(", ")))
-        }
+        Some((stranger, _)) => Err(format!(
+            "unexpected key `{stranger}` for this {fault}; the allowed keys are {}",
+            own.join(", ")
+        )),
         None => Ok(()),
     }
 }
@@ -42,7 +43,7 @@ impl Names<'_> {
         let from_ns = moment_ns("at", written.at)?;
         let until_ns = written.until.map(|until| moment_ns("until", Some(until))).transpose()?;
         if until_ns.is_some_and(|until_ns| until_ns < from_ns) {
-            return Err("it ends before it begins".to_owned());
+            return Err("the fault ends before it begins".to_owned());
         }
         let action = self.action(&written)?;
         check_parts(&written)?;
@@ -59,7 +60,7 @@ impl Names<'_> {
 
     fn action(self, written: &Written) -> Result<Action, String> {
         let targets = || -> Result<Targets, String> {
-            let named = written.nodes.as_ref().ok_or("which nodes? `nodes` names them")?;
+            let named = written.nodes.as_ref().ok_or("`nodes` is missing")?;
             let mut nodes = named.iter().map(|node| self.node(node)).collect::<Result<Vec<_>, _>>()?;
             nodes.sort_unstable();
             nodes.dedup();
@@ -67,7 +68,7 @@ impl Names<'_> {
             Ok(Targets { share: share.transpose()?, nodes })
         };
         let probability = || {
-            let number = written.probability.ok_or("how likely? `probability` says it, from 0 to 1")?;
+            let number = written.probability.ok_or("`probability` is missing; it is a number from 0 to 1")?;
             Probability::new(number).ok_or("`probability` must be from 0 to 1")
         };
         Ok(match written.fault.as_deref().unwrap_or_default() {
@@ -98,12 +99,12 @@ impl Names<'_> {
             }
             "swap" => match targets()?.nodes[..] {
                 [node] => Action::Swap(node),
-                _ => return Err("a swap has one node".to_owned()),
+                _ => return Err("a swap takes exactly one node".to_owned()),
             },
             other => {
                 return Err(format!(
-                    "`{other}` is not a fault; there are partition, kill, pause, loss, duplicate, slow, skew, wipe, corrupt, \
-                     slow-disk, kill-server, pause-server, swap, upgrade and rollback"
+                    "unknown fault `{other}`; expected one of: partition, kill, pause, loss, \
+                     duplicate, slow, skew, wipe, corrupt, slow-disk, kill-server, pause-server, swap, upgrade, rollback"
                 ));
             }
         })
@@ -118,7 +119,7 @@ impl Names<'_> {
             return Ok(Links::such_that(count, is_apart));
         }
         let mut cut = Links::none(count);
-        for (dest, sources) in written.cut.as_ref().ok_or("what is cut? `isolated` or `cut` says it")? {
+        for (dest, sources) in written.cut.as_ref().ok_or("a partition needs `isolated` or `cut`")? {
             let dest = self.node(dest)?;
             for src in sources {
                 cut.insert(self.node(src)?, dest);

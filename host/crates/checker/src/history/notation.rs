@@ -1,0 +1,218 @@
+//! Operations as people write them: `read x → 1`, `cas key 0 from 1 to 2 → failed (precondition-failed)`.
+//!
+//! The notation follows from an operation's name and the shape of its value, so it also serves histories from other tools. An
+//! operation of any other shape prints as its name and its value. Every result is short, whatever the size of the value.
+
+use super::{Kind, Op, Value};
+
+/// Bytes of a request or a result, after which it is cut.
+const MAX_BYTES: usize = 120;
+/// Bytes of an error, after which it is cut.
+const MAX_ERROR_BYTES: usize = 80;
+
+/// The request of an invocation: `read x`, `write key 0 = 3`, `broadcast 5`.
+pub fn request(invocation: &Op) -> String {
+    call(&invocation.f, &invocation.value)
+}
+
+/// The request with this name and argument.
+pub fn call(f: &str, argument: &Value) -> String {
+    let text = steps(f, argument, false).unwrap_or_else(|| match (f, argument.as_list()) {
+        ("read" | "get", Some([name, _])) => format!("{f} {}", key(name)),
+        ("write" | "put", Some([name, new])) => format!("{f} {} = {}", key(name), value(new)),
+        ("append", Some([name, new])) => format!("append {} to {}", value(new), key(name)),
+        ("cas", Some([first, second])) => match second.as_list() {
+            Some([from, to]) => format!("cas {} from {} to {}", key(first), value(from), value(to)),
+            _ => format!("cas from {} to {}", value(first), value(second)),
+        },
+        _ if argument.is_null() => f.to_owned(),
+        _ => format!("{f} {}", value(argument)),
+    });
+    cut(text, MAX_BYTES)
+}
+
+/// An operation with its outcome: `read x → 1`, `write key 0 = 3 → ok`, `add 2 → unknown (net-timeout)`.
+pub fn operation(invocation: &Op, completion: Option<&Op>) -> String {
+    let done = completion.filter(|end| end.kind == Kind::Ok);
+    match done.and_then(|end| steps(&end.f, &end.value, true)) {
+        Some(steps) => cut(steps, 2 * MAX_BYTES),
+        None => format!("{} → {}", request(invocation), outcome(invocation, completion)),
+    }
+}
+
+fn outcome(invocation: &Op, completion: Option<&Op>) -> String {
+    let Some(end) = completion else { return "unknown (no reply)".to_owned() };
+    let word = match end.kind {
+        Kind::Ok => return cut(result(invocation, &end.value), MAX_BYTES),
+        Kind::Fail => "failed",
+        Kind::Info | Kind::Invoke => "unknown",
+    };
+    match end.error.as_deref() {
+        Some(reason) => format!("{word} ({})", error(reason)),
+        None => word.to_owned(),
+    }
+}
+
+fn result(invocation: &Op, returned: &Value) -> String {
+    match (&*invocation.f, invocation.value.as_list(), returned.as_list()) {
+        ("read" | "get", Some([asked, _]), Some([name, found])) if asked == name => value(found),
+        ("read" | "get", ..) => value(returned),
+        ("echo", ..) => value(returned.get("echo").unwrap_or(returned)),
+        _ if returned.is_null() || *returned == invocation.value => "ok".to_owned(),
+        _ => value(returned),
+    }
+}
+
+/// The error of an operation, `name` or `[name, text]`, as `name: text`.
+pub fn error(error: &Value) -> String {
+    let word = |part: &Value| part.as_str().map_or_else(|| value(part), str::to_owned);
+    let text = match error.as_list() {
+        Some([name]) | Some([name, Value::Null]) => word(name),
+        Some([name, text]) => format!("{}: {}", word(name), word(text)),
+        _ => word(error),
+    };
+    cut(text, MAX_ERROR_BYTES)
+}
+
+/// A list of micro-operations, as transactions and kafka have them. `is_done` says that they hold results.
+fn steps(f: &str, list: &Value, is_done: bool) -> Option<String> {
+    let list = list.as_list().filter(|_| matches!(f, "txn" | "send" | "poll"))?;
+    let steps: Option<Vec<String>> = list.iter().take(MAX_BYTES).map(|one| step(one, is_done)).collect();
+    match &steps?[..] {
+        [only] if f != "txn" => Some(only.clone()),
+        steps => Some(format!("{f} [{}]", steps.join(", "))),
+    }
+}
+
+fn step(step: &Value, is_done: bool) -> Option<String> {
+    let (f, arguments) = step.as_list()?.split_first()?;
+    Some(match (f.as_str()?.trim_start_matches(':'), arguments) {
+        ("r", [name, found]) if is_done => format!("read {} → {}", key(name), value(found)),
+        ("r", [name, _]) => format!("read {}", key(name)),
+        ("w", [name, new]) => format!("write {} = {}", key(name), value(new)),
+        ("append", [name, new]) => format!("append {} to {}", value(new), key(name)),
+        ("send", [name, sent]) => match sent.as_list().filter(|_| is_done) {
+            Some([offset, sent]) => {
+                format!("send {} to {} → offset {}", value(sent), key(name), value(offset))
+            }
+            _ => format!("send {} to {}", value(sent), key(name)),
+        },
+        ("poll", [logs]) if is_done => format!("poll → {}", polled(logs)?),
+        ("poll", [] | [Value::Null]) => "poll".to_owned(),
+        _ => return None,
+    })
+}
+
+fn polled(logs: &Value) -> Option<String> {
+    let mut parts = Vec::new();
+    for (name, log) in logs.as_map()?.iter().take(MAX_BYTES) {
+        let placed = |entry: &Value| match entry.as_list()? {
+            [offset, message] => Some(format!("{} at offset {}", value(message), value(offset))),
+            _ => None,
+        };
+        let messages: Vec<String> = log.elements()?.take(MAX_BYTES).map(placed).collect::<Option<_>>()?;
+        if !messages.is_empty() {
+            parts.push(format!("{}: {}", key(name), messages.join(", ")));
+        }
+    }
+    Some(if parts.is_empty() { "no messages".to_owned() } else { parts.join("; ") })
+}
+
+/// A key: `x` if it is a word, otherwise `key 0`, so that it cannot be taken for a value.
+pub(crate) fn key(key: &Value) -> String {
+    let is_word = |name: &&str| {
+        name.starts_with(char::is_alphabetic) && name.len() <= 32 && name.chars().all(char::is_alphanumeric)
+    };
+    let word = key.as_str().map(|name| name.trim_start_matches(':')).filter(is_word);
+    word.map_or_else(|| format!("key {}", value(key)), str::to_owned)
+}
+
+/// A value. Only the first elements of a long list are visited.
+fn value(value: &Value) -> String {
+    let Some(elements) = value.elements() else { return value.told().to_string() };
+    let mut text = "[".to_owned();
+    for (place, element) in elements.enumerate() {
+        if place > 0 {
+            text.push(',');
+        }
+        if text.len() > MAX_BYTES / 2 {
+            text.push('…');
+            break;
+        }
+        text += &element.told().to_string();
+    }
+    text + "]"
+}
+
+fn cut(mut text: String, most: usize) -> String {
+    if text.len() > most {
+        text.truncate(text.floor_char_boundary(most));
+        text.push('…');
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::written;
+
+    fn noted(f: &str, argument: &str, kind: &str, result: &str) -> String {
+        let history = written(&[&format!("0 invoke {f} {argument}"), &format!("0 {kind} {f} {result}")]);
+        operation(&history.ops()[0], history.completion_of(0))
+    }
+
+    #[test]
+    fn every_built_in_operation_reads_as_people_write_it() {
+        for (f, argument, result, expected) in [
+            ("read", r#"["x",null]"#, r#"["x",1]"#, "read x → 1"),
+            ("read", "[0,null]", "[0,null]", "read key 0 → null"),
+            ("read", "null", "[1,2]", "read → [1,2]"),
+            ("write", "[0,3]", "[0,3]", "write key 0 = 3 → ok"),
+            ("cas", "[0,[1,2]]", "[0,[1,2]]", "cas key 0 from 1 to 2 → ok"),
+            ("cas", "[1,2]", "[1,2]", "cas from 1 to 2 → ok"),
+            ("broadcast", "5", "5", "broadcast 5 → ok"),
+            ("add", "-2", "-2", "add -2 → ok"),
+            ("generate", "null", r#""n1-0""#, r#"generate → "n1-0""#),
+            ("echo", r#""a""#, r#"{"type":"echo_ok","echo":"a"}"#, r#"echo "a" → "a""#),
+            (
+                "txn",
+                r#"[["r",9,null],["append",9,3],["w",1,2]]"#,
+                r#"[["r",9,[1]],["append",9,3],["w",1,2]]"#,
+                "txn [read key 9 → [1], append 3 to key 9, write key 1 = 2]",
+            ),
+            ("send", r#"[["send","9",5]]"#, r#"[["send","9",[0,5]]]"#, r#"send 5 to key "9" → offset 0"#),
+            (
+                "poll",
+                r#"[["poll"]]"#,
+                r#"[["poll",{"8":[],"9":[[0,5]]}]]"#,
+                r#"poll → key "9": 5 at offset 0"#,
+            ),
+            ("poll", r#"[["poll"]]"#, r#"[["poll",{}]]"#, "poll → no messages"),
+            ("assign", r#"["9"]"#, r#"["9"]"#, r#"assign ["9"] → ok"#),
+            ("txn", r#"[["odd"]]"#, "7", r#"txn [["odd"]] → 7"#),
+        ] {
+            assert_eq!(noted(f, argument, "ok", result), expected);
+        }
+    }
+
+    #[test]
+    fn an_operation_that_did_not_succeed_shows_its_request_and_no_result() {
+        let read = r#"[["r",9,null]]"#;
+        assert_eq!(noted("txn", read, "fail", read), "txn [read key 9] → failed");
+        let timeout = r#"[0,3],"error":["timeout","no leader"]"#;
+        assert_eq!(
+            noted("write", "[0,3]", "info", timeout),
+            "write key 0 = 3 → unknown (timeout: no leader)"
+        );
+    }
+
+    #[test]
+    fn large_values_are_cut() {
+        let list = format!("{:?}", (0..10_000).collect::<Vec<_>>());
+        let text = noted("read", "null", "ok", &list);
+        assert!(text.starts_with("read → [0,1,2,") && text.ends_with(",…]") && text.len() < 100, "{text}");
+        let long = format!("{:?}", "ü".repeat(10_000));
+        assert!(noted("echo", &long, "ok", &long).len() < 300);
+    }
+}
