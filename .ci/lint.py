@@ -120,6 +120,10 @@ def c_family(file: Path) -> bool:
 def go(file: Path) -> bool:
     """Vets the file's package. Templates and test programs get a temporary module that points at the SDK."""
     vet = ["env", "GOOS=wasip1", "GOARCH=wasm", "go", "vet", "."]
+    manifest = file.with_name("go.mod")
+    if manifest.exists() and "third-party" in file.parts and not file.with_name("go.sum").exists():
+        # Vetting needs the library's source, so only the syntax and the format are checked.
+        return run("sh", "-c", 'gofmt -e "$0" | diff "$0" -', file)
     if file.parent.name != "template" and any((parent / "go.mod").exists() for parent in file.parents):
         return run(*vet, cwd=file.parent)
     with tempfile.TemporaryDirectory() as module:

@@ -27,6 +27,7 @@ mod native;
 mod nats;
 mod network;
 mod offences;
+mod operations;
 mod options;
 #[path = "../support/process.rs"]
 mod process;

@@ -57,6 +57,12 @@ enum Response {
     ReadOk { value: u128 },
 }
 
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum ToOperator {
+    Declare { faults: [&'static str; 1] },
+}
+
 impl Handler for GCounter {
     type Request = Request;
     type Response = Response;
@@ -69,6 +75,8 @@ impl Handler for GCounter {
     }
 
     fn start(node: &Node<Self>) {
+        // A hunt kills only nodes that use their disk, unless they declare that they survive it.
+        node.send("operator", &ToOperator::Declare { faults: ["kill"] });
         node.spawn(store::keep_committing(node.clone(), node.random_id()));
         node.spawn(store::keep_viewing(node.clone()));
     }

@@ -22,7 +22,6 @@ impl Arguments {
         }
         let mut options = self.spec.changed_by(|spec, default| {
             spec.settings.clear();
-            spec.vary.clear();
             spec.swap_fresh = false;
             spec.cluster_wait = default.cluster_wait;
             spec.request_timeout = default.request_timeout;
@@ -30,6 +29,7 @@ impl Arguments {
                 spec.max_value = default.max_value;
                 return;
             }
+            spec.vary.clear();
             // Workload components have these limits too.
             if workload::NAMES.contains(&&*spec.workload) {
                 spec.max_memory = default.max_memory;

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::nemesis::Faults;
 pub use crate::node::OPERATOR;
 
 /// The action that makes a node a member of the cluster.
@@ -28,6 +29,8 @@ pub struct Declaration {
     pub actions: Vec<String>,
     /// The settings that a hunt may vary, each with its values.
     pub settings: BTreeMap<String, Vec<String>>,
+    /// The faults that it survives in addition to a hunt's usual ones.
+    pub faults: Faults,
 }
 
 #[derive(Deserialize)]
@@ -39,6 +42,8 @@ struct DeclareBody {
     actions: Vec<String>,
     #[serde(default)]
     settings: BTreeMap<String, Vec<Value>>,
+    #[serde(default)]
+    faults: Vec<String>,
 }
 
 impl Declaration {
@@ -53,10 +58,11 @@ impl Declaration {
             }
         }
         check_actions(&actions)?;
+        let faults = body.faults.iter().map(|name| name.parse()).collect::<Result<Faults, _>>()?;
         let settings =
             body.settings.into_iter().map(|(key, values)| Ok((key.clone(), choices(&key, values)?)));
         self.settings.extend(settings.collect::<Result<Vec<_>, String>>()?);
-        self.actions = actions;
+        (self.actions, self.faults) = (actions, self.faults.and(&faults));
         Ok(())
     }
 }
@@ -123,6 +129,7 @@ mod tests {
         for (fields, explanation) in [
             (r#""action":["compact"]"#, "unknown field `action`"),
             (r#""actions":["two words"]"#, "not a valid action name"),
+            (r#""faults":["crash"]"#, "`crash` is not a fault"),
             (r#""actions":["remove-node"]"#, "also needs `add-node`"),
             (r#""actions":["compact"],"settings":{"batch":[]}"#, "the setting `batch` needs a list"),
             (r#""settings":{"peers":["a,b"]}"#, "without commas"),

@@ -47,12 +47,14 @@ pub struct Strategies {
     enabled: Vec<Strategy>,
     /// Plugin settings, each with the values that a run chooses from.
     pub settings: Vec<(String, Vec<String>)>,
+    /// The same for the environment variables of a program.
+    pub environment: Vec<(String, Vec<String>)>,
 }
 
 impl Strategies {
     /// Every strategy.
     pub fn all() -> Strategies {
-        Strategies { enabled: Strategy::ALL.into(), settings: Vec::new() }
+        Strategies { enabled: Strategy::ALL.into(), ..Strategies::default() }
     }
 
     /// Whether a strategy is enabled.
@@ -72,7 +74,7 @@ impl FromStr for Strategies {
         }
         let enabled =
             Strategy::ALL.into_iter().filter(|strategy| names.contains(&strategy.as_str())).collect();
-        let strategies = Strategies { enabled, settings: Vec::new() };
+        let strategies = Strategies { enabled, ..Strategies::default() };
         match [Strategy::Triggers, Strategy::Holds].into_iter().find(|strategy| strategies.contain(*strategy))
         {
             Some(strategy) if !strategies.contain(Strategy::Rounds) => {
@@ -102,6 +104,8 @@ pub struct Variation {
     pub slow_timers: Vec<(String, u32)>,
     /// Plugin settings in addition to those of every run.
     pub settings: Vec<(String, String)>,
+    /// Environment variables of a program, in addition to those of every run.
+    pub environment: Vec<(String, String)>,
     /// Whether the timers of all nodes start with the load. Otherwise those of each node start with its first message.
     pub starts_timers: bool,
     /// The operator actions to generate.

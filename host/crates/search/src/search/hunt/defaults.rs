@@ -1,5 +1,5 @@
 //! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies, the usual faults,
-//! and the operator actions and settings that the plugin declares.
+//! and the operator actions, settings and faults that the plugin declares.
 
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use anyhow::Result;
 
 use crate::bench::nemesis::Fault;
 use crate::bench::network::LinkMode;
+use crate::bench::operator::Declaration;
 use crate::bench::random::Seed;
 use crate::bench::strategies::Strategies;
 use crate::bench::{Strict, Test};
@@ -36,35 +37,32 @@ pub fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>
     if matches!(trial.subject, Subject::Plugin { .. }) {
         (spec.start_timers, trial.test.variation.starts_timers) = (true, true);
     }
-    let is_varied = spec.swarm != Some(Parts::NONE) || spec.strategies.is_some();
-    if is_varied {
-        adopt_declaration(spec, &mut trial)?;
+    if spec.swarm == Some(Parts::NONE) && spec.strategies.is_none() {
+        return Ok(trial);
     }
-    if spec.nemesis.is_none() && is_varied {
+    let Declaration { actions, settings, faults, .. } = declaration(&trial);
+    if spec.actions.is_empty() {
+        (spec.actions, trial.test.variation.actions) = (actions.clone(), actions);
+    }
+    for (key, values) in settings {
+        if !spec.has_value_for(&key) && spec.vary.iter().all(|(other, _)| *other != key) {
+            spec.vary.push((key, values.join(",")));
+        }
+    }
+    trial.test.strategies = spec.strategies_for(&trial.subject)?;
+    if spec.nemesis.is_none() {
         let with_disk = remembers(&trial).then_some(USUAL_WITH_DISK).into_iter().flatten();
-        let is_possible = |fault: &Fault| *fault != Fault::Duplicate || spec.links == LinkMode::Unordered;
-        trial.test.faults = USUAL.into_iter().chain(with_disk).filter(is_possible).collect();
+        let is_possible = |fault: Fault| fault != Fault::Duplicate || spec.links == LinkMode::Unordered;
+        trial.test.faults = faults.and(&USUAL.into_iter().chain(with_disk).collect()).such_that(is_possible);
         spec.nemesis = Some(trial.test.faults.clone());
     }
     Ok(trial)
 }
 
-/// Adds the operator actions and settings that nodes declare when they start, unless flags have chosen them.
-fn adopt_declaration(spec: &mut TestSpec, trial: &mut Trial) -> Result<()> {
+/// What nodes declare when they start.
+fn declaration(trial: &Trial) -> Declaration {
     let test = Test { time_limit_ns: 1, seed: Seed(1), liveness: Default::default(), ..trial.test.clone() };
-    let declaration = trial.run_as(&test, &mut |_| {}).run.declaration;
-    if spec.actions.is_empty() {
-        spec.actions.clone_from(&declaration.actions);
-        trial.test.variation.actions = declaration.actions;
-    }
-    let takes_settings = matches!(trial.subject, Subject::Plugin { .. });
-    for (key, values) in declaration.settings.into_iter().filter(|_| takes_settings) {
-        if !spec.settings.iter().chain(&spec.vary).any(|(other, _)| *other == key) {
-            spec.vary.push((key, values.join(",")));
-        }
-    }
-    trial.test.strategies = spec.strategies()?;
-    Ok(())
+    trial.run_as(&test, &mut |_| {}).run.declaration
 }
 
 /// Whether nodes write to their disk, as a short run without faults shows.

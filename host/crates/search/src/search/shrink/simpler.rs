@@ -102,8 +102,10 @@ impl Candidate {
         };
         let settings = (0..self.test.variation.settings.len())
             .map(|place| with(&|less| _ = less.settings.remove(place)));
+        let environment = (0..self.test.variation.environment.len())
+            .map(|place| with(&|less| _ = less.environment.remove(place)));
         let others = [with(&|less| less.keeps_in_flight = false), with(&|less| less.slow_timers.clear())];
-        settings.chain(others).filter(|simpler| !simpler.is(self)).collect()
+        settings.chain(environment).chain(others).filter(|simpler| !simpler.is(self)).collect()
     }
 
     /// Without a node, its workers and all that concerns it; `None` if the workload cannot do without.

@@ -32,7 +32,7 @@ fn invariant(name: &str, expression: &str) -> Result<Invariant> {
 
 impl TestSpec {
     /// Combines a [test](Self::test) of this spec with its subject. Swarm testing varies only unset options.
-    pub fn trial(&self, test: Test, subject: Subject) -> Result<Trial> {
+    pub fn trial(&self, mut test: Test, subject: Subject) -> Result<Trial> {
         if let Subject::Plugin { name, plugin, .. } = &subject {
             let is_shown =
                 plugin.can_inspect() || !test.inspection.looks() && test.liveness.invariants.is_empty();
@@ -46,6 +46,7 @@ impl TestSpec {
             !self.mixes_versions() || test.variation.versions != Default::default(),
             "--node-plugin and --nemesis upgrade=FILE need --plugin and virtual time"
         );
+        test.strategies = self.strategies_for(&subject)?;
         let is_varied = self.strategies.is_some() || !self.vary.is_empty();
         let parts = self.swarm.or(is_varied.then_some(Parts::NONE));
         let swarm = parts.map(|parts| Swarm { parts, fixed: self.to_map().keys().cloned().collect() });
@@ -142,11 +143,27 @@ impl TestSpec {
         Ok(liveness)
     }
 
-    pub(crate) fn strategies(&self) -> Result<Strategies> {
+    /// The strategies for a subject. `--vary` chooses a plugin's settings, or a program's environment variables.
+    pub(crate) fn strategies_for(&self, subject: &Subject) -> Result<Strategies> {
+        let mut strategies = self.strategies()?;
+        if matches!(subject, Subject::SimulatedProgram { .. }) {
+            strategies.environment = std::mem::take(&mut strategies.settings);
+        }
+        Ok(strategies)
+    }
+
+    /// Whether `--set` or `--env` gives this key a value.
+    pub(crate) fn has_value_for(&self, key: &str) -> bool {
+        self.settings.iter().chain(&self.env).any(|(other, _)| other == key)
+    }
+
+    fn strategies(&self) -> Result<Strategies> {
         let mut strategies = self.strategies.clone().unwrap_or_default();
         for (key, values) in &self.vary {
-            let is_set = self.settings.iter().any(|(other, _)| other == key);
-            ensure!(!is_set, "the setting `{key}` has both --set and --vary; pass only one of them");
+            ensure!(
+                !self.has_value_for(key),
+                "`{key}` is both set and varied; remove it from --vary, or from --set or --env"
+            );
             strategies.settings.push((key.clone(), values.split(',').map(str::to_owned).collect()));
         }
         Ok(strategies)

@@ -40,6 +40,7 @@ impl TestSpec {
             strategies: None,
             vary: Vec::new(),
             settings: [&self.settings[..], &test.variation.settings].concat(),
+            env: [&self.env[..], &test.variation.environment].concat(),
             keep_in_flight: test.variation.keeps_in_flight,
             slow_timers: test.variation.slow_timers.clone(),
             start_timers: test.variation.starts_timers,

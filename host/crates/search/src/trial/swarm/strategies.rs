@@ -67,9 +67,10 @@ impl Swarm {
     /// The choices that suit any run. They have a random stream of their own, so they change no other choice.
     pub(super) fn choose_variation(&self, test: &mut Test) {
         let rng = &mut test.seed.stream("swarm-variation", 0);
-        for (key, values) in &test.strategies.settings {
-            test.variation.settings.extend(values.choose(rng).map(|value| (key.clone(), value.clone())));
-        }
+        let mut choose =
+            |(key, values): &(String, Vec<String>)| Some((key.clone(), values.choose(rng)?.clone()));
+        test.variation.settings.extend(test.strategies.settings.iter().filter_map(&mut choose));
+        test.variation.environment.extend(test.strategies.environment.iter().filter_map(&mut choose));
         let can_restart = test.strategies.contain(Strategy::Restarts)
             && test.all_faults().contain(Fault::Kill)
             && test.variation.links == LinkMode::Unordered;

@@ -83,7 +83,8 @@ impl<'p> ProgramCluster<'p> {
             trap_cause: None,
         };
         let nodes = (0..).zip(&test.options.nodes).map(slot).collect();
-        let options = Options { preemption, ..program.options.clone() };
+        let mut options = Options { preemption, ..program.options.clone() };
+        options.environment.extend_from_slice(&test.variation.environment);
         ProgramCluster { program, options, seed: test.seed, nodes, busy: Vec::new(), has_synced: false }
     }
 
