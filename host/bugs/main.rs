@@ -2,8 +2,8 @@
 //!
 //!     cargo bench --profile dev --bench bugs
 //!
-//! A campaign is a hunt with seeds of its own, on one core, that ends with its first finding. For each mutant, the output has the
-//! number of campaigns that found it and their median time. Run it on an idle machine, where that time is CPU time.
+//! A campaign is a hunt with seeds of its own, on one core, that ends with its first finding. The output is the table in
+//! `host/docs/hunting.md`.
 
 #[allow(dead_code, reason = "the proofs are for the tests")]
 mod mutant;
@@ -43,41 +43,53 @@ struct Arguments {
     #[arg(long)]
     parts: bool,
 
+    /// Also leave out this strategy or part of the swarm.
+    #[arg(long, conflicts_with = "parts")]
+    without: Option<String>,
+
     /// What `cargo bench` passes.
     #[arg(long, hide = true)]
     bench: bool,
 }
 
-/// A way to search: its name and its flags.
+/// A way to search: what to add to the mutant's name, and its flags.
 type Search = (String, Vec<String>);
+
+/// The runs and the CPU seconds until a campaign's first finding.
+type Effort = (u64, f64);
 
 fn main() -> Result<()> {
     let arguments = Arguments::parse();
-    let searches = searches(arguments.parts);
-    let names: String = searches.iter().map(|(name, _)| format!("{name:>24}")).collect();
-    println!("{:58}{names}", "campaigns that found it, median");
+    let searches = searches(&arguments);
+    println!("| mutant | found | median runs | median CPU s | worst CPU s |\n|---|---:|---:|---:|---:|");
     for mutant in mutant::all()?.into_iter().filter(|mutant| mutant.name.contains(&arguments.only)) {
         let wasm = mutant.build()?.to_string_lossy().into_owned();
-        let mut line = format!("{:58}", format!("{}/{}", mutant.plugin, mutant.name));
-        for (_, flags) in &searches {
+        for (suffix, flags) in &searches {
             let campaigns = (0..arguments.campaigns).into_par_iter();
-            let times = campaigns.map(|nth| campaign(&arguments, &mutant, &wasm, flags, nth));
-            let mut times = times.collect::<Result<Vec<f64>>>()?;
-            times.sort_by(f64::total_cmp);
-            let (found, all) = (times.iter().filter(|time| time.is_finite()).count(), times.len());
-            let median = times.get(all / 2).filter(|time| time.is_finite());
-            let median = median.map(|seconds| format!(", {seconds:.1} s")).unwrap_or_default();
-            line += &format!("{:>24}", format!("{found} of {all}{median}"));
+            let efforts = campaigns.map(|nth| campaign(&arguments, &mutant, &wasm, flags, nth));
+            let efforts = efforts.collect::<Result<Vec<_>>>()?;
+            println!("| {}/{}{suffix} | {} |", mutant.plugin, mutant.name, cells(&efforts));
         }
-        println!("{line}");
     }
     Ok(())
 }
 
-fn searches(has_parts: bool) -> Vec<Search> {
-    let mut searches = vec![("hunt".to_owned(), Vec::new())];
+/// A mutant's results. A campaign without a finding counts as the slowest, and is shown as a dash.
+fn cells(efforts: &[Option<Effort>]) -> String {
+    let (mut runs, mut seconds): (Vec<u64>, Vec<f64>) = efforts.iter().flatten().copied().unzip();
+    runs.sort_unstable();
+    seconds.sort_by(f64::total_cmp);
+    let time = |place: usize| seconds.get(place).map_or("-".to_owned(), |seconds| format!("{seconds:.1}"));
+    let (all, median) = (efforts.len(), efforts.len() / 2);
+    let median_runs = runs.get(median).map_or("-".to_owned(), u64::to_string);
+    format!("{} of {all} | {median_runs} | {} | {}", runs.len(), time(median), time(all.saturating_sub(1)))
+}
+
+fn searches(arguments: &Arguments) -> Vec<Search> {
+    let mut searches = vec![(String::new(), Vec::new())];
+    let is_left_out = |name: &&str| arguments.parts || arguments.without.as_deref() == Some(name);
     let strategies = Strategy::ALL.map(Strategy::as_str);
-    for without in strategies.into_iter().chain(Parts::NAMES).filter(|_| has_parts) {
+    for without in strategies.into_iter().chain(Parts::NAMES).filter(is_left_out) {
         let needs_it =
             |name: &str| name == without || without == "rounds" && matches!(name, "triggers" | "holds");
         let rest = |names: &[&str]| {
@@ -85,27 +97,31 @@ fn searches(has_parts: bool) -> Vec<Search> {
         };
         let flags =
             vec![format!("--strategies={}", rest(&strategies)), format!("--swarm={}", rest(&Parts::NAMES))];
-        searches.push((format!("without {without}"), flags));
+        searches.push((format!(", without {without}"), flags));
     }
     searches
 }
 
-/// The seconds until the first finding; infinite if there is none.
-fn campaign(arguments: &Arguments, mutant: &Mutant, wasm: &str, flags: &[String], nth: u64) -> Result<f64> {
-    // A hunt only kills nodes that use their disk, and this plugin keeps its state in a service.
-    let is_diskless = mutant.plugin == "g-counter";
-    let is_passed = |flag: &str| PROMISES.contains(&flag) || is_diskless && flag == "--nemesis";
+/// The effort until the first finding, if there is one.
+fn campaign(
+    arguments: &Arguments,
+    mutant: &Mutant,
+    wasm: &str,
+    flags: &[String],
+    nth: u64,
+) -> Result<Option<Effort>> {
     let done = Command::new(env!("CARGO_BIN_EXE_host"))
         .args(["hunt", "--first", "--json", "--jobs", "1", "--plugin", wasm])
         .arg(format!("--for={}s", arguments.seconds))
         .arg(format!("--seed={}", 1 + nth * 1_000_000))
         .args(arguments.events.map(|events| format!("--events={events}")))
         .args(flags)
-        .args(mutant.flags.chunks(2).filter(|flag| is_passed(&flag[0])).flatten())
+        .args(mutant.flags.chunks(2).filter(|flag| PROMISES.contains(&&*flag[0])).flatten())
         .output()?;
     let errors = String::from_utf8_lossy(&done.stderr);
     let summary: serde_json::Value =
         serde_json::from_slice(&done.stdout).with_context(|| format!("{}: {errors}", mutant.name))?;
-    let seconds = summary["seconds"].as_f64().context("the summary has seconds")?;
-    Ok(if summary["findings"][0].is_object() { seconds } else { f64::INFINITY })
+    let effort = summary["runs"].as_u64().zip(summary["cpu-seconds"].as_f64());
+    let effort = effort.context("the summary lacks `runs` or `cpu-seconds`")?;
+    Ok(summary["findings"][0].is_object().then_some(effort))
 }

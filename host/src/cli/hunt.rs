@@ -247,6 +247,7 @@ fn hunt(
         say(&serde_json::to_string(&serde_json::json!({
             "findings": all, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
             "undecided": undecided, "endless": endless, "faults": faults, "seconds": wall,
+            "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
         }))?)?;
     } else {
         say(&summary(&hunt.tally, hunt.tally.runs - runs_before, wall, &trial.test.faults))?;

@@ -39,6 +39,7 @@ fn a_hunt_finds_the_same_on_any_number_of_processors() {
     assert!(one["findings"].as_array().is_some_and(|found| !found.is_empty()), "{one}");
     for result in [&mut one, &mut three] {
         result["seconds"].take();
+        result["cpu-seconds"].take();
     }
     assert_eq!(one, three);
 }

@@ -45,9 +45,9 @@ fn a_cluster_that_never_recovers_fails_only_with_the_flag() {
 
 #[test]
 fn a_slow_recovery_is_not_a_failure() {
-    // With these timers, an election takes many seconds.
+    // With this latency, an election takes several seconds.
     let restart = after_a_write(json!({"at": 1.9, "fault": "kill", "nodes": ["n1", "n2", "n3"]}));
-    let slow = ["--liveness", "--slow-timers=n1=1000", "--slow-timers=n2=1000", "--slow-timers=n3=1000"];
+    let slow = ["--liveness", "--latency=400"];
     let patient = play("lin-kv", restart.clone(), &slow);
     assert_eq!(patient.results()["liveness"]["valid?"], true, "{}", patient.stdout());
     let impatient = play("lin-kv", restart, &[&slow[..], &["--recovery-time", "1s"]].concat());

@@ -10,6 +10,9 @@ use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess,
 /// Longer strings are data, and not names.
 const MAX_NAME: usize = 32;
 
+/// The key of a binary payload, whose Base64 text is data however short it is.
+const PAYLOAD_KEY: &str = "bytes";
+
 /// The number of a body's shape: its keys and names, which values are there at all, and whether lists are empty. 0 for what
 /// is no JSON.
 pub fn shape(body: &str) -> u64 {
@@ -83,7 +86,12 @@ impl<'de> Visitor<'de> for Shape {
         // A sum, for maps have no order.
         let mut shape = 8_u64;
         while let Some(key) = map.next_key_seed(Shape)? {
-            let entry = of((key, map.next_value_seed(Shape)?));
+            let value = if key == name(PAYLOAD_KEY) {
+                map.next_value::<IgnoredAny>().map(|_| 5)?
+            } else {
+                map.next_value_seed(Shape)?
+            };
+            let entry = of((key, value));
             shape = shape.wrapping_add(entry);
         }
         Ok(shape)
@@ -106,6 +114,12 @@ mod tests {
         ] {
             assert_ne!(shape(vote), shape(other), "{other}");
         }
+    }
+
+    #[test]
+    fn a_payload_is_identified_by_its_label() {
+        assert_eq!(shape(r#"{"type":"A","bytes":"CAM="}"#), shape(r#"{"type":"A","bytes":"xyz="}"#));
+        assert_ne!(shape(r#"{"type":"A","bytes":"CAM="}"#), shape(r#"{"type":"B","bytes":"CAM="}"#));
     }
 
     #[test]

@@ -32,7 +32,8 @@ impl Loop<'_> {
         if state.alarm_ns.is_some() && wanted_ns >= state.wanted_alarm_ns {
             return;
         }
-        let slowness = self.test.variation.timer_slowness(&self.nodes.names[node]);
+        let name = &self.nodes.names[node];
+        let slowness = if self.is_recovering { 1 } else { self.test.variation.timer_slowness(name) };
         let alarm_ns = wanted_ns
             .saturating_add(wanted_ns.saturating_sub(self.world.now_ns).saturating_mul(slowness - 1));
         if state.alarm_ns.is_none_or(|planned_ns| alarm_ns < planned_ns) {

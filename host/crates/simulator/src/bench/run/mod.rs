@@ -128,6 +128,8 @@ pub(super) struct Loop<'t> {
     test: &'t Test,
     progress: &'t mut dyn FnMut(Progress),
     phase: Phase,
+    /// Whether the liveness check has begun, which also ends slow timers.
+    is_recovering: bool,
     world: World,
     nodes: Nodes<'t>,
     clients: Clients,
@@ -157,6 +159,7 @@ impl<'t> Loop<'t> {
             test,
             progress,
             phase: Phase::Preparation,
+            is_recovering: false,
             world: World::new(test),
             nodes: Nodes::new(&test.options.nodes, cluster),
             clients: Clients::default(),
