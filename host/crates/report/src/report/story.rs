@@ -134,6 +134,9 @@ fn asked(recording: &Recording, op: &Op) -> String {
 
 /// What a fault does to which nodes, if it does anything by itself.
 fn told(fault: &Span) -> Option<String> {
+    if fault.hits_nobody() {
+        return None;
+    }
     let nodes = fault.nodes.join(", ");
     let (until, restart) = match fault.to_ns {
         Some(to_ns) if to_ns == fault.from_ns => {
