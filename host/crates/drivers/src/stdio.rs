@@ -84,7 +84,8 @@ fn tell_uninitialised(node: &mut Node<Process>) {
     };
     let init =
         r#"{"src":"c0","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
-    let text = format!("the input ended before an init came, so {lost} not handled; begin with {init}");
+    let text =
+        format!("the input ended without an init message, so {lost} not handled; send this first: {init}");
     node.log(Level::Warn, &text);
 }
 

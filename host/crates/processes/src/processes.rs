@@ -210,8 +210,10 @@ impl Processes {
                 return take(node, Output::Death(Death { reason, details: Vec::new() }));
             }
             What::Deaf => {
-                let text =
-                    format!("it does not read its input; what comes after {MAX_UNREAD} messages is lost");
+                let text = format!(
+                    "it is not reading its input; messages beyond the first {MAX_UNREAD} unread ones \
+                         are dropped"
+                );
                 return take(node, Output::Offence { kind: offence::Kind::Deaf, text, quote: None });
             }
             What::End => {
@@ -221,8 +223,9 @@ impl Processes {
         };
         self.nodes[node].lines += 1;
         if self.is_flooding(node) {
-            let text =
-                format!("it writes more than {MAX_LINES_PER_SECOND} lines in a second; the rest is dropped");
+            let text = format!(
+                "it wrote more than {MAX_LINES_PER_SECOND} lines in one second; the rest are dropped"
+            );
             return take(node, Output::Offence { kind: offence::Kind::Flood, text, quote: None });
         }
         if let Some(fault) = read_line(&line, &mut |output| take(node, output)) {
@@ -236,14 +239,14 @@ impl Processes {
         let status = self.await_exit(node, PATIENCE);
         self.kill(node);
         let reason = match status {
-            None => "it closed its output".to_owned(),
+            None => "it closed its standard output".to_owned(),
             Some(status) => match status.signal() {
-                Some(signal) => format!("it was ended by signal {signal}"),
+                Some(signal) => format!("it was killed by signal {signal}"),
                 None => format!("it exited with status {}", status.code().unwrap_or_default()),
             },
         };
         let log = &self.nodes[node].log;
-        let words = log.last_words(&self.names[node]).map(|words| format!("; it said last: {words}"));
+        let words = log.last_words(&self.names[node]).map(|words| format!("; last log line: {words}"));
         let note = self.program.note().map(|note| format!("note: {note}"));
         let details = note.into_iter().chain(log.written().tail).collect();
         Death { reason: reason + &words.unwrap_or_default(), details }

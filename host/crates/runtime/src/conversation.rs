@@ -93,7 +93,7 @@ pub fn hold(
         Scripted { now_ns: 0, rng, disk: Memory::default(), broken: VecDeque::new(), seen: BTreeSet::new() };
     let at = |line, reason| Departure { line, reason };
     let node = Node::new(plugin, environment, limits, timeouts, settings);
-    let node = node.map_err(|trap| at(0, format!("the node does not start: {}", trap.reason)))?;
+    let node = node.map_err(|trap| at(0, format!("the node failed to start: {}", trap.reason)))?;
     let mut talk = Talk { node, unheard: VecDeque::new(), heard: 0 };
     let mut last = 0;
     for (line, text) in (1..).zip(text.lines()) {
@@ -122,8 +122,9 @@ impl Talk {
             Some('=') => self.look(rest),
             Some('!') => self.assert(rest),
             Some(_) => {
-                let marks = "> (to the node), < (from it), + (time), = (its state), ! (an assertion) or #";
-                Err(format!("a line must begin with {marks}"))
+                let marks = "> (input), < (expected output), + (advance time), = (expected state), ! (assertion) \
+                     or # (comment)";
+                Err(format!("a line must start with {marks}"))
             }
         }
     }
@@ -159,13 +160,13 @@ impl Talk {
     fn hear(&mut self, expected: &str) -> Result<(), String> {
         let expected = Value::from_json(expected).map_err(|error| format!("not JSON: {error}"))?;
         let Some(said) = self.unheard.pop_front() else {
-            return Err(format!("the node said nothing; expected {expected}"));
+            return Err(format!("the node sent nothing; expected {expected}"));
         };
         self.heard += 1;
         if matches(&expected, &said) {
             Ok(())
         } else {
-            Err(format!("the node said {said}; expected {expected}"))
+            Err(format!("the node sent {said}; expected {expected}"))
         }
     }
 
@@ -173,7 +174,7 @@ impl Talk {
     fn look(&mut self, expected: &str) -> Result<(), String> {
         let expected = Value::from_json(expected).map_err(|error| format!("not JSON: {error}"))?;
         let shown = self.node.inspect().map_err(|trap| death(&trap))?;
-        let shown = shown.ok_or("the node shows nothing of its state: its plugin exports no `inspect`")?;
+        let shown = shown.ok_or("cannot check the node's state: the plugin does not export `inspect`")?;
         let state = Value::from_json(&shown).map_err(|error| format!("not JSON: {error}"))?;
         if includes(&expected, &state) {
             Ok(())
@@ -188,19 +189,19 @@ impl Talk {
         match broken.front() {
             Some(told) if told.starts_with(expected) => drop(broken.pop_front()),
             _ if seen.contains(expected) => {}
-            Some(told) => return Err(format!("the node broke an assertion, {told}; expected {expected}")),
-            None => return Err(format!("the node broke or met no assertion {expected}")),
+            Some(told) => return Err(format!("the node failed the assertion {told}; expected {expected}")),
+            None => return Err(format!("the node neither failed nor satisfied the assertion {expected}")),
         }
         Ok(())
     }
 
     fn expect_silence(&mut self) -> Result<(), String> {
         if let Some(told) = self.node.environment().broken.front() {
-            return Err(format!("before this the node broke an assertion, {told}"));
+            return Err(format!("before this line, the node failed the assertion {told}"));
         }
         match self.unheard.front() {
             None => Ok(()),
-            Some(said) => Err(format!("before this the node said {said}, which is not in the conversation")),
+            Some(said) => Err(format!("before this line, the node sent an unexpected message: {said}")),
         }
     }
 
@@ -216,7 +217,7 @@ impl Talk {
 
 fn death(trap: &Trap) -> String {
     let frames = trap.frames.iter().map(|frame| format!("\n    at {frame}"));
-    format!("the node died: {}{}", trap.reason, frames.collect::<String>())
+    format!("the node crashed: {}{}", trap.reason, frames.collect::<String>())
 }
 
 /// Whether a state is as expected, as far as anything is expected.

@@ -89,9 +89,14 @@ impl Access {
     }
 
     fn addresses(&self) -> Result<Vec<ServerAddr>> {
-        ensure!(!self.servers.is_empty(), "no NATS server is named");
+        ensure!(!self.servers.is_empty(), "no NATS server given; pass --nats URL or set NATS_URL");
         let parse = |url: &String| {
-            url.parse().with_context(|| format!("{} is not the URL of a NATS server", without_secrets(url)))
+            url.parse().with_context(|| {
+                format!(
+                    "{} is not the URL of a NATS server; expected one such as nats://127.0.0.1:4222",
+                    without_secrets(url)
+                )
+            })
         };
         self.servers.iter().map(parse).collect()
     }
@@ -129,7 +134,7 @@ impl Access {
         options = match self.user()? {
             (Some(user), Some(password)) => options.user_and_password(user, password),
             (Some(token), None) => options.token(token),
-            (None, Some(_)) => bail!("a password needs a user"),
+            (None, Some(_)) => bail!("--password requires --user"),
             (None, None) => options,
         };
         if let Some(token) = &self.token {
@@ -151,7 +156,7 @@ fn by_flags(error: &str) -> String {
         ("require_tls(true)", "--tls"),
         ("tls_client_config()", "--tlsca"),
         ("add_client_certificate()", "--tlscert"),
-        ("; tls_optional() leaves TLS to each server", "; leave the flag out, or have the server use TLS"),
+        ("; tls_optional() leaves TLS to each server", "; omit the flag, or enable TLS on the server"),
     ];
     FLAGS.iter().fold(error.to_owned(), |text, (function, flag)| text.replace(function, flag))
 }

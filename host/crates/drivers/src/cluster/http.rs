@@ -69,7 +69,11 @@ impl Endpoint {
                 [] => (StatusCode::OK, TEXT, "ok\n".to_owned()),
                 problems => (StatusCode::SERVICE_UNAVAILABLE, TEXT, problems.join("\n") + "\n"),
             },
-            _ => (StatusCode::NOT_FOUND, TEXT, "there are /metrics and /healthz\n".to_owned()),
+            _ => (
+                StatusCode::NOT_FOUND,
+                TEXT,
+                "not found; the endpoints are /metrics and /healthz\n".to_owned(),
+            ),
         };
         Response::builder()
             .status(status)

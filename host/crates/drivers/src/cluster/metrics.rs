@@ -47,17 +47,21 @@ impl Metrics {
         // From 10 µs to 5 s, which is as long as an event may take.
         let histogram: fn() -> Histogram = || Histogram::new(exponential_buckets(1e-5, 3.0, 13));
         let (event, service) = (histogram(), Histograms::new_with_constructor(histogram));
-        registry.register("messages_received", "Messages that the node has handled", received.clone());
-        registry.register("messages_sent", "Messages that the node has sent", sent.clone());
-        registry.register("messages_lost", "Messages that could not be handed on, by reason", lost.clone());
-        registry.register("connections", "Connections to a NATS server since the start", connections.clone());
-        let event_help = "How long the plugin took for an event and all that came with it";
+        registry.register("messages_received", "Messages handled by the node", received.clone());
+        registry.register("messages_sent", "Messages sent by the node", sent.clone());
+        registry.register("messages_lost", "Messages that could not be delivered, by reason", lost.clone());
+        registry.register(
+            "connections",
+            "Connections made to a NATS server since the node started",
+            connections.clone(),
+        );
+        let event_help = "Time spent handling one event, including the work that it triggered";
         registry.register_with_unit("event", event_help, Unit::Seconds, event.clone());
-        let service_help = "How long a service took to answer a call";
+        let service_help = "Latency of calls to a service";
         registry.register_with_unit("service_call", service_help, Unit::Seconds, service.clone());
         registry.register_with_unit(
             "guest_memory",
-            "Linear memory of the plugin",
+            "Size of the plugin's linear memory",
             Unit::Bytes,
             memory.clone(),
         );

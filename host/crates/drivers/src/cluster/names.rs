@@ -32,7 +32,9 @@ pub struct Names {
 pub fn check(name: &str) -> Result<(), String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if name.is_empty() || !name.chars().all(is_plain) {
-        return Err("must consist of letters, digits, - and _, for it is part of a NATS subject".to_owned());
+        return Err(
+            "must contain only letters, digits, - and _, because it is part of a NATS subject".to_owned()
+        );
     }
     Ok(())
 }

@@ -24,7 +24,8 @@ pub(super) async fn refuse(client: &Client, names: &Names, node: &str) -> Result
     let asked = client.request(names.status(node), "".into());
     if let Ok(Ok(_)) = tokio::time::timeout(TIMEOUT, asked).await {
         bail!(
-            "another process is node {node} of the cluster {}; end it first, or choose another --node",
+            "node {node} of the cluster {} is already running in another process; stop that process, or \
+             choose another --node",
             names.cluster()
         );
     }
@@ -39,7 +40,8 @@ pub(super) async fn watch(
     warn: mpsc::Sender<String>,
 ) -> Result<()> {
     let subject = names.process(node);
-    let mut processes = client.subscribe(subject.clone()).await.context("cannot listen")?;
+    let mut processes =
+        client.subscribe(subject.clone()).await.context("cannot subscribe to the node's NATS subject")?;
     let (client, node, cluster) = (client.clone(), node.to_owned(), names.cluster().to_owned());
     let (number, address, server) =
         (std::process::id(), client.server_info().client_ip, server_name(&client));
@@ -59,8 +61,8 @@ pub(super) async fn watch(
                         continue;
                     }
                     let text = format!(
-                        "another process is node {node} of the cluster {cluster} too ({process}): both answer, and neither \
-                         knows what the other was told; end one of them"
+                        "node {node} of the cluster {cluster} is also running in another process \
+                         ({process}): both reply to requests, and their states diverge; stop one of them"
                     );
                     known.push(process);
                     let _ = warn.send(text).await;

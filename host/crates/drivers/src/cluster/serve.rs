@@ -79,7 +79,9 @@ pub(super) async fn serve(
         node.log(Level::Warn, &warning);
     }
     metrics.connected();
-    let subscribe = async |subject: String| client.subscribe(subject).await.context("cannot listen");
+    let subscribe = async |subject: String| {
+        client.subscribe(subject).await.context("cannot subscribe to the node's NATS subject")
+    };
     let messages = Inbox::of(subscribe(names.subject(&member.node).expect("a node has a subject")).await?);
     let (all_status, status) =
         (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
@@ -116,7 +118,7 @@ async fn first_connection(node: &mut Node<Process>, name: &str, access: &Access,
             // The event does not say what is wrong.
             let reason = access.connect().await.err();
             let reason = reason.map_or_else(|| text.clone(), |error| format!("{error:#}"));
-            node.log(Level::Warn, &format!("{name} waits until there is a connection: {reason}"));
+            node.log(Level::Warn, &format!("{name} is waiting for a NATS connection: {reason}"));
             told = text;
         }
     }
@@ -189,7 +191,7 @@ impl Server {
             let began = Instant::now();
             self.health.lock().busy_since = Some(began);
             if let Woken::Stop = woken {
-                self.node.log(Level::Info, "ending: what was asked before is still answered");
+                self.node.log(Level::Info, "shutting down after replying to the requests in flight");
                 ends_at = Some(Instant::now() + DRAIN);
             }
             handled = self.handle(woken, ends_at.is_some()).await;
@@ -211,10 +213,11 @@ impl Server {
         self.wire.ignore(&client);
         let init = Envelope::new(&client, node, &body).expect("it is an object");
         let now_ns = self.node.environment().now_ns();
-        let started = self.node.receive(now_ns, &init).map_err(|trap| ("while it started".to_owned(), trap));
+        let started = self.node.receive(now_ns, &init).map_err(|trap| ("during startup".to_owned(), trap));
         self.health.lock().is_serving = started.is_ok();
         let (cluster, server) = (self.names.cluster(), server_name(&self.client));
-        self.node.log(Level::Info, &format!("serving in the cluster {cluster}, by the NATS server {server}"));
+        self.node
+            .log(Level::Info, &format!("serving in the cluster {cluster} through the NATS server {server}"));
         started
     }
 
@@ -254,7 +257,11 @@ impl Server {
                     self.take(&message, is_ending)?;
                 }
                 let lost = self.inputs.messages.take_lost();
-                self.lost(wire::SLOW_NODE, "a message that came faster than the plugin works", lost);
+                self.lost(
+                    wire::SLOW_NODE,
+                    "a message that arrived faster than the plugin could handle it",
+                    lost,
+                );
                 if let incomplete @ 1.. = self.inputs.messages.take_incomplete() {
                     self.lost(wire::INCOMPLETE, "a large message that could not be reassembled", incomplete);
                 }
@@ -264,7 +271,7 @@ impl Server {
                 self.hand_over(service, &body, None)?;
             }
             Woken::Answer(Answer { service, body: Err(reason) }) => {
-                self.node.log(Level::Warn, &format!("{service} does not answer: {reason}"));
+                self.node.log(Level::Warn, &format!("{service} did not reply: {reason}"));
             }
             Woken::Asked(question) => self.tell_status(question).await?,
             Woken::Connection(event) => self.tell_connection(&event),
@@ -284,7 +291,7 @@ impl Server {
     fn take(&mut self, message: &Message, is_ending: bool) -> Result<(), Fatal> {
         // The server's own word, to the sender of a message that it could hand to nobody.
         if message.status == Some(StatusCode::NO_RESPONDERS) {
-            self.lost(wire::NOT_THERE, "a message to somebody who does not listen", 1);
+            self.lost(wire::NOT_THERE, "a message to a node or client that is not listening", 1);
             return Ok(());
         }
         let Some(src) = self.names.sender(message.reply.as_deref()) else { return Ok(()) };
@@ -296,7 +303,7 @@ impl Server {
         }
         self.metrics.received(if is_client { metrics::CLIENT } else { metrics::NODE });
         let refusal = match (is_client, is_ending) {
-            (true, true) => Some(format!("{} is ending", self.member.node)),
+            (true, true) => Some(format!("{} is shutting down", self.member.node)),
             (true, false) => self.health.lock().conflict(),
             (false, _) => None,
         };

@@ -87,9 +87,9 @@ pub fn problems(reports: &[Report]) -> Vec<String> {
     let mut problems = Vec::new();
     for node in members(reports) {
         match statuses().filter(|status| status.node == *node).count() {
-            0 => problems.push(format!("{node} does not respond: it is down, disconnected or stuck")),
+            0 => problems.push(format!("{node} is not responding: it is down, disconnected or stuck")),
             1 => {}
-            count => problems.push(format!("{count} processes run as {node}; stop all but one")),
+            count => problems.push(format!("{count} processes are running as {node}; stop all but one")),
         }
     }
     if let Some((one, other)) =

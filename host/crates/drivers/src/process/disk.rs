@@ -66,9 +66,12 @@ impl Stored {
             .map_err(|error| cannot(&error))?;
         fs::create_dir_all(&folder).map_err(|error| cannot(&error))?;
         let database = open(&file).map_err(|error| match error {
-            DatabaseError::DatabaseAlreadyOpen => cannot(&"another process runs this node"),
+            DatabaseError::DatabaseAlreadyOpen => {
+                cannot(&"another process is running this node; stop it, or choose another --data")
+            }
             DatabaseError::Storage(StorageError::Corrupted(what)) => cannot(&format!(
-                "it is damaged ({what}). It was left as it is; without it the node starts anew"
+                "it is damaged ({what}) and was left unchanged; restore it from a backup, or remove it to \
+                 start the node with an empty disk"
             )),
             error => cannot(&error),
         })?;
@@ -196,7 +199,7 @@ const HEAD_BYTES: u64 = 4096;
 fn as_damage(error: DatabaseError) -> DatabaseError {
     match error {
         DatabaseError::Storage(StorageError::Io(error)) if error.kind() == io::ErrorKind::UnexpectedEof => {
-            StorageError::Corrupted("it ends too early".to_owned()).into()
+            StorageError::Corrupted("it is truncated".to_owned()).into()
         }
         DatabaseError::Storage(StorageError::Io(error)) if error.kind() == io::ErrorKind::InvalidData => {
             StorageError::Corrupted(error.to_string()).into()

@@ -34,9 +34,9 @@ pub struct Log {
 /// The form of a line of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum LogFormat {
-    /// For people: node, level, origin, text.
+    /// Plain text: node, level, origin and text.
     Text,
-    /// An object with these and the time, for programs that collect logs.
+    /// One JSON object per line, with the same fields and the time.
     Json,
 }
 
@@ -72,7 +72,7 @@ impl Process {
         let is_disk_failure = self.stored().is_some_and(|disk| disk.has_failed());
         let mut log = |line: &str| self.log(node, Level::Error, Origin::Host, line);
         if !is_disk_failure {
-            log(&format!("the plugin died {occasion}:"));
+            log(&format!("the plugin crashed {occasion}:"));
         }
         log(&trap.reason);
         trap.frames.iter().for_each(|frame| log(&format!("    at {frame}")));
@@ -116,7 +116,8 @@ impl Environment for Process {
                 }
                 None => {
                     let disk = NodeDisk::Memory(Memory::new(*limits));
-                    let text = "the plugin uses the disk, which is in memory and gone when this process ends; --data DIR keeps it";
+                    let text = "the plugin's disk is in memory and will be lost when this process exits; pass \
+                         --data DIR to keep it";
                     self.log(node, Level::Info, Origin::Host, text);
                     disk
                 }

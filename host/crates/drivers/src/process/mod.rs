@@ -49,7 +49,7 @@ pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>,
     match Node::new(plugin, process, options.limits, options.timeouts, options.settings) {
         Ok(node) => Some((node, options.reload)),
         Err(trap) => {
-            Process::new(options.log, Data::default()).report("", "while it started", &trap);
+            Process::new(options.log, Data::default()).report("", "during startup", &trap);
             None
         }
     }

@@ -15,25 +15,22 @@ pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<(), Fata
         None => return Ok(()),
         Some(Ok(plugin)) => plugin,
         Some(Err(error)) => {
-            node.log(
-                Level::Error,
-                &format!("the plugin was not swapped, the old plugin keeps running: {error:#}"),
-            );
+            node.log(Level::Error, &format!("hot swap failed, so the old plugin keeps running: {error:#}"));
             return Ok(());
         }
     };
     let now_ns = node.environment().now_ns();
-    node.swap(now_ns, &plugin, reload.otherwise).map_err(|trap| ("while it was swapped".to_owned(), trap))
+    node.swap(now_ns, &plugin, reload.otherwise).map_err(|trap| ("during a hot swap".to_owned(), trap))
 }
 
 /// Tells the node what lasts by now. A disk that fails ends it.
 pub(crate) fn finish_syncs(node: &mut Node<Process>) -> Result<(), Fatal> {
-    let while_syncing = |trap| ("when its disk had synced".to_owned(), trap);
+    let while_syncing = |trap| ("after a disk sync".to_owned(), trap);
     while let Some(done) = node.environment().stored().and_then(Stored::take_done) {
         let call = done
             .map_err(|error| {
                 Trap::new(format!(
-                    "the disk fails: {error}; free some space or repair the disk, then restart the node"
+                    "disk failure: {error}; free some space or repair the disk, then restart the node"
                 ))
             })
             .map_err(while_syncing)?;

@@ -6,7 +6,7 @@ use std::io;
 use crate::bench::cluster::Cluster;
 
 /// What is said to those who ask for what there is not.
-pub const NEEDS_UNIX: &str = "needs Linux or macOS; on Windows the Windows Subsystem for Linux (WSL) will do";
+pub const NEEDS_UNIX: &str = "requires Linux or macOS; on Windows, use the Windows Subsystem for Linux (WSL)";
 
 /// How nodes are started: there is no way.
 #[derive(Clone, Debug)]

@@ -40,18 +40,18 @@ pub(super) enum Refused {
 impl fmt::Display for Foreign {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Foreign::Processor => "it was built for another kind of processor; build it for this one",
-            Foreign::NotLinked => "it is an object file and no program; link it",
-            Foreign::Damaged => "it is the beginning of a program; was it built or copied to the end?",
-            Foreign::Windows => "it is a program for Windows; build it for this system",
-            Foreign::MacOs => "it is a program for macOS; build it for this system",
-            Foreign::Java => "it is a Java class; name a script that calls java",
+            Foreign::Processor => "it was built for another CPU architecture; rebuild it for this one",
+            Foreign::NotLinked => "it is an object file, not an executable; link it first",
+            Foreign::Damaged => "it is a truncated executable; build or copy it again",
+            Foreign::Windows => "it is a Windows executable; rebuild it for this system",
+            Foreign::MacOs => "it is a macOS executable; rebuild it for this system",
+            Foreign::Java => "it is a Java class; pass a script that runs java instead",
             Foreign::WebAssembly => {
                 "it is WebAssembly; pass a WASI command to --program, or a plugin to --plugin"
             }
-            Foreign::Archive => "it is an archive; unpack it, or name a script that calls java -jar",
-            Foreign::Utf16 => "it is text in UTF-16; save it as UTF-8 without a byte-order mark",
-            Foreign::Unknown => "it is neither a script nor a program for this system",
+            Foreign::Archive => "it is an archive; unpack it, or pass a script that runs java -jar instead",
+            Foreign::Utf16 => "it is UTF-16 text; save it as UTF-8 without a byte-order mark",
+            Foreign::Unknown => "it is neither a script nor an executable for this system",
         })
     }
 }

@@ -97,11 +97,11 @@ impl Program {
         let file = self.file.display();
         match first_line(&head) {
             Some(line) if line.ends_with(b"\r") => {
-                Some(format!("the first line of {file} ends with a carriage return, as on Windows"))
+                Some(format!("the first line of {file} has a Windows line ending (CRLF)"))
             }
             Some(_) => None,
             None if format::is_native(&head) => None,
-            None => Some(format!("{file} does not begin with #!, so the system had /bin/sh run it")),
+            None => Some(format!("{file} does not start with #!, so it was run by /bin/sh")),
         }
     }
 
@@ -111,7 +111,7 @@ impl Program {
             Err(reason) => reason.to_string(),
             Ok(()) => {
                 let is_for_files = error.raw_os_error() == Some(rustix::io::Errno::MFILE.raw_os_error());
-                let remedy = if is_for_files { "; `ulimit -n` allows more of them" } else { "" };
+                let remedy = if is_for_files { "; raise the limit with `ulimit -n`" } else { "" };
                 format!("cannot run {}: {error}{remedy}", self.file.display())
             }
         }
@@ -242,59 +242,61 @@ impl fmt::Display for CannotRun {
         let file = self.file.display();
         write!(f, "cannot run {file}: ")?;
         match &self.why {
-            Why::Missing => write!(f, "there is no such file"),
+            Why::Missing => write!(f, "no such file"),
             Why::Directory => {
-                write!(f, "it is a directory; name the program in it, or pass source code to --program")
+                write!(f, "it is a directory; pass the executable in it, or pass source code to --program")
             }
-            Why::NoFile => write!(f, "it is not a regular file; name a program"),
-            Why::Empty => write!(f, "it is empty; was it built or written to the end?"),
+            Why::NoFile => write!(f, "it is not a regular file; pass an executable"),
+            Why::Empty => write!(f, "the file is empty; build or copy it again"),
             Why::NoRunBit if self.file.extension().is_some_and(|end| end == "wasm") => {
                 write!(f, "it is WebAssembly; pass a WASI command to --program, or a plugin to --plugin")
             }
-            Why::NoRunBit => write!(f, "it has no permission to run; say: chmod +x {file}"),
+            Why::NoRunBit => write!(f, "it is not executable; run: chmod +x {file}"),
             Why::Forbidden => {
                 write!(
                     f,
-                    "this user has no permission to run it, or not from that file system; see ls -l and mount"
+                    "this user may not execute it, or its file system is mounted noexec; check ls -l and \
+                     mount"
                 )
             }
             Why::ByteOrderMark => {
                 write!(
                     f,
-                    "a byte-order mark stands before its #!, so that the system does not see it; save it as UTF-8 without a byte-order mark"
+                    "a byte-order mark hides its #! line from the system; save it as UTF-8 without a \
+                     byte-order mark"
                 )
             }
             Why::CarriageReturn(word) => {
                 let word = word.trim_end_matches('\r');
                 write!(
                     f,
-                    "its lines end with a carriage return as on Windows, so that the system looks for `{word}\\r`; save it with Unix line ends, for instance with: sed -i 's/\\r$//' {file}"
+                    "it has Windows line endings (CRLF), so the system looks for `{word}\\r`; convert it \
+                     to Unix line endings, for example with: sed -i 's/\\r$//' {file}"
                 )
             }
             Why::Interpreter(reason) => match reason.why {
                 Why::Missing => write!(
                     f,
-                    "the file is there, but the interpreter that its first line names, {}, is not; install it or name another in that line",
+                    "the interpreter in its #! line, {}, does not exist; install it or change that line",
                     reason.file.display()
                 ),
-                _ => write!(f, "the interpreter that its first line names is of no use: {reason}"),
+                _ => write!(f, "the interpreter in its #! line is unusable: {reason}"),
             },
             Why::NotInPath(program) => {
-                write!(
-                    f,
-                    "its first line asks env for {program}, which is not in PATH; install it or name another in that line"
-                )
+                write!(f, "its #! line runs {program}, which is not in PATH; install it or change that line")
             }
             Why::OneWord(words) => {
                 write!(
                     f,
-                    "its first line has env look for a program `{words}`, as one word; write: #!/usr/bin/env -S {words}"
+                    "its #! line passes `{words}` to env as a single program name; change it to: \
+                     #!/usr/bin/env -S {words}"
                 )
             }
             Why::NoLoader(loader) => {
                 write!(
                     f,
-                    "the file is there, but the loader that it was linked for, {}, is not; build it for this system, or link it statically",
+                    "its dynamic loader, {}, does not exist; rebuild it for this system, or link it \
+                     statically",
                     loader.display()
                 )
             }

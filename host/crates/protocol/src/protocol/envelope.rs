@@ -60,18 +60,22 @@ impl fmt::Display for Malformed {
             Malformed::Json(error) if error.reason == json::NOT_AN_OBJECT => write!(f, "not a JSON object"),
             Malformed::Json(error) => write!(f, "not JSON: {error}"),
             Malformed::Followed(rest) if rest.starts_with('{') => {
-                write!(f, "two messages in one line; end each with a newline")
+                write!(f, "two messages on one line; end each with a newline")
             }
             Malformed::Followed(rest) => {
-                write!(f, "`{}` stands behind the message; end the line before it", excerpt(rest, 20))
+                write!(
+                    f,
+                    "unexpected `{}` after the message; end each message with a newline",
+                    excerpt(rest, 20)
+                )
             }
             Malformed::ByteOrderMark => {
-                write!(f, "an invisible byte-order mark stands before it; write UTF-8 without one")
+                write!(f, "the line starts with a byte-order mark; write UTF-8 without one")
             }
-            Malformed::Utf16 => write!(f, "it has bytes that are 0, as UTF-16 has; write UTF-8"),
+            Malformed::Utf16 => write!(f, "the line contains NUL bytes and may be UTF-16; write UTF-8"),
             Malformed::Missing(field) => write!(f, "`{field}` is missing"),
             Malformed::OtherCase(field, found) => {
-                write!(f, "`{field}` is missing; it must not be written `{found}`")
+                write!(f, "`{field}` is missing; found `{found}`, but keys are case-sensitive")
             }
             Malformed::Mistyped(field, what) => write!(f, "`{field}` must be {what}"),
         }
@@ -246,16 +250,19 @@ mod tests {
         let message = r#"{"src":"c1","dest":"n1","body":{}}"#;
         assert_eq!(
             reason(&format!("{message} {message}")),
-            "two messages in one line; end each with a newline"
+            "two messages on one line; end each with a newline"
         );
-        assert_eq!(reason(&format!("{message},")), "`,` stands behind the message; end the line before it");
+        assert_eq!(
+            reason(&format!("{message},")),
+            "unexpected `,` after the message; end each message with a newline"
+        );
         assert_eq!(reason("2026-01-01 starting"), "not JSON: trailing characters at byte 4");
         assert_eq!(reason("{} {}"), "not JSON: trailing characters at byte 3");
         assert!(reason(&format!("\u{feff}{message}")).contains("byte-order mark"));
         assert!(reason(&message.replace('s', "\0s")).contains("UTF-16"));
         assert_eq!(
             reason(r#"{"Src":"c1","dest":"n1","body":{}}"#),
-            "`src` is missing; it must not be written `Src`"
+            "`src` is missing; found `Src`, but keys are case-sensitive"
         );
         assert_eq!(reason(r#"{"dest":"n1","body":{}}"#), "`src` is missing");
         assert_eq!(reason(r#"{"src":"c1","body":{}}"#), "`dest` is missing");

@@ -91,7 +91,10 @@ pub fn read(body: &str) -> Result<(Option<MsgId>, Result<Request, String>), Unan
     } else if head.is("cas") {
         fields.cas()
     } else {
-        return Err(Unanswered::unknown_type("a key-value store knows `read`, `write` and `cas`", &head));
+        return Err(Unanswered::unknown_type(
+            "a key-value service supports only `read`, `write` and `cas`",
+            &head,
+        ));
     };
     let request = operation.and_then(|operation| Ok(Request { key: value("key", fields.key)?, operation }));
     Ok((head.msg_id, request.map_err(|reason| error(ErrorCode::MALFORMED_REQUEST, &reason))))

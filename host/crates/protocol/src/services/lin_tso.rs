@@ -13,7 +13,7 @@ impl Service for LinTso {
     fn handle(&mut self, _src: &str, body: &str, _: &mut dyn Choices) -> Result<String, Unanswered> {
         let head = Body::scan(body).map_err(Unanswered::not_an_object)?;
         if !head.is("ts") {
-            return Err(Unanswered::unknown_type("lin-tso knows `ts`", &head));
+            return Err(Unanswered::unknown_type("lin-tso supports only `ts`", &head));
         }
         let reply = format!(r#"{{"type":"ts_ok","ts":{}}}"#, self.next);
         self.next += 1;

@@ -29,11 +29,15 @@ pub const NAMES: [&str; 4] = ["lin-kv", "seq-kv", "lww-kv", "lin-tso"];
 /// Fails, in words, unless nodes can go by these names.
 pub fn check_nodes(names: &[String]) -> Result<(), String> {
     let fault = |(at, name): (usize, &String)| match &**name {
-        "" => Some("a node needs a name".to_owned()),
-        name if is_client(name) => Some(format!("node {name}: names that begin with c belong to clients")),
-        name if NAMES.contains(&name) => Some(format!("{name} is a service, not a node")),
+        "" => Some("a node name cannot be empty".to_owned()),
+        name if is_client(name) => {
+            Some(format!("invalid node name {name}: names that start with c are reserved for clients"))
+        }
+        name if NAMES.contains(&name) => {
+            Some(format!("invalid node name {name}: it is the name of a service"))
+        }
         name if names[..at].iter().any(|earlier| earlier == name) => {
-            Some(format!("there are two nodes {name}"))
+            Some(format!("duplicate node name {name}"))
         }
         _ => None,
     };
@@ -178,9 +182,12 @@ mod tests {
             |service, body| services.handle(service, "n1", body).unwrap().unwrap_err().to_string();
         assert_eq!(
             reason("lin-kv", r#"{"type":"delete","key":1,"msg_id":1}"#),
-            "a key-value store knows `read`, `write` and `cas`, not `delete`"
+            "a key-value service supports only `read`, `write` and `cas`, not `delete`"
         );
-        assert_eq!(reason("lin-tso", r#"{"msg_id":1}"#), "lin-tso knows `ts`; the message has no type");
+        assert_eq!(
+            reason("lin-tso", r#"{"msg_id":1}"#),
+            "lin-tso supports only `ts`; the message has no type"
+        );
         assert_eq!(reason("seq-kv", "{"), "the message is not a JSON object: unexpected end at byte 1");
     }
 

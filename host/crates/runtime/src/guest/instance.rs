@@ -106,7 +106,7 @@ impl<H: Host> Guest<H> {
     /// `migrate.load`. The inner error is the guest's own refusal.
     pub fn load(&mut self, context: Context<'_>, saved: &Saved) -> Result<Result<(), String>, Trap> {
         let Some(Migrate { load, .. }) = self.functions.migrate else {
-            return Ok(Err("it does not export migrate".to_owned()));
+            return Ok(Err("it does not export `migrate`".to_owned()));
         };
         self.enter(|store| load.call(store, (context, saved))).map(|(result,)| result)
     }

@@ -94,7 +94,7 @@ fn give(answers: &Answers, host: &mut dyn Host) -> Result<()> {
     let mut rest = &answers.text[..];
     for Answer { request, body } in &answers.answers {
         let (body, after) =
-            rest.split_at_checked(*body as usize).context("the plugin gave an answer without a body")?;
+            rest.split_at_checked(*body as usize).context("the plugin returned a reply without a body")?;
         host.reply(*request, body)?;
         rest = after;
     }

@@ -94,7 +94,7 @@ impl Calls {
         kind: CallKind,
     ) -> wasmtime::Result<u64> {
         if self.calls.len() >= MAX_OUTSTANDING {
-            wasmtime::bail!("the plugin has {MAX_OUTSTANDING} calls outstanding");
+            wasmtime::bail!("the plugin reached the limit of {MAX_OUTSTANDING} calls in flight");
         }
         self.calls_given += 1;
         let (call, deadline_ns) = (self.calls_given, deadline_ns(now_ns, timeout_ms));
@@ -136,7 +136,7 @@ impl Calls {
     /// Starts a timer. Zero counts as one millisecond, so that no chain of timers can stop time.
     pub fn set_timer(&mut self, now_ns: u64, after_ms: u32) -> wasmtime::Result<u64> {
         if self.timers.len() >= MAX_OUTSTANDING {
-            wasmtime::bail!("the plugin has {MAX_OUTSTANDING} timers running");
+            wasmtime::bail!("the plugin reached the limit of {MAX_OUTSTANDING} pending timers");
         }
         self.timers_given += 1;
         let (timer, deadline) = (self.timers_given, deadline_ns(now_ns, after_ms.max(1)));

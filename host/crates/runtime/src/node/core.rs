@@ -127,7 +127,7 @@ impl<E: Environment> Core<E> {
             self.forgotten.pop_first();
         }
         let waited = Duration::from_nanos(self.now_ns - request.arrived_ns);
-        let text = format!("a request from {} is forgotten after {waited:?} without an answer", request.src);
+        let text = format!("a request from {} expired after {waited:?} without a reply", request.src);
         self.log_line(Level::Debug, Origin::Host, &text);
         Some(number)
     }

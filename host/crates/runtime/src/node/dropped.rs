@@ -25,11 +25,9 @@ pub struct DroppedReply {
 impl fmt::Display for DroppedReply {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let what = match self.cause {
-            DropCause::TooLate => {
-                "an answer that comes after --request-timeout, when its client has given up,"
-            }
-            DropCause::SecondReply => "a second answer to a request",
+            DropCause::TooLate => "a reply sent after --request-timeout",
+            DropCause::SecondReply => "a second reply to the same request",
         };
-        write!(f, "{what} is dropped: {}", self.excerpt)
+        write!(f, "dropped {what}: {}", self.excerpt)
     }
 }

@@ -18,12 +18,12 @@ pub trait Environment: 'static {
     fn log(&mut self, node: &str, level: Level, origin: Origin, text: &str);
     /// The disk of the node with this name. Fails, in a line, if it cannot be opened; by default there is none.
     fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {
-        Err("nobody has given it one".to_owned())
+        Err("its environment does not provide one".to_owned())
     }
     /// Takes what the guest says of an assertion. By default a broken one is an error in the log, and that is all.
     fn assert(&mut self, node: &str, assertion: &Assertion<'_>) {
         if assertion.is_broken() {
-            self.log(node, Level::Error, Origin::Plugin, &format!("broken assertion, {assertion}"));
+            self.log(node, Level::Error, Origin::Plugin, &format!("assertion failed: {assertion}"));
         }
     }
     /// Takes the body of a `declare` message to [`OPERATOR`]. Only the simulator has a use for it.

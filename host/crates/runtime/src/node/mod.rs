@@ -118,7 +118,7 @@ impl<E: Environment> Node<E> {
 
     /// Tells whoever sent a request that the node takes none any more.
     pub fn turn_away(&mut self, request: &Envelope<'_>) {
-        let text = format!("{} is ending", self.guest.host().id);
+        let text = format!("{} is shutting down", self.guest.host().id);
         self.reply_unavailable(request, &text);
     }
 
@@ -198,7 +198,10 @@ impl<E: Environment> Node<E> {
         if let Phase::Holding(holding) = &self.phase
             && holding.until_ns <= now_ns
         {
-            self.log(Level::Debug, "no message has come; assuming that the cluster is up");
+            self.log(
+                Level::Debug,
+                "no message arrived within --cluster-wait; assuming that the cluster is up",
+            );
             self.end_holding(now_ns);
         }
         self.set_now(now_ns);
@@ -237,8 +240,7 @@ impl<E: Environment> Node<E> {
         if inbox.keep(message, arrived_ns) {
             return Ok(());
         }
-        let text =
-            format!("a message from {} that came before init is dropped: too many are waiting", message.src);
+        let text = format!("dropped a message from {}: too many messages arrived before init", message.src);
         self.log(Level::Warn, &text);
         Ok(())
     }
@@ -335,7 +337,7 @@ impl<E: Environment> Node<E> {
         let Some(kind) = self.guest.host().calls.close(call) else {
             self.log(
                 Level::Debug,
-                &format!("late or unexpected answer from {src} dropped: in_reply_to {call}"),
+                &format!("dropped a late or unexpected reply from {src}: in_reply_to {call}"),
             );
             return Ok(());
         };
@@ -366,7 +368,8 @@ impl<E: Environment> Node<E> {
         if !holding.send_or_keep(said, outbox) {
             self.log(
                 Level::Warn,
-                "messages to other nodes are dropped: too many are waiting for the cluster to come up",
+                "dropping messages to other nodes: too many are queued until the cluster is up \
+                 (--cluster-wait)",
             );
         }
     }

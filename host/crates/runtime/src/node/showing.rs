@@ -38,7 +38,10 @@ impl<E: Environment> Node<E> {
                 return Ok(());
             }
             json::check_value(&text).map_err(|error| {
-                Trap::new(format!("the plugin shows a state that is not JSON ({error}): {}", quote(&text)))
+                Trap::new(format!(
+                    "`inspect.state` returned a state that is not JSON ({error}): {}",
+                    quote(&text)
+                ))
             })?;
             shown = Some(text);
             Ok(())

@@ -62,13 +62,15 @@ impl<E: Environment> Node<E> {
         let before = self.guest.host().outbox.mark();
         let state = match self.readiness(&plugin)? {
             Readiness::Busy if waited_ns < PATIENCE_NS => return Ok(()),
-            Readiness::Busy => Err(format!("it was still busy after {} s", PATIENCE_NS / 1_000_000_000)),
+            Readiness::Busy => {
+                Err(format!("the running plugin was still busy after {} s", PATIENCE_NS / 1_000_000_000))
+            }
             Readiness::Without => self.hand_over(&plugin, None),
             Readiness::Never(reason) if otherwise == Otherwise::StartCold => {
                 self.start_cold(&plugin, &reason)
             }
             Readiness::Never(reason) => {
-                Err(format!("{reason} (--swap-fresh starts the new plugin without the state)"))
+                Err(format!("{reason}; pass --swap-fresh to start the new plugin without the state"))
             }
             Readiness::With(saved) => match self.hand_over(&plugin, Some(&saved)) {
                 Err(reason) if otherwise == Otherwise::StartCold => self.start_cold(&plugin, &reason),
@@ -79,11 +81,11 @@ impl<E: Environment> Node<E> {
         let held = self.pending.take().map(|pending| pending.held).unwrap_or_default();
         let swapped = state.map(|state| Swapped { waited_ns, held: held.len(), state });
         match &swapped {
-            Ok(swapped) => self.log(Level::Info, &format!("the plugin was swapped {swapped}")),
+            Ok(swapped) => self.log(Level::Info, &format!("swapped the plugin {swapped}")),
             Err(reason) => {
                 self.log(
                     Level::Error,
-                    &format!("the plugin was not swapped, the old plugin keeps running: {reason}"),
+                    &format!("hot swap failed, so the old plugin keeps running: {reason}"),
                 );
             }
         }
@@ -93,7 +95,7 @@ impl<E: Environment> Node<E> {
 
     /// Puts an instance of the plugin in the guest's place without its state, which cannot be handed over for this reason.
     fn start_cold(&mut self, plugin: &Plugin, reason: &str) -> Result<Handover, String> {
-        self.log(Level::Warn, &format!("the plugin's state is given up: {reason}"));
+        self.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
         self.hand_over(plugin, None)
     }
 
@@ -110,11 +112,13 @@ impl<E: Environment> Node<E> {
             return Ok(match saved {
                 Ok(None) => Readiness::Busy,
                 Ok(Some(saved)) => Readiness::With(saved),
-                Err(reason) => Readiness::Never(format!("its state cannot be saved: {reason}")),
+                Err(reason) => {
+                    Readiness::Never(format!("the running plugin cannot save its state: {reason}"))
+                }
             });
         }
         let which = if self.guest.can_migrate() { "new" } else { "running" };
-        Ok(Readiness::Never(format!("the {which} plugin does not export migrate")))
+        Ok(Readiness::Never(format!("the {which} plugin does not export `migrate`")))
     }
 
     /// Puts an instance of the plugin in the guest's place. If it cannot take over, all is as before, and the error says
@@ -163,7 +167,7 @@ impl<E: Environment> Node<E> {
         match started {
             Ok(Ok(())) => Ok(()),
             Ok(Err(reason)) => Err(format!("the new plugin refused to take over: {reason}")),
-            Err(trap) => Err(format!("the new plugin died while it took over: {trap}")),
+            Err(trap) => Err(format!("the new plugin crashed while taking over: {trap}")),
         }
     }
 }

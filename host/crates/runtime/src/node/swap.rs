@@ -63,10 +63,10 @@ impl fmt::Display for Swapped {
                 write!(f, "with {bytes} bytes of state, version {version}")?
             }
             Handover::Lost { requests } => {
-                write!(f, "cold, without its state; open requests answered with error 13: {requests}")?;
+                write!(f, "without its state; pending requests failed with error 13: {requests}")?;
             }
         }
-        write!(f, "; it took {} ms until it was ready", self.waited_ns / NANOS_PER_MILLI)?;
-        if self.held > 0 { write!(f, ", messages that waited: {}", self.held) } else { Ok(()) }
+        write!(f, "; ready after {} ms", self.waited_ns / NANOS_PER_MILLI)?;
+        if self.held > 0 { write!(f, "; messages queued meanwhile: {}", self.held) } else { Ok(()) }
     }
 }

@@ -91,7 +91,7 @@ impl Exit {
             }
             (_, Some(Trap::UnreachableCodeReached)) => Stop::Abort,
             (_, Some(Trap::StackOverflow)) => {
-                Stop::Unsupported("overflowed its 8 MiB stack; look for an endless recursion".to_owned())
+                Stop::Unsupported("overflowed its 8 MiB stack; look for infinite recursion".to_owned())
             }
             (_, Some(trap)) => Stop::Trap(trap.to_string()),
             (None, None) => Stop::Unsupported(format!("could not be run: {}", error.root_cause())),

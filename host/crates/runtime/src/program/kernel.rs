@@ -217,9 +217,7 @@ impl Kernel {
         };
         if written.len() + bytes.len() > MAX_OUTPUT {
             let limit = size(MAX_OUTPUT);
-            return Err(Stop::Unsupported(format!(
-                "wrote more than {limit} of output without waiting for anything"
-            )));
+            return Err(Stop::Unsupported(format!("wrote more than {limit} of output without blocking")));
         }
         written.extend_from_slice(bytes);
         Ok(())
@@ -233,8 +231,9 @@ impl Kernel {
         }
         let limit = self.limits.event_timeout;
         Err(Stop::Unsupported(format!(
-            "computed for {limit:?} without waiting for anything (--event-timeout). This is an endless loop, or a busy loop \
-             that relies on preemption; the simulator switches threads only at locks, channels, atomics and system calls"
+            "computed for {limit:?} without blocking (--event-timeout). This is an infinite loop, or a \
+             busy loop that relies on preemption; the simulator switches threads only at locks, channels, \
+             atomics and system calls"
         ))
         .into())
     }

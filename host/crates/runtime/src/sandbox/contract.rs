@@ -10,6 +10,7 @@ use wasmtime::{Engine, Result};
 
 use super::cache::Cache;
 use super::engine::Sandbox;
+use crate::protocol::HOST;
 
 /// A contract that this host offers. Components of the same track fit.
 #[derive(Clone, Copy, Debug)]
@@ -38,7 +39,7 @@ impl Contract {
     /// What was found, and what is needed instead.
     pub fn found(&self, found: impl fmt::Display) -> Rejected {
         let Contract { package, version, .. } = self;
-        Rejected(format!("{found}; this host needs a WebAssembly component for {package}@{version}"))
+        Rejected(format!("{found}; expected a WebAssembly component for {package}@{version}"))
     }
 
     /// Compiles a component, or takes it from the cache.
@@ -58,7 +59,7 @@ impl Contract {
                 Err(self.found("this is WebAssembly of an unknown version, or truncated"))
             }
             [b'#', b'!', ..] | [0x7f, b'E', b'L', b'F', ..] => {
-                Err(self.found("this is a program, and `host test --bin` runs it"))
+                Err(self.found(format!("this is a native executable, which `{HOST} test --bin` can test")))
             }
             bytes if std::str::from_utf8(&bytes[..bytes.len().min(256)]).is_ok() => {
                 Err(self.found("this is a text file"))
@@ -78,7 +79,7 @@ impl Contract {
     /// An import of the wrong type, as a verdict on the file.
     pub fn reject_unlinkable(&self, error: &wasmtime::Error) -> Rejected {
         let reason = format!("{error:#}").lines().collect::<Vec<_>>().join(" ");
-        self.found(format!("this component does not fit the contract ({reason})"))
+        self.found(format!("this component does not match the WIT interface ({reason})"))
     }
 
     /// Checks names and versions of all imports and exports. Returns the contract's interfaces that the component exports,
@@ -126,10 +127,11 @@ impl Contract {
             Some((package, ..)) if package.starts_with("wasi:") => Ok(()),
             _ if name == crate::coverage::INTERFACE => Ok(()),
             Some(("glomers:workload", ..)) => {
-                let text = "this component is a workload and no node: name it with --workload, and with --plugin what it is to test";
+                let text = "this component is a workload, not a node: pass it to --workload, and the node to \
+                     --plugin";
                 Err(self.found(text))
             }
-            _ => Err(self.found(format!("this component imports {name}, which this host does not offer"))),
+            _ => Err(self.found(format!("this component imports {name}, which the host does not provide"))),
         }
     }
 
@@ -164,7 +166,9 @@ impl Contract {
             _ => Err(wasmtime::format_err!("it is missing")),
         };
         checked.map_err(|error| {
-            self.found(format!("the export {name} of {interface} does not fit the contract ({error:#})"))
+            self.found(format!(
+                "the export {name} of {interface} does not match the WIT interface ({error:#})"
+            ))
         })
     }
 }

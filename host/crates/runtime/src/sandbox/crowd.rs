@@ -53,7 +53,7 @@ unsafe impl MemoryCreator for Crowd {
         guard: usize,
     ) -> std::result::Result<Box<dyn LinearMemory>, String> {
         let capacity = reserved.or(maximum).unwrap_or(minimum).max(minimum);
-        let told = |error| format!("no address space for another linear memory: {error}");
+        let told = |error| format!("cannot reserve address space for another linear memory: {error}");
         let place = Mapping::reserve(capacity.saturating_add(guard)).map_err(told)?;
         let memory = Memory {
             place,

@@ -72,8 +72,8 @@ impl<H: Surroundings + ?Sized> State<H> {
             return;
         }
         let text = format!(
-            "the plugin wanted to sleep for {duration:?} and was not held up: a node that sleeps hears nothing. Use the SDK's own \
-            sleep, which lets others go on"
+            "ignored the plugin's blocking sleep of {duration:?}, because a blocked node cannot receive \
+             messages; use the SDK's sleep or a timer instead"
         );
         self.host().log(Level::Warn, Origin::Host, &text);
     }

@@ -39,10 +39,10 @@ pub(super) struct Exited {
 
 impl fmt::Display for Exited {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let status = if self.is_success { "exit(0)" } else { "exit with a status that is not 0" };
+        let status = if self.is_success { "exit(0)" } else { "exit with a nonzero status" };
         write!(
             f,
-            "the plugin called {status}; a node runs until the host ends it, so return from the event instead"
+            "the plugin called {status}; only the host may stop a node, so return from the handler instead"
         )
     }
 }
@@ -119,14 +119,16 @@ impl Seen {
     fn sentence(self, error: &wasmtime::Error, event_timeout: Duration) -> String {
         match self {
             Seen::Abort => {
-                "the plugin aborted (abort(), in C and C++ a null pointer, or another trap) and did not say why; log a line before it to find the place".to_owned()
+                "the plugin aborted without a message (abort(), a null pointer in C or C++, or another \
+                 trap); add logging to find the place"
+                    .to_owned()
             }
             Seen::StackOverflow => {
-                "stack overflow: endless recursion, or more data on the stack than fits".to_owned()
+                "stack overflow: infinite recursion, or too much data on the stack".to_owned()
             }
             Seen::Timeout => format!(
-                "one event took longer than {event_timeout:?}: an endless loop, or too much work for one event \
-                 (--event-timeout)"
+                "one event took longer than {event_timeout:?}; look for an infinite loop, or raise \
+                 --event-timeout"
             ),
             Seen::OtherTrap(trap) => format!("the plugin trapped: {}", explained(trap)),
             Seen::Exit { .. } | Seen::Refusal => root_cause(error),
@@ -137,9 +139,9 @@ impl Seen {
 /// A trap with what usually leads to it.
 fn explained(trap: TrapCode) -> String {
     let hint = match trap {
-        TrapCode::MemoryOutOfBounds => " (a wrong pointer or index)",
+        TrapCode::MemoryOutOfBounds => " (an invalid pointer or index)",
         TrapCode::IndirectCallToNull | TrapCode::BadSignature | TrapCode::TableOutOfBounds => {
-            " (a wrong function pointer)"
+            " (an invalid function pointer)"
         }
         _ => "",
     };
@@ -165,7 +167,7 @@ fn root_cause(error: &wasmtime::Error) -> String {
     let cause = error.root_cause().to_string();
     let cause = cause.lines().collect::<Vec<_>>().join(" ");
     match cause.strip_prefix("unknown import: `").and_then(|rest| rest.split_once('`')) {
-        Some((import, _)) => format!("the sandbox does not offer {import}"),
+        Some((import, _)) => format!("the sandbox does not provide {import}"),
         None => cause,
     }
 }

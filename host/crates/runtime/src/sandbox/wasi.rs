@@ -251,7 +251,7 @@ fn link_random_functions<H: Surroundings + ?Sized>(
 ) -> Result<()> {
     random.func_wrap(bytes, |mut cx: Cx<'_, H>, (count,): (u64,)| {
         if count > MAX_RANDOM_BYTES {
-            bail!("the plugin asked for {count} random bytes at once; {MAX_RANDOM_BYTES} are the limit");
+            bail!("the plugin requested {count} random bytes in one call; the limit is {MAX_RANDOM_BYTES}");
         }
         let host = cx.data_mut().host();
         let words = (0..count.div_ceil(8)).map(|_| host.random().to_le_bytes());

@@ -30,13 +30,13 @@ impl Server {
                 self.metrics.connected();
                 self.trouble.clear();
                 let server = server_name(&self.client);
-                self.node.log(Level::Info, &format!("connected again, to the NATS server {server}"));
+                self.node.log(Level::Info, &format!("reconnected to the NATS server {server}"));
             }
             Event::SlowConsumer(_) => {
-                self.lost(wire::SLOW_NODE, "a message that came faster than this machine works", 1)
+                self.lost(wire::SLOW_NODE, "a message that arrived faster than this process could read it", 1)
             }
             Event::Disconnected => {
-                self.node.log(Level::Warn, "the connection to the NATS server is lost; connecting again");
+                self.node.log(Level::Warn, "lost the connection to the NATS server; connecting again");
             }
             event => {
                 // While no server can be reached the same comes several times a second.
@@ -68,7 +68,7 @@ impl Server {
 
     pub(super) async fn tell_status(&mut self, question: Message) -> Result<(), Fatal> {
         let Some(inbox) = question.reply else { return Ok(()) };
-        let state = self.node.inspect().map_err(|trap| ("while it showed its state".to_owned(), trap))?;
+        let state = self.node.inspect().map_err(|trap| ("during state inspection".to_owned(), trap))?;
         let status = Status {
             node: self.member.node.clone(),
             nodes: self.member.nodes.clone(),

@@ -168,15 +168,18 @@ impl Bucket {
         let request = Request::new().payload(config.to_string().into()).timeout(Some(MAKING_TIMEOUT));
         let reply = client.send_request(subject, request).await.map_err(|error| match error.kind() {
             RequestErrorKind::NoResponders => {
-                "no NATS server within reach has JetStream; start them with --jetstream".to_owned()
+                "no reachable NATS server has JetStream enabled; start the servers with --jetstream"
+                    .to_owned()
             }
-            _ => format!("JetStream does not answer ({error}); are most of the NATS servers there?"),
+            _ => format!(
+                "JetStream is not responding ({error}); check that a majority of the NATS servers is running"
+            ),
         })?;
         let reply: Reply = serde_json::from_slice(&reply.payload).map_err(|error| error.to_string())?;
         match reply.error {
             None => Ok(true),
             Some(error) if error.err_code == STREAM_NAME_IN_USE => Ok(false),
-            Some(error) => Err(format!("JetStream cannot make the bucket {name}: {}", error.description)),
+            Some(error) => Err(format!("JetStream cannot create the bucket {name}: {}", error.description)),
         }
     }
 
@@ -208,7 +211,7 @@ impl Bucket {
             // The server has found nobody to hand it to.
             RequestErrorKind::NoResponders => Failure::Absent,
             RequestErrorKind::MaxPayloadExceeded => Failure::TooLarge,
-            _ => Failure::Unknown(format!("JetStream does not answer: {error}")),
+            _ => Failure::Unknown(format!("JetStream is not responding: {error}")),
         })?;
         match serde_json::from_slice::<Reply>(&reply.payload) {
             Ok(Reply { error: Some(error), .. }) if WRONG_LAST_SEQUENCE.contains(&error.err_code) => {
@@ -216,7 +219,7 @@ impl Bucket {
             }
             Ok(Reply { error: Some(error), .. }) => Err(Failure::Unknown(error.description)),
             Ok(Reply { seq: Some(number), .. }) => Ok(number),
-            _ => Err(Failure::Unknown("JetStream's answer cannot be read".to_owned())),
+            _ => Err(Failure::Unknown("cannot parse JetStream's response".to_owned())),
         }
     }
 

@@ -102,7 +102,7 @@ impl Services {
             this.metrics.served(NAMES[place], began.elapsed());
             let Ok((_turn, body)) = answer else {
                 // Its own timeout tells the plugin that the outcome is open.
-                return this.all[place].warn(&format!("no answer within {PATIENCE:?}"));
+                return this.all[place].warn(&format!("no response within {PATIENCE:?}"));
             };
             let body = body.map_err(|error| error.to_string());
             let _ = this.answers.send(Answer { service: NAMES[place], body }).await;
@@ -178,7 +178,7 @@ impl Service {
         if self.name == "lin-tso" {
             let head = Body::scan(body).map_err(Unanswered::not_an_object)?;
             if !head.is("ts") {
-                return Err(Unanswered::unknown_type("lin-tso knows `ts`", &head));
+                return Err(Unanswered::unknown_type("lin-tso supports only `ts`", &head));
             }
             let reply = self.timestamp().await;
             return Ok(in_reply_to(head.msg_id.as_ref(), self.told(reply).await));
@@ -302,7 +302,9 @@ impl Service {
         let (code, text) = match outcome {
             Ok(reply) => return reply,
             // At times this is so for a moment.
-            Err(Failure::Absent) => return kv::error(ErrorCode::TEMPORARILY_UNAVAILABLE, "it has no leader"),
+            Err(Failure::Absent) => {
+                return kv::error(ErrorCode::TEMPORARILY_UNAVAILABLE, "the service has no leader");
+            }
             Err(Failure::Refused(text)) => (ErrorCode::TEMPORARILY_UNAVAILABLE, text),
             Err(Failure::TooLarge) => {
                 let limit = self.client.max_payload();
@@ -312,7 +314,9 @@ impl Service {
                 (ErrorCode::MALFORMED_REQUEST, text)
             }
             Err(Failure::Unknown(text)) => (ErrorCode::CRASH, text),
-            Err(Failure::Conflict) => (ErrorCode::CRASH, "the entry met another".to_owned()),
+            Err(Failure::Conflict) => {
+                (ErrorCode::CRASH, "the write conflicted with a concurrent write".to_owned())
+            }
         };
         self.warn(&text);
         kv::error(code, &text)
@@ -332,13 +336,15 @@ impl Service {
                 // Whatever was told before, this must be.
                 *self.warned.lock().unwrap_or_else(PoisonError::into_inner) = None;
                 Err(format!(
-                    "the bucket {name} was gone, and all that it held is lost; it was made anew, and is empty"
+                    "the bucket {name} no longer existed, so all of its data is lost; it has been \
+                     recreated empty"
                 ))
             }
             Ok(false) => {
                 if last.as_ref().is_some_and(|(at, found)| found.is_ok() && at.elapsed() < WARNING_INTERVAL) {
                     self.warn(&format!(
-                        "the bucket {name} has no leader; are most of the NATS servers there?"
+                        "the bucket {name} has no leader; check that a majority of the NATS servers is \
+                         running"
                     ));
                 }
                 Ok(())
@@ -375,14 +381,14 @@ impl Service {
         if warned.is_none_or(|warned| warned.elapsed() > WARNING_INTERVAL) {
             *warned = Some(Instant::now());
             // Who does not keep up has been warned enough.
-            let _ = self.warn.try_send(format!("the service {} fails: {text}", self.name));
+            let _ = self.warn.try_send(format!("the service {} failed: {text}", self.name));
         }
     }
 }
 
 fn parse(text: &str) -> Result<Value, Failure> {
     Value::from_json(text)
-        .map_err(|error| Failure::Refused(format!("the bucket holds what is not JSON: {error}")))
+        .map_err(|error| Failure::Refused(format!("the bucket contains a value that is not JSON: {error}")))
 }
 
 /// A key as a part of a subject: its JSON text, with everything that NATS does not allow there as `=` and two hexadecimal

@@ -100,7 +100,8 @@ async fn serve_servers(
             let length = stream.read(&mut greeting).await?;
             greeting.truncate(length);
             let from = machine_in(&greeting).filter(|from| *from < machines);
-            let from = from.ok_or_else(|| io::Error::other("nobody knows who connects"))?;
+            let from = from
+                .ok_or_else(|| io::Error::other("cannot identify the machine that opened the connection"))?;
             connect(stream, greeting, port, Pair(from, machine), cut).await
         });
     }

@@ -122,7 +122,7 @@ impl Servers {
                 if has_ended || Instant::now() > until {
                     let log = fs::read_to_string(self.log(number)).unwrap_or_default();
                     let last = log.lines().last().unwrap_or("nothing");
-                    bail!("the NATS server {} does not get ready; it said last: {last}", name(number));
+                    bail!("the NATS server {} did not become ready; last log line: {last}", name(number));
                 }
                 tokio::time::sleep(INTERVAL).await;
             }

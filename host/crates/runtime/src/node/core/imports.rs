@@ -134,7 +134,7 @@ impl<E: Environment> Host for Core<E> {
             size_of::<Assertion<'_>>() + assertion.name.len() + assertion.details.len();
         self.environment.assert(&self.id, assertion);
         if self.event_assertion_bytes > MAX_EVENT_ASSERTIONS {
-            let text = "the plugin makes too many assertions in one event; the rest is dropped";
+            let text = "the plugin made too many assertions in one event; the rest are dropped";
             self.log_line(Level::Warn, Origin::Host, text);
         }
         Ok(())
@@ -170,7 +170,7 @@ impl<E: Environment> Surroundings for Core<E> {
             self.log_line(
                 Level::Warn,
                 Origin::Host,
-                "the plugin logs too much in one event; the rest is dropped",
+                "the plugin logged too much in one event; the rest is dropped",
             );
         }
     }
@@ -184,7 +184,7 @@ impl<E: Environment> Core<E> {
     /// Traps a guest that causes an effect while it shows its state.
     fn must_act(&mut self, what: &str) -> Result<()> {
         self.has_acted_in_inspect = self.is_shown;
-        ensure!(!self.is_shown, "the plugin {what} in `inspect.state`, which must change nothing");
+        ensure!(!self.is_shown, "the plugin {what} in `inspect.state`, which must not have side effects");
         Ok(())
     }
 
@@ -256,5 +256,5 @@ fn checked<'a>(what: &str, value: &'a str) -> Result<&'a str> {
 }
 
 fn not_json(what: &str, error: SyntaxError, text: &str) -> wasmtime::Error {
-    format_err!("the plugin handed over {what} ({error}): {}", quote(text))
+    format_err!("the plugin passed {what} ({error}): {}", quote(text))
 }

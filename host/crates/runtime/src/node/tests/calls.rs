@@ -40,7 +40,7 @@ fn a_call_without_an_answer_times_out_and_a_late_answer_is_dropped() {
     node.expect_told(r#"{"failed":1,"code":0,"text":"no answer from n2 in time"}"#);
     node.say(&answer(1, r#""a":1"#));
     node.expect_silence();
-    assert_eq!(node.log(), "n1 DEBUG host: late or unexpected answer from n2 dropped: in_reply_to 1\n");
+    assert_eq!(node.log(), "n1 DEBUG host: dropped a late or unexpected reply from n2: in_reply_to 1\n");
 }
 
 #[test]
@@ -134,7 +134,10 @@ fn an_answer_may_come_later_and_counts_once() {
     );
     node.expect_sent("c1", r#"{"type":"late_ok","in_reply_to":5}"#);
     node.expect_silence();
-    assert_eq!(node.log(), "n1 WARN host: a second answer to a request is dropped: {\"type\":\"again\"}\n");
+    assert_eq!(
+        node.log(),
+        "n1 WARN host: dropped a second reply to the same request: {\"type\":\"again\"}\n"
+    );
 }
 
 #[test]

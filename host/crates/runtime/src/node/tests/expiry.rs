@@ -23,8 +23,7 @@ fn a_client_s_request_is_forgotten_in_time_and_a_late_answer_is_dropped_with_a_w
         node.pass_ms(60_000);
         node.script(REPLY);
         node.expect_silence();
-        let warning = "n1 WARN host: an answer that comes after --request-timeout, when its client has given up, \
-                       is dropped: {\"type\":\"late\"}\n";
+        let warning = "n1 WARN host: dropped a reply sent after --request-timeout: {\"type\":\"late\"}\n";
         assert!(node.log().ends_with(warning), "{}", node.log());
     }
 }
@@ -39,7 +38,7 @@ fn of_many_late_answers_only_a_few_are_told() {
     for request in 2..102 {
         node.script(&REPLY.replace('2', &request.to_string()));
     }
-    let told = node.log().matches("an answer that comes after --request-timeout").count();
+    let told = node.log().matches("a reply sent after --request-timeout").count();
     assert_eq!(told, 7, "1, 2, 4, 8, 16, 32, 64: {}", node.log());
 }
 

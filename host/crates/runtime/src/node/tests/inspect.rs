@@ -36,7 +36,7 @@ fn a_guest_that_acts_while_it_shows_its_state_is_at_fault() {
         let mut node = Driven::puppet();
         node.script(&json!({"do": "show", "state": "{}", "first": [deed]}).to_string());
         let trap = node.node.inspect().unwrap_err();
-        let expected = format!("the plugin {fault} in `inspect.state`, which must change nothing");
+        let expected = format!("the plugin {fault} in `inspect.state`, which must not have side effects");
         assert_eq!(node.node.trap_cause(), Some(crate::guest::TrapCause::Inspection));
         assert!(trap.reason.ends_with(&expected), "{}", trap.reason);
     }
@@ -47,7 +47,7 @@ fn a_state_that_is_not_json_is_quoted() {
     let mut node = Driven::puppet();
     node.script(r#"{"do":"show","state":"{role}"}"#);
     let trap = node.node.inspect().unwrap_err();
-    assert!(trap.reason.starts_with("the plugin shows a state that is not JSON"), "{}", trap.reason);
+    assert!(trap.reason.starts_with("`inspect.state` returned a state that is not JSON"), "{}", trap.reason);
     assert!(trap.reason.contains("{role}"), "{}", trap.reason);
 }
 
@@ -71,7 +71,7 @@ fn a_broken_assertion_is_an_error_in_the_log_and_the_node_lives() {
     node.script(r#"{"do":"assert","kind":"unreachable","name":"two leaders","holds":true,"details":"null"}"#);
     assert_eq!(
         node.node.environment().log,
-        "n1 ERROR plugin: broken assertion, always: one leader ({\"term\":3})\nn1 ERROR plugin: broken assertion, \
+        "n1 ERROR plugin: assertion failed: always: one leader ({\"term\":3})\nn1 ERROR plugin: assertion failed: \
          unreachable: two leaders\n"
     );
 }

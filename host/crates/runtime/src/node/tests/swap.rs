@@ -3,7 +3,7 @@
 use super::super::{Handover, Otherwise, Swapped};
 use super::{Driven, OLD_GUEST, Plugin, Timeouts, answer, answered, load, old_guest, puppet};
 
-const NOT_SWAPPED: &str = "n1 ERROR host: the plugin was not swapped, the old plugin keeps running: ";
+const NOT_SWAPPED: &str = "n1 ERROR host: hot swap failed, so the old plugin keeps running: ";
 
 impl Driven {
     #[track_caller]
@@ -102,7 +102,7 @@ fn a_guest_that_is_never_ready_is_not_swapped_and_serves_what_has_waited() {
     node.tell("c1", Some(8), r#"{"do":"reply","request":null,"body":"{\"type\":\"served\"}"}"#);
     node.pass_in_silence_ms(4000);
     node.expect_sent("c1", r#"{"type":"served","in_reply_to":8}"#);
-    node.expect_not_swapped("it was still busy after 5 s");
+    node.expect_not_swapped("the running plugin was still busy after 5 s");
 }
 
 #[test]
@@ -112,11 +112,11 @@ fn a_successor_that_does_not_accept_the_state_leaves_the_old_guest_running() {
         (r#""version":7"#, "the new plugin refused to take over: version 7 is not known"),
         (
             r#""state":"trap""#,
-            "the new plugin died while it took over: panicked at host/tests/plugins/puppet/src/migration.rs:49:23: as told",
+            "the new plugin crashed while taking over: panicked at host/tests/plugins/puppet/src/migration.rs:49:23: as told",
         ),
         (
             r#""refuse":"too large""#,
-            "its state cannot be saved: too large (--swap-fresh starts the new plugin without the state)",
+            "the running plugin cannot save its state: too large; pass --swap-fresh to start the new plugin without the state",
         ),
     ] {
         node.keep(kept);
@@ -131,7 +131,7 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
     node.tell("c1", Some(9), "");
     node.swap(&old_guest(), Otherwise::Refuse);
     node.expect_not_swapped(
-        "the new plugin does not export migrate (--swap-fresh starts the new plugin without the state)",
+        "the new plugin does not export `migrate`; pass --swap-fresh to start the new plugin without the state",
     );
     node.swap(&old_guest(), Otherwise::StartCold);
     node.expect_sent(
@@ -148,16 +148,12 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
 fn a_state_that_is_refused_for_good_is_given_up_where_that_is_allowed() {
     let mut node = Driven::puppet();
     for (kept, reason) in [
-        (r#""refuse":"too large""#, "its state cannot be saved: too large"),
+        (r#""refuse":"too large""#, "the running plugin cannot save its state: too large"),
         (r#""version":7"#, "the new plugin refused to take over: version 7 is not known"),
     ] {
         node.keep(kept);
         node.swap(puppet(), Otherwise::StartCold);
-        assert!(
-            node.log().contains(&format!("the plugin's state is given up: {reason}\n")),
-            "{}",
-            node.log()
-        );
+        assert!(node.log().contains(&format!("discarding the plugin's state: {reason}\n")), "{}", node.log());
         node.expect_swapped(0, 0, Handover::Lost { requests: 0 });
     }
 }

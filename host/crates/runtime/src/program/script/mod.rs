@@ -44,7 +44,7 @@ impl Script {
         let stop = match (error.downcast_ref::<Stop>(), error.downcast_ref::<Trap>()) {
             (Some(stop), _) => stop.clone(),
             (None, Some(_)) => Stop::Unsupported(
-                "crashed the simulator's interpreter. The usual cause is a very deep or endless recursion"
+                "crashed the simulator's interpreter. The usual cause is very deep or infinite recursion"
                     .to_owned(),
             ),
             (None, None) => Stop::Unsupported(format!("could not be run: {}", error.root_cause())),
