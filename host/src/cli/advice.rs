@@ -39,7 +39,7 @@ pub(super) fn with_hyphens(word: &str) -> Option<String> {
     }
     let hyphens = if name.chars().count() == 1 { "-" } else { "--" };
     let meant = name.replace(is_dash, "-");
-    Some(format!("'{word}' has {what} ({dash}) where hyphens belong; type {hyphens}{meant}{value}"))
+    Some(format!("'{word}' contains {what} ({dash}) instead of a hyphen; type {hyphens}{meant}{value}"))
 }
 
 fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
@@ -47,7 +47,7 @@ fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
     let is_unknown = error.kind() == ErrorKind::UnknownArgument;
     match words.first().filter(|_| is_unknown)?.as_str() {
         "test" if value_of(words, "--bin").is_some() => {
-            Some(format!("arguments for the program come at the end, after `--`: -- {unknown}"))
+            Some(format!("pass the program's arguments at the end, after `--`: -- {unknown}"))
         }
         "challenges" => {
             let command = host_test::Arguments::augment_args(Command::new("test"));

@@ -1,5 +1,6 @@
 //! `host serve` without a node: shows the stored runs in a browser, as `maelstrom serve` does.
 
+use std::ffi::OsString;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -9,6 +10,7 @@ use clap::error::ErrorKind;
 use clap::{Args, Command, Error, FromArgMatches};
 
 use super::terminal::say;
+use crate::protocol::HOST;
 use crate::report::browse::StoreServer;
 
 // No doc comment: clap would show it in the help of `host serve`.
@@ -16,15 +18,15 @@ use crate::report::browse::StoreServer;
 #[group(id = "browsing")]
 #[command(next_help_heading = "Browsing stored runs (without --node)")]
 pub(super) struct Arguments {
-    /// The port to listen on; 0 picks a free one.
+    /// Port for browsing stored runs; 0 picks a free one.
     #[arg(short, long, value_name = "N", default_value_t = 8080)]
     port: u16,
 
-    /// The loopback address to listen on.
+    /// Loopback address to listen on.
     #[arg(short = 'b', long, value_name = "ADDRESS", default_value = "127.0.0.1", value_parser = loopback)]
     host: IpAddr,
 
-    /// Where runs are kept.
+    /// Directory of the runs to browse.
     #[arg(long, value_name = "DIR", default_value = "store")]
     store: PathBuf,
 }
@@ -32,20 +34,26 @@ pub(super) struct Arguments {
 fn loopback(text: &str) -> Result<IpAddr, String> {
     let address = if text == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { text.parse().ok() };
     address.filter(IpAddr::is_loopback).ok_or_else(|| {
-        "stored runs are served without a password, so only on loopback; from another machine, forward the port with \
-         `ssh -L`"
+        "must be a loopback address, because stored runs are served without authentication; to browse \
+         them from another machine, forward the port with `ssh -L`"
             .to_owned()
     })
 }
 
 /// Parses the command line if it is `host serve` with no flags but these.
 pub(super) fn requested() -> Option<Result<Arguments, Error>> {
-    let words: Vec<_> = std::env::args_os().skip(1).collect();
+    parse(std::env::args_os().skip(1).collect())
+}
+
+/// Like [`requested`], for these arguments.
+pub(super) fn parse(words: Vec<OsString>) -> Option<Result<Arguments, Error>> {
     if words.first()? != "serve" {
         return None;
     }
-    let command =
-        Command::new("serve").bin_name("host serve").disable_help_flag(true).args_override_self(true);
+    let command = Command::new("serve")
+        .bin_name(format!("{HOST} serve"))
+        .disable_help_flag(true)
+        .args_override_self(true);
     match Arguments::augment_args(command).try_get_matches_from(words) {
         Err(error) if error.kind() == ErrorKind::UnknownArgument => None,
         parsed => Some(parsed.and_then(|matches| Arguments::from_arg_matches(&matches))),
@@ -55,12 +63,12 @@ pub(super) fn requested() -> Option<Result<Arguments, Error>> {
 pub(super) fn run(Arguments { port, host, store }: &Arguments) -> Result<ExitCode> {
     ensure!(
         store.is_dir(),
-        "there are no runs in {}; `host test` keeps them there, and --store names another directory",
+        "there are no runs in {}; run `{HOST} test` first, or pass another directory to --store",
         store.display()
     );
     let address = SocketAddr::new(*host, *port);
     let server = StoreServer::start(store, address)
-        .with_context(|| format!("cannot serve on {address} (-p chooses another port)"))?;
+        .with_context(|| format!("cannot serve on {address} (choose another port with -p)"))?;
     say(&format!("{}\nServing the runs in {}; press Ctrl-C to stop", server.url(), store.display()))?;
     server.serve();
     Ok(ExitCode::SUCCESS)

@@ -20,20 +20,22 @@ use crate::protocol::{Body, json};
 /// The BODY that stands for standard input.
 const STDIN: &str = "-";
 
-/// Ask a node of a cluster something, and print its answer.
+/// Send a request to a node of a running cluster and print the reply.
 ///
-/// The exit status is 1 if the answer is an error.
+/// Exit status: 0 if the node replied, 1 if the reply is an error or no reply arrived.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The node.
+    /// Name of the node.
     #[arg(value_name = "NODE", value_parser = name)]
     node: String,
 
-    /// The body of the message, such as '{"type":"read","key":1}', or - to read up to 64 MiB from standard input.
+    /// Request body as a JSON object, or `-` to read it from standard input.
+    ///
+    /// A `msg_id` is added if the body has none. Standard input can hold up to 64 MiB.
     #[arg(value_name = "BODY", value_parser = body)]
     body: String,
 
-    /// How long to wait for the answer.
+    /// Time limit for the reply.
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
     timeout: Duration,
 
@@ -78,7 +80,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let answer = runtime()?.block_on(async {
         let (client, names) = (nats.access().connect().await?, nats.names());
         let Ok(answer) = tokio::time::timeout(timeout, request(&client, &names, &node, &body)).await else {
-            bail!("{node} has not answered within {timeout:?}; whether it did something is not known")
+            bail!("{node} did not reply within {timeout:?}; the request may or may not have taken effect")
         };
         if let Some(answer) = answer? {
             return Ok(answer);
@@ -86,8 +88,8 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         let there = status::ask(&client, &names).await?;
         let mut there: Vec<_> = there.into_iter().map(|status| status.node).collect();
         there.dedup();
-        let there = if there.is_empty() { "nobody".to_owned() } else { there.join(", ") };
-        bail!("node {node} of the cluster {} is not there; there is {there}", names.cluster())
+        let there = if there.is_empty() { "none".to_owned() } else { there.join(", ") };
+        bail!("node {node} of the cluster {} is not running; running nodes: {there}", names.cluster())
     })?;
     say(&answer)?;
     let is_error = Body::scan(&answer).is_ok_and(|answer| answer.is("error"));

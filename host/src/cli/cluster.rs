@@ -14,7 +14,7 @@ use crate::cluster::runtime;
 use crate::cluster::status::{self, Status};
 use crate::protocol::quote;
 
-/// Look at a cluster on real machines.
+/// Show the status of a cluster that runs over NATS.
 #[derive(Args)]
 pub(super) struct Arguments {
     #[command(subcommand)]
@@ -26,13 +26,13 @@ enum Command {
     Status(StatusArguments),
 }
 
-/// Show which nodes are there, since when, with which plugin, and what they hold.
+/// List each node's plugin, uptime, message counts and state.
 ///
-/// The exit status is 1 if a node does not respond, runs twice or is unhealthy, or if nodes disagree about --nodes.
-/// The reasons go to standard error.
+/// The exit status is 1 if a node is not responding, is running twice or is unhealthy, or if nodes disagree
+/// about --nodes. The reasons are printed to standard error.
 #[derive(Args)]
 struct StatusArguments {
-    /// Print everything that the nodes say, one JSON object a line.
+    /// Print each node's full status as one line of JSON.
     #[arg(long)]
     json: bool,
 
@@ -45,7 +45,11 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let names = nats.names();
     let found =
         runtime()?.block_on(async { status::reports(&nats.access().connect().await?, &names).await })?;
-    ensure!(!found.is_empty(), "no node of the cluster {} responds", names.cluster());
+    ensure!(
+        !found.is_empty(),
+        "no node of the cluster {} is responding; check --cluster and --nats",
+        names.cluster()
+    );
     let statuses = || found.iter().map(|report| &report.status);
     let processes = |node: &str| -> Vec<_> { statuses().filter(|status| status.node == node).collect() };
     if json {

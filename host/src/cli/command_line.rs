@@ -1,10 +1,11 @@
 //! Parses the command line. Beyond the declared arguments, it accepts what scripts written for Maelstrom pass: repeated
 //! flags, Jepsen's flags for remote machines, and node arguments without `--`.
 
-use clap::{Arg, ArgAction, Command, Error, Parser};
+use clap::{Arg, ArgAction, Command, Error, FromArgMatches};
 
-use super::advice;
 use super::terminal::note;
+use super::{Arguments, advice, command_name};
+use crate::protocol::with_command_name;
 
 /// The id of the positional argument that holds a node program's arguments.
 const NODE_ARGUMENTS: &str = "program_arguments";
@@ -30,9 +31,9 @@ pub(super) fn own_words() -> Vec<String> {
 }
 
 /// Parses the arguments of this process, and prints a note for each of Jepsen's flags.
-pub(super) fn parse<T: Parser>() -> Result<T, Error> {
+pub(super) fn parse() -> Result<Arguments, Error> {
     let words = own_words();
-    let mut command = super::command_name::renamed(T::command()).args_override_self(true);
+    let mut command = command_name::command().args_override_self(true);
     let test = words.first().filter(|name| command.find_subcommand(name).is_some_and(takes_test_flags));
     if let Some(name) = test {
         command = command.mut_subcommand(name, |test| like_maelstrom(test, &words));
@@ -43,7 +44,7 @@ pub(super) fn parse<T: Parser>() -> Result<T, Error> {
             note(format_args!("--{flag} is ignored: it is a Jepsen option that has no effect here"));
         }
     }
-    T::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
+    Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
 }
 
 /// What to run instead of a subcommand that only Maelstrom has.
@@ -56,7 +57,7 @@ pub(super) fn equivalent(subcommand: &str) -> Option<String> {
         }
         _ => return None,
     };
-    Some(format!("`{subcommand}` is a Maelstrom command; here, {instead}"))
+    Some(format!("`{subcommand}` is a Maelstrom command; here, {}", with_command_name(instead)))
 }
 
 fn takes_test_flags(subcommand: &Command) -> bool {

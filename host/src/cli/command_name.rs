@@ -7,11 +7,11 @@ use crate::protocol::{HOST, with_command_name};
 
 /// The whole command line, for parsing, completions and man pages.
 pub(super) fn command() -> Command {
-    renamed(super::Arguments::command())
+    renamed(super::help::apply(super::Arguments::command()))
 }
 
 /// Gives the top-level command the executable's name, and uses that name in all of its help.
-pub(super) fn renamed(command: Command) -> Command {
+fn renamed(command: Command) -> Command {
     if command.get_name() == HOST.as_str() {
         return command;
     }

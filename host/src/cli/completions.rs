@@ -13,11 +13,10 @@ use crate::bench::nemesis::Fault;
 use crate::checker::cycles::model::Model;
 use crate::protocol::HOST;
 
-/// Print a script with which a shell completes subcommands, flags and their values.
+/// Print a shell completion script.
 ///
-/// For instance: host completions bash > ~/.local/share/bash-completion/completions/host
-///
-/// Bash also completes the names of plugins: of those that are there when this is said.
+/// The script completes commands, flags and their values. In Bash, it also completes the names of the plugins
+/// that exist when you generate it.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// The shell.

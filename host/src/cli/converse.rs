@@ -16,32 +16,51 @@ use super::plugin::{self, setting};
 use super::terminal::say;
 use super::units::duration_or_zero;
 
-/// Hold a written conversation with one node, and see whether it answers as written.
+/// Test one node against a transcript of inputs and expected outputs.
 ///
-/// In the file, `> MESSAGE` is sent to the node, and `< MESSAGE` is what it must send next; `+ 500ms` lets virtual time
-/// pass; `#` begins a comment. Messages are whole lines of Maelstrom's protocol, compared by structure; "*" stands for any
-/// value. `= STATE` is what the node must show of its state, where keys that are not mentioned do not matter. `! always:
-/// NAME` is an assertion that the node breaks here, `! sometimes: NAME` one that it has met by now.
-/// Exit status 1 if the node does anything else.
+/// Each line of the transcript starts with a marker:
+///
+/// `> MESSAGE` sends a message to the node. Messages are complete lines of Maelstrom's protocol.
+///
+/// `< MESSAGE` is the next message that the node must send. Messages are compared as JSON, and "*" matches
+/// any value.
+///
+/// `+ 500ms` advances virtual time.
+///
+/// `= STATE` is the state that the node must have. Keys that you omit are not compared.
+///
+/// `! always: NAME` expects that assertion to fail here. `! sometimes: NAME` expects that assertion to have
+/// been satisfied by now.
+///
+/// `#` starts a comment.
+///
+/// The exit status is 1 if the node deviates from the transcript.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The conversation.
+    /// Transcript file.
     #[arg(value_name = "FILE")]
     file: PathBuf,
 
-    /// The plugin: a path, or a bare name (`echo` for `plugins/echo.wasm`).
+    /// Plugin to test: a path, or a name such as `echo`.
+    ///
+    /// The name `echo` stands for `plugins/echo.wasm`.
     #[arg(long, value_name = "FILE")]
     plugin: String,
 
-    /// A setting for the plugin. May be repeated.
+    /// Pass a setting to the plugin. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting)]
     settings: Vec<(String, String)>,
 
-    /// How long after init to hold back what the plugin sends to nodes and services, unless a message comes first.
+    /// Time to queue the node's outgoing messages after init.
+    ///
+    /// Messages to other nodes and to services are queued until this time has passed or the node receives a
+    /// message. `0s` disables the queue.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration_or_zero)]
     cluster_wait: Duration,
 
-    /// How long a client's request may wait for its answer.
+    /// Time after which a client request expires.
+    ///
+    /// A later reply is dropped. `0s` disables the timeout.
     #[arg(long, value_name = "TIME", default_value = "4900ms", value_parser = duration_or_zero)]
     request_timeout: Duration,
 }
@@ -58,6 +77,6 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         "{} checks nothing: it expects no message from the node; add a `>` line with `init` and a `<` line with the reply",
         file.display()
     );
-    say(&format!("{}: as written, {messages} messages from the node", file.display()))?;
+    say(&format!("{}: passed, {messages} messages from the node matched", file.display()))?;
     Ok(ExitCode::SUCCESS)
 }

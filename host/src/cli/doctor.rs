@@ -16,7 +16,7 @@ use crate::toolchains::{self, LANGUAGES, Language, nats};
 /// As many node programs as a test usually has, and some more.
 const MANY_NODES: u64 = 100;
 
-/// Say what works here and what does not, and what to do about it.
+/// Check the installation and suggest fixes.
 ///
 /// Exit status: 0 if tests can run, whatever else is missing; 1 if they cannot.
 #[derive(Args)]

@@ -72,7 +72,7 @@ impl Figure {
             Figure::StableMedianMs => format!("stable median {number} ms"),
             Figure::StableMaxMs => format!("max {number} ms"),
             Figure::LatencyMaxMs(f) => format!("{f} within {number} ms"),
-            Figure::SlowestMs => format!("answers within {number} ms"),
+            Figure::SlowestMs => format!("replies within {number} ms"),
         }
     }
 }

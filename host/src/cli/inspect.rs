@@ -15,16 +15,21 @@ use super::plugin;
 use super::terminal::say;
 use crate::workload::component::{Component, OptionKind};
 
-/// Show what a component imports and exports, its contract, size and memory, and whether it fits; if not, why.
+/// Check that a component can be loaded, and list its imports and exports.
 ///
-/// Exit status 1 when it does not fit.
+/// Also prints its interface version, size, memory and the tools that built it. For a workload, lists its
+/// operations and options.
+///
+/// If the component is incompatible, prints the reason and exits with status 1.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The component: a path, or a bare name (`echo` for `plugins/echo.wasm`).
+    /// Plugin or workload: a path, or a name such as `echo`.
+    ///
+    /// The name `echo` stands for `plugins/echo.wasm`.
     #[arg(value_name = "FILE")]
     file: String,
 
-    /// Print the same as JSON.
+    /// Print the result as JSON.
     #[arg(long)]
     json: bool,
 }
@@ -78,19 +83,19 @@ fn text(report: &Report) -> String {
     let Report { file, reason, anatomy, .. } = report;
     let package = if report.workload.is_some() { "workload" } else { "node" };
     let contract = anatomy.contract.as_deref();
-    let contract = contract.map_or(String::new(), |version| format!(" glomers:{package}@{version}"));
+    let contract = contract.map_or(String::new(), |version| format!(" with glomers:{package}@{version}"));
     let verdict = match reason {
-        None => format!("fits{contract}"),
-        Some(reason) => format!("does not fit: {reason}"),
+        None => format!("compatible{contract}"),
+        Some(reason) => format!("incompatible: {reason}"),
     };
     let mut text = format!("{}: {verdict}\n", file.display());
     let mut row = |name: &str, lines: Vec<String>| {
         for (number, line) in lines.iter().enumerate() {
-            text += &format!("  {:9}{line}\n", if number == 0 { name } else { "" });
+            text += &format!("  {:12}{line}\n", if number == 0 { name } else { "" });
         }
     };
     if let Some(Workload { operations, options }) = &report.workload {
-        row("does", vec![operations.join(", ")]);
+        row("operations", vec![operations.join(", ")]);
         let option = |OptionKind { name, about, default }: &OptionKind| format!("{name}={default}: {about}");
         row("options", options.iter().map(option).collect());
     }
@@ -99,7 +104,7 @@ fn text(report: &Report) -> String {
     row("exports", anatomy.exports.clone());
     row("imports", anatomy.imports.clone());
     row("WASI", anatomy.wasi.iter().map(wasi).collect());
-    row("made by", anatomy.producers.iter().map(producer).collect());
+    row("built with", anatomy.producers.iter().map(producer).collect());
     text
 }
 
@@ -109,9 +114,10 @@ fn memory(memory: &Memory) -> Option<String> {
     }
     let maximum = memory
         .maximum
-        .map_or("no limit of its own".to_owned(), |bytes| format!("at most {}", ByteSize(bytes)));
-    let stack = memory.stack.map_or(String::new(), |bytes| format!(", {} of it stack", ByteSize(bytes)));
-    Some(format!("{} at the start{stack}; {maximum}", ByteSize(memory.initial)))
+        .map_or("no declared maximum".to_owned(), |bytes| format!("at most {}", ByteSize(bytes)));
+    let stack =
+        memory.stack.map_or(String::new(), |bytes| format!(", including {} of stack", ByteSize(bytes)));
+    Some(format!("{} initially{stack}; {maximum}", ByteSize(memory.initial)))
 }
 
 fn wasi(import: &WasiImport) -> String {

@@ -60,7 +60,7 @@ pub(super) fn begin(file: Option<&Path>, suite: &str) -> Result<()> {
 /// Writes a report with one suite, if a file is wanted.
 pub(super) fn write(file: Option<&Path>, suite: &str, cases: &[Case]) -> Result<()> {
     let Some(file) = file else { return Ok(()) };
-    let context = || format!("cannot write {}; --junit names another file", file.display());
+    let context = || format!("cannot write {}; pass another path to --junit", file.display());
     std::fs::create_dir_all(file.parent().unwrap_or(Path::new(""))).with_context(context)?;
     replace_file(file, &document(suite, cases)?).with_context(context)
 }

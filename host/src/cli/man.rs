@@ -10,9 +10,7 @@ use clap::Args;
 use super::command_name;
 use crate::protocol::HOST;
 
-/// Write the help of every command as a page of the manual: host.1, host-test.1 and so on.
-///
-/// For instance: host man ~/.local/share/man/man1
+/// Write a man page for every command.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Where to; made if it is not there. Another program's page of the same name is never overwritten.

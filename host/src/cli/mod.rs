@@ -21,6 +21,7 @@ mod dev;
 mod divergence;
 mod doctor;
 mod figure;
+mod help;
 mod host_test;
 mod hunt;
 mod inspect;
@@ -52,9 +53,14 @@ use clap::{Parser, Subcommand};
 
 use crate::trial::spec::{toml_file, units};
 
-/// Runs distributed-systems nodes as sandboxed WebAssembly plugins, under Maelstrom's protocol.
+/// Deterministic simulator and WebAssembly plugin host for distributed-systems nodes.
 ///
-/// Without a subcommand: run one node on standard input and output until end of input or a signal.
+/// Runs a cluster of your nodes in virtual time, injects faults, and checks the history for consistency
+/// violations. Nodes speak Maelstrom's protocol. A node is either a sandboxed WebAssembly plugin or an
+/// ordinary program.
+///
+/// Without a command, runs one node on standard input and output, as Maelstrom expects, until the input ends
+/// or a signal arrives.
 #[derive(Parser)]
 #[command(version, args_conflicts_with_subcommands = true, arg_required_else_help = true)]
 #[command(subcommand_precedence_over_arg = true)]

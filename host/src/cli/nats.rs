@@ -14,7 +14,7 @@ const CLUSTER: &str = "glomers";
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "NATS")]
 pub(super) struct Nats {
-    /// NATS servers, the nearest first.
+    /// NATS server URLs, nearest first.
     #[arg(
         long = "nats",
         value_name = "URL,URL",
@@ -25,43 +25,49 @@ pub(super) struct Nats {
     )]
     servers: Vec<String>,
 
-    /// The cluster's name. Clusters of different names do not hear each other.
+    /// Name of the cluster.
+    ///
+    /// Clusters with different names can share NATS servers without receiving each other's messages.
     #[arg(long, value_name = "NAME", default_value = CLUSTER, value_parser = name)]
     cluster: String,
 
-    /// Username; without a password, a token.
+    /// User name, or a token if no password is given.
     #[arg(long, value_name = "NAME", env = "NATS_USER", hide_env_values = true)]
     user: Option<String>,
 
-    /// The user's password. Better given as a variable, where other users of the machine do not see it.
+    /// Password for --user.
+    ///
+    /// Prefer the environment variable, because other users of the machine can see command lines.
     #[arg(long, value_name = "PASSWORD", env = "NATS_PASSWORD", hide_env_values = true, requires = "user")]
     password: Option<String>,
 
-    /// A token.
+    /// Authentication token.
     #[arg(long, value_name = "TOKEN", env = "NATS_TOKEN", hide_env_values = true, conflicts_with = "user")]
     token: Option<String>,
 
-    /// A credentials file (.creds).
+    /// NATS credentials file (.creds).
     #[arg(long, value_name = "FILE", env = "NATS_CREDS")]
     creds: Option<PathBuf>,
 
-    /// A file with the seed of an NKey.
+    /// File that contains an NKey seed.
     #[arg(long, value_name = "FILE", env = "NATS_NKEY")]
     nkey: Option<PathBuf>,
 
-    /// Use no connection without TLS. A server that asks for TLS gets it anyway.
+    /// Require TLS.
+    ///
+    /// Without this flag, TLS is used only if the server asks for it.
     #[arg(long)]
     tls: bool,
 
-    /// Certificates to trust beside the system's.
+    /// CA certificates to trust in addition to the system's.
     #[arg(long, value_name = "FILE", env = "NATS_CA")]
     tlsca: Option<PathBuf>,
 
-    /// A certificate to show to the server.
+    /// Client certificate to present to the server.
     #[arg(long, value_name = "FILE", env = "NATS_CERT", requires = "tlskey")]
     tlscert: Option<PathBuf>,
 
-    /// Its key.
+    /// Private key for --tlscert.
     #[arg(long, value_name = "FILE", env = "NATS_KEY", requires = "tlscert")]
     tlskey: Option<PathBuf>,
 }

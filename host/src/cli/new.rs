@@ -11,7 +11,9 @@ use super::terminal::{note, say};
 use crate::toolchains::{LANGUAGES, Language, project};
 use crate::trial::spec::shell::quoted_path;
 
-/// Make a new plugin: a directory that builds, with a handler to fill in, a README and a test. Or a new workload.
+/// Create a plugin or a workload from a template.
+///
+/// The new directory builds as it is, and contains a handler to fill in, a README and a test.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// The plugin's name, or a path that ends with it. Nothing that exists is overwritten.

@@ -24,20 +24,24 @@ use super::units::{duration, duration_or_zero};
 /// What only matters under Maelstrom.
 #[derive(Args)]
 pub(super) struct Stdio {
-    /// How long after init to hold back what the plugin sends to nodes and services, unless a message comes first: it shows
-    /// that the cluster is up. Maelstrom stops reading a node for good once it has written to one that has not started yet.
-    /// 0s: hold nothing back.
+    /// Time to queue the plugin's outgoing messages after init.
+    ///
+    /// Maelstrom permanently stops reading from a node that writes to a node that has not started yet.
+    /// Messages to other nodes and to services are therefore queued until this time has passed, or until an
+    /// incoming message shows that the cluster is up. `0s` disables the queue.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration_or_zero)]
     cluster_wait: Duration,
 
-    /// Run an ordinary Maelstrom program in the sandbox instead of a plugin: a source directory, a source file or a WASI command.
-    /// Its files stay in memory.
+    /// Run an ordinary Maelstrom program in the sandbox.
+    ///
+    /// PATH is a source directory, a source file or a WASI command. Pass the program's arguments after `--`.
+    /// Files that it writes stay in memory.
     #[arg(long, value_name = "PATH",
         conflicts_with_all = ["plugin", "data", "settings", "watch", "swap_fresh", "cluster_wait", "request_timeout", "max_value",
             "log_level", "log_format"])]
     program: Option<PathBuf>,
 
-    /// An environment variable for the program. May be repeated.
+    /// Set an environment variable for --program. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, requires = "program", conflicts_with = "plugin")]
     env: Vec<(String, String)>,
 
@@ -49,58 +53,71 @@ pub(super) struct Stdio {
 /// What can be said of every node that runs in a process of its own.
 #[derive(Args)]
 pub(super) struct Running {
-    /// The component to run: a path, or a bare name (`broadcast` for `plugins/broadcast.wasm`). Looked up in $PWD
-    /// (except by `host serve`), in the working directory, in $GLOMERS_PLUGINS, and in each directory above this program.
+    /// Plugin to run: a path, or a name such as `broadcast`.
+    ///
+    /// The name `broadcast` stands for `plugins/broadcast.wasm`. The search order is $PWD (except for `host
+    /// serve`), the working directory, $GLOMERS_PLUGINS, and each directory above this executable.
     #[arg(long, value_name = "FILE", required = true)]
     plugin: Option<String>,
 
-    /// Memory the node may use. The default is 256MiB for a plugin and 1GiB for a program.
+    /// Memory limit for the node.
+    ///
+    /// The default is 256MiB for a plugin and 1GiB for a program.
     #[arg(long, value_name = "SIZE")]
     max_memory: Option<ByteSize>,
 
-    /// CPU time one event may take, such as 500ms or 5s.
+    /// CPU time limit for one event, such as `500ms` or `5s`.
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration)]
     event_timeout: Duration,
 
-    /// How long a client's request may wait for its answer. Then it is forgotten, and a later answer is dropped: Maelstrom's
-    /// clients give up after 5s, and it stops reading a node for good once it has written to a client that is gone. 0s: for
-    /// ever.
+    /// Time after which a client request expires.
+    ///
+    /// A later reply is dropped. Maelstrom's clients time out after 5 seconds, and Maelstrom permanently
+    /// stops reading from a node that writes to a client that has gone. `0s` disables the timeout.
     #[arg(long, value_name = "TIME", default_value = "4900ms", value_parser = duration_or_zero)]
     request_timeout: Duration,
 
-    /// Where nodes keep what their plugins write to the disk: each in a directory of its own, named like the node. Many nodes
-    /// may share it, and so may clusters, for each of which `host serve` makes a directory around them. Without this, and without
-    /// $GLOMERS_DATA, the disk is in memory, and gone with the process.
+    /// Store the node's disk in DIR.
+    ///
+    /// Each node uses a subdirectory with its own name, so nodes can share DIR. Clusters can share it too,
+    /// because `host serve` adds a directory level for the cluster name. The default is $GLOMERS_DATA. If
+    /// that is unset, the disk is in memory and is lost when the process exits.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
 
-    /// How much a node's disk holds.
+    /// Capacity of the node's disk.
     #[arg(long, value_name = "SIZE", default_value = "1GiB")]
     max_disk: ByteSize,
 
-    /// How long a value on the disk may be.
+    /// Maximum size of one value on the disk.
     #[arg(long, value_name = "SIZE", default_value = "64MiB")]
     max_value: ByteSize,
 
-    /// The least important log lines to write to standard error.
+    /// Minimum level of log lines written to standard error.
     #[arg(long, value_name = "LEVEL", default_value = "info")]
     log_level: LogLevel,
 
-    /// How log lines are written: for people, or as JSON objects with time, level, node, origin and text.
+    /// Format of log lines.
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     log_format: LogFormat,
 
-    /// A setting for the plugin, delivered with init. May be repeated.
+    /// Pass a setting to the plugin. Can be repeated.
+    ///
+    /// The plugin receives its settings with init.
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting)]
     settings: Vec<(String, String)>,
 
-    /// Switch to the new version of the plugin whenever its file changes. The old version hands over its state, so nothing is
-    /// lost; if the new one does not fit or does not accept the state, the old one keeps running. SIGHUP does the same at
-    /// once, with or without this flag.
+    /// Hot swap the plugin whenever its file changes.
+    ///
+    /// The old version hands its state to the new one, so no state is lost. If the new version is
+    /// incompatible or rejects the state, the old one keeps running. SIGHUP triggers a swap with or without
+    /// this flag.
     #[arg(long)]
     watch: bool,
 
-    /// If the state cannot be handed over, start the new version without it.
+    /// Swap even if the state cannot be migrated.
+    ///
+    /// The new version then starts without the old version's state.
     #[arg(long)]
     swap_fresh: bool,
 }
@@ -176,7 +193,7 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
 }
 
 fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
-    const ADVICE: &str = "Give Maelstrom the native program instead";
+    const ADVICE: &str = "Pass the native executable to Maelstrom instead";
     let built = program::build(path, |_| ADVICE.to_owned())?;
     let options = crate::program::Options {
         arguments: program::command_line(&flags.arguments),

@@ -10,7 +10,7 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 
 use crate::checker::verdict::seconds as seconds_told;
-use crate::protocol::is_client;
+use crate::protocol::{HOST, is_client};
 use crate::report::page;
 use crate::report::recording::Recording;
 use crate::report::store::{self, edn};
@@ -21,20 +21,27 @@ use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::{note, say};
 use super::units::seconds;
 
-/// Make the report of a run of `host test` or Maelstrom, or of any history that `host check` reads.
+/// Generate the HTML report of a run, or print its message trace.
 ///
-/// Exit status: 0 done, 254 bad arguments, 255 damaged files.
+/// Reads a run stored by `host test` or Maelstrom, or any history that `host check` accepts.
+///
+/// Exit status: 0 success, 254 bad arguments, 255 damaged files.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The folder of a run, such as store/latest, or a history file.
+    /// Directory of a run, such as store/latest, or a history file.
     #[arg(value_name = "PATH")]
     path: PathBuf,
 
-    /// Write only the page, to this file [default: report.html in the folder, or the history's name with .html].
+    /// Write only the HTML page, to FILE.
+    ///
+    /// The default is report.html in the run's directory, or the history's file name with the extension
+    /// .html.
     #[arg(short, long, value_name = "FILE", conflicts_with_all = ["file", "trace"])]
     output: Option<PathBuf>,
 
-    /// Write history.edn and results.edn into the folder of a run of `host test`, however long the run is.
+    /// Write history.edn and results.edn to the run's directory.
+    ///
+    /// Requires a run of `host test`, which can be of any length.
     #[arg(long, conflicts_with_all = ["open", "output", "file", "trace"])]
     edn: bool,
 
@@ -42,14 +49,18 @@ pub(super) struct Arguments {
     #[arg(long, conflicts_with = "trace")]
     open: bool,
 
-    /// Print a file of the run, such as journal.jsonl or history.jsonl, whether it is compressed or not.
+    /// Print one of the run's files, such as history.jsonl.
+    ///
+    /// Compressed files are decompressed.
     #[arg(long, value_name = "NAME", conflicts_with_all = ["open", "trace"])]
     file: Option<String>,
 
     #[command(flatten)]
     trace: TraceArguments,
 
-    /// Trace only messages from or to these, comma separated.
+    /// Trace only messages from or to these nodes or clients.
+    ///
+    /// Takes a comma-separated list.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "trace", help_heading = "Trace")]
     node: Vec<String>,
 
@@ -60,19 +71,21 @@ pub(super) struct Arguments {
 /// What of a run is shown on the terminal, one event a line.
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 pub(super) struct TraceArguments {
-    /// Print every message when it is sent and when it is received or lost, and every fault: one line each.
+    /// Print a line for each message event and each fault.
+    ///
+    /// A message is printed when it is sent, and again when it is received or lost.
     #[arg(long, help_heading = "Trace")]
     pub trace: bool,
 
-    /// Trace nothing before this time, in seconds since the load began.
+    /// Start the trace S seconds after the load began.
     #[arg(long, value_name = "S", requires = "trace", allow_hyphen_values = true, value_parser = seconds, help_heading = "Trace")]
     from: Option<f64>,
 
-    /// Trace nothing after this time, in seconds since the load began.
+    /// End the trace S seconds after the load began.
     #[arg(long, value_name = "S", requires = "trace", allow_hyphen_values = true, value_parser = seconds, help_heading = "Trace")]
     to: Option<f64>,
 
-    /// Trace only messages of these types, comma separated.
+    /// Trace only messages of these comma-separated types.
     #[arg(
         long = "type",
         value_name = "TYPES",
@@ -120,10 +133,10 @@ fn tell_mismatch(recording: &Recording, shown: &Shown) {
     types.retain(|kind| !kind.is_empty());
     types.sort_unstable();
     for kind in shown.types.iter().filter(|kind| !types.contains(kind)) {
-        note(format_args!("no message has the type {kind}; there are {}", types.join(", ")));
+        note(format_args!("no message has the type {kind}; the types in this run are {}", types.join(", ")));
     }
     for name in shown.nodes.iter().filter(is_unknown) {
-        note(format_args!("nobody is called {name}; there are {known}, and clients such as c2"));
+        note(format_args!("no node or client is named {name}; this run has {known}, and clients such as c2"));
     }
     let end = seconds_told(recording.about.load_ns());
     note(format_args!("nothing to trace: no event matches all filters; the run ends at {end}"));
@@ -137,7 +150,8 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         (_, Err(error)) => return status::failed(BAD_ARGUMENTS, &error),
         (true, _) if !arguments.check.words().is_empty() => {
             let error = anyhow!(
-                "the report of a run shows its stored verdict; to check it differently, name its {}",
+                "the report of a run shows its stored verdict; to check the run with other options, pass \
+                 its {} instead",
                 store::HISTORY
             );
             return status::failed(BAD_ARGUMENTS, &error);
@@ -158,13 +172,13 @@ fn ensure_history(arguments: &Arguments) -> Result<()> {
     let is_there = path.exists() || path == Path::new("-");
     ensure!(
         is_there,
-        "{} is not the folder of a run, nor a file; `host runs` lists the runs",
+        "{} is neither a run directory nor a file; `{HOST} runs` lists the stored runs",
         path.display()
     );
     let needs_run = arguments.edn || arguments.trace.trace || arguments.file.is_some();
     ensure!(
         !needs_run,
-        "--trace, --file and --edn need a run of `host test`, but {} holds no {}",
+        "--trace, --file and --edn need a run of `{HOST} test`, but {} contains no {}",
         path.display(),
         store::TEST
     );
@@ -175,7 +189,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
     let folder = dunce::canonicalize(&arguments.path)?;
     ensure!(
         store::file::find(&folder.join(store::TEST)).is_file(),
-        "{} holds no {}; to draw only its history, name its {}",
+        "{} contains no {}; for a report of only the history, pass its {} instead",
         folder.display(),
         store::TEST,
         store::HISTORY
@@ -199,13 +213,13 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
     if arguments.edn {
         edn::write_results(&folder, &recording.results)
             .and_then(|()| edn::write_history(&folder, &recording.history))
-            .with_context(|| format!("cannot write into {}", folder.display()))?;
+            .with_context(|| format!("cannot write to {}", folder.display()))?;
         return show(&folder.join(edn::HISTORY), arguments);
     }
     let page = match &arguments.output {
         Some(file) => check::page::write_page(&recording, file)?,
         None => page::write(&recording, &folder)
-            .with_context(|| format!("cannot write the report into {}", folder.display()))?,
+            .with_context(|| format!("cannot write the report to {}", folder.display()))?,
     };
     show(&page, arguments)
 }

@@ -13,19 +13,24 @@ use serde_json::Value;
 
 use super::host_test::smaller::counted;
 use super::terminal::{fitted, note, say};
+use crate::protocol::HOST;
 use crate::report::recording::About;
 use crate::report::removal::remove_run;
 use crate::report::store;
 
-/// List the stored runs, the latest last, with their verdicts; or delete old ones.
+/// List stored runs and their verdicts, or delete old runs.
+///
+/// The most recent run is listed last.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Where runs are kept.
+    /// Directory of stored runs.
     #[arg(value_name = "DIR", default_value = "store")]
     store: PathBuf,
 
-    /// Delete all runs but the latest N, and those that `latest` of a workload means. Runs that you have renamed and files
-    /// that you have added are kept.
+    /// Delete all but the N most recent runs.
+    ///
+    /// Always keeps the run that each `latest` link points to, runs that you renamed, and files that you
+    /// added.
     #[arg(long, value_name = "N")]
     keep: Option<usize>,
 }
@@ -52,7 +57,11 @@ struct Told {
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let store = &arguments.store;
-    ensure!(store.is_dir(), "there are no runs in {}; `host test` keeps them there", store.display());
+    ensure!(
+        store.is_dir(),
+        "there are no runs in {}; run `{HOST} test` first, or pass another directory",
+        store.display()
+    );
     let runs = runs(store)?;
     match arguments.keep {
         Some(count) => prune(store, &runs, count)?,
@@ -84,7 +93,7 @@ fn folders(folder: &Path) -> Result<Vec<PathBuf>> {
 
 fn list(runs: &[Stored]) -> Result<()> {
     let mut table = Table::new();
-    table.load_style(presets::NOTHING).set_header(["run", "of", "seed", "verdict"]);
+    table.load_style(presets::NOTHING).set_header(["run", "subject", "seed", "verdict"]);
     for Stored { folder, about } in runs {
         let subject = format!("{} on {}", about.subject, counted(about.nodes.len(), "node"));
         table.add_row([folder.display().to_string(), subject, about.seed.to_string(), verdict(folder)]);
@@ -95,7 +104,7 @@ fn list(runs: &[Stored]) -> Result<()> {
     }
     say(&fitted(table))?;
     say(&format!(
-        "{}; `host report DIR --open` shows one, `host runs --keep 10` deletes old ones",
+        "{}; `{HOST} report DIR --open` opens one, and `{HOST} runs --keep 10` deletes old ones",
         counted(runs.len(), "run")
     ))
 }
@@ -108,7 +117,7 @@ fn verdict(folder: &Path) -> String {
             let word = if valid == Value::Bool(false) { "INVALID" } else { "unknown" };
             violations.first().map_or_else(|| word.to_owned(), |first| format!("{word}: {}", first.text))
         }
-        Err(_) => "its results cannot be read".to_owned(),
+        Err(_) => "cannot read its results".to_owned(),
     }
 }
 

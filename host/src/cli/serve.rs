@@ -17,28 +17,33 @@ use crate::protocol::file_name;
 use crate::services;
 use crate::trial::spec::shell::quoted_path;
 
-/// Browse the stored runs; or, with --node, run one node of a cluster on real machines, over NATS.
+/// Run one node of a real cluster over NATS, or browse stored runs.
 ///
-/// Without --node, serves the runs in `store` at http://127.0.0.1:8080/, as `maelstrom serve` does.
+/// With --node, runs one node. Start one such process for each name in --nodes, on any machine. Nodes
+/// exchange messages over NATS, and JetStream backs the services lin-kv, seq-kv, lww-kv and lin-tso. On
+/// SIGTERM, a node replies to the requests in flight and then exits.
 ///
-/// With --node: start one process for each name in --nodes, on whichever machine. Messages between nodes are NATS messages; the services lin-kv,
-/// seq-kv, lww-kv and lin-tso are kept by JetStream. SIGTERM ends a node after it has answered what it was asked before.
+/// Without --node, serves the runs in `store` at `http://127.0.0.1:8080/`, as `maelstrom serve` does.
 #[derive(Args)]
 #[command(override_usage = "host serve [-p <N>] [--store <DIR>]\n       \
     host serve --node <NAME> --nodes <NAME,NAME> --plugin <FILE> [OPTIONS]")]
 pub(super) struct Arguments {
-    /// This node's name.
+    /// Name of this node.
     #[arg(long, value_name = "NAME", value_parser = name, conflicts_with_all = ["port", "host", "store"])]
     node: String,
 
-    /// The names of all nodes of the cluster, this one among them: the same list, in the same order, for each.
+    /// Names of all nodes in the cluster, including this one.
+    ///
+    /// Pass the same names in the same order to every node.
     #[arg(long, value_name = "NAME,NAME", value_delimiter = ',', value_parser = name, required = true)]
     nodes: Vec<String>,
 
     #[command(flatten)]
     nats: Nats,
 
-    /// Tell metrics (/metrics, for Prometheus) and health (/healthz) at this address, such as 127.0.0.1:9090.
+    /// Serve Prometheus metrics and a health check on ADDRESS.
+    ///
+    /// The endpoints are /metrics and /healthz. ADDRESS is a host and a port, such as `127.0.0.1:9090`.
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     http: Option<String>,
 
@@ -78,8 +83,8 @@ fn of_cluster(data: &Path, cluster: &str, node: &str) -> Result<PathBuf> {
         // Earlier versions put it there, and so does a node on standard input and output.
         let (old, own) = (data.join(file_name(node)), quoted_path(&own));
         bail!(
-            "{} is the disk of a node {node}, and does not say of which cluster. If it is of {cluster}, move it: \
-             mkdir -p {own} && mv {} {own}/; otherwise choose another --data",
+            "{} holds the disk of a node {node} from an unknown cluster. If it belongs to {cluster}, move \
+             it: mkdir -p {own} && mv {} {own}/; otherwise choose another --data",
             old.display(),
             quoted_path(&old)
         );

@@ -27,7 +27,7 @@ fn kits() -> Vec<Kit> {
     LANGUAGES.iter().map(of_language).chain([server]).collect()
 }
 
-/// Show what each language, and a cluster over NATS, needs and what of it is installed, or install the rest.
+/// List or install the tools that each language and NATS need.
 ///
 /// Tools are looked up in PATH and in a directory of their own: $GLOMERS_TOOLCHAINS, or glomers/toolchains in the user's
 /// data directory. --install writes only there.

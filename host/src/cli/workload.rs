@@ -19,7 +19,7 @@ pub(super) fn load(name: &str, limits: Limits) -> Result<Definition> {
     if let Ok(definition) = Definition::named(name) {
         return Ok(definition);
     }
-    let path = find(name).with_context(|| format!("there is no workload {name}"))?;
+    let path = find(name).with_context(|| format!("cannot find the workload {name}"))?;
     load::workload(&path, limits)
 }
 

@@ -103,7 +103,7 @@ def flag_lines(command: str) -> list[str]:
     text = host(f"{command} --help")
     options = re.findall(r"^  (?:(-\w), |    )(--[\w-]+)", text, re.MULTILINE)
     lines = [f"host{command}: " + " ".join(flag for option in options for flag in option if flag)]
-    for name in re.findall(r"^  (\w[\w-]*)", text.partition("Commands:\n")[2].split("\n\n")[0], re.MULTILINE):
+    for name in re.findall(r"^  (\w[\w-]*)  ", text.partition("\nOptions")[0], re.MULTILINE):
         if name != "help":
             lines += flag_lines(f"{command} {name}")
     return lines

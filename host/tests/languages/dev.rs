@@ -54,7 +54,7 @@ fn each_save_is_compiled_tested_and_explained() {
 
     let first = work.hear("latest report: ");
     assert!(first.contains("parrot: all pass, after "), "{first}");
-    assert!(first.contains("-w echo --time-limit 10") && first.contains("answers within 0 ms"), "{first}");
+    assert!(first.contains("-w echo --time-limit 10") && first.contains("replies within 0 ms"), "{first}");
     assert!(first.contains("scenarios/two-echoes.json"), "{first}");
     let url = first.trim_end().rsplit(' ').next().unwrap();
     assert!(get(url).contains("</html>"));

@@ -10,13 +10,14 @@ use super::support::{INIT, host, host_ok, new_project};
 /// What a request leads to: the reason, and each of the frames in their order. `*` stands for any text.
 type Death = (&'static str, &'static str, &'static [&'static str]);
 
-const OVERFLOW: &str = "stack overflow: endless recursion, or more data on the stack than fits";
+const OVERFLOW: &str = "stack overflow: infinite recursion, or too much data on the stack";
 const MEMORY: &str = "the plugin needs more than its memory limit of 256 MiB (--max-memory)";
 const EXIT: &str =
-    "the plugin called exit(0); a node runs until the host ends it, so return from the event instead";
+    "the plugin called exit(0); only the host may stop a node, so return from the handler instead";
 const FAIL: &str = "no such table; then the plugin called exit";
-const ABORT: &str = "the plugin aborted (abort(), in C and C++ a null pointer, or another trap) and did not say why; log a line before it to find the place";
-const STRAY: &str = "the plugin trapped: wasm trap: out of bounds memory access (a wrong pointer or index)";
+const ABORT: &str = "the plugin aborted without a message (abort(), a null pointer in C or C++, or another trap); add logging to find the place";
+const STRAY: &str =
+    "the plugin trapped: wasm trap: out of bounds memory access (an invalid pointer or index)";
 
 /// The files of the plugin that dies, and where they go; how it dies; and how it dies in its `init`.
 fn cases(
@@ -182,7 +183,7 @@ fn told(dir: &Path, talk: &str, words: &[&str]) -> (String, Vec<String>, String)
     fs::write(dir.join("talk.txt"), talk).unwrap();
     let output = host(dir, &[&["converse", "talk.txt", "--plugin", "trial"], words].concat());
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    let (_, death) = said.rsplit_once("the node died: ").unwrap_or_else(|| panic!("nobody died:\n{said}"));
+    let (_, death) = said.rsplit_once("the node crashed: ").unwrap_or_else(|| panic!("nobody died:\n{said}"));
     let mut lines = death.lines();
     let reason = lines.next().unwrap_or_default().to_owned();
     let frames = lines.map(|line| line.trim().trim_start_matches("at ").to_owned()).collect();
@@ -223,7 +224,7 @@ fn deaths_are_told(language: &Language) {
                 "{request}: {own:?}\nexpected: {frames:?}\n{said}"
             );
         }
-        assert!(!said.contains("wanted to sleep"), "{said}");
+        assert!(!said.contains("blocking sleep"), "{said}");
         for machinery in
             ["std::", "core::", "runtime.", "glomers", "wasi", "exit::", "abort", "function ", "__"]
         {

@@ -72,7 +72,11 @@ fn requests_and_goroutines_of_the_node_itself_survive_a_swap() {
             assert!(is_done && are_answered, "{said}");
         }
         for (from, to, reason) in [
-            ("none", "newer", "its state cannot be saved: the plugin does not call Node.Migrate"),
+            (
+                "none",
+                "newer",
+                "the running plugin cannot save its state: the plugin does not call Node.Migrate",
+            ),
             ("newer", "none", "the new plugin refused to take over: it does not call Node.Migrate"),
         ] {
             let (is_done, are_answered, said) = roll(from, to, &[]);

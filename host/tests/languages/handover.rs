@@ -237,7 +237,7 @@ fn a_plugin_that_does_not_migrate_says_so_and_can_be_replaced_without_its_state(
         let mut node = Driven::start(&other);
         assert_eq!(node.0.inspect().expect("the guest lives"), None);
         for (successor, told) in [
-            (&clerk, "its state cannot be saved: the plugin does not call node.migrate"),
+            (&clerk, "the running plugin cannot save its state: the plugin does not call node.migrate"),
             (&other, "the new plugin refused to take over: it does not call node.migrate"),
         ] {
             let Some(Err(reason)) = node.swap(successor, Otherwise::Refuse) else { panic!("it was swapped") };

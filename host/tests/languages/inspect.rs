@@ -11,9 +11,9 @@ fn a_plugin_is_shown_with_all_that_it_needs() {
     let place = tempfile::tempdir().unwrap();
     let echo = guest("echo");
     let text = host_ok(place.path(), &["inspect", &echo.display().to_string()]);
-    assert!(text.starts_with(&format!("{}: fits glomers:node@0.1.1\n", echo.display())), "{text}");
+    assert!(text.starts_with(&format!("{}: compatible with glomers:node@0.1.1\n", echo.display())), "{text}");
     for part in
-        ["128.0 KiB of it stack", "glomers:node/events@0.1.1", "glomers:node/host@0.1.1", "Rust (language)"]
+        ["128.0 KiB of stack", "glomers:node/events@0.1.1", "glomers:node/host@0.1.1", "Rust (language)"]
     {
         assert!(text.contains(part), "{part} in {text}");
     }
@@ -48,7 +48,7 @@ fn a_file_that_does_not_fit_is_shown_as_far_as_it_can_be_read_and_why() {
         let output = host(place.path(), &["inspect", "x.wasm"]);
         assert_eq!(output.status.code(), Some(1));
         let text = String::from_utf8(output.stdout).unwrap();
-        assert!(text.starts_with(&format!("x.wasm: does not fit: {reason}")), "{text}");
+        assert!(text.starts_with(&format!("x.wasm: incompatible: {reason}")), "{text}");
         let json = host(place.path(), &["inspect", "x.wasm", "--json"]);
         assert_eq!(json.status.code(), Some(1));
         let json: Value = serde_json::from_slice(&json.stdout).unwrap();

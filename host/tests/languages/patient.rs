@@ -42,5 +42,5 @@ fn it_speaks_when_it_may_and_learns_who_waits_no_more(language: &'static Languag
     fs::write(project.join("talk.txt"), TALK).unwrap();
     host_ok(&project, &["build"]);
     let said = host_ok(&project, &["converse", "talk.txt", "--plugin", "patient"]);
-    assert!(said.contains("as written"), "{said}");
+    assert!(said.contains(": passed, "), "{said}");
 }

@@ -34,7 +34,7 @@ fn to_look_at_a_state_must_change_nothing() {
         r#"< {"src":"n1","dest":"c1","body":{"type":"meddle_ok","in_reply_to":2}}"#,
     );
     let departure = hold("witness", "10s", &talk).unwrap_err();
-    let reason = "the plugin sent a message in `inspect.state`, which must change nothing";
+    let reason = "the plugin sent a message in `inspect.state`, which must not have side effects";
     assert!(departure.contains(reason), "{departure}");
 }
 

@@ -40,5 +40,5 @@ fn a_node_that_dies_of_one_message_says_among_which_it_was_and_answers_none_of_t
             "{reply}"
         );
     }
-    node.expect_logged("the plugin died on one of the input lines 3 to 7:");
+    node.expect_logged("the plugin crashed on one of the input lines 3 to 7:");
 }

@@ -67,13 +67,19 @@ fn a_cluster_answers_is_seen_and_ends_in_good_order() {
         "--plugin",
         file.to_str().unwrap(),
     ]));
-    assert!(String::from_utf8_lossy(&namesake.stderr).contains("another process is node n1"));
+    assert!(
+        String::from_utf8_lossy(&namesake.stderr)
+            .contains("node n1 of the cluster glomers is already running")
+    );
 
     let [first, ..] = nodes;
     first.signal(Signal::TERM);
     assert!(first.wait().status.success());
     let (said, is_answer) = server.call("n1", r#"{"type":"read"}"#);
-    assert!(!is_answer && said.contains("n1 of the cluster glomers is not there; there is n2, n3"), "{said}");
+    assert!(
+        !is_answer && said.contains("n1 of the cluster glomers is not running; running nodes: n2, n3"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -88,10 +94,10 @@ fn a_node_outlives_its_server_and_a_service_keeps_its_values() {
     assert!(get(&format!("http://{http}/healthz")).contains(" 200 "));
 
     server.take(0).signal(Signal::KILL);
-    node.expect_logged("the connection to the NATS server is lost");
+    node.expect_logged("lost the connection to the NATS server");
     assert!(get(&format!("http://{http}/healthz")).contains(" 503 "));
     server.run(0);
-    node.expect_logged("connected again");
+    node.expect_logged("reconnected");
     let began = Instant::now();
     while server.call("n1", r#"{"type":"read"}"#).0 != r#"{"type":"read_ok","value":5,"in_reply_to":1}"# {
         assert!(began.elapsed() < PATIENCE, "{}", node.logged());
@@ -121,7 +127,7 @@ fn a_node_takes_up_a_new_version_of_its_plugin_while_it_serves() {
     assert!(server.call("n1", r#"{"type":"broadcast","message":7}"#).1);
     fs::copy(plugin("broadcast"), &new).unwrap();
     fs::rename(&new, &file).unwrap();
-    node.expect_logged("the plugin was swapped");
+    node.expect_logged("swapped the plugin");
     assert!(server.call("n1", r#"{"type":"read"}"#).0.contains("[7]"));
 }
 
@@ -135,7 +141,7 @@ fn two_processes_with_one_name_hear_of_each_other_and_are_both_seen() {
     let mut replacement = server.node("n1", &file, &[]);
     stopped.signal(Signal::CONT);
     for node in [&mut stopped, &mut replacement] {
-        node.expect_logged("another process is node n1 of the cluster glomers too");
+        node.expect_logged("node n1 of the cluster glomers is also running in another process");
     }
     let status = output(&mut server.host(&["cluster", "status"]));
     let rows = String::from_utf8(status.stdout).unwrap();
@@ -152,13 +158,13 @@ fn a_service_whose_bucket_is_gone_says_so_and_begins_anew() {
     server.take(0).signal(Signal::KILL);
     server.wipe(0);
     server.run(0);
-    node.expect_logged("connected again");
+    node.expect_logged("reconnected");
     let began = Instant::now();
     while !server.call("n1", r#"{"type":"add","delta":1}"#).1 {
         assert!(began.elapsed() < PATIENCE, "{}", node.logged());
     }
     node.expect_logged(
-        "the service seq-kv fails: the bucket glomers_seq-kv was gone, and all that it held is lost",
+        "the service seq-kv failed: the bucket glomers_seq-kv no longer existed, so all of its data is lost",
     );
 }
 
@@ -210,8 +216,5 @@ fn clusters_that_share_a_directory_share_no_disk() {
     let words = ["serve", "--node", "n1", "--nodes", "n1", "--cluster", "one", "--data", data, "--plugin"];
     let refused = output(server.host(&words).arg(&file));
     let said = String::from_utf8(refused.stderr).unwrap();
-    assert!(
-        said.contains("does not say of which cluster") && after_load(&said).lines().count() == 1,
-        "{said}"
-    );
+    assert!(said.contains("from an unknown cluster") && after_load(&said).lines().count() == 1, "{said}");
 }

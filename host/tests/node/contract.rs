@@ -5,7 +5,7 @@ use std::path::Path;
 use super::conversation::{host, plugin};
 use super::process::{PATIENCE, output, output_of};
 
-const NEEDS: &str = "; this host needs a WebAssembly component for glomers:node@0.1.1";
+const NEEDS: &str = "; expected a WebAssembly component for glomers:node@0.1.1";
 
 /// What the host says of a file that it cannot use; always one line.
 fn rejection(bytes: &[u8]) -> String {
@@ -76,7 +76,7 @@ fn an_import_that_nobody_offers_is_named() {
 fn an_export_of_the_wrong_type_is_named() {
     let other = r#"(component (instance $i) (export "glomers:node/node@0.1.0" (instance $i)))"#;
     let reason = rejection(&component(other));
-    assert!(reason.starts_with("the export init of glomers:node/node@0.1.0 does not fit"), "{reason}");
+    assert!(reason.starts_with("the export init of glomers:node/node@0.1.0 does not match"), "{reason}");
 }
 
 #[test]

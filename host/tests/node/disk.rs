@@ -99,7 +99,7 @@ fn a_second_process_on_the_same_disk_is_refused() {
     second.script(&read("a"));
     let ending = second.finish();
     assert!(!ending.status.success());
-    assert!(ending.stderr.contains("another process runs this node"), "{}", ending.stderr);
+    assert!(ending.stderr.contains("another process is running this node"), "{}", ending.stderr);
 }
 
 #[test]
@@ -151,7 +151,7 @@ fn without_a_directory_the_disk_is_in_memory_and_one_line_says_so() {
     node.expect_told(r#"{"answered":1,"body":"null"}"#);
     node.script(&write("a", "2"));
     let ending = node.finish();
-    assert_eq!(ending.stderr.matches("--data DIR keeps it").count(), 1, "{}", ending.stderr);
+    assert_eq!(ending.stderr.matches("pass --data DIR to keep it").count(), 1, "{}", ending.stderr);
 }
 
 #[test]
@@ -168,9 +168,9 @@ fn a_full_disk_ends_the_node_with_or_without_a_sync() {
         node.script(&deeds);
         let ending = node.wait();
         assert_eq!(ending.status.code(), Some(1));
-        let message = format!("the disk fails: cannot write {}", file(data.path()).display());
+        let message = format!("disk failure: cannot write {}", file(data.path()).display());
         assert!(
-            ending.stderr.contains(&message) && !ending.stderr.contains("plugin died"),
+            ending.stderr.contains(&message) && !ending.stderr.contains("plugin crashed"),
             "{}",
             ending.stderr
         );

@@ -163,13 +163,13 @@ fn input_without_an_init_is_told_of() {
     assert_eq!((ending.status.code(), ending.stdout.len()), (Some(0), 0));
     assert_eq!(after_load(&ending.stderr).lines().count(), 1, "{}", ending.stderr);
     assert!(
-        ending.stderr.contains("before an init came, so 2 messages were not handled"),
+        ending.stderr.contains("without an init message, so 2 messages were not handled"),
         "{}",
         ending.stderr
     );
     // What it says to begin with begins.
     let mut node = Node::with("echo", &[]);
-    node.say(ending.stderr.split_once("begin with ").unwrap().1.trim());
+    node.say(ending.stderr.split_once("send this first: ").unwrap().1.trim());
     node.expect(r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#);
 }
 

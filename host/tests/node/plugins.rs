@@ -83,7 +83,7 @@ fn no_plugin_says_anything_but_init_ok_before_the_first_request() {
         let quiet = format!("{init}+ 9999ms\n");
         hold(name, "10s", &quiet).unwrap_or_else(|departure| panic!("{name}: {departure}"));
         let departure = hold(name, "0s", &quiet).expect_err(name);
-        assert!(departure.contains("which is not in the conversation"), "{name}: {departure}");
+        assert!(departure.contains("the node sent an unexpected message"), "{name}: {departure}");
     }
 }
 

@@ -38,7 +38,7 @@ fn there_is_no_file_system() {
 #[test]
 fn there_is_no_network() {
     let (reason, _) = fatal("open a connection", &[]);
-    assert!(reason.starts_with("the sandbox does not offer wasi:sockets/"), "{reason}");
+    assert!(reason.starts_with("the sandbox does not provide wasi:sockets/"), "{reason}");
 }
 
 #[test]
@@ -61,7 +61,7 @@ fn the_node_s_input_is_not_the_guest_s() {
 fn a_guest_cannot_sleep() {
     let (result, ending) = attempt("sleep");
     assert_eq!(result, "slept", "time does not pass for it");
-    assert!(ending.stderr.contains("the plugin wanted to sleep for 3600s"), "{}", ending.stderr);
+    assert!(ending.stderr.contains("ignored the plugin's blocking sleep of 3600s"), "{}", ending.stderr);
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn printing_without_end_fills_neither_memory_nor_disk() {
     assert!(reason.starts_with("one event took longer than 2s"), "{reason}");
     assert!(ending.stderr.len() < 8 << 20, "{} bytes", ending.stderr.len());
     assert!(
-        ending.stderr.contains("n1 WARN host: the plugin logs too much in one event; the rest is dropped")
+        ending.stderr.contains("n1 WARN host: the plugin logged too much in one event; the rest is dropped")
     );
 }
 
@@ -113,7 +113,7 @@ fn memory_is_bounded() {
 #[test]
 fn time_is_bounded() {
     let (reason, _) = fatal("loop for ever", &["--event-timeout", "100ms"]);
-    assert!(reason.starts_with("one event took longer than 100ms: an endless loop"), "{reason}");
+    assert!(reason.starts_with("one event took longer than 100ms; look for an infinite loop"), "{reason}");
     assert!(reason.ends_with("(--event-timeout)"), "{reason}");
 }
 
@@ -178,7 +178,7 @@ fn a_successor_that_hangs_is_not_taken() {
     node.script(r#"{"do":"keep","state":"hang"},{"do":"quote"}"#);
     node.hear();
     node.signal(rustix::process::Signal::HUP);
-    node.expect_logged("the plugin was not swapped, the old plugin keeps running");
+    node.expect_logged("hot swap failed, so the old plugin keeps running");
     node.script(r#"{"do":"quote"}"#);
     assert!(node.hear().contains("quote"), "the old plugin answers");
 }
@@ -186,7 +186,7 @@ fn a_successor_that_hangs_is_not_taken() {
 #[test]
 fn leaving_the_process_is_a_fault_like_any_other() {
     let (reason, _) = fatal("exit", &[]);
-    assert!(reason.starts_with("the plugin called exit with a status that is not 0; "), "{reason}");
+    assert!(reason.starts_with("the plugin called exit with a nonzero status; "), "{reason}");
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn a_panic_is_reported_in_its_own_words_with_the_author_s_functions() {
     let (reason, ending) = fatal("panic", &[]);
     assert!(reason.starts_with("panicked at ") && reason.ends_with(": on purpose"), "{reason}");
     let report =
-        format!("n1 ERROR host: the plugin died on input line 2, from c1:\nn1 ERROR host: {reason}\n");
+        format!("n1 ERROR host: the plugin crashed on input line 2, from c1:\nn1 ERROR host: {reason}\n");
     let (_, frames) = ending.stderr.split_once(&report).unwrap_or_else(|| panic!("{}", ending.stderr));
     assert!(frames.lines().all(|line| line.starts_with("n1 ERROR host:     at ")), "{frames}");
     assert!(frames.contains("at <puppet::Puppet as "), "{frames}");
@@ -231,8 +231,7 @@ fn a_body_that_is_no_object_is_the_guest_s_own_fault() {
         let mut node = Node::initialised("puppet", &[]);
         node.request(1, &format!(r#"{{"script":[{{"do":"send","dest":"n2","body":"{body}"}}]}}"#));
         assert!(
-            node.hear()
-                .contains(&format!("the plugin handed over a body that is not a JSON object ({what})"))
+            node.hear().contains(&format!("the plugin passed a body that is not a JSON object ({what})"))
         );
         assert_eq!(node.wait().status.code(), Some(1));
     }

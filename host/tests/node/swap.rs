@@ -78,7 +78,7 @@ fn a_new_version_takes_over_the_state_of_the_old_one() {
     watched.expect_load("all it knows");
     watched.expect_alive();
     watched.node.expect_logged(
-        "n1 INFO host: the plugin was swapped with 12 bytes of state, version 1; it took 0 ms",
+        "n1 INFO host: swapped the plugin with 12 bytes of state, version 1; ready after 0 ms",
     );
 }
 
@@ -102,7 +102,7 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
     let mut watched = Watched::start("puppet", &[]);
     watched.replace("saboteur");
     watched.node.expect_logged(
-        "the new plugin does not export migrate (--swap-fresh starts the new plugin without the state)",
+        "the new plugin does not export `migrate`; pass --swap-fresh to start the new plugin without the state",
     );
     watched.expect_alive();
 
@@ -113,9 +113,9 @@ fn a_state_that_cannot_be_handed_over_is_given_up_only_when_that_is_allowed() {
     watched.node.expect_reply(
         r#"{"type":"error","code":13,"text":"the plugin was swapped without its state","in_reply_to":9}"#,
     );
-    watched.node.expect_logged(
-        "the plugin was swapped cold, without its state; open requests answered with error 13: 1;",
-    );
+    watched
+        .node
+        .expect_logged("swapped the plugin without its state; pending requests failed with error 13: 1;");
     watched.node.request(10, r#"{"type":"echo","echo":1}"#);
     watched.node.expect_reply(r#"{"type":"echo_ok","echo":1,"in_reply_to":10}"#);
 }
@@ -218,7 +218,7 @@ fn a_hangup_takes_up_the_file_of_a_node_that_does_not_watch_it() {
     watched.node.signal(Signal::HUP);
     watched.expect_load("by hand");
     watched.expect_alive();
-    watched.node.expect_logged("n1 INFO host: the plugin was swapped");
+    watched.node.expect_logged("n1 INFO host: swapped the plugin");
 }
 
 #[test]
@@ -229,7 +229,7 @@ fn flooding_nodes_become_hub_and_leaves_with_all_their_values() {
     watched.node.request(3, r#"{"type":"broadcast","message":17}"#);
     watched.node.expect_reply(r#"{"type":"broadcast_ok","in_reply_to":3}"#);
     watched.replace("broadcast");
-    watched.node.expect_logged("the plugin was swapped");
+    watched.node.expect_logged("swapped the plugin");
     watched.node.request(4, r#"{"type":"read"}"#);
     // Hub and leaves talk to each other as well.
     let answer = r#"{"type":"read_ok","messages":[17],"in_reply_to":4}"#;

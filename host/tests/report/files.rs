@@ -112,7 +112,7 @@ fn damaged_files_are_named_in_one_line() {
         let output = report(&run);
         assert_eq!((output.status.code(), stderr(&output).lines().count()), (Some(255), 1), "{name}");
     }
-    assert!(stderr(&report(&run)).contains("holds no test.json"));
+    assert!(stderr(&report(&run)).contains("contains no test.json"));
 }
 
 #[test]

@@ -72,8 +72,8 @@ fn the_time_that_is_shown_is_the_time_to_filter_by() {
 fn a_filter_that_matches_nothing_says_what_there_is() {
     let run = test(WORDS);
     for (words, told) in [
-        (&["--type", "brodcast"][..], "no message has the type brodcast; there are "),
-        (&["--node", "n99"], "nobody is called n99; there are n"),
+        (&["--type", "brodcast"][..], "no message has the type brodcast; the types in this run are "),
+        (&["--node", "n99"], "no node or client is named n99; this run has n"),
         (&["--from", "1h"], "must be a time in seconds"),
         (&["--from", "1000s"], "the run ends at "),
     ] {

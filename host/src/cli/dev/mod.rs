@@ -24,7 +24,7 @@ use self::subject::Subject;
 use super::report;
 use super::terminal::{fitted, say, while_saying};
 
-/// Compile a plugin or a program, and test it whenever one of its sources is saved.
+/// Rebuild and test a plugin or program whenever its source changes.
 ///
 /// Says what passes, which figures have moved, and what goes wrong first, made small. The tests are listed in the plugin's
 /// host.toml, each by its flags of `host test`: tests = ["-w echo", "-w broadcast --nemesis partition --seeds 10"]. A plugin in

@@ -8,8 +8,9 @@ use anyhow::{Result, bail};
 use clap::Args;
 
 use crate::bench::processes::NEEDS_UNIX;
+use crate::protocol::HOST;
 
-/// Not on this system: it needs Linux or macOS.
+/// Unavailable on this system: requires Linux or macOS.
 #[derive(Args)]
 pub(super) struct Arguments {
     #[arg(hide = true, trailing_var_arg = true, allow_hyphen_values = true)]
@@ -18,5 +19,5 @@ pub(super) struct Arguments {
 
 pub(super) fn run(_: impl Borrow<Arguments>) -> Result<ExitCode> {
     let command = std::env::args().nth(1).unwrap_or_default();
-    bail!("host {command} {NEEDS_UNIX}")
+    bail!("{HOST} {command} {NEEDS_UNIX}")
 }

@@ -6,18 +6,23 @@ use anyhow::{Result, bail};
 use clap::Args;
 
 use crate::bench::processes::NEEDS_UNIX;
+use crate::protocol::HOST;
 use crate::trial::spec::shell::quoted;
 
 #[derive(Args)]
 pub(super) struct Stdio {
-    /// The program to run as a node: not on this system. `host test --program` works.
+    /// Run a program as a node (requires Linux or macOS).
+    ///
+    /// `host test --program` works on this system.
     #[arg(long, value_name = "PATH")]
     program: Option<String>,
 }
 
 #[derive(Args)]
 pub(super) struct Running {
-    /// The component to run as a node: not on this system, which needs Linux or macOS. `host test --plugin` works.
+    /// Run a plugin as a node (requires Linux or macOS).
+    ///
+    /// `host test --plugin` works on this system.
     #[arg(long, value_name = "FILE")]
     plugin: Option<String>,
 }
@@ -27,5 +32,5 @@ pub(super) fn run(node: Running, stdio: &Stdio) -> Result<ExitCode> {
         Some(program) => format!("--program {}", quoted(program)),
         None => format!("--plugin {}", quoted(&node.plugin.unwrap_or_default())),
     };
-    bail!("a node on standard input and output {NEEDS_UNIX}; `host test {subject}` works here")
+    bail!("running a node on standard input and output {NEEDS_UNIX}; `{HOST} test {subject}` works here")
 }

@@ -13,6 +13,6 @@ impl Arguments {
     }
 
     pub(super) fn own_program(&self, _: &Path) -> Result<Program> {
-        bail!("a plugin in real time {NEEDS_UNIX}; --plugin alone runs it here")
+        bail!("running a plugin in real time {NEEDS_UNIX}; omit --real-time and --on to simulate it")
     }
 }

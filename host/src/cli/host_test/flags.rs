@@ -14,12 +14,17 @@ use crate::cli::report;
 use crate::cli::workload::WorkloadName;
 use crate::trial::spec::{OptionSet, Options, Schema, TestSpec, notation};
 
-/// Test a plugin, or any node program, as Maelstrom does.
+/// Run a cluster under load and faults, and check the history.
 ///
-/// Runs a cluster of nodes under a workload, injects faults, and judges what the clients saw. Flags, their defaults and
-/// units are Maelstrom's. Both --plugin and --program run in virtual time: fast, and the same for the same seed. Exit status: 0 valid,
-/// 1 invalid, 2 unknown, 254 bad arguments, 255 error; 130 if Ctrl-C ended it, as it does with `--seeds`, too, after which it is said
-/// what was found so far.
+/// Runs a cluster of your nodes under a workload, injects faults, and checks the history of client operations
+/// for violations. Flags, defaults and units match those of `maelstrom test`.
+///
+/// With --plugin or --program, the cluster runs in a deterministic simulator. Time is virtual, so a test is
+/// fast, and the same seed reproduces the same run. With --bin, the nodes are native processes that run in
+/// real time.
+///
+/// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 error, 130 interrupted by Ctrl-C. If
+/// you interrupt --seeds, the results so far are printed first.
 #[derive(Args, Clone, Debug, Default)]
 #[group(skip)]
 #[command(group = ArgGroup::new("node_program").args(["bin", "program"]))]
@@ -31,12 +36,14 @@ pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     pub run: OptionSet<RunOptions>,
 
-    /// Report which functions and lines of your Rust or Go code never ran, and write them to FILE in lcov format [default:
-    /// coverage.lcov in the store]. Repeats each run on a second build that has probes.
+    /// Report the functions and lines that never ran.
+    ///
+    /// Supports Rust and Go. Repeats each run on an instrumented build, and writes the result to FILE in lcov
+    /// format. The default is coverage.lcov in the --store directory.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["bin", "real_time", "on", "schedule"], help_heading = "Output")]
     pub coverage: Option<Option<PathBuf>>,
 
-    /// Arguments for the node program.
+    /// Arguments to pass to the program under test.
     #[arg(last = true, value_name = "ARGS", requires = "node_program")]
     pub program_arguments: Vec<OsString>,
 }
@@ -59,67 +66,93 @@ impl DerefMut for Arguments {
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(in crate::cli) struct RunOptions {
-    /// The plugin to test: a path, or a bare name (`broadcast` for `plugins/broadcast.wasm`).
+    /// Plugin to test: a path, or a name such as `broadcast`.
+    ///
+    /// The name `broadcast` stands for `plugins/broadcast.wasm`.
     #[arg(long, value_name = "FILE", conflicts_with = "bin")]
     pub plugin: Option<String>,
 
-    /// An ordinary Maelstrom program to test in the simulator: a source directory or file (Go, Rust, Python, JavaScript), or a
-    /// WASI command (.wasm). Its arguments come after `--`.
+    /// Test an ordinary Maelstrom program in the simulator.
+    ///
+    /// PATH is a source directory or file in Go, Rust, Python or JavaScript, or a WASI command (.wasm). Pass
+    /// the program's arguments after `--`.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["plugin", "bin", "real_time", "on", "inspect"])]
     #[serde(with = "notation")]
     pub program: Option<PathBuf>,
 
-    /// A node program to test instead, in real time; its arguments come after `--`.
+    /// Test a native executable in real time.
+    ///
+    /// Such runs are not deterministic. Pass the executable's arguments after `--`.
     #[arg(long, value_name = "FILE")]
     #[serde(with = "notation")]
     pub bin: Option<PathBuf>,
 
-    /// Repeat the test, with other seeds, and stop at the first failure.
+    /// Run the test up to N times, and stop at the first failure.
+    ///
+    /// Each run uses a different seed.
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..), help_heading = "Run")]
     pub test_count: u64,
 
-    /// Run N seeds, from --seed or 1 on, on all cores. Report those that fail, and keep only their files.
+    /// Run N seeds in parallel, and report those that fail.
+    ///
+    /// The first seed is --seed, or 1 by default. Uses all CPU cores, and stores only the runs that fail.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Run",
         conflicts_with_all = ["bin", "real_time", "on", "test_count", "check_determinism", "json", "open", "log_stderr",
             "log_net_send", "log_net_recv"])]
     pub seeds: Option<u64>,
 
-    /// Show in the report what each node held at any time, also of a run that is valid. Invalid runs have it anyway.
+    /// Include node state in the report, even if the run is valid.
+    ///
+    /// The report of an invalid run includes it by default.
     #[arg(long, conflicts_with_all = ["bin", "real_time", "on"], help_heading = "Output")]
     pub inspect: bool,
 
-    /// Replay a schedule instead of drawing a run from a seed: the schedule.json of a stored run, or a scenario written by
-    /// hand. Several files, or a pattern such as 'scenarios/*.json', run one after the other, and each is checked against
-    /// what it expects.
+    /// Replay a stored run or a scenario.
+    ///
+    /// FILE is the schedule.json of a stored run, or a scenario that you wrote. Several files, or a pattern
+    /// such as `'scenarios/*.json'`, run in order, and each is checked against its expected result.
     #[arg(long, value_name = "FILE", num_args = 1.., help_heading = "Run", conflicts_with_all = ["seeds", "test_count"])]
     pub schedule: Vec<String>,
 
-    /// If the run is invalid, find the smallest run that shows the same anomaly, as `host shrink` does.
+    /// Shrink an invalid run to a minimal counterexample.
+    ///
+    /// Searches for the smallest run with the same anomaly, as `host shrink` does.
     #[arg(long, conflicts_with_all = ["bin", "real_time", "on", "json", "seeds"], help_heading = "Run")]
     pub shrink: bool,
 
-    /// With --seeds: do not shrink the clearest failure: the shortest run, wrong data before missing answers.
+    /// Do not shrink a failure found by --seeds.
+    ///
+    /// By default, --seeds shrinks the clearest failure. It prefers wrong data to missing replies, and short
+    /// runs to long ones.
     #[arg(long, requires = "seeds", help_heading = "Run")]
     pub no_shrink: bool,
 
-    /// The seed of everything random. Without it a random one is used, and shown.
+    /// Seed for all random choices.
+    ///
+    /// By default, a random seed is chosen and printed.
     #[arg(long, value_name = "N", help_heading = "Run")]
     pub seed: Option<Seed>,
 
-    /// Run the plugin in real time, each node a process of its own.
+    /// Run the plugin in real time, with one process per node.
     #[arg(long, help_heading = "Run")]
     pub real_time: bool,
 
-    /// Run the plugin on a real engine, in real time: `host serve` processes whose messages go over NATS servers, all on this
-    /// machine. Links between machines are ports of the bench, so that partitions are real.
+    /// Run the plugin in real time over a real transport.
+    ///
+    /// Starts NATS servers and one `host serve` process per node, all on this machine. Traffic between them
+    /// passes through proxies, so partitions cut real connections.
     #[arg(long, value_name = "ENGINE", conflicts_with_all = ["bin", "real_time"], help_heading = "Run")]
     pub on: Option<Engine>,
 
-    /// With --on nats: how many servers to start. A cluster of them needs three.
+    /// Number of NATS servers to start for --on nats.
+    ///
+    /// A NATS cluster needs at least three.
     #[arg(long, value_name = "N", default_value = "1", value_parser = ["1", "3", "5"], requires = "on", help_heading = "Run")]
     pub nats_servers: String,
 
-    /// With --on nats: the servers of a cluster that runs already, instead of starting any. Only nodes can fail then.
+    /// Use these running NATS servers for --on nats.
+    ///
+    /// No servers are started, so faults can affect only the nodes.
     #[arg(
         long,
         value_name = "URL,URL",
@@ -130,33 +163,35 @@ pub(in crate::cli) struct RunOptions {
     )]
     pub nats: Vec<String>,
 
-    /// Run twice and name the first event that differs.
+    /// Run the test twice, and report the first event that differs.
     #[arg(long, conflicts_with_all = ["bin", "real_time", "on"], help_heading = "Run")]
     pub check_determinism: bool,
 
-    /// Where results are kept.
+    /// Directory in which to store runs.
     #[arg(long, value_name = "DIR", default_value = "store", help_heading = "Output")]
     #[serde(with = "notation")]
     pub store: PathBuf,
 
-    /// Say nothing but the last line, and what --shrink finds.
+    /// Print only the verdict line and the result of --shrink.
     #[arg(short, long, help_heading = "Output")]
     pub quiet: bool,
 
-    /// Print the results as JSON, and nothing else.
+    /// Print only the results, as JSON.
     #[arg(long, conflicts_with = "trace", help_heading = "Output")]
     pub json: bool,
 
-    /// Also write the results to FILE as JUnit XML, for CI.
+    /// Also write the results to FILE as JUnit XML.
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     #[serde(with = "notation")]
     pub junit: Option<PathBuf>,
 
-    /// The least important log lines of nodes to keep.
+    /// Minimum level of node log lines to keep.
     #[arg(long, value_name = "LEVEL", default_value = "info", help_heading = "Output")]
     pub log_level: LogLevel,
 
-    /// Write no report.html; `host report` can make it later.
+    /// Do not write report.html.
+    ///
+    /// `host report` can generate it later.
     #[arg(long, conflicts_with = "open", help_heading = "Output")]
     pub no_report: bool,
 
@@ -168,19 +203,21 @@ pub(in crate::cli) struct RunOptions {
     #[serde(flatten)]
     pub trace: report::TraceArguments,
 
-    /// Trace only what is sent or received by these, comma separated; `--node` names the nodes of the cluster.
+    /// Trace only messages from or to these nodes or clients.
+    ///
+    /// Takes a comma-separated list. Do not confuse it with --node, which adds a node to the cluster.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', requires = "trace", help_heading = "Trace")]
     pub trace_node: Vec<String>,
 
-    /// Show what nodes log.
+    /// Print the nodes' log lines.
     #[arg(long, help_heading = "Output")]
     pub log_stderr: bool,
 
-    /// Show each message when it is sent.
+    /// Print each message when it is sent.
     #[arg(long, help_heading = "Output")]
     pub log_net_send: bool,
 
-    /// Show each message when it is received.
+    /// Print each message when it is received.
     #[arg(long, help_heading = "Output")]
     pub log_net_recv: bool,
 }

@@ -26,7 +26,7 @@ use crate::{services, workload};
 const NS_PER_MS: u64 = 1_000_000;
 
 fn invariant(name: &str, expression: &str) -> Result<Invariant> {
-    let condition = Condition::parse(expression).map_err(|error| anyhow!("the invariant, {error}"))?;
+    let condition = Condition::parse(expression).map_err(|error| anyhow!("invalid invariant: {error}"))?;
     Ok(Invariant { name: name.to_owned(), condition })
 }
 
@@ -38,7 +38,8 @@ impl TestSpec {
                 plugin.can_inspect() || !test.inspection.looks() && test.liveness.invariants.is_empty();
             ensure!(
                 is_shown,
-                "{} shows nothing of its state: it does not export `inspect`, as `export!(…, inspect)` would in Rust",
+                "cannot inspect the state of {}: it does not export `inspect`; in Rust, use `export!(…, \
+                 inspect)`",
                 name.name
             );
         }
@@ -117,8 +118,11 @@ impl TestSpec {
     fn check_ranges(&self) -> Result<()> {
         let is_positive = |seconds: f64| seconds > 0.0 && seconds <= 1e9;
         ensure!((0.0..=1e9).contains(&self.rate), "--rate must be from 0 to 10^9");
-        ensure!(is_positive(self.time_limit), "--time-limit must be greater than 0, up to 10^9");
-        ensure!(is_positive(self.nemesis_interval), "--nemesis-interval must be greater than 0, up to 10^9");
+        ensure!(is_positive(self.time_limit), "--time-limit must be greater than 0 and at most 10^9");
+        ensure!(
+            is_positive(self.nemesis_interval),
+            "--nemesis-interval must be greater than 0 and at most 10^9"
+        );
         ensure!(self.node_count.is_none_or(|count| count <= 10_000), "--node-count must be at most 10000");
         ensure!(self.workload_flags.lin_kv.values > 0, "--values must be at least 1");
         Ok(())
@@ -173,7 +177,7 @@ impl TestSpec {
         for (node, _) in &self.slow_timers {
             ensure!(
                 nodes.contains(node),
-                "--slow-timers: there is no node {node}; there are {}",
+                "--slow-timers: there is no node {node}; the nodes are {}",
                 nodes.join(", ")
             );
         }
@@ -216,7 +220,11 @@ impl TestSpec {
         if let Some(file) = &self.nodes_file {
             let text = glomers_checker::input::read_text(file)
                 .with_context(|| format!("cannot read {}", file.display()))?;
-            ensure!(!text.trim().is_empty(), "{} names no node", file.display());
+            ensure!(
+                !text.trim().is_empty(),
+                "{} contains no node names; write one name per line",
+                file.display()
+            );
             names.extend(text.split_whitespace().map(str::to_owned));
         }
         if names.is_empty() {

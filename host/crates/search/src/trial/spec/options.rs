@@ -28,88 +28,110 @@ use crate::workload;
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub struct TestOptions {
-    /// The workload: what clients ask of the nodes. A name, or a component that is one: a path, or `lock` for
+    /// Workload that generates and checks client operations.
+    ///
+    /// Takes the name of a built-in workload, or a workload component: a path, or a name such as `lock` for
     /// `plugins/lock-workload.wasm`.
     #[arg(short, long, value_name = "NAME", default_value = "lin-kv")]
     pub workload: String,
 
-    /// Number of nodes, n0 to n(N-1). Overrides --nodes.
+    /// Number of nodes (5 by default).
+    ///
+    /// With this flag, the nodes are named n0, n1 and so on. It overrides --nodes.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Cluster")]
     pub node_count: Option<u32>,
 
-    /// Node names, comma separated.
+    /// Comma-separated node names.
     #[arg(long, value_name = "NAMES", value_delimiter = ',', help_heading = "Cluster")]
     pub nodes: Vec<String>,
 
-    /// A node's name; may be repeated. Without any: n1 to n5.
+    /// Add a node with this name. Can be repeated.
+    ///
+    /// By default, the nodes are n1 to n5.
     #[arg(short, long, value_name = "NAME", help_heading = "Cluster")]
     pub node: Vec<String>,
 
-    /// A file with node names, one a line.
+    /// Read node names from FILE, one per line.
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub nodes_file: Option<PathBuf>,
 
-    /// Start the nodes one after another, each at a random time within this many milliseconds. 0: all at once.
+    /// Start each node at a random time within MS milliseconds.
+    ///
+    /// With 0, all nodes start at the same time.
     #[arg(long, value_name = "MS", default_value = "200", value_parser = milliseconds, help_heading = "Cluster")]
     pub start_spread: u64,
 
-    /// Make nodes wait for the processor, each time for a random while of less than this many milliseconds, as on a busy
-    /// machine.
+    /// Delay nodes at random, as on a busy machine.
+    ///
+    /// Each delay is shorter than MS milliseconds.
     #[arg(long, value_name = "MS", default_value = "0", value_parser = milliseconds, help_heading = "Cluster")]
     pub scheduling_jitter: u64,
 
-    /// A setting for the plugin. May be repeated.
+    /// Pass a setting to the plugin. Can be repeated.
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = setting, help_heading = "Cluster")]
     #[serde(rename = "set")]
     pub settings: Vec<(String, String)>,
 
-    /// Run this plugin on one node instead of --plugin, such as n2=v1.wasm. May be repeated.
+    /// Run a different plugin on one node, such as `n2=v1.wasm`.
+    ///
+    /// Use it to test a cluster of mixed versions. Can be repeated.
     #[arg(long, value_name = "NODE=PLUGIN", value_parser = node_plugin, help_heading = "Cluster")]
     pub node_plugin: Vec<(String, String)>,
 
-    /// Start the timers of all nodes when the load starts. By default, a plugin's timers wait for its first message, as under
-    /// Maelstrom. Hunts always pass this flag.
+    /// Start the timers of all nodes when the load starts.
+    ///
+    /// By default, a plugin's timers wait for its first message, as they do under Maelstrom. `host hunt`
+    /// always enables this flag.
     #[arg(long, help_heading = "Cluster")]
     pub start_timers: bool,
 
-    /// An environment variable for the program of --program. May be repeated.
+    /// Set an environment variable for --program. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting, help_heading = "Cluster")]
     pub env: Vec<(String, String)>,
 
-    /// Memory each node may use. With --program the default is 1GiB.
+    /// Memory limit for each node.
+    ///
+    /// With --program, the default is 1GiB.
     #[arg(long, value_name = "SIZE", default_value = "256MiB", help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub max_memory: ByteSize,
 
-    /// Wall-clock time one event may take. A workload of your own has the same for a call, and twelve times as long to judge a
-    /// history.
+    /// CPU time limit for one event, such as `500ms` or `5s`.
+    ///
+    /// The limit also applies to each call into a workload component, which has twelve times as long to check
+    /// a history.
     #[arg(long, value_name = "TIME", default_value = "5s", value_parser = duration, help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub event_timeout: Duration,
 
-    /// How long after init a node holds back what its plugin sends to nodes and services, unless a message comes first: it
-    /// shows that the cluster is up. 0s: hold nothing back.
+    /// Time to queue a node's outgoing messages after init.
+    ///
+    /// Messages to other nodes and to services are queued until this time has passed, or until an incoming
+    /// message shows that the cluster is up. `0s` disables the queue.
     #[arg(long, value_name = "TIME", default_value = "10s", value_parser = duration_or_zero, help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub cluster_wait: Duration,
 
-    /// How long a client's request may wait for its answer. Then it is forgotten, and a later answer is dropped. 0s: for
-    /// ever.
+    /// Time after which a client request expires.
+    ///
+    /// A later reply is dropped. `0s` disables the timeout.
     #[arg(long, value_name = "TIME", default_value = "4900ms", value_parser = duration_or_zero, help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub request_timeout: Duration,
 
-    /// Number of client workers: a number, or a multiple of the number of nodes such as 2n, the default for lin-kv.
+    /// Number of concurrent clients.
+    ///
+    /// Takes a number, or a multiple of the node count such as `2n`. The default for lin-kv is `2n`.
     #[arg(long, value_name = "N", default_value = "1n", help_heading = "Load")]
     #[serde(with = "notation")]
     pub concurrency: Concurrency,
 
-    /// Mean operations per second of all clients together.
+    /// Mean operations per second, over all clients.
     #[arg(long, allow_negative_numbers = true, value_name = "R", default_value_t = 5.0, value_parser = rate, help_heading = "Load")]
     pub rate: f64,
 
-    /// Length of the main phase in seconds.
+    /// Duration of the load, in seconds.
     #[arg(long, allow_negative_numbers = true, value_name = "S", default_value = "60", value_parser = positive, help_heading = "Load")]
     pub time_limit: f64,
 
@@ -118,151 +140,210 @@ pub struct TestOptions {
     #[serde(flatten)]
     pub workload_flags: workload::Flags,
 
-    /// Mean one-way latency between servers, in milliseconds.
+    /// Mean one-way latency between nodes, in milliseconds.
     #[arg(long, allow_negative_numbers = true, value_name = "MS", default_value = "0", value_parser = milliseconds, help_heading = "Network")]
     pub latency: u64,
 
-    /// How latencies vary.
+    /// Distribution of network and disk latencies.
     #[arg(long, value_name = "D", default_value = "constant", value_parser = distribution(), help_heading = "Network")]
     pub latency_dist: Distribution,
 
-    /// How likely a message between nodes is lost, from 0 to 1.
+    /// Probability that a message between nodes is lost (0 to 1).
     #[arg(long, value_name = "P", default_value = "0", help_heading = "Network")]
     #[serde(with = "notation")]
     pub loss: Probability,
 
-    /// How likely a message between nodes arrives twice, from 0 to 1.
+    /// Probability that a message between nodes is delivered twice (0 to 1).
     #[arg(long, value_name = "P", default_value = "0", help_heading = "Network")]
     #[serde(with = "notation")]
     pub duplicate: Probability,
 
-    /// How likely a link in one direction is slow for good (ten times the latency), from 0 to 1.
+    /// Probability that a one-way link is slow (0 to 1).
+    ///
+    /// A slow link has ten times the latency for the whole run.
     #[arg(long, value_name = "P", default_value = "0", help_heading = "Network")]
     #[serde(with = "notation")]
     pub slow_links: Probability,
 
-    /// How likely a pair of nodes can talk in one direction only, for good, from 0 to 1.
+    /// Probability that a pair of nodes is connected in only one direction (0 to 1).
+    ///
+    /// The other direction is cut for the whole run.
     #[arg(long, value_name = "P", default_value = "0", help_heading = "Network")]
     #[serde(with = "notation")]
     pub one_way_cuts: Probability,
 
-    /// What the links between nodes guarantee. `ordered` links behave like TCP: they never reorder or duplicate, and a fault or
-    /// a lost message drops everything until the nodes reconnect. `connections` also sends `disconnected` and `reconnected` to
-    /// both nodes.
+    /// Delivery guarantees of the links between nodes.
+    ///
+    /// `ordered` links behave like TCP. They never reorder or duplicate messages, and a fault or a lost
+    /// message drops all traffic until the nodes reconnect. `connections` also sends `disconnected` and
+    /// `reconnected` messages to both nodes.
     #[arg(long, value_name = "MODE", default_value = "unordered", value_parser = links(), help_heading = "Network")]
     pub links: LinkMode,
 
-    /// Deliver as Maelstrom does: a message can be held up by another one to the same receiver that is due later.
+    /// Reproduce Maelstrom's head-of-line blocking.
+    ///
+    /// A message can then be delayed by another message to the same receiver that is due later.
     #[arg(long, help_heading = "Network")]
     pub head_of_line: bool,
 
-    /// Replicas behind lww-kv.
+    /// Number of replicas of the lww-kv service.
     #[arg(long, value_name = "N", default_value = "2", value_parser = replicas, help_heading = "Network")]
     pub lww_replicas: NonZeroUsize,
 
-    /// Let the replicas behind lww-kv learn from each other, so that they agree in the end. In Maelstrom they never do.
+    /// Merge the replicas of lww-kv, so that they eventually converge.
+    ///
+    /// In Maelstrom, they never do.
     #[arg(long, help_heading = "Network")]
     pub lww_merge: bool,
 
-    /// Mean time that a node's disk takes to sync, in milliseconds; it varies as --latency-dist says.
+    /// Mean latency of a disk sync, in milliseconds.
+    ///
+    /// It follows the distribution of --latency-dist.
     #[arg(long, value_name = "MS", default_value = "2", value_parser = milliseconds, help_heading = "Cluster")]
     pub sync_latency: u64,
 
-    /// How much a node's disk holds.
+    /// Capacity of each node's disk.
     #[arg(long, value_name = "SIZE", default_value = "1GiB", help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub max_disk: ByteSize,
 
-    /// How long a value on a node's disk may be.
+    /// Maximum size of one value on a node's disk.
     #[arg(long, value_name = "SIZE", default_value = "64MiB", help_heading = "Cluster")]
     #[serde(with = "notation")]
     pub max_value: ByteSize,
 
-    /// Faults to inject.
-    #[arg(long, value_name = "F,F", help = faults(), help_heading = "Faults")]
+    /// Faults to inject, such as `partition,kill,pause`.
+    #[arg(long, value_name = "F,F", long_help = faults(), help_heading = "Faults")]
     #[serde(with = "notation")]
     pub nemesis: Option<Faults>,
 
-    /// Operator actions to send to the nodes, comma separated: add-node, remove-node, transfer-leadership, compact, any other
-    /// that the nodes handle, or none. A hunt defaults to the actions that the plugin declares.
+    /// Operator actions to send to the nodes.
+    ///
+    /// Takes `none`, or a comma-separated list of `add-node`, `remove-node`, `transfer-leadership`, `compact`
+    /// and any other action that the nodes handle. `host hunt` defaults to the actions that the plugin
+    /// declares.
     #[arg(long, value_name = "LIST", value_delimiter = ',', help_heading = "Faults")]
     pub actions: Vec<String>,
 
-    /// Mean seconds between nemesis operations.
+    /// Mean time between nemesis operations, in seconds.
+    ///
+    /// Each operation starts or ends a fault.
     #[arg(long, allow_negative_numbers = true, value_name = "S", default_value = "10", value_parser = positive, help_heading = "Faults")]
     pub nemesis_interval: f64,
 
-    /// Give each seed a configuration of its own: of the faults some, of what is not said here (cluster, load, network)
-    /// anything; links that are slow for a while; clients that all speak to one node for a while, or to none; and faults that hit
-    /// who matters when it matters. Single parts can be named: configurations, delays, bursts, ambushes.
+    /// Randomize the configuration for each seed (swarm testing).
+    ///
+    /// PARTS is a comma-separated subset of the following. The default is all of them.
+    ///
+    /// `configurations` enables a random subset of the faults, and randomizes every cluster, load and network
+    /// option that you did not set.
+    ///
+    /// `delays` makes links temporarily slow.
+    ///
+    /// `bursts` temporarily sends all requests to one node, or pauses the clients.
+    ///
+    /// `ambushes` aims faults at the busiest node, or at one that has just sent a rare message.
     #[arg(long, value_name = "PARTS", num_args = 0..=1, require_equals = true,
         default_missing_value = "configurations,delays,bursts,ambushes", help_heading = "Faults")]
     #[serde(with = "notation")]
     pub swarm: Option<Parts>,
 
-    /// Let each seed use these search strategies: rounds (one fault after another without healing, under sparse load), triggers
-    /// (a round ends on a rare message, a sync, an acknowledgement or an assertion), restarts (instant, and in-flight messages survive), holds
-    /// (messages and copies arrive when a round ends), timers (one node's are slow), or none. Without a list, all of them.
+    /// Enable search strategies that expose rare bugs.
+    ///
+    /// LIST is `none`, or a comma-separated subset of the following. The default is all of them.
+    ///
+    /// `rounds` injects one fault after another, without healing and under sparse load.
+    ///
+    /// `triggers` ends a round on a rare message, a disk sync, an acknowledgement or an assertion.
+    ///
+    /// `restarts` restarts nodes instantly, so that they receive messages that were in flight.
+    ///
+    /// `holds` delays messages and their duplicates until a round ends.
+    ///
+    /// `timers` slows down one node's timers.
     #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
         default_missing_value = "rounds,triggers,restarts,holds,timers", help_heading = "Faults")]
     #[serde(with = "notation")]
     pub strategies: Option<Strategies>,
 
-    /// Let each seed choose one of these values for a plugin setting, such as batch-size=1,4,1000. May be repeated.
+    /// Choose the value of a setting at random for each seed.
+    ///
+    /// For example, `batch-size=1,4,1000` gives each run one of three values. KEY is a plugin setting, or an
+    /// environment variable with --program. Can be repeated.
     #[arg(long, value_name = "KEY=V1,V2", value_parser = choices, help_heading = "Cluster")]
     pub vary: Vec<(String, String)>,
 
-    /// Deliver a message between nodes even if its receiver restarted while it was in flight. Replies to the previous
-    /// incarnation's calls are still lost.
+    /// Deliver in-flight messages to a node that has restarted.
+    ///
+    /// Replies to calls that the node made before the restart are still lost.
     #[arg(long, help_heading = "Faults")]
     pub keep_in_flight: bool,
 
-    /// Make a node's timers take FACTOR times as long. Its clock stays right. May be repeated.
+    /// Make a node's timers take FACTOR times as long.
+    ///
+    /// The node's clock is not affected. Can be repeated.
     #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
     pub slow_timers: Vec<(String, u32)>,
 
-    /// With swap=FILE: where what a plugin knows cannot be handed over, start FILE from nothing.
+    /// Swap even if the state cannot be migrated.
+    ///
+    /// Applies to `--nemesis swap=FILE`. The new plugin then starts without the old plugin's state.
     #[arg(long, help_heading = "Faults")]
     pub swap_fresh: bool,
 
-    /// What fraction of operations must succeed: `total`, or a number from 0 to 1.
+    /// Minimum fraction of operations that must succeed.
+    ///
+    /// Takes a number from 0 to 1, or `total`.
     #[arg(long, value_name = "X", value_parser = Availability::read, help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub availability: Option<Availability>,
 
-    /// Treat as violations what is otherwise only a warning: what makes Maelstrom stop reading a node (a line that is not a
-    /// message, a wrong source, a message to somebody unknown, to a node that has not started yet or to a client that is
-    /// gone), and what no correct system shows (a value that nobody wrote, a counter without a final read, nothing found where
-    /// something was written, an element that only some of the final reads have). With =answers only what no correct system
-    /// shows.
+    /// Treat suspicious behaviour as a violation, not a warning.
+    ///
+    /// `--strict=answers` rejects results that no correct system returns: a value that no client wrote, a
+    /// missing value after an acknowledged write, a counter without a final read, or an element that is in
+    /// only some of the final reads.
+    ///
+    /// `--strict` or `--strict=all` also rejects output that makes Maelstrom stop reading from a node: a line
+    /// that is not a message, a wrong `src`, or a message to an unknown destination, to a node that has not
+    /// started, or to a client that has gone.
     #[arg(long, value_parser = strict(), value_name = "WHAT", num_args = 0..=1, require_equals = true, default_missing_value = "all",
         help_heading = "Verdict")]
     pub strict: Option<Strict>,
 
-    /// What must hold over the states of all nodes after every event, in the Common Expression Language (cel.dev), with
-    /// `nodes` (each with `id` and `state`) and `time` (in seconds), for instance
-    /// 'nodes.filter(n, n.state.role == "leader").size() <= 1'. The plugin must export `inspect`. May be repeated.
+    /// Check an invariant over all node states after every event.
+    ///
+    /// EXPRESSION is written in the Common Expression Language (cel.dev). It can use `nodes`, a list of
+    /// objects with `id` and `state`, and `time`, in seconds. The plugin must export `inspect`. Can be
+    /// repeated.
+    ///
+    /// Example: `nodes.filter(n, n.state.role == "leader").size() <= 1`
     #[arg(long, value_name = "EXPRESSION", help_heading = "Verdict")]
     pub invariant: Vec<String>,
 
-    /// A TOML file with invariants: "name" = 'expression', one a line.
+    /// Read named invariants from a TOML file.
+    ///
+    /// Each line has the form `"name" = 'expression'`.
     #[arg(long, value_name = "FILE", help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub invariants: Option<PathBuf>,
 
-    /// After the load, end all faults and require that every node completes requests again and that replicas converge. With
-    /// =majority, first end only the faults within a majority, which must make progress alone. `host hunt` has this on unless
-    /// you pass =off.
+    /// Check that the cluster recovers after the faults end.
+    ///
+    /// After the load, ends all faults, and requires that every node completes requests again and that
+    /// replicas converge. `host hunt` enables this check unless you pass `--liveness=off`.
     #[arg(long, value_enum, value_name = "MODE", num_args = 0..=1, require_equals = true, default_missing_value = "all",
         help_heading = "Verdict")]
     pub liveness: Option<LivenessMode>,
 
-    /// How long each stage of --liveness and --final-invariant waits before it reports a failure.
+    /// Time limit for each stage of --liveness and --final-invariant.
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = duration, help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub recovery_time: Duration,
 
-    /// Like --invariant, but it only has to become true after all faults have ended. May be repeated.
+    /// Check that an invariant eventually holds after the faults end.
+    ///
+    /// Takes the same expressions as --invariant. Can be repeated.
     #[arg(long, value_name = "EXPRESSION", help_heading = "Verdict")]
     pub final_invariant: Vec<String>,
 }
@@ -284,11 +365,11 @@ impl Default for TestOptions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LivenessMode {
-    /// All faults.
+    /// End all faults at once.
     All,
-    /// First those within a majority, then all.
+    /// First end only the faults within a majority, which must make progress alone.
     Majority,
-    /// Liveness is not checked.
+    /// Do not check liveness.
     Off,
 }
 
@@ -311,7 +392,7 @@ impl std::str::FromStr for Concurrency {
         };
         match digits.parse() {
             Ok(count @ 1..) => Ok(make(count)),
-            _ => Err("must be a positive number, or one followed by n".to_owned()),
+            _ => Err("must be a positive integer, or a multiple of the node count such as 2n".to_owned()),
         }
     }
 }
@@ -369,8 +450,10 @@ fn slow_timers(text: &str) -> Result<(String, u32), String> {
 fn faults() -> String {
     let known = Fault::ALL.map(Fault::as_str).join(", ");
     format!(
-        "Faults to inject, comma separated: {known}. swap=FILE hot-swaps each node's plugin for FILE. upgrade=FILE restarts \
-         each node with FILE on the same disk, and rollback also restarts it with its first plugin"
+        "Faults to inject, as a comma-separated list.\n\nThe faults are: {known}.\n\n\
+         `swap=FILE` hot swaps the plugin for FILE, one node at a time.\n\n\
+         `upgrade=FILE` restarts each node with the plugin FILE on the same disk. With `rollback`, nodes are also \
+         restarted with their original plugin."
     )
 }
 
@@ -399,6 +482,6 @@ fn rate(text: &str) -> Result<f64, String> {
 fn positive(text: &str) -> Result<f64, String> {
     match seconds(text)? {
         number if number > 0.0 && number <= 1e9 => Ok(number),
-        _ => Err("must be a number greater than 0, up to 10^9".to_owned()),
+        _ => Err("must be greater than 0 and at most 10^9".to_owned()),
     }
 }

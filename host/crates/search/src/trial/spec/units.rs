@@ -9,7 +9,7 @@ const UNITS: [(&str, f64); 5] = [("ms", 1.0), ("us", 1e-3), ("s", 1e3), ("min", 
 pub fn milliseconds(text: &str) -> Result<u64, String> {
     let time = in_unit(text, 1.0).filter(|ms| (0.0..=1e12).contains(ms) && ms.fract() == 0.0);
     time.map(|ms| ms as u64)
-        .ok_or_else(|| "must be whole milliseconds, such as 100, 100ms or 0.1s".to_owned())
+        .ok_or_else(|| "must be a whole number of milliseconds, such as 100, 100ms or 0.1s".to_owned())
 }
 
 /// Seconds, negative ones too: `20`, `20s`, `500ms`.
@@ -39,7 +39,7 @@ pub fn duration_or_zero(text: &str) -> Result<Duration, String> {
 /// The same, but for zero.
 pub fn duration(text: &str) -> Result<Duration, String> {
     let time = duration_or_zero(text)?;
-    if time.is_zero() { Err("must be longer than zero".to_owned()) } else { Ok(time) }
+    if time.is_zero() { Err("must be greater than zero".to_owned()) } else { Ok(time) }
 }
 
 #[cfg(test)]

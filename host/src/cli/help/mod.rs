@@ -1,0 +1,75 @@
+//! Lays out the help: groups the commands by task, adds examples, and limits `-h` to the common flags.
+//!
+//! Descriptions are the doc comments of each command's arguments. Everything else is in the tables of `pages`.
+
+mod pages;
+
+use clap::{Arg, Command};
+
+use self::pages::{Example, GROUPS, PAGES, Page};
+
+/// The top-level help. Clap cannot group subcommands, so their list takes the place of `{before-help}`.
+const TEMPLATE_START: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}";
+
+const NODE_HEADING: &str = "Options (without a command, runs one node on standard input and output):";
+
+const USAGE: &str =
+    "host <COMMAND> [OPTIONS]\n       host (--plugin <FILE> | --program <PATH>) [OPTIONS] [-- <ARGS>...]";
+
+/// Adds the layout to the top-level command and all of its subcommands. It does not change what they accept.
+pub(super) fn apply(root: Command) -> Command {
+    let header = *root.get_styles().get_header();
+    let template = format!("{TEMPLATE_START}{header}{NODE_HEADING}{header:#}\n{{options}}{{after-help}}");
+    let commands = command_list(&root);
+    apply_pages(root.override_usage(USAGE).before_help(commands).help_template(template), "")
+}
+
+/// One line for each subcommand, under the heading of its group.
+fn command_list(root: &Command) -> String {
+    let (header, literal) = (root.get_styles().get_header(), root.get_styles().get_literal());
+    let width = root.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or_default();
+    let mut lines = Vec::new();
+    for (heading, names) in GROUPS {
+        lines.push(format!("{header}{heading}:{header:#}"));
+        for command in names.iter().filter_map(|name| root.find_subcommand(name)) {
+            let (name, about) = (command.get_name(), command.get_about().cloned().unwrap_or_default());
+            lines.push(format!("  {literal}{name:width$}{literal:#}  {about}"));
+        }
+    }
+    lines.join("\n")
+}
+
+/// `path` is the words that select `command`, such as `cluster status`.
+fn apply_pages(command: Command, path: &str) -> Command {
+    let command = command.mut_subcommands(|subcommand| {
+        let path = format!("{path} {}", subcommand.get_name());
+        apply_pages(subcommand, path.trim_start())
+    });
+    let Some(page) = PAGES.iter().find(|page| page.command == path) else { return command };
+    // The list of commands leaves room for one example.
+    let short_examples = if path.is_empty() { &page.examples[..1] } else { page.examples };
+    let (short, long) = (examples(&command, short_examples), examples(&command, page.examples));
+    command.after_help(short).after_long_help(long).mut_args(|flag| place(flag, page))
+}
+
+/// Lists a common flag first and without a heading, and leaves any other flag to `--help`.
+fn place(flag: Arg, page: &Page) -> Arg {
+    let (Some(name), Some(common)) = (flag.get_long(), page.common) else { return flag };
+    if page.hidden.contains(&name) {
+        return flag.hide(true);
+    }
+    if let Some(position) = common.iter().position(|other| *other == name) {
+        return flag.help_heading(None).display_order(position);
+    }
+    // A man page describes a flag that `-h` omits only if it has a long help.
+    let description = flag.get_long_help().or(flag.get_help()).cloned().unwrap_or_default();
+    let position = common.len() + flag.get_display_order();
+    flag.hide_short_help(true).long_help(description).display_order(position)
+}
+
+fn examples(command: &Command, examples: &[Example]) -> String {
+    let header = command.get_styles().get_header();
+    let heading = if examples.len() == 1 { "Example" } else { "Examples" };
+    let lines: String = examples.iter().map(|(purpose, line)| format!("\n  # {purpose}\n  {line}")).collect();
+    format!("{header}{heading}:{header:#}{lines}")
+}
