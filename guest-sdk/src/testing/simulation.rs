@@ -40,11 +40,11 @@ pub struct Simulation {
 impl Simulation {
     /// A simulation of a plugin, given by name or path as for `--plugin`, with the defaults of `host test`.
     pub fn new(plugin: impl Into<PathBuf>) -> Simulation {
-        let host = env::var_os("GLOMERS_HOST").unwrap_or_else(|| "host".into()).into();
+        let host = env::var_os("GLOMERS_HOST").unwrap_or_else(|| default_host().into()).into();
         Simulation { host, plugin: plugin.into(), flags: Vec::new(), store: "store".into() }
     }
 
-    /// Sets the host executable. The default is `$GLOMERS_HOST`, or else `host` on the `PATH`.
+    /// Sets the host executable. The default is `$GLOMERS_HOST`, or else `glomers` or `host` on the `PATH`.
     pub fn host(self, executable: impl Into<PathBuf>) -> Simulation {
         Simulation { host: executable.into(), ..self }
     }
@@ -134,6 +134,13 @@ impl Simulation {
         let directory = env::current_dir().unwrap_or_default();
         Ok((output.status.code(), format!("in {}\n$ {command:?}\n{stderr}{stdout}", directory.display())))
     }
+}
+
+/// Prefers `glomers`, because `host` may be the DNS tool.
+fn default_host() -> &'static str {
+    let file = format!("glomers{}", env::consts::EXE_SUFFIX);
+    let path = env::var_os("PATH").unwrap_or_default();
+    if env::split_paths(&path).any(|directory| directory.join(&file).is_file()) { "glomers" } else { "host" }
 }
 
 /// Why a [`Simulation`] did not pass, with the host's output. `Debug` prints the same text as `Display`, so that
