@@ -1,8 +1,9 @@
-//! Write a node of a distributed system as `async` handlers; run it in a sandboxed component, test it natively.
+//! The Rust SDK for writing a distributed-systems node as `async` handlers. The node runs as a sandboxed WebAssembly
+//! component, in the deterministic simulator or on a real network, and its unit tests run natively.
 //!
-//! **New here?** The [guide] goes from the first node to a cluster on real machines, one challenge after the other.
+//! The [guide] builds nodes step by step. To test an existing library, see the `adapter` module (feature `adapter`).
 //!
-//! The node below is a grow-only counter, kept in `seq-kv`, which may answer from the past.
+//! This example is a grow-only counter stored in `seq-kv`, a key-value service whose reads can be stale.
 //!
 //! ```
 //! use std::time::Duration;
@@ -12,11 +13,11 @@
 //!
 //! #[derive(Default)]
 //! struct Counter {
-//!     /// What the counter was when this node last heard of it.
+//!     /// The counter's last known value.
 //!     last_known: u64,
 //! }
 //!
-//! // A variant's name is the `type` of the message, its fields are the other fields of the body.
+//! // A variant's name is the message's `type`, and its fields are the body's other fields.
 //! #[derive(Deserialize)]
 //! #[serde(rename_all = "snake_case")]
 //! enum Request {
@@ -47,7 +48,7 @@
 //!     }
 //! }
 //!
-//! /// Adds to what the counter is believed to be; if it is something else, asks and tries again.
+//! /// Adds to the last known value. If that value is stale, reads the counter and retries.
 //! async fn add(node: &Node<Counter>, delta: u64) -> Result<Response> {
 //!     let kv = node.seq_kv();
 //!     loop {
@@ -65,7 +66,7 @@
 //!
 //! async fn read(node: &Node<Counter>) -> Result<Response> {
 //!     let kv = node.seq_kv();
-//!     // Writing a value that is new to the store brings this node up to date, so that the read is fresh.
+//!     // Writing a unique value brings this node up to date, so the read is fresh.
 //!     kv.write("barrier", node.random()).await?;
 //!     let value: Option<u64> = kv.read_optional("counter").await?;
 //!     Ok(Response::ReadOk { value: value.unwrap_or(0) })
@@ -86,10 +87,10 @@
 //! # Ok::<(), guest_sdk::Error>(())
 //! ```
 //!
-//! # How it runs
+//! # Concurrency
 //!
-//! A node has one thread. The host delivers one event at a time; handlers and tasks run until each of them waits, then
-//! the event is over. So handlers interleave only where they `await`, and a [`State`] cannot be held across an `await`:
+//! A node has one thread. The host delivers one event at a time, and the event ends when every handler and task is
+//! waiting. Handlers therefore interleave only at an `await`, and the compiler rejects a [`State`] held across one:
 //!
 //! ```compile_fail
 //! # use guest_sdk::{Context, Handler, Node, Origin, Result};
@@ -108,21 +109,19 @@
 //!
 //! # Messages
 //!
-//! Requests and responses are plain serde enums, read straight from the text. A field of type
-//! [`Json`] carries any JSON unchanged, which `serde_json::Value` does not. The host numbers messages and matches answers: never
-//! write `msg_id` or `in_reply_to`.
+//! Requests and responses are ordinary serde enums. Use [`Json`] for a field that must keep any JSON value unchanged;
+//! `serde_json::Value` rounds some numbers. The host sets `msg_id` and `in_reply_to`, so leave them out.
 //!
 //! # Memory
 //!
-//! A component gets an allocator from this crate that is fast for blocks of up to 512 bytes: what is freed is kept for the
-//! next block of the same size. A plugin that wants another one, or that of the standard library, turns off the default
-//! feature `allocator`:
+//! By default, a component uses this crate's allocator, which reuses freed blocks of up to 512 bytes. To use another
+//! allocator, disable the `allocator` feature:
 //!
 //! ```toml
 //! guest-sdk = { path = "…", default-features = false }
 //! ```
 //!
-//! Cargo gives all crates that it builds together the same features, so build such a plugin by itself: `host build DIR`.
+//! Cargo unifies features across the crates that it builds together, so build such a plugin alone with `host build DIR`.
 
 #![deny(missing_docs)]
 
