@@ -3,6 +3,8 @@
 //! Descriptions are the doc comments of each command's arguments. Everything else is in the tables of `pages`.
 
 mod pages;
+#[cfg(all(test, unix))]
+mod tests;
 
 use clap::{Arg, Command};
 
