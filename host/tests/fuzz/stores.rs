@@ -53,8 +53,8 @@ fn the_files_of_a_run_are_read_and_shown() {
 #[test]
 fn a_file_that_lacks_its_last_lines_is_noticed() {
     for (file, kept, complaint) in [
-        ("history.jsonl", 4, "history.jsonl holds 1 completed operations"),
-        ("journal.jsonl", 2, "journal.jsonl holds 1 messages"),
+        ("history.jsonl", 4, "history.jsonl has 1 completed operations"),
+        ("journal.jsonl", 2, "journal.jsonl has 1 messages"),
     ] {
         let folder = folder(file, |text| {
             let lines: Vec<&[u8]> = text.split_inclusive(|byte| *byte == b'\n').take(kept).collect();

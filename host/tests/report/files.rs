@@ -90,13 +90,13 @@ fn damaged_files_are_named_in_one_line() {
         ("results.json", "", "results.json: it is empty"),
         ("test.json", "{\"workload\":7}", "test.json: invalid type"),
         ("history.jsonl", "{\"type\":\"ok\"}\n", "history.jsonl: line 1, column 1: "),
-        ("history.jsonl", "", "history.jsonl holds 0 completed operations, but results.json counts"),
-        ("journal.jsonl", "", "journal.jsonl holds 0 messages, but results.json counts"),
+        ("history.jsonl", "", "history.jsonl has 0 completed operations, but results.json counts"),
+        ("journal.jsonl", "", "journal.jsonl has 0 messages, but results.json counts"),
         ("spans.json", "{\"faults\":[]}", "spans.json: missing field `exchanges`"),
         (
             "spans.json",
             "{\"faults\":[],\"exchanges\":{\"messages\":[0],\"operations\":[9999]}}",
-            "spans.json: there is no message 0 or no operation 9999",
+            "spans.json: message 0 or operation 9999 does not exist",
         ),
     ] {
         let whole = fs::read(folder.join(name)).unwrap();

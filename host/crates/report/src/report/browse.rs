@@ -86,7 +86,7 @@ impl StoreServer {
         };
         response.unwrap_or_else(|error| match error.kind() {
             io::ErrorKind::NotFound => refused(404, "The store has no such file.\n"),
-            _ => refused(500, &format!("Cannot read it: {error}\n")),
+            _ => refused(500, &format!("Cannot read this file: {error}\n")),
         })
     }
 

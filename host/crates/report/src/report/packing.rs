@@ -118,7 +118,7 @@ impl Texts {
         } else {
             self.texts.extend(&text.as_bytes()[..text.floor_char_boundary(MAX_TEXT)]);
             if text.len() > MAX_TEXT {
-                self.texts.extend(format!(" … ({} bytes in all)", text.len()).as_bytes());
+                self.texts.extend(format!(" … ({} bytes in total)", text.len()).as_bytes());
             }
         }
         self.lengths.push((self.texts.len() - start) as u64);

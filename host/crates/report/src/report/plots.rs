@@ -71,7 +71,7 @@ fn draw_latency(recording: &Recording) -> Result<String, DrawingError> {
             series.label(kind.as_str()).legend(move |at| Circle::new(at, 4, colour(kind).filled()));
         }
         let series = series(recording);
-        for (name, place, shade, width) in [("median", 0, BLACK, 2), ("99 %", 2, MUTED, 1)] {
+        for (name, place, shade, width) in [("median", 0, BLACK, 2), ("p99", 2, MUTED, 1)] {
             let points = series.latencies.iter().map(|(window, quantiles)| {
                 (middle_s(&series, *window), (quantiles[place] as f64 / 1e6).max(FLOOR_MS))
             });

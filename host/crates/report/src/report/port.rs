@@ -45,13 +45,19 @@ impl Port {
     pub fn path(&self, request: &Request) -> Result<String, Response> {
         let host = request.headers().iter().find(|header| header.field.equiv("Host"));
         if host.is_none_or(|host| host.value.as_str() != self.authority) {
-            return Err(refused(403, "This address belongs to another machine.\n"));
+            return Err(refused(
+                403,
+                "Unexpected Host header. Open the exact URL that was printed in the terminal.\n",
+            ));
         }
         let mut parts = request.url().trim_start_matches('/').splitn(2, '/');
         let token = parts.next().unwrap_or_default();
         // Hashes are compared in constant time.
         if blake3::hash(token.as_bytes()) != blake3::hash(self.token.as_bytes()) {
-            return Err(refused(403, "The address must have the token that `host` has printed.\n"));
+            return Err(refused(
+                403,
+                "Missing or wrong token. Open the exact URL that was printed in the terminal.\n",
+            ));
         }
         Ok(parts.next().unwrap_or_default().to_owned())
     }

@@ -110,7 +110,8 @@ impl Recording {
         let about = read_json(folder, store::TEST)?;
         let about: About = serde_json::from_str(&about).with_context(|| damaged(folder, store::TEST))?;
         if about.concurrency == 0 || about.nodes.is_empty() {
-            return Err(anyhow!("there must be clients and nodes")).context(damaged(folder, store::TEST));
+            return Err(anyhow!("expected at least one client and one node"))
+                .context(damaged(folder, store::TEST));
         }
         let results = read_json(folder, store::RESULTS)?;
         let counted = Counted::of(&results).with_context(|| damaged(folder, store::RESULTS))?;
@@ -143,7 +144,7 @@ fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<Sp
         let is_there = (message as usize) < messages.len() && is_invocation(operation);
         ensure!(
             is_there,
-            "{}: there is no message {message} or no operation {operation}",
+            "{}: message {message} or operation {operation} does not exist",
             damaged(folder, name)
         );
     }
@@ -163,8 +164,8 @@ fn read_turns(folder: &Path, nodes: usize, messages: usize) -> Result<Vec<Turn>>
             let turn: Turn = serde_json::from_str(&line)?;
             let known = |message: MessageId| (message as usize) < messages;
             let is_cause_known = !matches!(turn.cause, Cause::Message(message) | Cause::Sync(Some(message)) if !known(message));
-            ensure!(turn.node < nodes, "there is no node {}", turn.node);
-            ensure!(is_cause_known && turn.messages().all(known), "there is no such message");
+            ensure!(turn.node < nodes, "node {} does not exist", turn.node);
+            ensure!(is_cause_known && turn.messages().all(known), "the event refers to a message that is not in the journal");
             Ok(turn)
         });
         turn.with_context(|| format!("{}, line {number}", damaged(folder, store::TURNS)))
@@ -240,7 +241,7 @@ fn add_line(messages: &mut Journal, line: &str) -> Result<()> {
     let line: Line = serde_json::from_str(line)?;
     match line.event {
         "send" => {
-            let body = line.body.context("a message without a body")?;
+            let body = line.body.context("the message has no body")?;
             if line.id as usize != messages.len() {
                 return Err(anyhow!("message {} is out of order", line.id));
             }
@@ -251,7 +252,7 @@ fn add_line(messages: &mut Journal, line: &str) -> Result<()> {
         }
         "recv" => messages.recv(line.time, line.id),
         "drop" => messages.drop(line.time, line.id, &line.reason),
-        other => return Err(anyhow!("there is no event `{other}`")),
+        other => return Err(anyhow!("unknown event type `{other}`")),
     }
     Ok(())
 }

@@ -74,14 +74,14 @@ impl TryFrom<Steps> for Exchanges {
 
     fn try_from(steps: Steps) -> Result<Exchanges, &'static str> {
         if steps.messages.len() != steps.operations.len() {
-            return Err("there must be as many messages as operations");
+            return Err("`messages` and `operations` differ in length");
         }
         let pairs = sums(steps.messages).zip(sums(steps.operations));
         let pair = |(message, operation): (Option<i64>, Option<i64>)| {
             Some((MessageId::try_from(message?).ok()?, u32::try_from(operation?).ok()?))
         };
         let pairs: Option<Vec<_>> = pairs.map(pair).collect();
-        pairs.map(|pairs| Exchanges(pairs.into())).ok_or("there is no message or operation of that number")
+        pairs.map(|pairs| Exchanges(pairs.into())).ok_or("a message or operation number is out of range")
     }
 }
 

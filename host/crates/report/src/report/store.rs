@@ -100,7 +100,7 @@ pub fn write(folder: &Path, nodes: &[String], run: &Run, results: &Results) -> i
 pub fn check_whole(file: &str, things: &str, counted: usize, found: usize) -> anyhow::Result<()> {
     ensure!(
         counted == found,
-        "{file} holds {found} {things}, but {RESULTS} counts {counted}: it is cut short, or of another run"
+        "{file} has {found} {things}, but {RESULTS} counts {counted}: the file is truncated or belongs to another run"
     );
     Ok(())
 }
@@ -161,7 +161,10 @@ fn write_line(out: &mut impl Write, value: &impl Serialize) -> io::Result<()> {
 #[cfg(unix)]
 fn link(link: &Path, target: &Path) -> io::Result<()> {
     if link.symlink_metadata().is_ok_and(|existing| !existing.is_symlink()) {
-        return Err(io::Error::other(format!("{} exists and is not a link; move it away", link.display())));
+        return Err(io::Error::other(format!(
+            "{} exists and is not a link; rename or remove it",
+            link.display()
+        )));
     }
     let folder = link.parent().expect("the link is in the store");
     let new = tempfile::Builder::new().make_in(folder, |path| std::os::unix::fs::symlink(target, path))?;

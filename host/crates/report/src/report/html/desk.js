@@ -26,7 +26,7 @@ async function send(lines) {
     if (!answer.ok) throw new Error(await answer.text());
     take(await answer.json());
   } catch (error) {
-    tell($('#said'), [`The debugger has ended: ${error.message}`], true);
+    tell($('#said'), [`Cannot reach the debugger: ${error.message}`], true);
   } finally {
     clearInterval(watch);
     $('#work').hidden = true;
@@ -37,7 +37,7 @@ async function send(lines) {
 // How far it is with something that takes long, and a way out.
 async function showWork() {
   const percent = await fetch('work').then(answer => answer.text(), () => '?');
-  $('#work span').textContent = `${percent} %`;
+  $('#work span').textContent = `${percent}%`;
   $('#work').hidden = !$('#desk').classList.contains('busy');
 }
 
@@ -61,13 +61,13 @@ function take(told) {
 }
 
 function showChosen() {
-  $('#message').textContent = chosen === null ? 'no message: select one above' : `message #${chosen}`;
+  $('#message').textContent = chosen === null ? 'select a message above' : `message #${chosen}`;
   for (const button of $('#message-form').querySelectorAll('button')) button.disabled = chosen === null;
 }
 
 function showBranches() {
   $('#branches').replaceChildren(...session.branches.map((branch, number) => {
-    const button = make('button', { type: 'button' }, `${number}  ${branch.verdict}  ${branch.change || 'as it was'}`);
+    const button = make('button', { type: 'button' }, `${number}  ${branch.verdict}  ${branch.change || 'original run'}`);
     if (number === session.current) button.setAttribute('aria-current', 'true');
     button.addEventListener('click', () => say(`branch ${number}`));
     return make('li', {}, button);
@@ -94,8 +94,8 @@ function showRuns() {
 
 function makeRun(number) {
   const { change, verdict, violation } = session.branches[number];
-  const frame = make('iframe', { src: `run/${number}`, title: change || 'the run as it was' });
-  const name = number ? `branch ${number}: ${change}` : 'as it was';
+  const frame = make('iframe', { src: `run/${number}`, title: change || 'original run' });
+  const name = number ? `branch ${number}: ${change}` : 'original run';
   const header = make('header', {}, make('b', { class: verdict }, verdict), make('span', { title: violation ?? '' }, violation ? `${name}. ${violation}` : name));
   return { section: make('section', { class: 'run' }, header, frame), frame, isReady: false };
 }
