@@ -74,7 +74,7 @@ fn a_valid_run_shows_its_verdict_figures_and_every_pane() {
     for pane in ["messages", "operations", "latency", "rate", "traffic", "logs"] {
         assert_eq!(browser.count(&format!("#pane-{pane}")), 1, "{pane}");
     }
-    assert!(browser.text("#pane-operations .status").contains(&format!("{count} operations in sight")));
+    assert!(browser.text("#pane-operations .status").contains(&format!("{count} operations in view")));
     assert!(pixels(&mut browser, "operations", "ok") > 1000);
     assert!(browser.text("#pane-messages .legend").contains("lost"), "a partition loses messages");
     no_complaints(&browser);
@@ -145,9 +145,9 @@ fn a_partition_is_told_by_who_still_sees_whom() {
     );
     assert_eq!(
         told("{n0: ['n2', 'n3'], n1: ['n3', 'n4'], n2: ['n4', 'n0'], n3: ['n0', 'n1'], n4: ['n1', 'n2']}"),
-        "ring: n0 sees n1, n4; n1 sees n0, n2; n2 sees n1, n3; n3 sees n2, n4; n4 sees n0, n3"
+        "ring: n0 reaches n1, n4; n1 reaches n0, n2; n2 reaches n1, n3; n3 reaches n2, n4; n4 reaches n0, n3"
     );
-    assert_eq!(told("{n1: ['n2']}"), "n1 does not hear n2");
+    assert_eq!(told("{n1: ['n2']}"), "n1 cannot receive from n2");
     assert_eq!(browser.eval("[0, 1, 3].map(most => clipped('n0 n1 n2', most))"), json!(["…", "…", "n0…"]));
 }
 
@@ -232,11 +232,12 @@ fn anomalies_search_and_zoom_work_without_a_mouse() {
 fn a_history_that_is_not_linearizable_shows_how_far_an_order_goes_and_what_fits_nowhere() {
     let Some(mut browser) = opened(&sabotaged("lin-kv", "stale")) else { return };
     browser.click(".finding[data-finding='0'] button");
+    browser.click(".finding[aria-current='true'] summary");
     let card = browser.text(".finding[aria-current='true']");
     for words in [
         "NOT LINEARIZABLE",
         "Longest linearizable prefix",
-        "Everything up to operation 227",
+        "It ends with operation 227",
         "cannot be linearized",
         "can't read 0 from register 2",
     ] {
@@ -255,7 +256,8 @@ fn a_cycle_of_transactions_is_drawn_with_its_edges_and_proved_beside() {
     assert_eq!(browser.count(&format!("{current} svg.cycle .node")), 2);
     let labels = browser.eval(&format!("[...document.querySelectorAll(\"{current} svg.cycle .label text\")].map(label => label.textContent).join()"));
     assert_eq!(labels, "rw 8,ww 10");
-    let proof = browser.text(&format!("{current} .proof"));
+    browser.click(&format!("{current} summary"));
+    let proof = browser.text(&format!("{current} details .proof"));
     assert!(proof.contains("T1 < T2, because") && proof.contains("a contradiction!"), "{proof}");
     let (from, to) = shown(&mut browser);
     assert!(from < 0.3 && to > 0.312 && to < 1.0, "{from} to {to}");

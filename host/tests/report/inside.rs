@@ -51,7 +51,7 @@ fn a_broken_invariant_leads_to_the_states_that_break_it_and_to_what_led_there() 
     let steps = browser.count("#detail .causes li");
     assert!(steps > 2, "votes were asked for and given: {why}");
     let first = format!("#detail .causes li:nth-child({steps})");
-    assert!(browser.text(&first).contains("a timer of"), "an election begins with a timer: {why}");
+    assert!(browser.text(&first).contains("a timer fired on"), "an election begins with a timer: {why}");
     browser.click(&format!("{first} button"));
     let roles = shown(&mut browser, "role");
     assert_eq!(roles.iter().filter(|role| *role == "leader").count(), 1, "before the election: {roles:?}");
@@ -72,7 +72,7 @@ fn two_leaders_in_one_term_are_red() {
     let before = pixels(&mut browser, "fields", "bad");
     let mut browser = opened(&run).expect("a browser");
     assert!(browser.text("#pane-messages .legend").contains("two leaders in one term"));
-    assert!(browser.text("#pane-fields .status").contains("led in term 1"));
+    assert!(browser.text("#pane-fields .status").contains("were both leader in term 1"));
     assert!(pixels(&mut browser, "fields", "bad") > before + 1000);
     no_complaints(&browser);
 }
@@ -154,11 +154,7 @@ fn a_run_that_nobody_looked_into_says_how_to() {
     assert!(browser.text("#pane-state").contains("run the test again with --inspect"));
     no_complaints(&browser);
     let mut browser = opened(&sabotaged("broadcast", "lose")).expect("a browser");
-    assert!(
-        browser.text("#pane-state").contains("shows nothing of its state"),
-        "{}",
-        browser.text("#pane-state")
-    );
+    assert!(browser.text("#pane-state").contains("must export `inspect`"), "{}", browser.text("#pane-state"));
     no_complaints(&browser);
 }
 
@@ -229,7 +225,7 @@ fn a_broken_assertion_leads_to_its_node_and_what_it_held() {
     assert_eq!(shown(&mut browser, "balance"), [broken["state"]["balance"].to_string()]);
     browser.click("#pane-state td[data-node]");
     let last = browser.text("#detail .causes li:last-child");
-    assert!(last.contains("asked: add -"), "the request of a client: {last}");
+    assert!(last.contains("requested add -"), "the request of a client: {last}");
     no_complaints(&browser);
 }
 

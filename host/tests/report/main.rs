@@ -9,6 +9,7 @@ mod inside;
 #[path = "../support/process.rs"]
 mod process;
 mod prospects;
+mod scenarios;
 #[path = "../bench/support.rs"]
 #[allow(dead_code)]
 mod support;

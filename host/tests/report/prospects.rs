@@ -37,13 +37,13 @@ fn the_curve_lies_above_the_messages_and_leads_to_the_decisive_event() {
 
     let place = browser.eval(
         "(() => { const pane = panes.find(pane => pane.name === 'prospects'), box = pane.canvas.getBoundingClientRect(), \
-         jump = run.prospects.jumps.find(({ time }) => time === 1500); \
+         jump = run.prospects.jumps.find(({ time }) => clockAt(time) === 1500); \
          return [box.x + pane.area.x(jump.time), box.y + run.prospects.y(jump.shares[1])]; })()",
     );
     browser.click_at(place[0].as_f64().expect("x"), place[1].as_f64().expect("y"));
-    assert_eq!(browser.eval("run.turns.time[selection.turn]"), 1500);
+    assert_eq!(browser.eval("clockAt(run.turns.time[selection.turn])"), 1500);
     let detail = browser.text("#detail");
-    assert!(detail.contains("n1 at 1.500 s") && detail.contains("n1 ended"), "{detail}");
+    assert!(detail.contains("n1 at 1.500 s") && detail.contains("n1 stopped"), "{detail}");
     no_complaints(&browser);
 }
 

@@ -14,7 +14,7 @@ use crate::bench::journal::{Happening, Journal};
 use crate::bench::log::Level;
 use crate::bench::nemesis::Span;
 use crate::checker::Anomaly;
-use crate::history::{History, Kind, Process};
+use crate::history::{History, Kind, Process, notation};
 use crate::protocol::Names;
 
 use super::logs;
@@ -22,13 +22,16 @@ use super::packing::{LEVEL, Packed, Packing, Texts};
 use super::recording::{About, Recording};
 use super::series::{self, Series};
 use super::why::Why;
-use super::{story, turns};
+use super::{payload, story, turns};
 
 /// Bytes of all bodies together; those of later messages are left out.
 const MAX_BODIES: usize = 64 << 20;
 
 /// Bytes of all values of operations together.
 const MAX_VALUES: usize = 32 << 20;
+
+/// Bytes of all operations in their readable notation together.
+const MAX_NOTATION: usize = 32 << 20;
 
 /// What stands before the columns.
 #[derive(Serialize)]
@@ -42,13 +45,18 @@ struct Header<'a> {
     faults: &'a [Span],
     /// What people call each kind of finding.
     titles: BTreeMap<&'static str, &'static str>,
+    /// The kinds of finding that only say that something was not done.
+    unavailability: Vec<Anomaly>,
+    /// Whether the run replays a schedule. The page then opens in event order.
+    #[serde(rename = "is-scenario")]
+    is_scenario: bool,
     /// Latency and rate, the shortest windows first.
     series: Vec<Series>,
     /// How likely the run was to go wrong, if somebody has asked.
     #[serde(skip_serializing_if = "Option::is_none")]
     why: Option<&'a Why>,
-    /// What happened, if that can be told shortly.
-    story: Vec<String>,
+    /// The operations and faults of a scenario or a short run.
+    timeline: Vec<story::Event>,
     /// What was left out, in sentences.
     notes: Vec<String>,
     /// How many of the last turns of nodes were left out.
@@ -78,7 +86,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let (turns, turns_omitted) = turns::add(recording);
     if turns_omitted > 0 {
         notes.push(format!(
-            "What nodes did and held in their last {turns_omitted} turns is left out, to keep this file small; it is in turns.jsonl."
+            "Node state for the last {turns_omitted} events is omitted to keep this file small. See turns.jsonl."
         ));
     }
     let columns = [messages, operations, logs, turns].concat();
@@ -90,8 +98,9 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         reasons: recording.messages.reasons(),
         functions: functions.all(),
         faults: &recording.faults,
-        // A story names the node of each operation.
-        story: if recording.about.nodes.is_empty() { Vec::new() } else { story::of(recording) },
+        timeline: timeline(recording),
+        is_scenario: is_scenario(&recording.about),
+        unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
         series,
         why: recording.why.as_ref(),
@@ -109,6 +118,21 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     text.finish().map(drop)
 }
 
+/// Whether a run is a scenario, a shrunk run or a branch of the debugger. Stores record that only in the replay command.
+fn is_scenario(about: &About) -> bool {
+    let mut arguments = about.replay.split(' ').skip(1).peekable();
+    arguments.peek() == Some(&"debug") || arguments.any(|word| word.split('=').next() == Some("--schedule"))
+}
+
+fn timeline(recording: &Recording) -> Vec<story::Event> {
+    // A timeline names the node of each operation.
+    let has_nodes = !recording.about.nodes.is_empty();
+    match has_nodes && (is_scenario(&recording.about) || !story::of(recording).is_empty()) {
+        true => story::events(recording),
+        false => Vec::new(),
+    }
+}
+
 fn add_messages(messages: &Journal, types: &mut Names, notes: &mut Vec<String>) -> Packed {
     let [mut src, mut dest, mut kind, mut what, mut gap, mut back] =
         std::array::from_fn(|_| Packing::default());
@@ -118,7 +142,7 @@ fn add_messages(messages: &Journal, types: &mut Names, notes: &mut Vec<String>) 
         for (message, body) in page.messages() {
             src.push(message.src.into());
             dest.push(message.dest.into());
-            bodies.push(body);
+            bodies.push(&payload::readable(body));
         }
         page.kinds().for_each(|of| kind.push(types.number(&of).into()));
         for moment in &page.moments {
@@ -134,7 +158,7 @@ fn add_messages(messages: &Journal, types: &mut Names, notes: &mut Vec<String>) 
     if bodies.omitted > 0 {
         let (omitted, of) = (bodies.omitted, messages.len());
         notes.push(format!(
-            "The bodies of the last {omitted} of {of} messages are left out, to keep this file small; they are in journal.jsonl."
+            "The bodies of the last {omitted} of {of} messages are omitted to keep this file small. See journal.jsonl."
         ));
     }
     vec![
@@ -154,7 +178,7 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
     let history = &recording.history;
     let [mut index, mut gap, mut process, mut function, mut outcome, mut steps, mut lasted] =
         std::array::from_fn(|_| Packing::default());
-    let mut texts = Texts::within(MAX_VALUES);
+    let (mut texts, mut names) = (Texts::within(MAX_VALUES), Texts::within(MAX_NOTATION));
     let (mut now_ns, mut last) = (0, 0);
     for request in history.requests() {
         let (Process::Client(number), Some(op)) = (request.process, history.op(request.index)) else {
@@ -167,6 +191,7 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
         process.push(number);
         function.push(functions.number(&op.f).into());
         outcome.push(outcome_of(completion.as_ref().map(|op| op.kind)) | if op.is_final { 4 } else { 0 });
+        names.push(&notation::operation(&op, completion.as_deref()));
         texts.push_value(&op.value);
         let Some(completion) = completion else {
             steps.push(0);
@@ -180,15 +205,17 @@ fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<
         let error = completion.error.as_ref().map(ToString::to_string);
         texts.push(completion.exception.as_deref().or(error.as_deref()).unwrap_or_default());
     }
-    if texts.omitted > 0 {
+    if texts.omitted + names.omitted > 0 {
         notes.push(
-            "The values of the last operations are left out, to keep this file small; they are in history.jsonl."
+            "The values of the last operations are omitted to keep this file small. See history.jsonl."
                 .to_owned(),
         );
     }
     vec![
         ("op-texts", texts.texts.end()),
         ("op-text-length", texts.lengths.end()),
+        ("op-names", names.texts.end()),
+        ("op-name-length", names.lengths.end()),
         ("op-index", index.end()),
         ("op-gap", gap.end()),
         ("op-process", process.end()),
@@ -265,10 +292,8 @@ fn add_logs(recording: &Recording, notes: &mut Vec<String>) -> Packed {
         texts.push(&line.text);
     }
     if logs.omitted > 0 {
-        notes.push(format!(
-            "{} lines of logs are left out, to keep this file small; they are in node-logs/.",
-            logs.omitted
-        ));
+        notes
+            .push(format!("{} log lines are omitted to keep this file small. See node-logs/.", logs.omitted));
     }
     vec![
         ("log-texts", texts.texts.end()),

@@ -9,6 +9,7 @@ use crate::bench::journal::{Happening, Journal, Message};
 
 use super::markup::escaped;
 use super::participants::{is_client, order};
+use super::payload;
 use super::recording::Recording;
 
 /// Events drawn; what comes later is left out, and the drawing says so.
@@ -52,7 +53,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         let y = height - ROW / 2;
         writeln!(
             out,
-            r##"<text x="10" y="{y}">Only the first {MAX_EVENTS} events are drawn; report.html shows all.</text>"##
+            r##"<text x="10" y="{y}">This diagram shows the first {MAX_EVENTS} events. See report.html for the rest.</text>"##
         )?;
     }
     writeln!(out, "</svg>")
@@ -152,8 +153,10 @@ impl Arrow {
             x2 = (x1 + x2) / 2;
         }
         let (body, kind) = (messages.body(self.message), messages.kind(self.message));
-        let title = escaped(cut(&body, MAX_TITLE));
-        let label = escaped(cut(&format!("{kind} {}", cut(&body, MAX_LABEL)), MAX_LABEL));
+        let title = escaped(cut(&payload::readable(&body), MAX_TITLE));
+        let decoded = payload::content(&body);
+        let content = cut(decoded.as_deref().unwrap_or(&body), MAX_LABEL);
+        let label = escaped(cut(&format!("{kind} {content}"), MAX_LABEL));
         let (x, y) = ((x1 + x2) / 2, (y1 + y2) / 2 - 3);
         let class = self.class(messages, &message, &kind);
         let (head, end) = if self.is_lost { ("", " ×") } else { (r##" marker-end="url(#head)""##, "") };

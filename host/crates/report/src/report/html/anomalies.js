@@ -8,41 +8,44 @@ let partInHand = null;  // the moment of the current finding that was asked for
 const SHOWN_AT_FIRST = 3;
 const MOST_NODES = 8;   // marked of those that a finding is about
 
+// A scenario has few operations, so it is normal that none of some kind succeeds. Beside a real violation these are noise.
+const INCIDENTAL = new Set(['no-success', 'error-reply', 'net-timeout']);
+
+// The findings in order of importance. The headline, the cards and the checks all come from this list.
 function readFindings() {
-  const { violations = [], unjudged = [], warnings = [], errors = {} } = run.results;
-  const all = [
-    ...violations.map(finding => readFinding(finding, false)), ...unjudged.map(finding => ({ ...readFinding(finding, true), isUnjudged: true })),
+  const { violations = [], unjudged = [], warnings = [], errors = {} } = run.results, isSevere = ({ kind }) => !run.unavailability.includes(kind);
+  const isRelevant = ({ kind }) => !(run.isScenario && INCIDENTAL.has(kind) && violations.some(isSevere));
+  findings = [
+    ...[...violations.filter(isSevere), ...violations.filter(finding => !isSevere(finding))].map(finding => readFinding(finding, false)),
+    ...unjudged.map(finding => Object.assign(readFinding(finding, true), { isUnjudged: true })),
     ...[...(errors.findings ?? []), ...warnings].map(finding => readFinding(finding, true)),
-  ];
-  findings = [...all.filter(finding => !finding.isWarning), ...all.filter(finding => finding.isWarning)];
+  ].filter(isRelevant);
 }
 
+// Each `time` is a position, which follows the axis.
 function readFinding({ kind, text, 'op-index': index, 'time-ns': time, involved = [], nodes = [], messages = [], evidence, details = [] }, isWarning) {
   const { ops } = run, named = involved.length ? involved : index === undefined ? [] : [{ 'op-index': index, role: 'here' }];
-  const parts = named.filter(part => ops.rowOf.has(part['op-index'])).map(part => {
-    const row = ops.rowOf.get(part['op-index']), isEnd = ops.done[row] === part['op-index'];
-    return { role: part.role, row, time: isEnd ? ops.completed[row] : ops.invoked[row] };
-  });
-  parts.push(...nodes.slice(0, MOST_NODES).map(({ node, 'time-ns': time }) => ({ role: node, time: time / 1e6 })));
+  const positionOfOp = index => { const row = ops.rowOf.get(index); return ops.done[row] === index ? ops.completed[row] : ops.invoked[row]; };
+  const parts = named.filter(part => ops.rowOf.has(part['op-index']))
+    .map(({ role, 'op-index': index }) => ({ role, row: ops.rowOf.get(index), get time() { return positionOfOp(index); } }));
+  parts.push(...nodes.slice(0, MOST_NODES).map(({ node, 'time-ns': time }) => ({ role: node, get time() { return positionOfNode(node, time / 1e6, messages[0]); } })));
   parts.forEach((part, n) => { part.number = n + 1; });
   return {
     kind, title: run.titles[kind] ?? (isWarning ? 'Warning' : 'Violation'), text, isWarning, parts, details, evidence: evidence && evidenceAt(evidence),
     rows: [...new Set(parts.flatMap(part => part.row ?? []))], messages: messages.filter(m => m < run.messages.count),
-    time: time !== undefined ? time / 1e6 : parts.length ? parts[parts.length - 1].time : null,
+    get time() { return time !== undefined ? positionAt(time / 1e6, 'last') : parts.at(-1)?.time ?? null; },
   };
+}
+
+// Where a node was at a time: at its handling of a message, or else at its last event of that instant.
+function positionOfNode(name, ms, m) {
+  const { turns } = run, position = positionAt(ms, 'last');
+  const isThen = turn => turn >= 0 && nodeOfTurn(turn) === name && Math.abs(clockAt(turns.time[turn]) - ms) < INSTANT;
+  return turns.time[[turns.handled[m], turnOfPart({ role: name, time: position })].find(isThen)] ?? position;
 }
 
 // What a JSON pointer into the checker's result leads to: a cycle, or a key's failure.
 const evidenceAt = pointer => pointer.split('/').slice(1).reduce((value, key) => value?.[key.replaceAll('~1', '/').replaceAll('~0', '~')], run.results.workload);
-
-// A short run is told from beginning to end.
-function showStory() {
-  if (!run.story?.length || run.results['valid?'] === true) return;
-  const why = findings.find(finding => !finding.isWarning);
-  const sentences = why ? [...run.story, `That cannot be: ${why.text.replace(/\.$/, '')}.`] : run.story;
-  $('#course').hidden = false;
-  $('#course').append(make('ol', { class: 'story' }, ...sentences.map(sentence => make('li', {}, sentence))));
-}
 
 function showAnomalies() {
   const list = $('#anomalies'), violations = findings.filter(finding => !finding.isWarning).length, warnings = findings.length - violations;
@@ -51,7 +54,7 @@ function showAnomalies() {
   if (!findings.length) list.append(make('p', { class: 'none' }, 'None found.'));
   findings.forEach((finding, n) => {
     finding.card = make('article', { class: `finding${finding.isWarning ? ' warning' : ''}`, 'data-finding': n },
-      make('button', { type: 'button', onclick: () => showFinding(n), 'aria-expanded': 'false' }, make('span', { class: 'kind' }, `${finding.isUnjudged ? 'Could not be judged: ' : ''}${finding.title}`), make('span', { class: 'text' }, finding.text)),
+      make('button', { type: 'button', onclick: () => showFinding(n), 'aria-expanded': 'false' }, make('span', { class: 'kind' }, `${finding.isUnjudged ? 'Not checked: ' : ''}${finding.title}`), make('span', { class: 'text' }, finding.text)),
       make('div', { class: 'more' }, ...explanation(finding)));
     list.append(finding.card);
   });
@@ -61,7 +64,7 @@ function showAnomalies() {
     list.append(make('button', { type: 'button', class: 'all', onclick: showAllFindings }, `Show ${others.length} more`));
   }
   const { workload } = run.results, told = findings.filter(finding => finding.kind === 'lost-element').length;
-  if (workload['lost-count'] > told) list.append(make('p', { class: 'none' }, `Lost in all: ${workload['lost-count'].toLocaleString('en')}. ${clipped(workload.lost.join(', '), 160)}`));
+  if (workload['lost-count'] > told) list.append(make('p', { class: 'none' }, `${counted(workload['lost-count'], 'element')} lost in total: ${clipped(workload.lost.join(', '), 160)}`));
 }
 
 function showAllFindings() {
@@ -71,26 +74,26 @@ function showAllFindings() {
 
 function explanation(finding) {
   const { evidence, parts, details } = finding, content = [];
-  if (details.length) content.push(make('pre', { class: 'proof' }, details.join('\n')));
   if (evidence?.steps) content.push(cycleGraph(evidence, parts));
+  if (details.length) content.push(make('pre', { class: 'proof' }, details.join('\n')));
   if (parts.length) {
-    content.push(make('ol', { class: 'parts' }, ...parts.map(part => make('li', {}, make('button', { type: 'button', onclick: () => showPart(finding, part), title: 'Show it' },
-      make('span', { class: 'pin' }, String(part.number)), make('span', {}, `${part.role}, ${seconds(part.time)}`, part.row === undefined ? null : make('span', { class: 'op' }, `process ${run.ops.process[part.row]}: ${shortOp(part.row, 60)}`)))))));
+    content.push(make('ol', { class: 'parts' }, ...parts.map(part => make('li', {}, make('button', { type: 'button', onclick: () => showPart(finding, part), title: 'Show in the diagram' },
+      make('span', { class: 'pin' }, String(part.number)), make('span', {}, `${part.role}, ${seconds(part.time)}`, part.row === undefined ? null : make('span', { class: 'op' }, `process ${run.ops.process[part.row]}: ${shortOp(part.row, 70)}`)))))));
   }
-  if (evidence?.steps) content.push(make('pre', { class: 'proof' }, evidence.explanation));
-  if (evidence?.['final-paths']) content.push(...linearization(evidence));
+  const proof = evidence?.steps ? [make('pre', { class: 'proof' }, evidence.explanation)] : evidence?.['final-paths'] ? linearization(evidence) : [];
+  if (proof.length) content.push(make('details', {}, make('summary', {}, 'Checker details'), ...proof));
   return content;
 }
 
 function linearization(evidence) {
   const previous = evidence['previous-ok'], content = [];
-  content.push(make('h3', {}, 'Longest linearizable prefix'), make('p', {}, previous ? `Everything up to operation ${previous.index}${run.imported ? '' : `, at ${seconds(previous.time / 1e6)}`}.` : 'Nothing: it is the first operation on its key.'));
+  content.push(make('h3', {}, 'Longest linearizable prefix'), make('p', {}, previous ? `It ends with operation ${previous.index}${run.imported ? '' : `, at ${timeText(previous.time / 1e6)}`}.` : 'It is empty: the first operation on the key fails the check.'));
   const paths = evidence['final-paths'].slice(0, 4);
-  if (paths.length) content.push(make('h3', {}, `Ways to go on, each ending in a contradiction${evidence['final-paths'].length > paths.length ? ` (${paths.length} of ${evidence['final-paths'].length})` : ''}`));
+  if (paths.length) content.push(make('h3', {}, `Orders that the checker tried next${evidence['final-paths'].length > paths.length ? ` (${paths.length} of ${evidence['final-paths'].length})` : ''}`));
   for (const path of paths) {
     content.push(make('ol', { class: 'path' }, ...path.flatMap(({ op, model }) => {
       if (model.msg !== undefined) return [make('li', { class: 'wrong', title: op ? `operation ${op.index}` : '' }, `✗ ${model.msg}`)];
-      const state = make('li', { class: 'state', title: 'what the register holds then' }, JSON.stringify(model.value));
+      const state = make('li', { class: 'state', title: 'the value at this point' }, JSON.stringify(model.value));
       return op ? [make('li', { title: `operation ${op.index}, process ${op.process}` }, `${op.f} ${JSON.stringify(op.value?.[1] ?? op.value)}`), state] : [state];
     })));
   }
@@ -108,6 +111,8 @@ function showFinding(n) {
   if (finding.card.hidden) showAllFindings();
   finding.card.setAttribute('aria-current', 'true');
   $('button', finding.card).setAttribute('aria-expanded', 'true');
+  // Tracing losses takes a pass over the journal, so it waits until the card is opened.
+  if (!finding.losses) $('.more', finding.card).append(...finding.losses = finding.isWarning ? [] : lostMessages(finding));
   finding.card.scrollIntoView({ block: 'nearest' });
   marks = finding.parts;
   select({ kind: 'finding', id: n, turn: turnOfFinding(finding) });
@@ -118,11 +123,15 @@ function showFinding(n) {
     const times = [...finding.rows.flatMap(row => [ops.invoked[row], endOfOp(row)]), ...finding.messages.flatMap(ofMessage)];
     const from = Math.min(...times), to = Math.max(...times), room = Math.max((to - from) * 0.3, roomFor(finding.rows));
     show(from - room, to + room);
-  } else if (finding.time !== null) show(finding.time - 500, finding.time + 500);
+  } else if (finding.time !== null) show(finding.time - surroundings(), finding.time + surroundings());
 }
+
+// How much is shown on each side of a single moment.
+const surroundings = () => axis.isOrder ? 20 : 500;
 
 // As much time as a handful of operations take around here, so that one that takes none is seen among its neighbours.
 function roomFor(rows) {
+  if (axis.isOrder) return 10;
   if (!rows.length || !run.ops.count) return 50;
   const { ops } = run, around = 6, first = Math.max(0, Math.min(...rows) - around), last = Math.min(ops.count - 1, Math.max(...rows) + around);
   const gaps = (ops.invoked[last] - ops.invoked[first]) / Math.max(1, last - first);
@@ -141,7 +150,7 @@ function turnOfPart({ role, time }) {
 }
 
 function showPart(finding, part) {
-  const { ops } = run, { row } = part, room = row === undefined ? 500 : Math.max(roomFor([row]), ops.outcome[row] === OPEN ? 0 : ops.latency(row));
+  const { ops } = run, { row } = part, room = row === undefined ? surroundings() : Math.max(roomFor([row]), ops.outcome[row] === OPEN ? 0 : ops.completed[row] - ops.invoked[row]);
   const turn = row === undefined ? turnOfPart(part) : undefined;
   if (turn !== undefined) selectTurn(turn);
   partInHand = part;

@@ -6,7 +6,7 @@ function readFaults() {
   const families = [...new Set(run.faults.map(fault => fault.family))];
   run.bands = run.faults.map(({ family, from, to, nodes, effect }) => {
     const lane = families.indexOf(family), isMoment = to === from;
-    return { family, effect: JSON.parse(effect), lane, isMoment, colour: 'fault-' + 'abcd'[lane % 4], from: from / 1e6, to: to === null ? run.end : to / 1e6, nodes: new Set(nodes) };
+    return { family, effect: JSON.parse(effect), lane, isMoment, colour: 'fault-' + 'abcd'[lane % 4], from: positionAt(from / 1e6), to: to === null ? run.end : positionAt(to / 1e6), nodes: new Set(nodes) };
   });
   run.faultLanes = families.length;
 }
@@ -54,10 +54,10 @@ class Strip {
 const whole = width => time => LEFT + (time - view.least) / (view.most - view.least) * (width - LEFT - RIGHT);
 
 function makeOverview() {
-  let shape = null;
+  let shape = null, version = 0;
   const strip = new Strip('#overview', 34, (context, { width, height }) => {
     const x = whole(width), room = width - LEFT - RIGHT;
-    if (shape?.length !== Math.ceil(room / 2)) shape = density(Math.ceil(room / 2));
+    if (shape?.length !== Math.ceil(room / 2) || version !== axis.version) [shape, version] = [density(Math.ceil(room / 2)), axis.version];
     context.fillStyle = colours.page;
     context.fillRect(LEFT, 3, room, height - 6);
     for (const band of run.bands) {
@@ -120,20 +120,20 @@ const FAULT_LANE = 15;
 
 function makeAxis() {
   const strip = new Strip('#axis', () => 22 + (marks.length ? 22 : 0) + run.faultLanes * FAULT_LANE, (context, area) => {
-    const { width, height, x } = area;
+    const { height, x } = area;
     context.font = `11px ${colours.sans}`;
     context.textBaseline = 'middle';
     paintFaultLabels(context, area);
     if (marks.length) paintPins(context, area, run.faultLanes * FAULT_LANE + 11);
     context.font = `11px ${colours.sans}`;
-    const step = Math.max(run.hasTimes ? 0 : 1, niceStep(view.to - view.from, (width - LEFT - RIGHT) / 90)), y = height - 11;
+    const y = height - 11;
     context.textAlign = 'center';
-    for (let time = Math.ceil(view.from / step) * step; time <= view.to; time += step) {
-      context.fillStyle = colours.line; context.fillRect(Math.round(x(time)), height - 5, 1, 5);
-      if (x(time) > LEFT + 20) { context.fillStyle = colours.muted; context.fillText(tick(time, step), x(time), y - 1); }
+    for (const [position, text] of axis.isOrder ? orderTicks(area) : timeTicks(area)) {
+      context.fillStyle = colours.line; context.fillRect(Math.round(x(position)), height - 5, 1, 5);
+      if (x(position) > LEFT + 20) { context.fillStyle = colours.muted; context.fillText(text, x(position), y - 1); }
     }
     context.textAlign = 'right'; context.fillStyle = colours.muted; context.font = `11px ${colours.sans}`;
-    context.fillText(run.hasTimes ? 'time' : 'index', LEFT - 10, y - 1);
+    context.fillText(axis.isOrder ? 'event order' : run.hasTimes ? 'time' : 'index', LEFT - 10, y - 1);
   });
   strip.canvas.addEventListener('wheel', event => wheel(event, strip.area.time(event.offsetX)), { passive: false });
   // A label may be cut; the whole of it is under the pointer.
@@ -143,6 +143,21 @@ function makeAxis() {
     if (band) showTip(event, [band.family, band.isMoment ? `at ${seconds(band.from)}` : `from ${seconds(band.from)} to ${seconds(band.to)}`, aboutBand(band)]); else hideTip();
   });
   strip.canvas.addEventListener('pointerleave', hideTip);
+}
+
+function* timeTicks({ width }) {
+  const step = Math.max(run.hasTimes ? 0 : 1, niceStep(view.to - view.from, (width - LEFT - RIGHT) / 90));
+  for (let time = Math.ceil(view.from / step) * step; time <= view.to; time += step) yield [time, tick(time, step)];
+}
+
+// A tick at the first column of an instant, where there is room for its time.
+function* orderTicks({ x }) {
+  const { clocks } = axis, first = Math.max(0, Math.ceil(view.from));
+  for (let at = first, free = -Infinity; at <= view.to && at < clocks.length; at++) {
+    if (x(at) < Math.max(free, LEFT + 21) || (free > -Infinity && clocks[at] - clocks[at - 1] < INSTANT)) continue;
+    free = x(at) + 62;
+    yield [at, seconds(at)];
+  }
 }
 
 function tick(time, step) {
@@ -156,6 +171,7 @@ function tick(time, step) {
 function aboutBand({ family, effect, nodes }) {
   if (typeof effect === 'number') return `${+(effect * 100).toFixed(1)} %`;
   if (run.imported) return effect && run.about.nodes.length ? aboutCut(effect[1]) : '';
+  if (family === 'operator') return Object.entries(effect).map(([node, action]) => `${action} ${node}`).join(', ');
   return family === 'partition' ? aboutCut(Array.isArray(effect) ? effect[1] ?? {} : {}) : [...nodes].join(' ');
 }
 
@@ -168,21 +184,24 @@ function aboutCut(refused) {
     groups.set(key, [...(groups.get(key) ?? []), node]);
   }
   if ([...groups].every(([heard, group]) => heard === group.join())) return [...groups.values()].map(group => group.join(' ')).join('  |  ');
-  if (all.some(a => all.some(b => hears(a, b) !== hears(b, a)))) return Object.entries(refused).map(([node, others]) => `${node} does not hear ${others.join(', ')}`).join('; ');
-  return `ring: ${all.map(node => `${node} sees ${all.filter(other => other !== node && hears(node, other)).join(', ')}`).join('; ')}`;
+  if (all.some(a => all.some(b => hears(a, b) !== hears(b, a)))) return Object.entries(refused).map(([node, others]) => `${node} cannot receive from ${others.join(', ')}`).join('; ');
+  return `ring: ${all.map(node => `${node} reaches ${all.filter(other => other !== node && hears(node, other)).join(', ')}`).join('; ')}`;
 }
 
 function paintFaultLabels(context, { x, width }) {
-  const names = new Map();
-  for (const band of run.bands) {
+  const names = new Map(), nextOfLane = new Map();
+  for (const band of run.bands.toReversed()) {
     const y = band.lane * FAULT_LANE + 2;
     names.set(band.family, y);
     if (band.to < view.from || band.from > view.to) continue;
     const left = Math.max(LEFT, x(band.from)), right = Math.min(width - RIGHT, Math.max(x(band.to), left + 2));
+    // A label may extend past its band, up to the next one.
+    const room = (nextOfLane.get(band.lane) ?? width - RIGHT) - left;
+    nextOfLane.set(band.lane, left);
     context.fillStyle = colours[band.colour];
     context.globalAlpha = 0.25; context.fillRect(left, y, right - left, FAULT_LANE - 3);
     context.globalAlpha = 1; context.fillRect(left, y, 2, FAULT_LANE - 3);
-    const label = clipped(aboutBand(band), Math.max(0, (right - left - 8) / 6.4 | 0));
+    const label = clipped(aboutBand(band), Math.max(0, (room - 8) / 6.4 | 0));
     if (label.length > 1) { context.fillStyle = colours.ink; context.textAlign = 'left'; context.fillText(label, left + 6, y + (FAULT_LANE - 3) / 2 + 0.5); }
   }
   context.textAlign = 'right';

@@ -2,18 +2,21 @@
 // zoom. And the distribution of stable latencies.
 
 const TYPES_SHOWN = 6;
-const QUANTILES = ['median', '95 %', '99 %', 'max'];
+const QUANTILES = ['median', 'p95', 'p99', 'max'];
 
 function makeCharts() {
   const shapes = run.functions.map((f, n) => `${f} ${'●■▲◆+'[n % 5]}`);
   new Pane('latency', 'Latency', {
     height: 170, paint: paintLatency, under: pointUnder, about: tellOp, step: stepOp,
-    legend: [['ok', 'ok-ink', 'dot'], ['fail', 'fail-ink', 'dot'], ['info', 'info-ink', 'dot'], ...(shapes.length > 1 ? shapes.map(shape => [shape, 'muted', 'none']) : []), [`${QUANTILES.join(', ')} of ok`, 'server']],
+    legend: [['ok', 'ok-ink', 'dot'], ['fail', 'fail-ink', 'dot'], ['info', 'info-ink', 'dot'], ...(shapes.length > 1 ? shapes.map(shape => [shape, 'muted', 'none']) : []), [`${QUANTILES.join(', ')} of ok operations`, 'server']],
   });
   new Pane('rate', 'Rate', {
     height: 110, paint: paintRate, legend: [['ok', 'ok-ink'], ['fail', 'fail-ink'], ['info', 'info-ink']],
   });
-  if (!run.imported) makeMessageRate();
+  if (run.imported) return;
+  makeMessageRate();
+  const unfold = make('button', { type: 'button', onclick: () => chooseAxis(false) }, 'Show on the time axis');
+  $('#panes').append(make('section', { class: 'pane', id: 'pane-folded' }, make('header', {}, make('h2', {}, 'Latency and rate'), unfold)));
 }
 
 function axisLabels(context, { width }, top, bottom, labels) {
@@ -66,7 +69,7 @@ function paintLatency(context, area) {
   paintQuantiles(context, area, y);
   context.restore();
   run.latencyY = y;
-  return `${counted(shown, 'operation')}, each at its invocation`;
+  return `${counted(shown, 'operation')}, plotted at invocation time`;
 }
 
 function mark(context, shape, x, y, r) {
@@ -196,7 +199,7 @@ function paintTraffic(context, area, named) {
     }
   });
   context.restore();
-  return `sent, by type, in windows of ${duration(step)}`;
+  return `messages sent, by type, in windows of ${duration(step)}`;
 }
 
 // How long elements took to be visible everywhere.
@@ -206,9 +209,9 @@ function makeStable() {
   $('#stable').hidden = false;
   const quantiles = result['stable-latencies'], most = Math.max(1, counts[counts.length - 1][0]), step = niceStep(most + 1, 32), slots = new Array(Math.floor(most / step) + 1).fill(0);
   for (const [ms, count] of counts) slots[ms / step | 0] += count;
-  const canvas = make('canvas', { role: 'img', 'aria-label': `Distribution of stable latencies: median ${quantiles['0.5']} ms, 95 % ${quantiles['0.95']} ms, 99 % ${quantiles['0.99']} ms, max ${quantiles['1']} ms` });
+  const canvas = make('canvas', { role: 'img', 'aria-label': `Distribution of stable latencies: median ${quantiles['0.5']} ms, p95 ${quantiles['0.95']} ms, p99 ${quantiles['0.99']} ms, max ${quantiles['1']} ms` });
   const table = make('table', {}, make('tr', {}, ...QUANTILES.map(name => make('th', {}, name))), make('tr', {}, ...['0.5', '0.95', '0.99', '1'].map(q => make('td', {}, `${quantiles[q]} ms`))));
-  $('#stable').append(canvas, table, make('p', { class: 'note' }, `From the moment an element was known to exist to the last read that missed it: ${counted(result['stable-count'], 'element')}.`));
+  $('#stable').append(canvas, table, make('p', { class: 'note' }, `Time from when an element is known to exist until the last read that misses it, over ${counted(result['stable-count'], 'element')}.`));
   panes.push({ redraw() { paintStable(fit(canvas, canvas.clientWidth, 104), canvas.clientWidth, slots, step, quantiles); } });
 }
 

@@ -1,11 +1,12 @@
 'use strict';
 // From the page's data to typed arrays: the counterpart of columns.rs. Times become milliseconds since the load began.
 
-const SERVER = 0, CLIENT = 1, SERVICE = 2, ERROR = 3;   // kinds of messages, by who talks
+const SERVER = 0, CLIENT = 1, SERVICE = 2, ERROR = 3, CONTROL = 4;   // kinds of messages, by who talks
 const OPEN = 0, OK = 1, FAIL = 2, INFO = 3;             // outcomes of operations
 const FLYING = 0, RECEIVED = 1, LOST = 2;               // fates of messages
 const LEVELS = ['', 'trace', 'debug', 'info', 'warn', 'error'];   // of log lines
 const SERVICES = new Set(['seq-kv', 'lin-kv', 'lww-kv', 'lin-tso']);
+const CONTROLLERS = new Set(['operator', 'network']);   // the simulator speaks to nodes under these names
 const UTF_8 = new TextDecoder();
 const SET_UP = new Set(['init', 'init_ok', 'topology', 'topology_ok']);
 
@@ -93,6 +94,8 @@ async function readRun(text) {
   // A history from another tool has no messages, and may have no times: then a record's index stands for its time.
   run.imported = run.results.imported;
   run.hasTimes = run.imported?.['has-times'] ?? true;
+  run.isScenario = run['is-scenario'];
+  run.nameOfNode = run.about.nodes.map(node => run.names.indexOf(node));
   run.begin = -load;
   run.end = run.about['ended-ns'] / 1e6 - load;
   run.messages = readMessages(run, columns);
@@ -118,12 +121,13 @@ function readMessages(run, columns) {
   const nodes = new Set(run.about.nodes);
   run.isClient = run.names.map(name => name.startsWith('c') && !nodes.has(name));
   run.isService = run.names.map(name => SERVICES.has(name));
+  run.isController = run.names.map(name => CONTROLLERS.has(name) && !nodes.has(name));
   const errors = run.types.map(type => type === 'error'), setUp = run.types.map(type => SET_UP.has(type));
   for (let m = 0; m < count; m++) {
     const src = messages.src[m], dest = messages.dest[m], type = messages.type[m];
-    messages.kind[m] = errors[type] ? ERROR : run.isClient[src] || run.isClient[dest] ? CLIENT
+    messages.kind[m] = run.isController[src] ? CONTROL : errors[type] ? ERROR : run.isClient[src] || run.isClient[dest] ? CLIENT
       : run.isService[src] || run.isService[dest] ? SERVICE : SERVER;
-    messages.setUp[m] = setUp[type] ? 1 : 0;
+    messages.setUp[m] = setUp[type] || run.isController[dest] ? 1 : 0;
   }
   return messages;
 }
@@ -133,22 +137,31 @@ function readEvents(run, columns, load) {
   const kind = column(columns['event-kind'], count, Uint32Array), gap = column(columns['event-gap'], count, Float64Array);
   const back = column(columns['event-back'], count - messages.count, Uint32Array);
   const time = new Float64Array(count), message = new Uint32Array(count);
-  messages.ended.fill(Infinity);
   let now = 0, sent = 0, ends = 0;
   for (let e = 0; e < count; e++) {
     now += gap[e];
     time[e] = now / 1e6 - load;
     const m = message[e] = kind[e] === 0 ? sent++ : sent - 1 - back[ends++];
-    if (kind[e] === 0) { messages.sent[m] = time[e]; messages.sendEvent[m] = e; continue; }
+    if (kind[e] === 0) { messages.sendEvent[m] = e; continue; }
     if (messages.fate[m] !== FLYING) {
-      messages.again.set(m, { time: time[e], lost: kind[e] > 1, event: e });
+      messages.again.set(m, { lost: kind[e] > 1, event: e });
       continue;
     }
     messages.fate[m] = kind[e] === 1 ? RECEIVED : LOST;
     messages.reason[m] = kind[e] > 1 ? kind[e] - 2 : 0;
-    messages.ended[m] = time[e];
     messages.endEvent[m] = e;
   }
+  placeMessages(messages, time);
+  return { count, time, message, kind };
+}
+
+// Puts each message where its events are on the axis.
+function placeMessages(messages, time) {
+  for (let m = 0; m < messages.count; m++) {
+    messages.sent[m] = time[messages.sendEvent[m]];
+    messages.ended[m] = messages.fate[m] === FLYING ? Infinity : time[messages.endEvent[m]];
+  }
+  for (const again of messages.again.values()) again.time = time[again.event];
   // Which messages may be on their way in a span of time: the latest end in each block of them.
   const BLOCK = 256, blocks = new Float64Array(Math.ceil(messages.count / BLOCK)).fill(-Infinity);
   for (let m = 0; m < messages.count; m++) {
@@ -165,7 +178,6 @@ function readEvents(run, columns, load) {
       }
     }
   };
-  return { count, time, message, kind };
 }
 
 function readOps(run, columns) {
@@ -186,10 +198,11 @@ function readOps(run, columns) {
   return {
     count, index, done, invoked, completed, outcome, isFinal, rowOf, process: read('op-process', Float64Array), f: read('op-function'),
     texts: new Texts(columns['op-text-length'], columns['op-texts']), messages: Array(count),
+    names: new Texts(columns['op-name-length'], columns['op-names']),
     argument(o) { return this.texts.get(3 * o); },
     result(o) { return this.texts.get(3 * o + 1); },
     error(o) { return this.texts.get(3 * o + 2); },
-    latency(o) { return this.completed[o] - this.invoked[o]; },
+    latency(o) { return completed[o] - invoked[o]; },
   };
 }
 

@@ -16,7 +16,7 @@ function makeFields() {
   setFieldLegend(pane);
 }
 
-const nameOfField = path => path.join('.');
+const nameOfField = path => path.map((key, n) => !n ? key : /^\d+$/.test(key) ? `[${key}]` : `.${key}`).join('');
 const isWord = value => typeof value === 'string' || typeof value === 'boolean';
 const pathOfBand = () => pins.map(pin => JSON.parse(pin)).find(path => {
   const histories = historyOf(run.turns, path);
@@ -112,8 +112,8 @@ function paintFields(context, area) {
       y += ROW_TALL;
     });
   }
-  const terms = run.rivals.map(all => `${[...new Set(all.map(({ node }) => about.nodes[node]))].join(' and ')} led in term ${all[0].term}`);
-  return terms.slice(0, 3).join('; ') || `${pins.length ? 'who held what, and when' : ''}`;
+  const terms = run.rivals.map(all => `${[...new Set(all.map(({ node }) => about.nodes[node]))].join(' and ')} were both leader in term ${all[0].term}`);
+  return terms.slice(0, 3).join('; ') || `${pins.length ? 'value on each node over time' : ''}`;
 }
 
 const rangeOf = histories => histories.range ??= (() => {

@@ -11,8 +11,10 @@
   const style = make('style', {}, `
     body.beside { display: flex; height: 100%; } .beside #top, .beside #side { display: none; }
     .beside #body { display: grid; grid-template-columns: minmax(0, 1fr); } .beside #panes { overflow: auto; }
-    .beside #pane-state.full { position: sticky; }`);
+    .beside #panes #pane-state.full { position: sticky; }
+    @media (min-width: 901px) { #panes.order #pane-state.full { position: sticky; } }`);
 
+  const viewText = () => `${view.from} ${view.to} ${axis.isOrder}`;
   const turnInHand = () => selection ? moment : -1;
   function goTo(turn) {
     if (turn >= 0 && turn !== turnInHand()) selectTurn(turn);
@@ -23,7 +25,7 @@
   function paintDifferences() {
     for (const { canvas, area, name } of panes) {
       if (!name || !area) continue;
-      const context = canvas.getContext('2d'), at = Math.round(area.x(parting ?? -Infinity)) + 0.5;
+      const context = canvas.getContext('2d'), at = Math.round(area.x(positionAt(parting ?? 0))) + 0.5;
       context.save();
       context.beginPath(); context.rect(LEFT, 0, area.width - LEFT - RIGHT, area.height); context.clip();
       context.strokeStyle = colours.unsure; context.lineWidth = 2; context.setLineDash([6, 4]);
@@ -40,9 +42,9 @@
   // A pane without a place of its own, drawn after all others.
   function redraw() {
     paintDifferences();
-    const shown = `${view.from} ${view.to}`, turn = turnInHand();
-    if (shown !== toldView) tell({ view: [view.from, view.to] });
-    if (turn !== toldTurn && turn >= 0) tell({ turn, time: run.turns.time[turn], message: selection.kind === 'message' ? selection.id : null });
+    const shown = viewText(), turn = turnInHand();
+    if (shown !== toldView) tell({ view: [clockAt(view.from), clockAt(view.to), axis.isOrder] });
+    if (turn !== toldTurn && turn >= 0) tell({ turn, time: clockAt(run.turns.time[turn]), message: selection.kind === 'message' ? selection.id : null });
     [toldView, toldTurn] = [shown, turn];
     const { theme } = document.documentElement.dataset;
     if (theme !== toldTheme) tell({ theme: toldTheme = theme });
@@ -50,10 +52,10 @@
 
   const follow = {
     turn: goTo,
-    time(time) { goTo(turnAt(run.turns, time)); },
+    time(time) { goTo(turnAt(run.turns, positionAt(time, 'last'))); },
     parting(time) { parting = time; draw(); },
     operations(indices) { others = indices.map(index => run.ops.rowOf.get(index)); draw(); },
-    view([from, to]) { show(from, to); toldView = `${view.from} ${view.to}`; },
+    view([from, to, isOrder]) { chooseAxis(isOrder); show(positionAt(from), positionAt(to, 'last')); toldView = viewText(); },
     beside(is) { isBeside = is; fitIn(); },
     theme(theme) { toldTheme = theme; setTheme(theme); },
   };
@@ -65,7 +67,7 @@
     // The desk takes some keys, wherever the focus is.
     for (const part of document.querySelectorAll('#help .own')) part.remove();
     $('#help dl').prepend(...[
-      ['s', 'b', 'one event on, back'], ['Shift →', 'Shift ←', 'to the next breakpoint, to the one before'], [':', 'Esc', 'to the command line, and back to the report'],
+      ['s', 'b', 'step forwards, backwards'], ['Shift →', 'Shift ←', 'run to the next, previous breakpoint'], [':', 'Esc', 'focus the command line, the report'],
     ].flatMap(([one, other, what]) => [make('dt', {}, make('kbd', {}, one), ' ', make('kbd', {}, other)), make('dd', {}, what)]));
     addEventListener('message', ({ data, source, origin }) => {
       if (source === parent && origin === location.origin) for (const [what, how] of Object.entries(data)) follow[what]?.(how);

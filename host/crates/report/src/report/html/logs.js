@@ -19,7 +19,7 @@ function makeLogs() {
       const first = lower(logs.time, view.from), last = upper(logs.time, view.to), node = filter.node < 0 ? -1 : run.about.nodes.indexOf(run.names[filter.node]);
       let shown = { length: last - first, at: n => first + n };
       if (filter.node >= 0) { const own = []; for (let l = first; l < last; l++) if (logs.node[l] === node) own.push(l); shown = { length: own.length, at: n => own[n] }; }
-      status.textContent = logs.count ? `${counted(shown.length, 'line')} in sight` : 'the nodes logged nothing';
+      status.textContent = logs.count ? `${counted(shown.length, 'line')} in view` : 'no log output';
       scroll.parentElement.classList.toggle('empty', !logs.count);
       scroll.hidden = !logs.count;
       room.style.height = Math.min(8e6, shown.length * ROW) + 'px';

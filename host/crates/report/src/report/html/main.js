@@ -13,15 +13,34 @@ function makeFilters() {
   fill($('#filter-node'), names, chosen => { filter.node = chosen; });
   fill($('#filter-type'), run.types.map((type, n) => [type || '(none)', n]).sort(), chosen => { filter.type = chosen; });
   const key = $('#filter-key');
-  key.addEventListener('change', () => { filterByKey(key.value.trim()); key.classList.toggle('on', filter.key !== ''); draw(); });
+  key.addEventListener('change', () => { filterByKey(key.value.trim()); key.classList.toggle('on', filter.key !== ''); applyFilters(); });
   const setUp = $('#filter-setup');
-  setUp.parentElement.title = 'Also init and topology, and the clients that send them';
+  setUp.parentElement.title = 'Show init and topology messages, and the clients that send them';
+  setUp.addEventListener('change', () => { filter.setUp = setUp.checked; applyFilters(); });
+  const idle = $('#filter-idle');
+  idle.checked = filter.idle;
+  idle.parentElement.hidden = !run.messages.idle.includes(1);
+  idle.addEventListener('change', () => { filter.idle = idle.checked; applyFilters(); });
   if (run.imported) for (const control of [$('#filter-node'), $('#filter-type'), setUp]) control.parentElement.remove();
-  setUp.addEventListener('change', () => { filter.setUp = setUp.checked; layRows(); draw(); });
+}
+// In event order, what is filtered out takes no room.
+function applyFilters() {
+  if (axis.isOrder) setAxis(true); else layRows();
+  draw();
 }
 function fill(menu, items, choose) {
   menu.append(make('option', { value: -1 }, 'all'), ...items.map(([name, n]) => make('option', { value: n }, name)));
-  menu.addEventListener('change', () => { choose(+menu.value); menu.classList.toggle('on', menu.value !== '-1'); draw(); });
+  menu.addEventListener('change', () => { choose(+menu.value); menu.classList.toggle('on', menu.value !== '-1'); applyFilters(); });
+}
+
+// Rates and latencies need a time axis, and the list of events needs their order.
+function chooseAxis(isOrder) {
+  if (run.imported) return;
+  if (isOrder !== axis.isOrder) setAxis(isOrder);
+  $('#panes').classList.toggle('order', isOrder);
+  for (const button of $('#axes').querySelectorAll('button')) button.setAttribute('aria-pressed', (button.dataset.axis === 'order') === isOrder);
+  for (const name of ['latency', 'rate', 'traffic']) $(`#pane-${name}`).hidden = isOrder;
+  for (const name of ['events', 'folded']) $(`#pane-${name}`).hidden = !isOrder;
 }
 
 const inFocus = () => panes.find(pane => pane.name && pane.name === document.activeElement?.dataset?.pane) ?? panes.find(pane => pane.name === (run.imported ? 'operations' : 'messages'));
@@ -30,7 +49,7 @@ const KEYS = {
   n: () => stepFinding(1), p: () => stepFinding(-1), '+': () => zoom(0.5), '=': () => zoom(0.5), '-': () => zoom(2), ArrowLeft: () => pan(-0.2), ArrowRight: () => pan(0.2), 0: showAll,
   j: () => inFocus().step?.(1), k: () => inFocus().step?.(-1), t: toggleTheme,
   e: () => stepTurn(1), E: () => stepTurn(-1), s: () => stepOwn(1), S: () => stepOwn(-1), c: () => stepChange(1), C: () => stepChange(-1),
-  w: explainInHand,
+  w: explainInHand, x: () => chooseAxis(!axis.isOrder),
   '?': () => { $('#help').showModal(); $('#help').scrollTop = 0; }, Escape: () => { showFinding(-1); select(null); },
 };
 
@@ -47,6 +66,9 @@ function listen() {
     const act = KEYS[event.key];
     if (act) { event.preventDefault(); act(); }
   });
+  $('#axes').addEventListener('click', ({ target }) => { if (target.dataset.axis) chooseAxis(target.dataset.axis === 'order'); });
+  // The details of a selection take room from the side bar, and must not cover what was clicked.
+  $('#story').addEventListener('click', ({ target }) => target.closest('.entries button')?.scrollIntoView({ block: 'nearest' }));
   $('#theme').addEventListener('click', toggleTheme);
   $('#help-button').addEventListener('click', KEYS['?']);
   $('#zoom').addEventListener('click', event => ({ in: () => zoom(0.5), out: () => zoom(2), all: showAll })[event.target.dataset.do]?.());
@@ -67,19 +89,20 @@ async function begin() {
   setTheme(preferred.matches ? 'dark' : 'light');
   run = await readRun($('#data').textContent);
   $('#data').remove();
-  const margin = (run.end - run.begin) * 0.01 + 1e-3;
-  Object.assign(view, { least: run.begin - margin, most: run.end + margin, from: run.begin - margin, to: run.end + margin });
-  readFaults();
+  run.messages.idle = findIdleMessages();
+  filter.idle = !run.isScenario;
+  setAxis(run.isScenario);
   readFindings();
-  layRows();
   showVerdict();
-  showStory();
   showAnomalies();
+  showDivergences();
+  showTimeline();
   makeOverview();
   makeAxis();
   makeProspects();
   if (!run.imported) {
     makeMessages();
+    makeEvents();
     makeFields();
     makeState();
   }
@@ -88,14 +111,16 @@ async function begin() {
   if (!run.imported || run.logs.count) makeLogs();
   makeStable();
   makeFilters();
+  $('#axes').hidden = Boolean(run.imported);
+  chooseAxis(run.isScenario);
   listen();
   if (findings.length && !findings[0].isWarning) showFinding(0);
-  if (!$('#course').hidden) $('#course').scrollIntoView();
+  if (run.isScenario) frameScenario();
   drawNow();
   document.documentElement.dataset.drawn = 'yes';
 }
 
 begin().catch(error => {
   console.error(error);
-  document.body.prepend(make('p', { id: 'failed', role: 'alert' }, typeof DecompressionStream === 'undefined' ? 'This browser is too old to unpack the report; a current one can.' : `The report cannot be shown: ${error.message}`));
+  document.body.prepend(make('p', { id: 'failed', role: 'alert' }, typeof DecompressionStream === 'undefined' ? 'This browser cannot decompress the report. Open it in a current browser.' : `Cannot show the report: ${error.message}`));
 });

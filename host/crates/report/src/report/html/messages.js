@@ -2,6 +2,7 @@
 // message from its sending to its receipt. Too many arrows for the eye become shades: how much happens where.
 
 const MOST_ARROWS = 5000, MOST_HEADS = 1600, MOST_LABELS = 160, MOST_BEHIND = 300;
+const LABELLED_COLUMN = 5;   // pixels
 
 // The lines from top to bottom. Clients of one node that do not live at the same time share a line.
 function layRows() {
@@ -36,9 +37,11 @@ function layRows() {
     addClients(node);
     if (node >= 0) add([node], 'node');
   }
-  for (const service of services) { addClients(service); add([service], 'service'); }
+  for (const service of services.filter(n => !run.isController[n])) { addClients(service); add([service], 'service'); }
   for (const node of [...byNode.keys()]) addClients(node);
-  const tall = { node: 30, client: 20, service: 30 }, total = rows.reduce((sum, row) => sum + tall[row.kind], 0);
+  // The operator and the network have no lane, but their messages are drawn.
+  for (const n of services) if (run.isController[n] && isUsed[n] && rows.length) rowOf[n] = 0;
+  const tall = axis.isOrder ? { node: 44, client: 22, service: 36 } : { node: 30, client: 20, service: 30 }, total = rows.reduce((sum, row) => sum + tall[row.kind], 0);
   const squeeze = Math.min(1, Math.max(0.38, 400 / total));
   let y = 6;
   for (const row of rows) { row.height = tall[row.kind] * squeeze; row.y = y + row.height / 2; y += row.height; }
@@ -51,17 +54,19 @@ function approachLine(turn) {
   if (!row) return;
   if (row.y < scroll.scrollTop || row.y > scroll.scrollTop + scroll.clientHeight) scroll.scrollTop = row.y - scroll.clientHeight / 2;
   const all = $('#panes'), { top, bottom } = all.getBoundingClientRect(), y = scroll.getBoundingClientRect().top + row.y - scroll.scrollTop;
-  const from = top + $('#ruler').offsetHeight, to = bottom - ($('#pane-state.full')?.offsetHeight ?? 0);
+  const from = top + $('#ruler').offsetHeight, to = Math.min(bottom, $('#pane-state').getBoundingClientRect().top);
   if (y < from + row.height || y > to - row.height) all.scrollTop += y - (from + to) / 2;
 }
 
 const reasonOf = m => run.reasons[run.messages.reason[m]];
+const LOSSES = new Map([['loss', 'dropped by the network'], ['partition', 'dropped by a partition'], ['down', 'dropped: the receiver was down'], ['disconnected', 'dropped: the connection was closed'], ['unknown', 'dropped: no such receiver']]);
+const lossOf = reason => LOSSES.get(reason) ?? `dropped: ${reason}`;
 const colourOf = m => run.messages.fate[m] === LOST ? colours.lost : colours[KINDS[run.messages.kind[m]]];
 
 function makeMessages() {
   const pane = new Pane('messages', 'Messages', {
     height: 430, content: () => run.rowsHeight,
-    paint: paintMessages, under: messageUnder, about: tellMessage, step: stepMessage,
+    paint: paintMessages, under: (x, y, area) => laneMarkUnder(x, y, area) ?? messageUnder(x, y, area), about: found => found.tip ?? tellMessage(found), step: stepMessage,
   });
   setMessageLegend();
   return pane;
@@ -71,7 +76,8 @@ function setMessageLegend() {
   const used = new Set(run.messages.kind), isLost = run.messages.fate.includes(LOST);
   panes.find(pane => pane.name === 'messages')?.setLegend([
     ['between nodes', 'server'], ['clients', 'client'], ...(used.has(SERVICE) ? [['services', 'service']] : []), ...(used.has(ERROR) ? [['errors', 'error']] : []),
-    ...(isLost ? [['lost ×', 'lost', 'dash']] : []), ...(run.messages.again.size ? [['duplicated', 'server', 'dash']] : []),
+    ...(used.has(CONTROL) ? [['operator, network', 'control']] : []), ...laneLegend(),
+    ...(isLost ? [['lost', 'lost', 'dash']] : []), ...(run.messages.again.size ? [['duplicated', 'server', 'dash']] : []),
     ...(selection?.kind === 'message' ? [['causal past', 'past'], ['causal future', 'future']] : bandLegend().filter(([, colour]) => colour !== 'word-a')),
   ]);
 }
@@ -80,12 +86,15 @@ function paintMessages(context, area) {
   labelled = [];
   paintRows(context, area);
   const { messages } = run, list = messages.list ??= new Uint32Array(messages.count);
-  let omitted = 0, lost = 0, own = 0, other = list.length;
+  // Where event order leaves room to read everything, a finding only highlights its messages.
+  const fades = related && !(axis.isOrder && selection.kind !== 'message' && 1 / area.perPixel >= LABELLED_COLUMN);
+  let omitted = 0, idle = 0, lost = 0, selected = 0, own = 0, other = list.length;
   // What belongs to the selection from the front, the rest from the back.
   messages.within(view.from, view.to, m => {
-    if (run.rowOf[messages.src[m]] < 0 || run.rowOf[messages.dest[m]] < 0 || !passes(m)) { omitted++; return; }
+    if (run.rowOf[messages.src[m]] < 0 || run.rowOf[messages.dest[m]] < 0 || !passes(m)) { if (matchesFilters(m)) idle++; else if (!messages.setUp[m]) omitted++; return; }
     if (messages.fate[m] === LOST) lost++;
-    if (!related || related.of[m]) list[own++] = m; else list[--other] = m;
+    if (related?.of[m]) selected++;
+    if (!fades || related.of[m]) list[own++] = m; else list[--other] = m;
   });
   const kept = list.subarray(0, own), rest = list.subarray(other), total = kept.length + rest.length;
   context.save();
@@ -95,10 +104,13 @@ function paintMessages(context, area) {
   // Where arrows cover everything, the bands lie on them.
   if (total > MOST_BEHIND) for (const row of run.rows) paintBelief(context, area, row);
   paintMoments(context, area);
+  paintLaneMarks(context, area);
+  if (axis.isOrder) paintOrderLabels(context, area, kept);
   paintTurn(context, area);
   context.restore();
   paintRowLabels(context, area);
-  return `${counted(total, 'message')} in sight${lost ? `, ${lost.toLocaleString('en')} lost` : ''}${related && kept.length ? `, ${kept.length.toLocaleString('en')} selected` : ''}${omitted ? `, ${omitted.toLocaleString('en')} filtered out` : ''}`;
+  const counts = [[lost, 'lost'], [selected, 'selected'], [idle, 'idle hidden'], [omitted, 'filtered out']].filter(([count]) => count);
+  return [`${counted(total, 'message')} in view`, ...counts.map(([count, what]) => `${count.toLocaleString('en')} ${what}`)].join(', ');
 }
 
 function paintGroup(context, area, group, alpha, hasHeads) {
@@ -116,7 +128,7 @@ function paintGroup(context, area, group, alpha, hasHeads) {
     context.lineWidth = +width;
     paintArrows(context, area, batch, lost, hasHeads);
   }
-  if (group.length <= MOST_LABELS && alpha === 1 && hasRoom(group, area)) for (const m of group) paintLabel(context, area, m);
+  if (!axis.isOrder && group.length <= MOST_LABELS && alpha === 1 && hasRoom(group, area)) for (const m of group) paintLabel(context, area, m);
   context.globalAlpha = 1;
 }
 
@@ -127,9 +139,11 @@ const hasRoom = (group, area) => group.length * 40 < area.width - LEFT - RIGHT |
 function course(m, { x, top }) {
   const { messages, rows, rowOf } = run, from = rows[rowOf[messages.src[m]]], to = rows[rowOf[messages.dest[m]]];
   const x1 = x(messages.sent[m]), y1 = from.y - top;
+  if (run.isController[messages.dest[m]]) return [x1, y1, x1 + 5, y1 - 17];
+  if (messages.kind[m] === CONTROL) { const at = x(messages.fate[m] === FLYING ? messages.sent[m] : messages.ended[m]); return [at - 5, to.y - top - 19, at, to.y - top - 3]; }
   if (messages.fate[m] === FLYING) return [x1, y1, x1 + 10, y1 + Math.sign(to.y - from.y) * 8];
   let x2 = x(messages.ended[m]), y2 = to.y - top;
-  if (messages.fate[m] === LOST) { x2 = Math.max(x2, x1 + 5); y2 = y1 + (y2 - y1) * 0.6; }
+  if (messages.fate[m] === LOST) { x2 = Math.max(x2, x1 + 5, axis.isOrder ? x(messages.sent[m] + 0.6) : 0); y2 = y1 + (y2 - y1) * 0.6; }
   return [x1, y1, x2, y2];
 }
 
@@ -175,10 +189,10 @@ function cross(context, x, y, isWall) {
 }
 
 function paintLabel(context, area, m) {
-  const [x1, y1, x2, y2] = course(m, area), text = run.types[run.messages.type[m]], length = Math.hypot(x2 - x1, y2 - y1);
+  const [x1, y1, x2, y2] = course(m, area), text = labelOf(m), length = Math.hypot(x2 - x1, y2 - y1);
   context.font = `10px ${colours.sans}`;
   const wide = context.measureText(text).width;
-  if (Math.abs(x2 - x1) < 3) return paintLabelBeside(context, x1 + 5, y1, y2 - y1, text, wide, colourOf(m));
+  if (Math.abs(x2 - x1) < 3) return placeLabel(context, text, colourOf(m), [0.28, 0.12, 0.45, 0.62].map(along => [x1 + 5, y1 + along * (y2 - y1)]), area);
   if (length < wide + 16) return;
   context.save();
   context.translate((x1 + x2) / 2, (y1 + y2) / 2);
@@ -189,12 +203,26 @@ function paintLabel(context, area, m) {
   context.restore();
 }
 
-// An arrow that takes no time has its label on the right, nearer to its sender, where no other label is.
+// Labels beside the arrows: first those of lost messages, then the clients', the selected ones and the rest.
+function paintOrderLabels(context, area, group) {
+  const { messages, ops } = run, isRequest = m => ops.messages[messages.op[m]]?.[0] === m;
+  const rank = m => messages.fate[m] === LOST ? 0 : isRequest(m) || messages.kind[m] === CONTROL ? 1 : messages.kind[m] === CLIENT ? 4 : related?.of[m] === 3 ? 2 : 3;
+  // Where columns are narrow, more labels would hide the arrows.
+  const shown = 1 / area.perPixel >= LABELLED_COLUMN ? group : group.filter(m => related?.of[m] && rank(m) <= 1);
+  for (const m of [...shown.subarray(0, MOST_LABELS)].sort((a, b) => rank(a) - rank(b))) {
+    const [x1, y1, x2, y2] = course(m, area), isLost = messages.fate[m] === LOST;
+    const places = (isLost ? [1, 0.6, 0.3] : messages.kind[m] === CONTROL ? [0.1, 1.9] : [0.5, 0.3, 0.7, 0.15, 0.85]).map(along => [x1 + along * (x2 - x1) + (isLost ? 8 : 4), y1 + along * (y2 - y1)]);
+    placeLabel(context, isRequest(m) ? shortOp(messages.op[m], 30) : `${clipped(labelOf(m), 24)}${isLost ? ` to ${run.names[messages.dest[m]]}` : ''}`, colourOf(m), places, area);
+  }
+}
+
+// Writes a label at the first of these places where it covers no other; at none if all are taken.
 let labelled = [];
-function paintLabelBeside(context, x, from, length, text, wide, colour) {
-  const isFree = y => labelled.every(([left, right, other]) => x > right || x + wide < left || Math.abs(y - other) > 10);
-  const y = [0.28, 0.12, 0.45, 0.62].map(along => from + along * length).find(isFree);
-  if (y === undefined) return;
+function placeLabel(context, text, colour, places, { width }) {
+  context.font = `10px ${colours.sans}`;
+  const wide = context.measureText(text).width, isFree = ([x, y]) => labelled.every(([left, right, other]) => x > right + 3 || x + wide + 3 < left || Math.abs(y - other) > 10);
+  const [x, y] = places.filter(([x]) => x >= LEFT && x < width).map(([x, y]) => [Math.min(x, width - RIGHT - wide), y]).find(isFree) ?? [];
+  if (x === undefined) return;
   labelled.push([x, x + wide, y]);
   context.textAlign = 'left'; context.textBaseline = 'middle'; context.lineJoin = 'round';
   context.lineWidth = 3; context.strokeStyle = colours.panel; context.strokeText(text, x, y);
@@ -204,7 +232,7 @@ function paintLabelBeside(context, x, from, length, text, wide, colour) {
 // How much is sent and received in each pixel of each line, the rarest kind on top.
 function paintShades(context, area, group) {
   const { messages, rows, rowOf } = run, room = Math.ceil(area.width - LEFT - RIGHT);
-  const counts = new Uint32Array(room * rows.length), kinds = new Uint8Array(room * rows.length), rank = [1, 2, 3, 5];
+  const counts = new Uint32Array(room * rows.length), kinds = new Uint8Array(room * rows.length), rank = [1, 2, 3, 5, 4];
   const note = (who, time, kind) => {
     const px = Math.floor(area.x(time) - LEFT);
     if (px < 0 || px >= room) return;
@@ -214,14 +242,14 @@ function paintShades(context, area, group) {
   };
   for (const m of group) {
     const kind = messages.fate[m] === LOST ? 6 : rank[messages.kind[m]];
-    note(messages.src[m], messages.sent[m], kind);
+    if (messages.kind[m] !== CONTROL) note(messages.src[m], messages.sent[m], kind);
     if (messages.fate[m] === RECEIVED) note(messages.dest[m], messages.ended[m], kind);
   }
   // A picture with a pixel for each of them, every row of it then stretched to its line.
   const shades = document.createElement('canvas');
   shades.width = room; shades.height = rows.length;
   const picture = shades.getContext('2d').createImageData(room, rows.length), pixels = picture.data;
-  const inks = [null, 'server', 'client', 'service', null, 'error', 'lost'].map(name => name && [1, 3, 5].map(at => parseInt(colours[name].slice(at, at + 2), 16)));
+  const inks = [null, 'server', 'client', 'service', 'control', 'error', 'lost'].map(name => name && [1, 3, 5].map(at => parseInt(colours[name].slice(at, at + 2), 16)));
   const most = Math.log1p(counts.reduce((most, count) => Math.max(most, count), 1));
   for (let at = 0; at < counts.length; at++) {
     if (!counts[at]) continue;
@@ -244,20 +272,8 @@ function paintRows(context, area) {
     context.strokeStyle = row.kind === 'client' ? colours.grid : colours.line;
     context.lineWidth = row.kind === 'client' ? 1 : 1.6;
     context.beginPath(); context.moveTo(LEFT, y); context.lineTo(area.width - RIGHT, y); context.stroke();
-    if (row.kind === 'node') { paintBelief(context, area, row); paintOutage(context, area, row, y); }
+    if (row.kind === 'node') { paintBelief(context, area, row); paintOutages(context, area, run.about.nodes.indexOf(row.label)); }
     if (related && selection?.kind === 'message') paintCone(context, area, row, y);
-  }
-}
-
-// A node that is down or paused.
-function paintOutage(context, { x, width }, row, y) {
-  for (const band of run.bands) {
-    if ((band.family !== 'kill' && band.family !== 'pause') || !band.nodes.has(row.label)) continue;
-    const from = Math.max(LEFT, x(band.from)), to = Math.min(width - RIGHT, x(band.to));
-    if (to <= from) continue;
-    context.globalAlpha = 0.3; context.fillStyle = colours[band.colour];
-    context.fillRect(from, y - row.height * 0.2, to - from, row.height * 0.4);
-    context.globalAlpha = 1;
   }
 }
 
@@ -315,13 +331,13 @@ function messageUnder(px, py, area) {
 
 function fateOf(m) {
   const { messages } = run, again = messages.again.get(m);
-  const fate = messages.fate[m] === FLYING ? 'still on its way when the run ended'
-    : messages.fate[m] === LOST ? `lost at ${seconds(messages.ended[m])}: ${reasonOf(m)}`
-      : `received at ${seconds(messages.ended[m])}, after ${duration(messages.ended[m] - messages.sent[m])}`;
-  return again ? `${fate}; duplicated: again at ${seconds(again.time)}` : fate;
+  const fate = messages.fate[m] === FLYING ? 'in flight when the run ended'
+    : messages.fate[m] === LOST ? `lost at ${seconds(messages.ended[m])}, ${lossOf(reasonOf(m))}`
+      : `received at ${seconds(messages.ended[m])}, after ${elapsed(messages.sent[m], messages.ended[m])}`;
+  return again ? `${fate}; duplicate ${again.lost ? 'lost' : 'received'} at ${seconds(again.time)}` : fate;
 }
-const titleOf = m => `${run.names[run.messages.src[m]]} → ${run.names[run.messages.dest[m]]}  ${run.types[run.messages.type[m]]}`;
-const tellMessage = ({ id: m }) => [titleOf(m), `sent at ${seconds(run.messages.sent[m])}, ${fateOf(m)}`, run.messages.bodies.get(m)];
+const titleOf = m => `${run.names[run.messages.src[m]]} → ${run.names[run.messages.dest[m]]}  ${labelOf(m)}`;
+const tellMessage = ({ id: m }) => [titleOf(m), `sent at ${seconds(run.messages.sent[m])}, ${fateOf(m)}`, summaryOf(m)];
 
 // The next or previous message, for those who do without a mouse.
 function stepMessage(by) {
@@ -329,6 +345,5 @@ function stepMessage(by) {
   let m = selection?.kind === 'message' ? selection.id + by : by > 0 ? lower(messages.sent, view.from) : upper(messages.sent, view.to) - 1;
   while (m >= 0 && m < messages.count && (!passes(m) || run.rowOf[messages.src[m]] < 0)) m += by;
   if (m < 0 || m >= messages.count) return;
-  select({ kind: 'message', id: m });
-  approach(messages.sent[m]);
+  showMessage(m);
 }

@@ -2,9 +2,11 @@
 // outcome is followed by another one of the same worker, in the same lane.
 
 function makeOperations() {
-  const lanes = run.about.concurrency ? Math.min(run.about.concurrency, 1 + run.ops.process.reduce((most, process) => Math.max(most, process), 0)) : assignLanes();
+  // Only workers that did something get a lane.
+  const workers = [...new Set(run.about.concurrency ? run.ops.process.map(process => process % run.about.concurrency) : [])].sort((a, b) => a - b);
+  const lanes = run.about.concurrency ? workers.length : assignLanes();
   const tall = Math.min(22, Math.max(7, 330 / Math.max(lanes, 1)));
-  run.lanes = { count: lanes, tall, top: 4 };
+  run.lanes = { count: lanes, tall, top: 4, workers, ofWorker: new Map(workers.map((worker, lane) => [worker, lane])) };
   return new Pane('operations', 'Operations', {
     height: 340, content: () => Math.max(40, lanes * tall + 10),
     paint: paintOps, under: opUnder, about: tellOp, step: stepOp,
@@ -28,7 +30,7 @@ function assignLanes() {
   return ends.length;
 }
 
-const laneOf = o => run.laneOfProcess?.get(run.ops.process[o]) ?? run.ops.process[o] % run.about.concurrency;
+const laneOf = o => run.laneOfProcess?.get(run.ops.process[o]) ?? run.lanes.ofWorker.get(run.ops.process[o] % run.about.concurrency);
 const nameOfOp = o => `${run.functions[run.ops.f[o]]}`;
 const endOfOp = o => Math.min(run.ops.completed[o], run.end);
 
@@ -45,7 +47,7 @@ function paintOps(context, area) {
   context.save();
   context.beginPath(); context.rect(LEFT, 0, area.width - LEFT - RIGHT, area.height); context.clip();
   context.textBaseline = 'middle'; context.font = `${Math.min(11, lanes.tall * 0.62)}px ${colours.sans}`;
-  const counts = [0, 0, 0, 0], labels = [], isFaded = o => (related && !related.ops.has(o)) || !opPasses(o);
+  const counts = [0, 0, 0, 0], labels = [], isFaded = o => (related && !axis.isOrder && !related.ops.has(o)) || !opPasses(o);
   opsWithin(view.from, view.to, o => {
     counts[ops.outcome[o]]++;
     const lane = laneOf(o), left = x(ops.invoked[o]), right = Math.max(x(endOfOp(o)), left + 2.5), own = related?.ops.has(o);
@@ -66,7 +68,7 @@ function paintOps(context, area) {
   if (lanes.tall >= 11 && labels.length <= 400) paintOpLabels(context, area, labels, labelled, isFaded);
   context.restore();
   const [open, ok, fail, info] = counts;
-  return `${counted(ok + fail + info + open, 'operation')} in sight: ${ok.toLocaleString('en')} ok, ${fail.toLocaleString('en')} failed, ${(info + open).toLocaleString('en')} of unknown outcome`;
+  return `${counted(ok + fail + info + open, 'operation')} in view: ${ok.toLocaleString('en')} ok, ${fail.toLocaleString('en')} failed, ${(info + open).toLocaleString('en')} with unknown outcome`;
 }
 
 // Inside its bar, or behind it as far as the next one of the lane.
@@ -113,7 +115,7 @@ function paintLanes(context, area) {
     if (lanes.tall < 10 && lane % 5) continue;
     context.font = `${Math.min(11.5, Math.max(9, lanes.tall * 0.62))}px ${colours.sans}`;
     context.fillStyle = colours.muted;
-    const node = run.about.nodes[lane % run.about.nodes.length];
+    const node = run.about.nodes[lanes.workers[lane] % run.about.nodes.length];
     const process = processesOf(lane), name = run.imported?.['process-names'][process];
     context.fillText(name ? `${process}: ${clipped(name, 12)}` : `process ${process}${run.about.nodes.length > 1 ? ` · ${clipped(node, 6)}` : ''}`, LEFT - 8, y + lanes.tall / 2, LEFT - 12);
   }
@@ -124,24 +126,17 @@ function processesOf(lane) {
   const { ops, about } = run;
   run.lanes.by ??= (() => {
     const by = Array.from({ length: run.lanes.count }, () => []);
-    for (let o = 0; o < ops.count; o++) { const list = by[laneOf(o)]; if (list && (!list.length || list[list.length - 1][1] !== ops.process[o])) list.push([ops.invoked[o], ops.process[o]]); }
+    for (let o = 0; o < ops.count; o++) { const list = by[laneOf(o)]; if (list && (!list.length || list[list.length - 1][1] !== ops.process[o])) list.push([o, ops.process[o]]); }
     return by;
   })();
   const list = run.lanes.by[lane];
   if (!list.length) return lane;
-  const at = list.findLastIndex(([since]) => since <= view.to);
+  const at = list.findLastIndex(([first]) => ops.invoked[first] <= view.to);
   return list[Math.max(0, at)][1];
 }
 
-// An operation in so many characters: its name with what was asked and what came back.
-function shortOp(o, most) {
-  const { ops } = run, { starts, block } = ops.texts;
-  const take = n => starts[n + 1] - starts[n] > 400 ? Texts.flatten(block.subarray(starts[n], starts[n] + 400)) : ops.texts.get(n);
-  const argument = take(3 * o), result = ops.outcome[o] === OK ? take(3 * o + 1) : '';
-  const text = result && result !== argument ? (argument === 'null' ? `${nameOfOp(o)} ${result}` : `${nameOfOp(o)} ${argument} → ${result}`) : `${nameOfOp(o)} ${argument === 'null' ? '' : argument}`;
-  const sign = ['…', '', '✗', '?'][ops.outcome[o]];
-  return clipped(`${sign ? sign + ' ' : ''}${text.trim()}`, most);
-}
+// An operation in so many characters, written as in the terminal.
+const shortOp = (o, most) => clipped(run.ops.names.get(o) || nameOfOp(o), most);
 
 function opUnder(px, py, area) {
   const { ops, lanes } = run, lane = Math.floor((py + area.top - lanes.top) / lanes.tall);

@@ -3,24 +3,22 @@
 
 function makeProspects() {
   if (!run.why) return;
-  const ms = ns => ns / 1e6;
-  run.prospects = {
-    points: run.why.points.map(point => ({ ...point, time: ms(point['time-ns']) })),
-    jumps: run.why.jumps.map(jump => ({ ...jump, time: ms(jump['time-ns']), after: ms(jump['after-ns']) })),
-  };
-  new Pane('prospects', 'Bound to go wrong', {
+  // Follows the axis.
+  const placed = entry => ({ ...entry, get time() { return positionAt(entry['time-ns'] / 1e6, 'last'); } });
+  run.prospects = { points: run.why.points.map(placed), jumps: run.why.jumps.map(placed) };
+  new Pane('prospects', 'Failure probability', {
     height: 120, paint: paintProspects, under: prospectUnder, about: tellProspect, step: stepJump,
-    legend: [[`futures with ${clipped(run.why.problem, 40)}`, 'bad'], ['95 % sure', 'fault-a', 'box'], ...(run.prospects.jumps.length ? [['decisive', 'mark', 'dot']] : [])],
+    legend: [[`continuations with ${clipped(run.why.problem, 40)}`, 'bad'], ['95% confidence', 'fault-a', 'box'], ...(run.prospects.jumps.length ? [['decisive event', 'mark', 'dot']] : [])],
   });
 }
 
-const percent = share => `${Math.round(share * 100)} %`;
+const percent = share => `${Math.round(share * 100)}%`;
 const TOP_OF_PROSPECTS = 10, BELOW_PROSPECTS = 10;
 
 function paintProspects(context, area) {
   const { points, jumps } = run.prospects, bottom = area.height - BELOW_PROSPECTS;
   const y = share => bottom - share * (bottom - TOP_OF_PROSPECTS);
-  axisLabels(context, area, TOP_OF_PROSPECTS, bottom, [[0, '0'], [0.5, '50 %'], [1, '100 %']]);
+  axisLabels(context, area, TOP_OF_PROSPECTS, bottom, [[0, '0'], [0.5, '50%'], [1, '100%']]);
   context.beginPath(); context.rect(LEFT, 0, area.width - LEFT - RIGHT, area.height); context.clip();
   context.beginPath();
   for (const point of points) context.lineTo(area.x(point.time), y(point.between[1]));
@@ -32,7 +30,7 @@ function paintProspects(context, area) {
   for (const { time, shares } of jumps) mark(context, 0, area.x(time), y(shares[1]), 4.5);
   run.prospects.y = y;
   const last = points[points.length - 1];
-  return points.length ? `${counted(run.why.futures, 'future')}: ${percent(points[0].share)} of those from the beginning go the same way, ${percent(last.share)} of those from ${seconds(last.time)}` : 'no futures';
+  return points.length ? `${counted(run.why.futures, 'continuation')}: ${percent(points[0].share)} hit this anomaly from the start, ${percent(last.share)} from ${seconds(last.time)}` : 'no continuations';
 }
 
 // A decisive moment if there is one near, or else the nearest from which futures began.
@@ -65,12 +63,12 @@ function tellProspect({ jump, point, turn }) {
   const event = turn === undefined ? [] : [shortTurn(turn)];
   if (jump) return [`${seconds(jump.time)}: from ${percent(jump.shares[0])} to ${percent(jump.shares[1])}`, ...event, ''];
   const [low, high] = point.between;
-  return [`${seconds(point.time)}: ${percent(point.share)}`, `between ${percent(low)} and ${percent(high)}`, `${point.wrong} of ${counted(point.futures, 'future')} from this very moment go the same way`, ''];
+  return [`${seconds(point.time)}: ${percent(point.share)}`, `95% confidence interval: ${percent(low)} to ${percent(high)}. `, `${point.wrong} of ${counted(point.futures, 'continuation')} from this time hit the same anomaly.`, ''];
 }
 
 function stepJump(by) {
-  const { jumps } = run.prospects, now = selection?.turn === undefined ? -Infinity : run.turns.time[selection.turn];
-  const next = by > 0 ? jumps.find(({ time }) => time > now + 1e-6) : jumps.findLast(({ time }) => time < now - 1e-6);
+  const { jumps } = run.prospects, now = selection?.turn === undefined ? -Infinity : clockAt(run.turns.time[selection.turn]);
+  const next = by > 0 ? jumps.find(({ time }) => clockAt(time) > now + 1e-6) : jumps.findLast(({ time }) => clockAt(time) < now - 1e-6);
   if (!next) return;
   select(placeOfJump(next));
   approach(next.time);

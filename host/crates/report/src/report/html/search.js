@@ -12,7 +12,7 @@ function findAll(text) {
   }
   const types = run.types.map(type => type.includes(text)), found = new Set(messages.bodies.find(text, MOST_HITS));
   if (types.some(Boolean)) for (let m = 0; m < messages.count && found.size < MOST_HITS; m++) if (types[messages.type[m]]) found.add(m);
-  for (const m of found) if (passes(m)) hits.push({ kind: 'message', id: m, time: messages.sent[m] });
+  for (const m of found) if (matchesFilters(m)) hits.push({ kind: 'message', id: m, time: messages.sent[m] });
   for (const l of logs.texts.find(text, MOST_HITS)) hits.push({ kind: 'log', id: l, time: logs.time[l] });
   return hits.sort((a, b) => a.time - b.time);
 }
@@ -30,5 +30,5 @@ function searchFor(text, by) {
   tellHits();
 }
 function tellHits() {
-  $('#search output').textContent = !search.text ? '' : search.hits.length ? `${search.at + 1}/${search.hits.length}` : 'none';
+  $('#search output').textContent = !search.text ? '' : search.hits.length ? `${search.at + 1}/${search.hits.length}` : 'no match';
 }

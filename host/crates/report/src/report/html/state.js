@@ -38,9 +38,9 @@ function makeState() {
 
 // A run that is not valid has been looked into, if that was possible.
 function whyNoStates(turns, { replay }) {
-  if (/ --(bin|real-time)\b/.test(replay)) return 'Only plugins in virtual time can be looked into.';
-  return turns.count || run.results['valid?'] !== true ? 'The plugin shows nothing of its state: it does not export `inspect`.'
-    : 'To see what each node held at any time, run the test again with --inspect.';
+  if (/ --(bin|real-time)\b/.test(replay)) return 'Node state is only available for plugins in the simulator.';
+  return turns.count || run.results['valid?'] !== true ? 'No node state was captured. To show its state here, a plugin must export `inspect`.'
+    : 'To see node state and disk syncs, run the test again with --inspect.';
 }
 
 function toggleMembers(path) {
@@ -61,10 +61,11 @@ function follow(event) {
 }
 
 // The moment of what is selected: after the turn that handled it.
-function momentOf({ kind, id, turn }) {
+function momentOf({ kind, id, turn, position }) {
   const { turns, messages, ops, logs } = run;
   if (turn !== undefined) return turn;
   if (kind === 'message') return turns.handled[id] >= 0 ? turns.handled[id] : turnAt(turns, messages.sent[id]);
+  if (kind === 'mark') return turnAt(turns, position);
   if (kind === 'op') return turnAt(turns, endOfOp(id));
   if (kind === 'log') return turnAt(turns, logs.time[id]);
   return findings[id].time === null ? moment : turnAt(turns, findings[id].time);
@@ -100,7 +101,7 @@ function showMoment() {
     return { name, node, last, state, change, before: change && stateBefore(turns, last) };
   });
   const isLate = run['turns-omitted'] && moment === turns.count - 1;
-  const notes = `${isLate ? '; later ones are left out of this file' : ''}${selection ? ' (Esc: follow the pointer)' : ''}`;
+  const notes = `${isLate ? '; later events are omitted from this file' : ''}${selection ? ' (press Esc to follow the pointer)' : ''}`;
   $('.status', pane).textContent = moment < 0 ? 'before the first event' : `at ${seconds(turns.time[moment])}, after ${shortTurn(moment)}${notes}`;
   const heads = columns.map(column => make('th', { scope: 'col', class: `${turns.node[moment] === column.node && moment >= 0 ? 'now ' : ''}${endOf(column) ? 'ended' : ''}` }, column.name, make('small', {}, conditionOf(column))));
   // What has no fields: a number, or why a state cannot be shown.
@@ -113,7 +114,7 @@ function showMoment() {
 function endOf({ name, last, state }) {
   const { turns, results } = run;
   if (turns.cause[last] === END) return `down since ${seconds(turns.time[last])}`;
-  const isLast = ({ node, time }) => node === name && Math.abs(time / 1e6 - turns.time[last]) < 5e-7;
+  const isLast = ({ node, time }) => node === name && Math.abs(time / 1e6 - clockAt(turns.time[last])) < INSTANT;
   return state === undefined && results.nodes?.crashes.some(isLast) ? `died at ${seconds(turns.time[last])}` : '';
 }
 
@@ -124,26 +125,29 @@ function conditionOf({ name, last, state }) {
   const end = endOf({ name, last, state });
   if (end) return end;
   if (run.bands.some(band => band.family === 'pause' && band.nodes.has(name) && band.from <= now && band.to > now)) return 'paused';
-  if (state === undefined) return 'shows nothing yet';
-  return now === turns.time[last] ? 'now' : `${duration(now - turns.time[last])} ago`;
+  if (state === undefined) return 'no state yet';
+  return clockAt(now) - clockAt(turns.time[last]) < INSTANT ? 'now' : `${elapsed(turns.time[last], now)} ago`;
 }
 
 function rowOfField({ path, depth, isOpen, hasMembers, omitted }, columns) {
   const indent = `padding-left:${10 + depth * 12}px`;
   if (omitted) return make('tr', { class: 'omitted' }, make('th', { style: indent }, `… ${omitted.toLocaleString('en')} more`));
   const key = JSON.stringify(path), isPinned = pins.includes(key), name = path[path.length - 1];
-  const pin = make('button', { type: 'button', tabindex: -1, class: `pinner${isPinned ? ' on' : ''}`, title: isPinned ? 'Take it off the time line' : 'Pin it: show it over time', 'aria-label': `Pin ${name}`, 'aria-pressed': isPinned }, isPinned ? 'pinned' : 'pin');
+  const pin = make('button', { type: 'button', tabindex: -1, class: `pinner${isPinned ? ' on' : ''}`, title: isPinned ? 'Unpin this field' : 'Pin this field to plot it over time', 'aria-label': `Pin ${name}`, 'aria-pressed': isPinned }, isPinned ? 'pinned' : 'pin');
   const label = hasMembers ? make('button', { type: 'button', tabindex: -1, class: 'opener', 'aria-expanded': isOpen }, `${isOpen ? '▾' : '▸'} ${name}`) : name;
   return make('tr', {}, make('th', { scope: 'row', 'data-path': key, style: indent }, label, pin), ...columns.map(column => cellOf(column, path, key, isOpen)));
 }
+
+// Lists grow at the end, so that is the part to show.
+const endOfList = (text, most) => text.length > most ? `…${text.slice(1 - most)}` : text;
 
 function cellOf({ node, state, change, before }, path, key, isOpen) {
   if (state === undefined) return make('td', { class: 'down' });
   const value = valueAt(state, path), isChanged = touches(change, path), isComposite = typeof value === 'object' && value !== null;
   const isInHand = field?.node === node && JSON.stringify(field.path) === key, old = isChanged && !isComposite ? valueAt(before, path) : undefined;
-  const text = isOpen && isComposite ? `${counted(Object.keys(value).length, 'entry', 'entries')}` : clipped(told(value), 60);
+  const text = isOpen && isComposite ? `${counted(Object.keys(value).length, 'entry', 'entries')}` : isComposite && (Array.isArray(value) || sequenceOf(value)) ? endOfList(told(value), 40) : clipped(told(value), 60);
   const content = old === undefined || old === value ? [text] : [make('s', {}, clipped(told(old), 16)), ' ', text];
-  return make('td', { 'data-path': key, 'data-node': node, class: `${isChanged ? 'changed ' : ''}${isInHand ? 'in-hand' : ''}`, title: 'Why is this so?' }, ...content);
+  return make('td', { 'data-path': key, 'data-node': node, class: `${isChanged ? 'changed ' : ''}${isInHand ? 'in-hand' : ''}`, title: 'Show the events that led to this value' }, ...content);
 }
 
 // Up and down from field to field, left and right from node to node; Enter asks why, Space pins, o opens.

@@ -1,6 +1,6 @@
 // From event to event of the nodes, and why a field is what it is.
 
-const MOST_CAUSES = 60;
+const MOST_CAUSES = 60, MOST_CHANGES = 8;
 const MOST_IN_SIGHT = 5000, AROUND = 100;   // turns: among more a step is not seen, and drawing them takes longer than a step may
 
 const nodeOfTurn = t => run.about.nodes[run.turns.node[t]];
@@ -8,8 +8,8 @@ const messageOfTurn = t => run.turns.cause[t] < 0 ? null : run.turns.cause[t];
 
 function shortTurn(t) {
   const node = nodeOfTurn(t), m = messageOfTurn(t), { messages } = run;
-  if (m !== null) return `${node} handled ${run.types[messages.type[m]] || 'a message'} from ${run.names[messages.src[m]]}`;
-  return { [START]: `${node} started`, [TIMER]: `a timer of ${node} fired`, [SWAP]: `the plugin of ${node} was swapped`, [END]: `${node} ended`, [SYNC]: `the disk of ${node} had synced` }[run.turns.cause[t]];
+  if (m !== null) return `${node} handled ${labelOf(m) || 'a message'} from ${run.names[messages.src[m]]}`;
+  return { [START]: `${node} started`, [TIMER]: `a timer fired on ${node}`, [SWAP]: `${node} swapped its plugin`, [END]: `${node} stopped`, [SYNC]: `${node} completed a disk sync` }[run.turns.cause[t]];
 }
 
 // A finding stays in hand while one looks around it.
@@ -86,13 +86,13 @@ function paintTurn(context, area) {
 }
 
 function aboutTurn({ turn, why }) {
-  const { turns, messages } = run, m = messageOfTurn(turn), sent = turns.to[turn] - turns.from[turn], node = nodeOfTurn(turn);
+  const { turns } = run, m = messageOfTurn(turn), sent = turns.to[turn] - turns.from[turn], node = nodeOfTurn(turn);
   return [why ? question(why) : `${node} at ${seconds(turns.time[turn])}`,
     why ? listOfCauses(why, turn) : null,
     facts([
       ['event', shortTurn(turn)], ['message', m === null ? null : link(titleOf(m), () => select({ kind: 'message', id: m }))],
       ['sent', sent ? link(counted(sent, 'message'), () => select({ kind: 'message', id: turns.from[turn] })) : 'nothing'],
-    ]), ...differencesOf(turn), m === null ? null : make('pre', {}, laidOut(messages.bodies.get(m)))];
+    ]), ...differencesOf(turn), ...(m === null ? [] : bodyElements(m))];
 }
 
 const question = ({ node, path, steps }) =>
@@ -103,9 +103,9 @@ function listOfCauses({ steps }, turn) {
   const items = steps.map(step => make('li', {}, make('button', { type: 'button', 'aria-current': step.turn === turn, onclick: () => selectTurn(step.turn, selection.why) },
     make('time', {}, seconds(run.turns.time[step.turn])), make('span', {}, shortTurn(step.turn), make('small', {}, shortChange(step.turn))))));
   if (last.message !== null && run.isClient[messages.src[last.message]]) {
-    const op = messages.op[last.message], what = op < 0 ? titleOf(last.message) : `${run.names[messages.src[last.message]]} asked: ${shortOp(op, 40)}`;
+    const op = messages.op[last.message], what = op < 0 ? titleOf(last.message) : `${run.names[messages.src[last.message]]} requested ${shortOp(op, 40)}`;
     items.push(make('li', {}, make('button', { type: 'button', onclick: () => select({ kind: 'message', id: last.message }) }, make('time', {}, seconds(messages.sent[last.message])), make('span', {}, what))));
-  } else if (steps.length === MOST_CAUSES) items.push(make('li', { class: 'none' }, 'and so on, further back'));
+  } else if (steps.length === MOST_CAUSES) items.push(make('li', { class: 'none' }, 'earlier events are omitted'));
   return make('ol', { class: 'causes' }, ...items);
 }
 
@@ -129,13 +129,23 @@ function changedShortly(turn) {
   }
   return { shown, after };
 }
-const shortChange = turn => changedShortly(turn).shown.filter(({ now, from }) => from === undefined && (typeof now !== 'object' || now === null)).slice(0, 4)
-  .map(({ path, old, now }) => `${nameOfField(path)} ${old === undefined ? '' : `${clipped(told(old), 14)} → `}${clipped(told(now), 14)}`).join(', ');
+const shortChange = turn => changeTexts(turn).join('; ');
+function changeTexts(turn) {
+  const text = value => value === undefined ? 'unset' : clipped(typeof value === 'object' ? compact(value) : told(value), 120);
+  const describe = ({ path, old, now, from }) => {
+    const name = nameOfField(path);
+    if (from === undefined) return `${name} ${old === undefined ? '=' : `${text(old)} →`} ${text(now)}`;
+    if (old?.length === 1 && now.length === 1) return `${name}[${from}] ${text(old[0])} → ${text(now[0])}`;
+    return old?.length ? `${name}[${from}…] ${text(old)} → ${text(now)}` : `${name}[${from}${now.length > 1 ? '…' : ''}] = ${text(now.length > 1 ? now : now[0])}`;
+  };
+  const all = run.turns.cause[turn] === END ? [] : changedShortly(turn).shown.map(describe);
+  return all.length > MOST_CHANGES ? [...all.slice(0, MOST_CHANGES - 1), `${all.length - MOST_CHANGES + 1} more`] : all;
+}
 
 // A node's state before and after a turn: what differs, and folded what does not.
 function differencesOf(turn) {
   const { turns } = run, node = nodeOfTurn(turn), change = changeOf(turns, turn);
-  if (change === undefined) return run.turns.changes.starts[1] ? [make('p', { class: 'note' }, `It changed nothing that ${node} shows.`)] : [];
+  if (change === undefined) return run.turns.changes.starts[1] ? [make('p', { class: 'note' }, `The state of ${node} did not change.`)] : [];
   const { shown, after } = changedShortly(turn);
   const text = value => value === undefined ? '–' : clipped(told(value), 300);
   const rows = shown.map(({ path, old, now, from }) => make('tr', {}, make('th', { scope: 'row' }, `${nameOfField(path)}${from === undefined ? '' : ` from ${from}`}`),
@@ -143,6 +153,6 @@ function differencesOf(turn) {
   const same = Object.entries(typeof after === 'object' && after !== null ? after : {}).filter(([key]) => !touches(change, [key]));
   return [
     make('table', { class: 'differences' }, make('tr', {}, make('th', {}, node), make('th', {}, 'before'), make('th', {}, 'after')), ...rows),
-    same.length ? make('details', {}, make('summary', {}, `${counted(same.length, 'field')} as before`), make('pre', {}, same.map(([key, value]) => `${key}: ${clipped(told(value), 300)}`).join('\n'))) : null,
+    same.length ? make('details', {}, make('summary', {}, `${counted(same.length, 'unchanged field')}`), make('pre', {}, same.map(([key, value]) => `${key}: ${clipped(told(value), 300)}`).join('\n'))) : null,
   ];
 }

@@ -10,7 +10,7 @@ function readTurns(run, columns, load) {
   const what = read('turn-what'), gap = read('turn-gap'), first = read('turn-first'), synced = read('turn-synced'), sent = read('turn-sent'), count = sent.length;
   const turns = {
     count, time: new Float64Array(count), node: new Uint32Array(count), cause: new Int32Array(count), from: new Uint32Array(count), to: new Uint32Array(count),
-    change: new Int32Array(count).fill(-1), handled: new Int32Array(messages.count).fill(-1), changes: new Texts(columns['change-length'], columns.changes),
+    event: new Int32Array(count).fill(-1), change: new Int32Array(count).fill(-1), handled: new Int32Array(messages.count).fill(-1), changes: new Texts(columns['change-length'], columns.changes),
   };
   turns.syncedFor = new Map();   // of turns whose disk had synced: the message that they had written for
   turns.ofChange = new Uint32Array(turns.changes.starts.length - 1);
@@ -20,6 +20,7 @@ function readTurns(run, columns, load) {
       do { e++; if (events.kind[e] === 0) posted++; } while (events.kind[e] !== 1 || nodeOf[messages.dest[events.message[e]]] < 0);
       if (code === WITHOUT_TURN) continue;
       const m = turns.cause[t] = events.message[e];
+      turns.event[t] = e;
       turns.node[t] = nodeOf[messages.dest[m]];
       if (turns.handled[m] < 0) turns.handled[m] = t;
       now = events.time[e]; end = posted;

@@ -2,75 +2,55 @@
 // of what is selected.
 
 const VERDICTS = {
-  true: ['valid', 'VALID', 'Everything looks good! ヽ(‘ー`)ノ'],
-  false: ['invalid', 'INVALID', 'Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻'],
-  unknown: ['unknown', 'UNKNOWN', 'Errors occurred during analysis, but no anomalies found. ಠ~ಠ'],
+  true: ['valid', 'VALID', 'No anomalies found.'],
+  false: ['invalid', 'INVALID', 'The run violates a checked property.'],
+  unknown: ['unknown', 'UNKNOWN', 'No anomalies found, but the run could not be checked completely.'],
 };
-const verdictOf = value => VERDICTS[String(value)] ?? VERDICTS.unknown;
-
-function promise(workload, options) {
-  if (workload.startsWith('txn')) return `transactions are ${options['consistency-models'] ?? 'strict-serializable'} (Elle)`;
-  return {
-    broadcast: 'no acknowledged value is missing from the latest reads (set-full)', 'g-set': 'no acknowledged element is missing from the latest reads (set-full)',
-    'lin-kv': 'every key is linearizable (Knossos)', kafka: 'no message is lost, reordered or repeated (kafka)', 'unique-ids': 'no id is handed out twice',
-    echo: 'every echo is what was sent', 'g-counter': 'every final read is a possible sum', 'pn-counter': 'every final read is a possible sum',
-  }[workload] ?? (run.imported ? `the history satisfies the checker ${workload}` : 'the workload’s own checker');
-}
 
 function showVerdict() {
-  const { results, about } = run, [name, word, usual] = verdictOf(results['valid?']), { doubt } = results;
-  const lastWords = doubt ? `No anomalies found, but ${doubt}. ಠ~ಠ` : usual;
+  const { results, about } = run, [name, word, usual] = VERDICTS[String(results['valid?'])] ?? VERDICTS.unknown, { doubt } = results;
   $('#verdict').className = doubt ? 'unknown' : name;
   $('#verdict').textContent = word;
   const subject = about.nodes.length ? `${about.subject} on ${counted(about.nodes.length, 'node')}` : about.subject;
-  $('#headline h1').textContent = [about.workload, subject, run.hasTimes && duration(run.end - run.begin), !run.imported && `seed ${about.seed}`].filter(Boolean).join(' · ');
-  $('#headline p').textContent = name !== 'valid' && findings.length && (!findings[0].isWarning || findings[0].isUnjudged) ? findings[0].text : lastWords;
+  $('#headline h1').textContent = [about.workload, subject, run.hasTimes && elapsed(run.begin, run.end), !run.imported && `seed ${about.seed}`].filter(Boolean).join(' · ');
+  const first = name !== 'valid' && findings.find(({ kind, isWarning, isUnjudged }) => !isWarning || isUnjudged || kind === 'nothing-judged');
+  $('#headline p').append(...first ? [make('b', {}, `${first.title}: `), first.text] : [doubt ? `No anomalies found, but ${doubt}.` : usual]);
   document.title = `${about.workload}: ${word.toLowerCase()}`;
+  showChecks();
   showFigures(results);
   showRun(about);
 }
 
-function showFigures({ stats, availability, net, perf, workload, nodes, warnings }) {
+function showFigures({ stats, availability, net, perf, workload }) {
   const tile = (name, figure, small) => make('div', {}, make('dt', {}, name), make('dd', {}, figure, small ? make('small', {}, ` ${small}`) : null));
-  const staged = stats['staged-count'] ?? 0, others = [[stats['fail-count'], 'failed'], [stats['info-count'] - staged, 'unknown'], [staged, 'crashed on purpose']].filter(([count]) => count).map(([count, what]) => `${count.toLocaleString('en')} ${what}`);
+  const staged = stats['staged-count'] ?? 0, others = [[stats['fail-count'], 'failed'], [stats['info-count'] - staged, 'unknown'], [staged, 'injected client crashes']].filter(([count]) => count).map(([count, what]) => `${count.toLocaleString('en')} ${what}`);
   const tiles = [
     tile('operations', (stats.count - staged).toLocaleString('en'), others.join(', ') || 'all ok'),
-    tile('availability', `${+(availability['ok-fraction'] * 100).toFixed(2)} %`),
+    tile('availability', `${+(availability['ok-fraction'] * 100).toFixed(2)}%`),
   ];
   if (net) tiles.push(
-    tile('messages', net.all['msg-count'].toLocaleString('en'), `${net.servers['msg-count'].toLocaleString('en')} between servers`),
-    tile('messages per op', Number(net.servers['msgs-per-op'] ?? 0).toFixed(2), 'between servers'));
+    tile('messages', net.all['msg-count'].toLocaleString('en'), `${net.servers['msg-count'].toLocaleString('en')} between nodes`),
+    tile('messages per op', Number(net.servers['msgs-per-op'] ?? 0).toFixed(2), 'between nodes'));
   const stable = workload['stable-latencies'];
   if (stable) tiles.push(tile('stable latency', `${stable['0.5']} ms`, `median, max ${stable['1']} ms`));
   if (workload['lost-count'] !== undefined && workload['attempt-count'] !== undefined) tiles.push(tile('lost', workload['lost-count'].toLocaleString('en'), `of ${workload['attempt-count'].toLocaleString('en')}`));
   const latencies = Object.entries(perf?.latencies ?? {});
   const table = latencies.length ? make('table', {},
-    make('tr', {}, ...['latency in ms', 'median', '95 %', '99 %', 'max'].map(name => make('th', {}, name))),
+    make('tr', {}, ...['latency (ms)', ...QUANTILES].map(name => make('th', {}, name))),
     ...latencies.map(([f, quantiles]) => make('tr', {}, make('td', {}, f), ...['0.5', '0.95', '0.99', '1'].map(q => make('td', {}, quantiles[q].toFixed(1)))))) : null;
-  const { workload: name, options } = run.about, isOpen = run.imported && run.results['valid?'] === 'unknown';
-  const isJudged = !isOpen && !warnings.some(({ kind, strict }) => kind === 'nothing-judged' && strict);
-  const parts = [
-    [isJudged ? workload['valid?'] : 'unknown', promise(name, options)], ...nodes ? [[nodes['valid?'], 'no node died']] : [],
-    ...options.availability === undefined ? [] : [[availability['valid?'], 'enough requests succeeded']],
-    ...run.imported?.['requires-success'] === false ? [] : [[stats['valid?'], 'every kind of operation succeeded at least once']],
-  ];
-  const checks = make('ul', { class: 'checks', 'aria-label': 'What was checked' }, ...parts.map(([valid, what]) => {
-    const [name, word] = verdictOf(valid);
-    return make('li', { class: name }, make('span', { class: 'mark', 'aria-label': word.toLowerCase() }, { valid: '✓', invalid: '✗', unknown: '?' }[name]), what);
-  }));
-  $('#figures').append(make('dl', { class: 'tiles' }, ...tiles), table ?? '', checks);
+  $('#figures').append(make('dl', { class: 'tiles' }, ...tiles), table ?? '');
 }
 
 function showRun(about) {
   const copy = make('button', { type: 'button', 'aria-label': 'Copy the command' }, 'Copy');
   copy.addEventListener('click', async () => {
-    copy.textContent = await copied(about.replay) ? 'Copied' : 'Select it';
+    copy.textContent = await copied(about.replay) ? 'Copied' : 'Copy failed';
     setTimeout(() => { copy.textContent = 'Copy'; }, 1500);
   });
   const cluster = { nodes: about.nodes.length > 8 ? `${about.nodes.length}: ${about.nodes[0]} to ${about.nodes.at(-1)}` : about.nodes.join(' '), concurrency: about.concurrency };
   const options = Object.entries({ ...about.nodes.length ? cluster : {}, ...about.options });
   const seed = run.imported ? [] : [make('dt', {}, 'seed'), make('dd', { id: 'seed' }, String(about.seed))];
-  if (run.imported) run.notes.push(run.hasTimes ? 'This report was made from a history, so it shows no messages.' : 'This report was made from a history without usable times, so it shows operations in the order of the file.');
+  if (run.imported) run.notes.push(run.hasTimes ? 'This report was generated from a history, so it has no messages.' : 'The history has no usable timestamps, so operations are shown in file order.');
   $('#run').append(
     make('p', { class: 'note', style: 'margin:0 0 4px' }, run.imported ? 'To check this history again:' : 'To replay this run:'), make('div', { class: 'command' }, about.replay, copy),
     make('dl', { class: 'options' }, ...seed, ...options.flatMap(([name, value]) => [make('dt', {}, name), make('dd', {}, String(value))])),
@@ -111,20 +91,20 @@ function showDetail() {
 function aboutMessage(m) {
   const { messages, turns } = run, op = messages.op[m], sender = turnOfSender(run, m), receiver = turns.handled[m];
   const [past, future] = [1, 2].map(which => related.of.reduce((sum, of) => sum + (of === which ? 1 : 0), 0));
-  return [titleOf(m), facts([
-    ['sent', seconds(messages.sent[m])], ['then', fateOf(m)], ['causal past', counted(past, 'message')], ['causal future', counted(future, 'message')],
-    ['sent when', sender < 0 ? null : link(shortTurn(sender), () => selectTurn(sender))],
+  return [titleOf(m), ...bodyElements(m), facts([
+    ['sent', seconds(messages.sent[m])], ['outcome', fateOf(m)], ['causal past', counted(past, 'message')], ['causal future', counted(future, 'message')],
+    ['sent after', sender < 0 ? null : link(shortTurn(sender), () => selectTurn(sender))],
     ['operation', op < 0 ? null : link(clipped(`process ${run.ops.process[op]}: ${shortOp(op, 40)}`, 44), () => select({ kind: 'op', id: op }))],
-  ]), ...(receiver < 0 ? [] : differencesOf(receiver)), make('pre', {}, laidOut(messages.bodies.get(m)))];
+  ]), ...(receiver < 0 ? [] : differencesOf(receiver))];
 }
 
 function aboutOp(o) {
   const { ops } = run, own = ops.messages[o] ?? [];
-  return [`${nameOfOp(o)} by process ${ops.process[o]}`, facts([
+  return [`process ${ops.process[o]}: ${shortOp(o, 60)}`, facts([
     ['invoked', `${seconds(ops.invoked[o])}, operation ${ops.index[o]}`],
     ['completed', ops.outcome[o] === OPEN ? 'never' : `${seconds(ops.completed[o])}, operation ${ops.done[o]}`], ['outcome', outcomeName[ops.outcome[o]]],
     ['latency', ops.outcome[o] === OPEN ? null : duration(ops.latency(o))], ['node', nodeOfOp(o)], ['error', ops.error(o)],
-    ['messages', own.length ? link(`${own.length} of its own`, () => select({ kind: 'message', id: own[0] })) : null],
+    ['messages', own.length ? link(counted(own.length, 'message'), () => select({ kind: 'message', id: own[0] })) : null],
   ]), make('pre', {}, laidOut(ops.argument(o))), ops.outcome[o] === OK ? make('pre', {}, laidOut(ops.result(o))) : null];
 }
 

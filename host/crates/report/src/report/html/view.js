@@ -4,7 +4,7 @@
 let run;
 const view = { from: 0, to: 1, least: 0, most: 1 };
 const LEFT = 104, RIGHT = 18;   // a scroll bar has room on the right
-const filter = { node: -1, type: -1, key: '', setUp: false, hits: null };
+const filter = { node: -1, type: -1, key: '', setUp: false, idle: true, hits: null };
 let selection = null;           // { kind: 'message' | 'op' | 'log' | 'turn' | 'finding', id }, with the `turn` of a node if one is in hand
 let related = null;             // what belongs to the selection: see relate()
 let marks = [];                 // numbered moments of the finding in hand
@@ -26,7 +26,10 @@ function make(tag, attributes = {}, ...children) {
 // Numbers and times, as people write them.
 const counted = (count, one, many = one + 's') => `${count.toLocaleString('en')} ${count === 1 ? one : many}`;
 // Cut, not rounded, as everywhere in the host. What is added makes up for binary fractions.
-const seconds = ms => run?.hasTimes === false ? `index ${Math.max(0, Math.round(ms))}` : `${(Math.floor(ms + 1e-6) / 1000).toFixed(3)} s`;
+const timeText = ms => run?.hasTimes === false ? `index ${Math.max(0, Math.round(ms))}` : `${(Math.floor(ms + 1e-6) / 1000).toFixed(3)} s`;
+// The time at a position on the axis, and the time between two.
+const seconds = position => timeText(clockAt(position));
+const elapsed = (from, to) => duration(clockAt(to) - clockAt(from));
 function duration(ms) {
   if (run?.hasTimes === false) return counted(Math.round(ms), 'record');
   if (ms >= 10000) return `${(ms / 1000).toFixed(1)} s`;
@@ -40,19 +43,19 @@ const colours = {};
 function takeColours() {
   const style = getComputedStyle(document.documentElement);
   for (const name of ['page', 'panel', 'ink', 'muted', 'line', 'grid', 'focus', 'good', 'bad', 'unsure', 'ok', 'info', 'fail', 'ok-ink', 'info-ink',
-    'fail-ink', 'client', 'server', 'service', 'error', 'lost', 'past', 'future', 'fault-a', 'fault-b', 'fault-c', 'fault-d', 'mark', 'mark-ink',
+    'fail-ink', 'client', 'server', 'service', 'error', 'control', 'sync', 'lost', 'past', 'future', 'fault-a', 'fault-b', 'fault-c', 'fault-d', 'mark', 'mark-ink',
     'word-a', 'word-b', 'word-c', 'word-d', 'word-e', 'word-f', 'word-ink',
     'sans', 'mono']) colours[name] = style.getPropertyValue('--' + name).trim();
 }
 const outcomeName = ['never completed', 'ok', 'fail', 'info'];
 const outcomeFill = outcome => colours[['info', 'ok', 'fail', 'info'][outcome]];
 const outcomeInk = outcome => colours[['info-ink', 'ok-ink', 'fail-ink', 'info-ink'][outcome]];
-const KINDS = ['server', 'client', 'service', 'error'];
+const KINDS = ['server', 'client', 'service', 'error', 'control'];
 
 // Time
 
 function show(from, to) {
-  const span = Math.min(Math.max(to - from, 1e-5), view.most - view.least);
+  const span = Math.min(Math.max(to - from, axis.isOrder ? 4 : 1e-5), view.most - view.least);
   const middle = (from + to) / 2;
   view.from = Math.min(Math.max(middle - span / 2, view.least), view.most - span);
   view.to = view.from + span;
@@ -99,7 +102,7 @@ function draw() {
 function drawNow() {
   isPlanned = false;
   for (const pane of panes) pane.redraw();
-  $('#range').textContent = `${seconds(view.from)} to ${seconds(view.to)} (${duration(view.to - view.from)})`;
+  $('#range').textContent = `${seconds(view.from)} to ${seconds(view.to)} (${elapsed(view.from, view.to)})`;
 }
 
 // A canvas at the screen's own resolution; drawing is in CSS pixels.
@@ -114,7 +117,7 @@ function fit(canvas, width, height) {
 
 function isInSight(section) {
   const { top, bottom } = section.getBoundingClientRect();
-  return isPrinting || (bottom > 0 && top < innerHeight);
+  return isPrinting ? !section.hidden : (bottom > 0 && top < innerHeight);
 }
 
 class Pane {
@@ -139,7 +142,7 @@ class Pane {
     this.legend.replaceChildren(...items.map(([text, colour, shape = '']) => {
       const swatch = make('i', { class: shape });
       if (shape === 'none') return make('span', {}, text);
-      if (shape === 'box' || shape === 'dot') swatch.style.background = `var(--${colour})`; else swatch.style.borderTopColor = `var(--${colour})`;
+      swatch.style[shape === '' || shape === 'dash' ? 'borderTopColor' : 'background'] = `var(--${colour})`;
       return make('span', {}, swatch, text);
     }));
   }
@@ -247,7 +250,7 @@ function relate({ kind, id, turn, why }) {
   }
   const ops = kind === 'op' ? [id] : kind === 'finding' ? findings[id].rows : [], shown = turn !== undefined ? messagesOfTurn({ turn, why }) : kind === 'finding' ? findings[id].messages : [];
   if (!ops.length && !shown.length) return null;
-  if (kind === 'finding') lossesAfter(ops, m => { of[m] = 2; });
+  if (kind === 'finding') for (const m of lossesOf(findings[id])) of[m] = 2;
   for (const m of shown) of[m] = 3;
   for (const op of ops) {
     related.ops.add(op);
@@ -297,7 +300,8 @@ function pastOf(end, participant, begin, related, visit) {
 
 // The filter
 
-function passes(m) {
+const passes = m => matchesFilters(m) && (filter.idle || !run.messages.idle[m] || related?.of[m] === 3);
+function matchesFilters(m) {
   if (run.messages.setUp[m] && !filter.setUp) return false;
   if (filter.node >= 0 && run.messages.src[m] !== filter.node && run.messages.dest[m] !== filter.node) return false;
   if (filter.type >= 0 && run.messages.type[m] !== filter.type) return false;
