@@ -52,9 +52,9 @@ Three more things help to test a node:
 
 Modules are imported when the component is built, and there are no files later: put every `import` at the top. There is no
 node yet either: what needs one, such as its disk, belongs in `on_start`. So do random values and the time: at the top
-level they are the same on every node, and a node logs a warning with each line that took one. Packages in pure Python can lie beside `plugin.py`
-(`pip install --target .`). Python draws its hash seed at build time, so a set of strings may have another order after the
-next build: sort it where the order matters.
+level they are the same on every node, and a node logs a warning with each line that took one. To use a pure-Python package, list it in
+`requirements.txt` or install it in the project's `.venv`. Python draws its hash seed at build time, so a set of strings may
+have a different order in another build: sort it where the order matters.
 """
 
 from .assertions import always, reachable, sometimes, unreachable

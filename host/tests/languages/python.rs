@@ -1,10 +1,11 @@
 //! What is particular to Python.
 
 use std::fs;
+use std::path::Path;
 
 use host::toolchains;
 
-use super::support::{INIT, guest, host, host_ok, nested, new_project, root, when_installed};
+use super::support::{INIT, call, guest, host, host_ok, nested, new_project, root, when_installed};
 
 #[test]
 fn the_same_sources_give_the_same_component() {
@@ -191,5 +192,119 @@ fn mistakes_are_told_with_what_to_do_or_where_they_are() {
         ] {
             assert!(log.contains(text), "{text} is missing:\n{log}");
         }
+    });
+}
+
+/// Builds a plugin with this top level. Returns what the build printed, and whether it succeeded.
+fn build(dir: &Path, top_level: &str) -> (String, bool) {
+    fs::write(dir.join("plugin.py"), top_level).unwrap();
+    let output = host(dir, &["build"]);
+    (String::from_utf8(output.stderr).unwrap(), output.status.success())
+}
+
+fn write(dir: &Path, path: &str, text: &str) {
+    fs::create_dir_all(dir.join(path).parent().unwrap()).unwrap();
+    fs::write(dir.join(path), text).unwrap();
+}
+
+#[test]
+fn errors_of_the_top_level_are_reported_without_a_full_build() {
+    when_installed("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "python");
+        write(&dir, "log/entries.py", "\ndef append(:\n");
+        for (top_level, start, end) in [
+            ("def f(:\n", "  File \"plugin.py\", line 1\n    def f(:\n", "SyntaxError: invalid syntax"),
+            ("import log.entries", "Traceback", "File \"log/entries.py\", line 2"),
+            ("print('loading')\n1 / 0", "loading\nTraceback", "ZeroDivisionError"),
+            ("import missing", "Traceback", "list it in requirements.txt"),
+        ] {
+            let (printed, is_built) = build(&dir, top_level);
+            assert!(!is_built && printed.starts_with(start) && printed.contains(end), "{printed}");
+        }
+    });
+}
+
+/// Writes `vendor/listed-VERSION-py3-none-any.whl`, so that pip needs no network.
+const MAKE_WHEEL: &str = r#"
+import sys, zipfile
+version = sys.argv[1]
+with zipfile.ZipFile(f"vendor/listed-{version}-py3-none-any.whl", "w") as wheel:
+    wheel.writestr("listed/__init__.py", f"VERSION = {version}")
+    wheel.writestr(f"listed-{version}.dist-info/METADATA", f"Metadata-Version: 2.1\nName: listed\nVersion: {version}\n")
+    wheel.writestr(f"listed-{version}.dist-info/WHEEL", "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n")
+    wheel.writestr(f"listed-{version}.dist-info/RECORD", "")
+"#;
+
+#[test]
+fn packages_come_from_requirements_and_the_virtual_environment() {
+    when_installed("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "python");
+        write(&dir, "requirements.txt", "--no-index\n--find-links vendor\n-r vendor/pins.txt\n");
+        write(&dir, "vendor/pins.txt", "listed==1\n");
+        let (printed, is_built) = build(&dir, "import listed");
+        assert!(!is_built && printed.contains("cannot install requirements.txt"), "{printed}");
+
+        let packages = dir.join(".venv/lib/python3.12/site-packages");
+        write(&packages, "editable.pth", place.path().join("library").to_str().unwrap());
+        write(place.path(), "library/shared.py", "");
+        let plugin = r#"
+import installed, listed, shared
+from glomers import node
+node.on_inspect(lambda: [listed.VERSION, installed.VERSION])
+"#;
+        // The plugin itself does not change, so each build has to notice a change of a package.
+        for (listed, installed) in [("1", "1"), ("2", "1"), ("2", "30")] {
+            assert!(call("python3", &dir, &["-c", MAKE_WHEEL, listed]).status.success());
+            write(&dir, "vendor/pins.txt", &format!("listed=={listed}\n"));
+            write(&packages, "installed.py", &format!("VERSION = {installed}"));
+            assert_eq!(build(&dir, plugin), (String::new(), true));
+            write(place.path(), "talk.txt", &format!("{INIT}= [{listed},{installed}]\n"));
+            host_ok(&dir, &["converse", "../talk.txt", "--plugin", "trial"]);
+        }
+    });
+}
+
+#[test]
+fn a_top_level_that_reads_a_file_gets_a_full_build_with_the_packages() {
+    when_installed("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "python");
+        write(&dir, ".venv/lib/python3.12/site-packages/installed/__init__.py", "VERSION = 7");
+        write(&dir, "table.txt", "rows");
+        let plugin = r#"
+import installed, pathlib
+from glomers import node
+try:
+    TABLE = pathlib.Path(__file__).with_name("table.txt").read_text()
+except OSError:
+    TABLE = None
+node.on_inspect(lambda: [TABLE, installed.VERSION])
+"#;
+        let (printed, is_built) = build(&dir, plugin);
+        assert!(is_built, "{printed}");
+        write(place.path(), "talk.txt", &format!("{INIT}= [\"rows\",7]\n"));
+        host_ok(&dir, &["converse", "../talk.txt", "--plugin", "trial"]);
+    });
+}
+
+#[test]
+fn each_node_has_its_own_random_numbers() {
+    when_installed("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "python");
+        let plugin = r#"
+import random
+from glomers import node
+
+@node.handler("generate")
+async def generate(message):
+    return {"type": "generate_ok", "id": random.getrandbits(50)}
+"#;
+        assert_eq!(build(&dir, plugin), (String::new(), true));
+        let test =
+            "test -w unique-ids --plugin trial --node-count 3 --time-limit 5 --check-determinism --no-report";
+        host_ok(&dir, &test.split(' ').collect::<Vec<_>>());
     });
 }

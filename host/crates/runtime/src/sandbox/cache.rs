@@ -12,6 +12,7 @@
 
 mod artefact;
 mod eviction;
+mod template;
 
 use std::fs::{self, File};
 use std::hash::{Hash, Hasher};
@@ -103,10 +104,13 @@ impl Cache {
         }
         let artefact = match wasm.len() < RUNTIME_BYTES {
             true => A::precompile(engine, wasm)?,
-            false => self.compile_news::<A>(dir, engine, wasm)?,
+            false => match template::fill(self, engine, wasm) {
+                Some(artefact) => artefact,
+                None => self.compile_news::<A>(dir, engine, wasm)?,
+            },
         };
         self.keep(dir, &entry, &artefact);
-        // SAFETY: the artefact comes from this very engine.
+        // SAFETY: the artefact comes from this very engine. In a template, only the guest's initial memory was replaced.
         unsafe { A::from_bytes(engine, &artefact) }
     }
 

@@ -38,12 +38,7 @@ pub(super) fn run_top_level(
     let mut said = tempfile::tempfile().context("cannot make a temporary file")?;
     let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(said.try_clone()?).spawn();
     let status = end_of(child.with_context(|| format!("cannot run {program}"))?, limit)?;
-    let status = status.with_context(|| {
-        format!(
-            "building {what} took longer than {} s and was stopped. Its top-level code runs during the build: look for an endless loop there",
-            limit.as_secs()
-        )
-    })?;
+    let status = status.with_context(|| timeout_message(what, limit))?;
     if !status.success() {
         let mut bytes = Vec::new();
         said.rewind()?;
@@ -51,6 +46,14 @@ pub(super) fn run_top_level(
         eprintln!("{}", relevant(&String::from_utf8_lossy(&bytes)).trim_end());
     }
     check(status, &program, what)
+}
+
+/// The error for top-level code that does not end.
+pub(super) fn timeout_message(what: &str, limit: Duration) -> String {
+    format!(
+        "building {what} took longer than {} s and was stopped. Its top-level code runs during the build: look for an endless loop there",
+        limit.as_secs()
+    )
 }
 
 /// How a process ended; none if it had to be ended because its time was over.

@@ -6,7 +6,7 @@ mod foreign;
 mod go;
 pub(super) mod instrumented;
 mod javascript;
-mod python;
+pub(super) mod python;
 mod rust;
 mod script;
 

@@ -5,7 +5,7 @@ mod modules;
 
 use std::ffi::OsStr;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use include_dir::{Dir, include_dir};
@@ -14,7 +14,8 @@ use serde_json::json;
 use self::modules::Modules;
 use super::script::{self, Language};
 use super::{Program, directory_of};
-use crate::toolchains::python::COMPONENTIZE;
+use crate::toolchains::python::{COMPONENTIZE, packages};
+use crate::toolchains::tool::Found;
 
 pub(super) const LANGUAGE: Language = Language {
     name: "python",
@@ -50,13 +51,28 @@ pub(super) fn build(source: &Path) -> Result<Program> {
         let path = format!("PYTHONPATH={}", root.display());
         script::native("env", &[&[&path, "python3"], flags, &["-m", &module]].concat())
     };
-    let Modules { entry, files, .. } = modules::collect(&entry, &native)?;
+    let tool = LANGUAGE.require(&COMPONENTIZE)?;
+    let (packages, notes) = packages_of(directory, &tool);
+    let Modules { entry, files, .. } = modules::collect(&entry, &packages, &native)?;
     let source = json!({ "entry": entry, "package": package, "files": files, "unbuffered": is_unbuffered })
         .to_string();
     let shim = script::inputs(&SHIM, "python/_simulator", "py");
-    let interpreter = LANGUAGE.interpreter(&shim, &[(&LANGUAGE.require(&COMPONENTIZE)?, ARGUMENTS)])?;
+    let interpreter = LANGUAGE.interpreter(&shim, &[(&tool, ARGUMENTS)])?;
     // Each build of the interpreter has its own hash seed, which decides the order of sets.
-    script::program(&interpreter, &source, &[&interpreter, source.as_bytes()], native)
+    let program = script::program(&interpreter, &source, &[&interpreter, source.as_bytes()], native)?;
+    Ok(Program { notes, ..program })
+}
+
+/// The directories of packages for a program in `directory`: the active virtual environment or else the project's, and then the
+/// project's requirements. The program may not need those, so a failure to install them is only a note.
+fn packages_of(directory: &Path, tool: &Found) -> (Vec<PathBuf>, Vec<String>) {
+    let directories = [directory, project_of(directory)];
+    let active = std::env::var_os("VIRTUAL_ENV").and_then(|path| packages::site_packages(Path::new(&path)));
+    let environment = active.or_else(|| packages::of_environment(&directories));
+    match packages::of_requirements(&directories, tool) {
+        Ok(required) => (environment.into_iter().chain(required).collect(), Vec::new()),
+        Err(error) => (Vec::from_iter(environment), vec![format!("{error:#}")]),
+    }
 }
 
 /// Whether a file has relative imports, and so needs `python -m`.
@@ -74,7 +90,7 @@ pub(super) fn is_program(source: &Path) -> bool {
 }
 
 /// The directory below which a program in `directory` may import modules.
-pub(super) fn project_of(directory: &Path) -> &Path {
+pub(in crate::toolchains) fn project_of(directory: &Path) -> &Path {
     let is_root =
         |path: &&Path| ["pyproject.toml", "setup.py", ".git"].iter().any(|name| path.join(name).exists());
     let directory = above_packages(directory);

@@ -29,7 +29,7 @@ pub(super) struct Modules {
     imports: BTreeSet<String>,
 }
 
-pub(super) fn collect(entry: &Path, native: &Native) -> Result<Modules> {
+pub(super) fn collect(entry: &Path, packages: &[PathBuf], native: &Native) -> Result<Modules> {
     let project = super::project_of(directory_of(entry));
     let mut modules = Modules { entry: PROJECT.to_owned(), ..Modules::default() };
     for part in entry.strip_prefix(project)?.iter().map(|part| part.to_string_lossy()) {
@@ -38,11 +38,10 @@ pub(super) fn collect(entry: &Path, native: &Native) -> Result<Modules> {
     }
     modules.words.extend(["__init__".to_owned(), "src".to_owned()]);
     modules.add(entry, modules.entry.clone())?;
-    let packages = site_packages(directory_of(entry), project);
     loop {
         let count = modules.files.len();
         modules.search(project, PROJECT, &[])?;
-        if let Some(packages) = &packages {
+        for packages in packages {
             modules.search(packages, PACKAGES, &[])?;
         }
         if modules.bytes > MAX_BYTES {
@@ -107,15 +106,4 @@ impl Modules {
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|letter: char| !letter.is_alphanumeric() && !"_-".contains(letter))
         .filter(|word| !word.is_empty())
-}
-
-/// The packages of the active virtual environment, or else of one in the project.
-fn site_packages(directory: &Path, project: &Path) -> Option<PathBuf> {
-    let own = [directory, project].into_iter().flat_map(|place| [place.join(".venv"), place.join("venv")]);
-    let mut environments = std::env::var_os("VIRTUAL_ENV").map(PathBuf::from).into_iter().chain(own);
-    environments.find_map(|environment| {
-        let versions = crate::toolchains::subdirectories(&environment.join("lib")).unwrap_or_default();
-        let libraries = versions.into_iter().chain([environment.join("Lib")]);
-        libraries.map(|library| library.join("site-packages")).find(|packages| packages.is_dir())
-    })
 }

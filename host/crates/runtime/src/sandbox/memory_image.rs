@@ -1,0 +1,145 @@
+//! Reads and replaces the initial memory of a component, and leaves its code as it is.
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use anyhow::{Context, Result, bail, ensure};
+use wasm_encoder::{
+    ComponentSectionId, ConstExpr, CustomSection, DataCountSection, DataSection, MemorySection, RawSection,
+    Section,
+};
+use wasmparser::{DataKind, MemoryType, Operator, Parser, Payload};
+
+/// The size of a page of linear memory.
+pub(super) const PAGE_BYTES: usize = 1 << 16;
+
+/// The custom section that ends every component that [`MemoryImage::replace`] writes.
+const MARK: CustomSection<'_> =
+    CustomSection { name: Cow::Borrowed("glomers-snapshot"), data: Cow::Borrowed(&[]) };
+
+/// The only memory of a component, with its data segments.
+pub(super) struct MemoryImage<'a> {
+    component: &'a [u8],
+    /// The section of the module that defines the memory, with its header.
+    section: Range<usize>,
+    module: &'a [u8],
+    memory: MemoryType,
+}
+
+impl<'a> MemoryImage<'a> {
+    /// Finds the module that defines the memory. It must be at the top level of the component.
+    pub fn of(component: &'a [u8]) -> Result<MemoryImage<'a>> {
+        let mut reader = wasmparser::BinaryReader::new(component, 0);
+        reader.read_bytes(8)?;
+        while !reader.eof() {
+            let start = reader.current_position();
+            let (id, length) = (reader.read_u8()?, reader.read_var_u32()?);
+            let module = reader.read_bytes(length as usize)?;
+            if id == u8::from(ComponentSectionId::CoreModule)
+                && let Some(memory) = memory_of(module)?
+            {
+                return Ok(MemoryImage {
+                    component,
+                    section: start..reader.current_position(),
+                    module,
+                    memory,
+                });
+            }
+        }
+        bail!("the component defines no memory")
+    }
+
+    /// Like [`MemoryImage::of`], but only for the result of [`MemoryImage::replace`].
+    pub fn of_snapshot(component: &'a [u8]) -> Option<MemoryImage<'a>> {
+        component.ends_with(&mark()).then(|| MemoryImage::of(component).ok())?
+    }
+
+    /// The initial size of the memory.
+    pub fn size(&self) -> usize {
+        self.memory.initial as usize * PAGE_BYTES
+    }
+
+    /// The initial contents of the memory.
+    pub fn contents(&self) -> Result<Vec<u8>> {
+        let mut contents = vec![0; self.size()];
+        for payload in Parser::new(0).parse_all(self.module) {
+            let Payload::DataSection(segments) = payload? else { continue };
+            for segment in segments {
+                let segment = segment?;
+                let DataKind::Active { memory_index: 0, offset_expr } = segment.kind else {
+                    bail!("a data segment is passive");
+                };
+                let mut operators = offset_expr.get_operators_reader();
+                let (Operator::I32Const { value }, Operator::End) = (operators.read()?, operators.read()?)
+                else {
+                    bail!("the offset of a data segment is not a constant");
+                };
+                let rest = contents.get_mut(value.cast_unsigned() as usize..);
+                let place = rest.and_then(|rest| rest.get_mut(..segment.data.len()));
+                place.context("a data segment is out of bounds")?.copy_from_slice(segment.data);
+            }
+        }
+        Ok(contents)
+    }
+
+    /// The component with a memory of `size` bytes, which is zero except for these offsets and bytes.
+    pub fn replace(&self, size: usize, segments: &[(usize, &[u8])]) -> Result<Vec<u8>> {
+        let (mut module, mut data) = (wasm_encoder::Module::new(), DataSection::new());
+        for (offset, bytes) in segments {
+            data.active(
+                0,
+                &ConstExpr::i32_const(u32::try_from(*offset)?.cast_signed()),
+                bytes.iter().copied(),
+            );
+        }
+        for payload in Parser::new(0).parse_all(self.module) {
+            let payload = payload?;
+            let Some((id, range)) = payload.as_section() else { continue };
+            match payload {
+                Payload::MemorySection(_) => {
+                    let memory = MemoryType { initial: size.div_ceil(PAGE_BYTES) as u64, ..self.memory };
+                    module.section(MemorySection::new().memory(memory.into()))
+                }
+                Payload::DataCountSection { .. } => module.section(&DataCountSection { count: data.len() }),
+                Payload::DataSection(_) => continue,
+                _ => module.section(&RawSection { id, data: &self.module[range] }),
+            };
+        }
+        module.section(&data);
+        let (before, after) = (&self.component[..self.section.start], &self.component[self.section.end..]);
+        let mut component = before.to_vec();
+        RawSection { id: ComponentSectionId::CoreModule.into(), data: module.as_slice() }
+            .append_to(&mut component);
+        let mark = mark();
+        component.extend_from_slice(after.strip_suffix(&*mark).unwrap_or(after));
+        component.extend_from_slice(&mark);
+        Ok(component)
+    }
+}
+
+fn mark() -> Vec<u8> {
+    let mut bytes = Vec::new();
+    MARK.append_to(&mut bytes);
+    bytes
+}
+
+/// The memory that a module defines, if any.
+fn memory_of(module: &[u8]) -> Result<Option<MemoryType>> {
+    for payload in Parser::new(0).parse_all(module) {
+        match payload? {
+            Payload::MemorySection(memories) => {
+                let mut memories = memories.into_iter();
+                let (Some(memory), None) = (memories.next().transpose()?, memories.next()) else {
+                    bail!("a module does not have exactly one memory");
+                };
+                let is_plain =
+                    !memory.memory64 && memory.page_size_log2.is_none() && memory.initial < 1 << 16;
+                ensure!(is_plain, "the memory is not an ordinary 32-bit memory");
+                return Ok(Some(memory));
+            }
+            Payload::CodeSectionStart { .. } => break,
+            _ => {}
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,183 @@
+//! Loads a plugin's source into a prebuilt interpreter, and saves the result as a new component.
+//!
+//! The interpreter exports `load-plugin`, which reads source files through the `read` function of the plugin interface's disk. The
+//! snapshot is the interpreter with the memory that this call leaves. Globals and tables are not saved, so the call must not change
+//! them, and it gets no WASI resources, whose handles would be invalid in the next instance.
+
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context, Result, anyhow, ensure};
+use wasmtime::component::{Component, ComponentType, Instance, Lift, Linker, Lower, Resource};
+use wasmtime::{Store, StoreContextMut, Trap, WasmCoreDump};
+
+use super::engine::TICK;
+use super::memory_image::MemoryImage;
+use super::{Cache, Sandbox};
+
+/// The exports that a world needs for [`load`]. If `load-plugin` fails, it returns whether the cause is a syntax error, and
+/// `load-error` then returns the message.
+pub const EXPORTS: &str = "export load-plugin: func() -> option<bool>; export load-error: func() -> string;";
+
+/// The memory of a snapshot is a multiple of this, so that most edits leave its size the same and the cache can reuse its code.
+const SIZE_STEP: usize = 4 << 20;
+
+/// Data segments leave out aligned runs of this many zeros.
+const BLOCK: usize = 512;
+
+/// wasmtime accepts 100,000 data segments. Larger memories get larger blocks.
+const MAX_BLOCKS: usize = 100_000;
+
+/// Returns the contents of a path.
+pub type ReadFile = Box<dyn FnMut(&str) -> Option<Vec<u8>>>;
+
+/// The result of loading a plugin.
+pub enum Outcome {
+    /// The component.
+    Snapshot(Vec<u8>),
+    /// A module does not parse, with this message.
+    SyntaxError(String),
+    /// The plugin's top-level code failed, with this message.
+    Error(String),
+    /// The plugin's top-level code did not end in time.
+    Timeout,
+    /// The plugin's top-level code needs something that is not available here, for this reason. It may still be correct.
+    Unsupported(String),
+}
+
+struct Loading {
+    read: ReadFile,
+    has_used_files: bool,
+}
+
+/// `glomers:node/disk.error`.
+#[derive(Clone, Copy, ComponentType, Lower)]
+#[component(enum)]
+#[repr(u8)]
+#[expect(dead_code, reason = "reading a source file never fails")]
+enum DiskError {
+    #[component(name = "full")]
+    Full,
+    #[component(name = "too-large")]
+    TooLarge,
+    #[component(name = "unreadable")]
+    Unreadable,
+}
+
+/// `wasi:clocks/wall-clock.datetime`.
+#[derive(Clone, Copy, ComponentType, Lower)]
+#[component(record)]
+struct DateTime {
+    seconds: u64,
+    nanoseconds: u32,
+}
+
+/// Runs the interpreter's `load-plugin` for at most `limit`, with the machine's clock and entropy.
+pub fn load(cache: &Cache, interpreter: &[u8], read: ReadFile, limit: Duration) -> Result<Outcome> {
+    let sandbox = Sandbox::new()?;
+    let component = cache.component(sandbox.engine(), interpreter)?;
+    let mut store = Store::new(sandbox.engine(), Loading { read, has_used_files: false });
+    store.set_epoch_deadline(limit.div_duration_f64(TICK) as u64);
+    let instance = linker(&component)?.instantiate(&mut store, &component)?;
+    let result = call::<Option<bool>>(&instance, &mut store, "load-plugin");
+    let trapped = |error: wasmtime::Error| {
+        Outcome::Unsupported(format!("its top-level code trapped ({})", error.root_cause()))
+    };
+    Ok(match result {
+        // CPython opens a file to quote the line of a syntax error.
+        Ok(Some(true)) => {
+            call(&instance, &mut store, "load-error").map_or_else(trapped, Outcome::SyntaxError)
+        }
+        Err(error) if error.downcast_ref() == Some(&Trap::Interrupt) => Outcome::Timeout,
+        _ if store.data().has_used_files => {
+            Outcome::Unsupported("its top-level code uses the file system".to_owned())
+        }
+        Ok(Some(false)) => call(&instance, &mut store, "load-error").map_or_else(trapped, Outcome::Error),
+        Err(error) => trapped(error),
+        Ok(None) => Outcome::Snapshot(save(interpreter, &instance, &mut store)?),
+    })
+}
+
+fn call<T: Lift + 'static>(
+    instance: &Instance,
+    store: &mut Store<Loading>,
+    export: &str,
+) -> wasmtime::Result<T> {
+    let (result,) = instance.get_typed_func::<(), (T,)>(&mut *store, export)?.call(store, ())?;
+    Ok(result)
+}
+
+/// The interpreter with the instance's current memory.
+fn save(interpreter: &[u8], instance: &Instance, store: &mut Store<Loading>) -> Result<Vec<u8>> {
+    // A component does not export its memory, but a core dump lists it. This call traps before its first instruction.
+    store.set_epoch_deadline(0);
+    let trap =
+        call::<String>(instance, store, "load-error").err().context("the interpreter was not interrupted")?;
+    let dump = trap.downcast_ref::<WasmCoreDump>().ok_or_else(|| anyhow!("no core dump: {trap}"))?;
+    ensure!(dump.memories().len() == 1, "the interpreter does not have exactly one memory");
+    let memory = dump.memories()[0].data(&*store);
+    MemoryImage::of(interpreter)?.replace(memory.len().next_multiple_of(SIZE_STEP), &segments(memory))
+}
+
+/// The parts of a memory that are not zero, with their offsets.
+fn segments(memory: &[u8]) -> Vec<(usize, &[u8])> {
+    let zeros = vec![0; BLOCK.max(memory.len().div_ceil(MAX_BLOCKS))];
+    let mut segments: Vec<(usize, &[u8])> = Vec::new();
+    for (index, block) in memory.chunks(zeros.len()).enumerate() {
+        let offset = index * zeros.len();
+        match segments.last_mut() {
+            _ if zeros.starts_with(block) => {}
+            Some((start, bytes)) if *start + bytes.len() == offset => {
+                *bytes = &memory[*start..offset + block.len()]
+            }
+            _ => segments.push((offset, block)),
+        }
+    }
+    segments
+}
+
+/// Defines source files, clocks, entropy and an empty environment. Every other import traps.
+fn linker(component: &Component) -> wasmtime::Result<Linker<Loading>> {
+    type Cx<'a> = StoreContextMut<'a, Loading>;
+    let now = || SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
+    let mut linker = Linker::new(component.engine());
+    for (name, _) in component.component_type().imports(component.engine()) {
+        match name.split('@').next().unwrap_or_default() {
+            "glomers:node/disk" => {
+                linker.instance(name)?.func_wrap("read", |mut cx: Cx<'_>, (path,): (Vec<u8>,)| {
+                    Ok((Ok::<_, DiskError>((cx.data_mut().read)(&String::from_utf8_lossy(&path))),))
+                })?
+            }
+            "wasi:filesystem/preopens" => {
+                linker.instance(name)?.func_wrap("get-directories", |mut cx: Cx<'_>, ()| {
+                    cx.data_mut().has_used_files = true;
+                    Ok((Vec::<(Resource<()>, String)>::new(),))
+                })?
+            }
+            "wasi:clocks/wall-clock" => linker.instance(name)?.func_wrap("now", move |_: Cx<'_>, ()| {
+                let now = now();
+                Ok((DateTime { seconds: now.as_secs(), nanoseconds: now.subsec_nanos() },))
+            })?,
+            "wasi:clocks/monotonic-clock" => {
+                let (start, mut clock) = (std::time::Instant::now(), linker.instance(name)?);
+                clock.func_wrap("now", move |_: Cx<'_>, ()| Ok((start.elapsed().as_nanos() as u64,)))?;
+                clock.func_wrap("resolution", |_: Cx<'_>, ()| Ok((1u64,)))?;
+            }
+            "wasi:random/random" => {
+                linker.instance(name)?.func_wrap("get-random-bytes", |_: Cx<'_>, (count,): (u64,)| {
+                    let mut bytes = vec![0u8; u32::try_from(count)? as usize];
+                    rand::fill(&mut bytes[..]);
+                    Ok((bytes,))
+                })?
+            }
+            "wasi:cli/environment" => {
+                let mut environment = linker.instance(name)?;
+                environment
+                    .func_wrap("get-environment", |_: Cx<'_>, ()| Ok((Vec::<(String, String)>::new(),)))?;
+                environment.func_wrap("get-arguments", |_: Cx<'_>, ()| Ok((Vec::<String>::new(),)))?;
+            }
+            _ => {}
+        }
+    }
+    linker.define_unknown_imports_as_traps(component)?;
+    Ok(linker)
+}
