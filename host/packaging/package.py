@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
-"""Makes a Python wheel and an npm package of the host, for the platform that this runs on.
+"""Builds Python wheels and npm packages of the host for this platform.
 
-    host/packaging/package.py                    builds the host for release; the packages go to target/packages
-    host/packaging/package.py --binary FILE      packs a host that is there
+    host/packaging/package.py                    builds the host for release, and writes the packages to target/packages
+    host/packaging/package.py --binary FILE      packages an existing executable
 
-Each package is the program and nothing else. `pip install FILE` and `npm install FILE` put `host` where programs of theirs are.
-Whoever publishes them runs this on each platform; npm wants a name for each, as esbuild has it.
+Each package holds one executable. The package `glomers-host` installs it as `host`, and the package `glomers` as `glomers`; they
+can be installed side by side. To publish them, run this on each platform. The npm packages have the platform in their names.
 """
 
 import argparse
@@ -22,7 +22,8 @@ import zipfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-NAME = "glomers-host"
+PACKAGES = {"host": "glomers-host", "glomers": "glomers"}
+"""The name of the package that installs each command."""
 SUMMARY = "Runs, tests and debugs distributed-systems nodes as sandboxed WebAssembly plugins"
 LICENSE = "Apache-2.0 OR MIT"
 LICENSES = ["LICENSE-APACHE", "LICENSE-MIT"]
@@ -31,14 +32,16 @@ PROGRAM = 0o755
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binary", type=Path, help="a host that is there already")
-    parser.add_argument("--out", type=Path, default=ROOT / "target/packages", help="where the packages go")
+    parser.add_argument("--binary", type=Path, help="an existing executable to package")
+    parser.add_argument("--command", choices=PACKAGES, help="build only the packages that install this command")
+    parser.add_argument("--out", type=Path, default=ROOT / "target/packages", help="the output directory")
     arguments = parser.parse_args()
     binary = arguments.binary or build()
     version = subprocess.check_output([binary, "--version"], text=True).split()[1]
     arguments.out.mkdir(parents=True, exist_ok=True)
-    for pack in [wheel, npm]:
-        print(pack(arguments.out, version, binary.read_bytes()))
+    for command in [arguments.command] if arguments.command else PACKAGES:
+        for pack in [wheel, npm]:
+            print(pack(arguments.out, command, version, binary.read_bytes()))
 
 
 def build():
@@ -48,17 +51,18 @@ def build():
     return Path([path for path in executables if path][-1])
 
 
-def wheel(out, version, binary):
+def wheel(out, command, version, binary):
     """https://packaging.python.org/en/latest/specifications/binary-distribution-format/"""
-    stem = f"{NAME.replace('-', '_')}-{version}"
+    package = PACKAGES[command]
+    stem = f"{package.replace('-', '_')}-{version}"
     tag = f"py3-none-{wheel_platform(binary)}"
-    metadata = f"Metadata-Version: 2.4\nName: {NAME}\nVersion: {version}\nSummary: {SUMMARY}\nLicense-Expression: {LICENSE}\n"
-    files = {f"{stem}.data/scripts/host": binary}
+    metadata = f"Metadata-Version: 2.4\nName: {package}\nVersion: {version}\nSummary: {SUMMARY}\nLicense-Expression: {LICENSE}\n"
+    files = {f"{stem}.data/scripts/{command}": binary}
     for name in LICENSES:
         files[f"{stem}.dist-info/licenses/{name}"] = (ROOT / name).read_bytes()
         metadata += f"License-File: {name}\n"
     files[f"{stem}.dist-info/METADATA"] = metadata.encode()
-    files[f"{stem}.dist-info/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: {NAME}\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
+    files[f"{stem}.dist-info/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: {package}\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
     record = f"{stem}.dist-info/RECORD"
     files[record] = "".join(f"{name},{digest(text)},{len(text)}\n" for name, text in files.items()).encode()
     files[record] += f"{record},,\n".encode()
@@ -67,7 +71,7 @@ def wheel(out, version, binary):
         for name, text in files.items():
             # Without a time of its own the same host gives the same package.
             entry = zipfile.ZipInfo(name)
-            entry.external_attr = (0o100000 | (PROGRAM if name.endswith("/host") else 0o644)) << 16
+            entry.external_attr = (0o100000 | (PROGRAM if name.endswith(f"/scripts/{command}") else 0o644)) << 16
             archive.writestr(entry, text, zipfile.ZIP_DEFLATED)
     return path
 
@@ -83,27 +87,27 @@ def wheel_platform(binary):
     return here.replace("linux", f"manylinux_2_{max(versions)}") if versions and here.startswith("linux") else here
 
 
-def npm(out, version, binary):
+def npm(out, command, version, binary):
     """https://docs.npmjs.com/cli/configuring-npm/package-json"""
     system = platform.system().lower()
     processor = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
-    name = f"{NAME}-{system}-{processor}"
+    name = f"{PACKAGES[command]}-{system}-{processor}"
     manifest = {
         "name": name,
         "version": version,
         "description": SUMMARY,
         "license": f"({LICENSE})",
-        "bin": {"host": "bin/host"},
+        "bin": {command: f"bin/{command}"},
         "os": [system],
         "cpu": [processor],
     }
-    files = {"package.json": json.dumps(manifest, indent=2).encode(), "bin/host": binary}
+    files = {"package.json": json.dumps(manifest, indent=2).encode(), f"bin/{command}": binary}
     files |= {name: (ROOT / name).read_bytes() for name in LICENSES}
     path = out / f"{name}-{version}.tgz"
     with tarfile.open(path, "w:gz", compresslevel=6) as archive:
         for name, text in files.items():
             entry = tarfile.TarInfo(f"package/{name}")
-            entry.size, entry.mode = len(text), PROGRAM if name == "bin/host" else 0o644
+            entry.size, entry.mode = len(text), PROGRAM if name == f"bin/{command}" else 0o644
             archive.addfile(entry, io.BytesIO(text))
     return path
 

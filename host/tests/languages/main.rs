@@ -15,6 +15,7 @@ mod handover;
 mod http;
 mod inspect;
 mod javascript;
+mod name;
 mod numbers;
 mod packages;
 mod patient;

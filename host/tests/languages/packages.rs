@@ -1,7 +1,8 @@
 //! The Python wheel and the npm package: built by their command, and installed where nothing else is.
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::PermissionsExt;
+use std::path::Path;
 use std::process::Command;
 
 use super::process::output_within;
@@ -40,28 +41,39 @@ fn the_wheel_and_the_npm_package_bring_a_host_that_works_in_an_empty_directory()
     let place = tempfile::tempdir().unwrap();
     let (out, empty) = (place.path().join("packages"), place.path().join("empty"));
     std::fs::create_dir(&empty).unwrap();
-    let command = root().join("host/packaging/package.py");
-    let host = env!("CARGO_BIN_EXE_host");
-    let made = run(command, &["--binary", host, "--out", out.to_str().unwrap()], &empty);
-    let packages: Vec<&str> = made.lines().collect();
+    let script = root().join("host/packaging/package.py");
+    let package = |command: &str, binary: &Path| {
+        let (binary, out) = (binary.to_str().unwrap(), out.to_str().unwrap());
+        run(&script, &["--command", command, "--binary", binary, "--out", out], &empty)
+    };
+    // Compressing the real executable takes seconds, so the packages of `host` get a stand-in.
+    let stand_in = place.path().join("stand-in");
+    std::fs::write(&stand_in, "#!/bin/sh\necho host 0.0.1\n").unwrap();
+    std::fs::set_permissions(&stand_in, PermissionsExt::from_mode(0o755)).unwrap();
+    let (glomers, host) =
+        (package("glomers", env!("CARGO_BIN_EXE_host").as_ref()), package("host", &stand_in));
 
     run("python3", &["-m", "venv", "python"], place.path());
     let python = place.path().join("python/bin");
-    run(python.join("pip"), &["install", "--quiet", "--no-index", packages[0]], &empty);
-    let mut installed: Vec<PathBuf> = vec![python.join("host")];
+    let mut installers = vec![(python.join("pip"), "install --quiet --no-index", python)];
     if has("npm", &["--version"], "install Node.js with npm") {
-        run(
-            "npm",
-            &["install", "--offline", "--no-audit", "--no-fund", "--prefix", "node", packages[1]],
-            place.path(),
-        );
-        installed.push(place.path().join("node/node_modules/.bin/host"));
+        let flags = "install --offline --no-audit --no-fund --prefix node";
+        installers.push(("npm".into(), flags, place.path().join("node/node_modules/.bin")));
     }
 
     let echo = host::toolchains::one(&root().join("plugins/echo"), None).expect("echo compiles").wasm;
-    for host in installed {
+    for (index, (installer, flags, bin)) in installers.into_iter().enumerate() {
+        let install = |packages: &str| {
+            let words: Vec<_> = flags.split(' ').chain(packages.lines().nth(index)).collect();
+            run(&installer, &words, place.path());
+        };
+        install(&glomers);
+        assert!(!bin.join("host").exists());
         let words = ["test", "-w", "echo", "--time-limit", "1", "--plugin", echo.to_str().unwrap()];
-        let verdict = run(&host, &words, &empty);
-        assert!(verdict.contains("Everything looks good"), "{}: {verdict}", host.display());
+        let verdict = run(bin.join("glomers"), &words, &empty);
+        assert!(verdict.contains("Everything looks good"), "{}: {verdict}", bin.display());
+        install(&host);
+        assert_eq!(run(bin.join("host"), &["--version"], &empty), "host 0.0.1\n");
+        assert!(run(bin.join("glomers"), &["--version"], &empty).starts_with("glomers "));
     }
 }

@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 const DEFAULT: &str = "host";
 
 /// What precedes a command inside a line of static text.
-const COMMAND_STARTS: [&str; 7] = ["`", ": ", "; ", "| ", "&& ", "$ ", "$("];
+const COMMAND_STARTS: [&str; 8] = ["`", ": ", ": \"", "; ", "| ", "&& ", "$ ", "$("];
 
 static NAME: OnceLock<String> = OnceLock::new();
 
