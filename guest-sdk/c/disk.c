@@ -15,7 +15,7 @@ static glomers_disk_result result_of(uint8_t is_error, uint8_t error) {
 
 const char *glomers_disk_text(glomers_disk_result result) {
     switch (result) {
-    case GLOMERS_DISK_OK: return "the disk has done it";
+    case GLOMERS_DISK_OK: return "success";
     case GLOMERS_DISK_FULL: return "the disk is full";
     case GLOMERS_DISK_TOO_LARGE: return "the value is too large for the disk";
     case GLOMERS_DISK_UNREADABLE: return "the disk cannot read what was written there";

@@ -153,7 +153,7 @@ void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintp
     char *text = (char *)first;
     cJSON *value = cJSON_ParseWithLength(text, second);
     if (value == NULL) {
-        settle(call, &(glomers_outcome){.ok = false, .code = GLOMERS_CRASH, .text = "the answer is nested too deeply"});
+        settle(call, &(glomers_outcome){.ok = false, .code = GLOMERS_CRASH, .text = "the reply is nested too deeply"});
     } else {
         settle(call, &(glomers_outcome){.ok = true, .value = value, .text = text});
     }

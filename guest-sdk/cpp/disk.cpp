@@ -30,7 +30,7 @@ std::optional<std::string> end_of(std::string prefix) {
 
 const char *text(Error error) {
     switch (error) {
-    case Error::none: return "the disk has done it";
+    case Error::none: return "success";
     case Error::full: return "the disk is full";
     case Error::too_large: return "the value is too large for the disk";
     case Error::unreadable: return "the disk cannot read what was written there";

@@ -191,7 +191,7 @@ void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintp
     }
     json value = parse(take(reinterpret_cast<char *>(first), second));
     if (value.is_discarded()) {
-        settle(call, {false, nullptr, crash, std::string("the answer ") + unrepresentable});
+        settle(call, {false, nullptr, crash, std::string("the reply ") + unrepresentable});
     } else {
         settle(call, {true, std::move(value), 0, ""});
     }

@@ -31,7 +31,7 @@ func (n *Node) shown() string {
 		return json.Marshal(n.inspect())
 	})
 	if err != nil {
-		slog.Error("the state cannot be shown", "error", err)
+		slog.Error("the state cannot be inspected", "error", err)
 		return "null"
 	}
 	return valid(asString(text))

@@ -26,7 +26,7 @@ type KV struct {
 func NewKV(typ string, node *Node) *KV {
 	store, ok := stores[typ]
 	if !ok {
-		panic(fmt.Sprintf("no key-value service is called %q", typ))
+		panic(fmt.Sprintf("unknown key-value service %q", typ))
 	}
 	return &KV{store: store}
 }

@@ -37,7 +37,7 @@ import (
 // No other goroutine runs while the state is saved, so it needs no lock.
 func (n *Node) Migrate(version int, state any) {
 	if version != int(uint32(version)) {
-		panic(fmt.Sprintf("glomers: %d cannot be the version of a state: it is from 0 to %d", version, uint32(math.MaxUint32)))
+		panic(fmt.Sprintf("glomers: invalid state version %d: it must be from 0 to %d", version, uint32(math.MaxUint32)))
 	}
 	n.version, n.state = version, state
 }

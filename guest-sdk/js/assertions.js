@@ -32,7 +32,7 @@ class Expectation {
   #isMet = false;
 
   constructor(kind, name) {
-    if (isConnected) throw new Error(`\`const … = ${kind}(name)\` belongs at the top level of a module, to be called here`);
+    if (isConnected) throw new Error(`\`const … = ${kind}(name)\` must be declared at the top level of a module; call the function that it returns here`);
     this.kind = kind;
     this.name = string(name, 'the name of an assertion');
     expected.push(this);

@@ -44,7 +44,7 @@ export function settle(call, outcome) {
   try {
     value = parse(outcome.val);
   } catch (error) {
-    return reject(new RpcError(ErrorCode.CRASH, `the answer cannot be read: ${error.message}`));
+    return reject(new RpcError(ErrorCode.CRASH, `the reply cannot be read: ${error.message}`));
   }
   resolve(value);
 }

@@ -11,7 +11,7 @@ import nodeOracle from 'glomers:node/oracle@0.1.1';
 const building = new Proxy({}, {
   get(_, name) {
     throw new Error(
-      `the top level of a plugin runs when it is built, where there is no host (${name}): use node.on('init', ...)`,
+      `top-level code runs during the build and cannot call the host (${name}); move the call into node.on('init', ...)`,
     );
   },
 });

@@ -49,7 +49,7 @@ function understood(read) {
 const valueOf = (bytes) => understood(() => parse(decode(bytes)));
 
 /** A number is a key as it is one of an object. */
-const keyOf = (key) => encode(['number', 'bigint'].includes(typeof key) ? String(key) : string(key, 'a key of the disk'));
+const keyOf = (key) => encode(['number', 'bigint'].includes(typeof key) ? String(key) : string(key, 'a disk key'));
 
 function scan(start, end, limit) {
   const entries = ask(() => host.scan(start, end, limit));

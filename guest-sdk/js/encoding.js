@@ -23,13 +23,13 @@ export class TextDecoder {
   encoding = 'utf-8';
 
   constructor(label = 'utf-8', { fatal = false, ignoreBOM = false } = {}) {
-    if (!/^\s*utf-?8\s*$/i.test(label)) throw new RangeError(`TextDecoder knows utf-8 only, not ${label}`);
+    if (!/^\s*utf-?8\s*$/i.test(label)) throw new RangeError(`TextDecoder supports only utf-8, not ${label}`);
     this.fatal = fatal;
     this.ignoreBOM = ignoreBOM;
   }
 
   decode(data = new Uint8Array(), { stream = false } = {}) {
-    if (stream) throw new TypeError('TextDecoder decodes whole texts only');
+    if (stream) throw new TypeError('TextDecoder does not support streaming');
     const bytes = ArrayBuffer.isView(data)
       ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
       : new Uint8Array(data);
@@ -41,7 +41,7 @@ export class TextDecoder {
     try {
       return decode(bytes);
     } catch {
-      if (this.fatal) throw new TypeError('the data is no UTF-8');
+      if (this.fatal) throw new TypeError('the data is not valid UTF-8');
       return mended(bytes);
     }
   }

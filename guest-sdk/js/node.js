@@ -111,7 +111,7 @@ export const node = {
    * @param {(message: Message) => object | void | Promise<object | void>} handler
    */
   on(type, handler) {
-    string(type, 'a type of message');
+    string(type, 'a message type');
     callable(handler, `the handler of ${type}`);
     handlers.set(type, { type, handle: handler, stack: new Error().stack });
   },
@@ -234,7 +234,7 @@ function reply(message, body, { type, stack }) {
   try {
     message.reply(body);
   } catch (error) {
-    const named = new TypeError(`the handler of ${type} returned what cannot be sent: ${error?.message ?? error}`);
+    const named = new TypeError(`the handler of ${type} returned a value that cannot be sent: ${error?.message ?? error}`);
     named.stack = `${error?.stack ?? ''}${stack}`;
     throw named;
   }

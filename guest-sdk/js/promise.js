@@ -102,7 +102,7 @@ function react(promise, { derived, onFulfilled, onRejected }) {
 
 class Promise {
   constructor(executor) {
-    if (typeof executor !== 'function') throw new TypeError('a promise needs a function');
+    if (typeof executor !== 'function') throw new TypeError('the argument of new Promise must be a function');
     this._state = PENDING;
     this._value = undefined;
     this._reactions = [];

@@ -54,7 +54,7 @@ export function sleep(timeMs) {
 
 /** As everywhere in JavaScript, a time that is not a number counts as 0. */
 function start(callback, time, args, isRepeated) {
-  callable(callback, 'what a timer calls');
+  callable(callback, 'the callback of a timer');
   return new Timer(milliseconds(Number(time) || 0), () => callback(...args), isRepeated);
 }
 

@@ -22,7 +22,7 @@ def _only_workload() -> type[Workload]:
         if isinstance(thing, type) and issubclass(thing, Workload) and thing is not Workload
     ]
     if len(own) != 1:
-        raise TypeError(f"workload.py must have one subclass of Workload, and has {len(own)}")
+        raise TypeError(f"workload.py must have exactly one subclass of Workload, but has {len(own)}")
     return own[0]
 
 
@@ -68,7 +68,7 @@ def _operation(operation: tuple[str, Any]) -> types.Operation:
     match operation:
         case (str(f), value):
             return types.Operation(f, _text(value))
-    raise TypeError('an operation is a name and a value, as in `"read", None`')
+    raise TypeError('an operation must be a name and a value, as in `"read", None`')
 
 
 def _entry(entry: types.Entry) -> Entry:
@@ -79,7 +79,7 @@ def _entry(entry: types.Entry) -> Entry:
 
 def _step(step: Step) -> client.Step:
     if not isinstance(step, Step):
-        raise TypeError("a step is what `request`, `ok`, `fail`, `info` or `crash` returns")
+        raise TypeError("a step must be the result of `request`, `ok`, `fail`, `info` or `crash`")
     match step.kind:
         case "request":
             return client.Step_Request(_text(step.value))
@@ -150,13 +150,13 @@ class Definition(exports.Definition):
         kinds = []
         for name, kind in _KIND.operations.items():
             if kind not in ("read", "write", "attempt"):
-                raise ValueError(f"the operation {name!r} is a `read`, a `write` or an `attempt`, not {kind!r}")
+                raise ValueError(f"the operation {name!r} must be a `read`, a `write` or an `attempt`, not {kind!r}")
             kinds.append(definition.OperationKind(name, kind == "read", kind == "attempt"))
         options = [definition.OptionKind(name, *rest) for name, rest in _KIND.options.items()]
         checks = []
         for name, check in _KIND.checks.items():
             if not isinstance(check, tuple):
-                raise TypeError(f"the check {name!r} is one of the SDK's, such as `LINEARIZABLE`, not {check!r}")
+                raise TypeError(f"the check {name!r} must be one of the SDK's, such as `LINEARIZABLE`, not {check!r}")
             kind, argument = check
             is_projected = kind == "projected"
             judge = _judge(*argument) if is_projected else _judge(kind, argument)

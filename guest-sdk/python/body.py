@@ -31,7 +31,7 @@ encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 def encode_body(body: dict[str, Any]) -> str:
     """The text of a message's body."""
     if not isinstance(body, dict):
-        raise TypeError(f"a message's body is a dict, not {body!r}")
+        raise TypeError(f"a message body must be a dict, not {body!r}")
     return encode(body)
 
 

@@ -71,7 +71,7 @@ class Inspect(exports.Inspect):
         try:
             return node.state()
         except Exception:
-            logger.exception("the state cannot be shown")
+            logger.exception("the state cannot be inspected")
             return "null"
 
 
@@ -84,7 +84,7 @@ class Migrate(exports.Migrate):
         return None if saved is None else migrate.Saved(*saved)
 
     def load(self, context: types.Context, saved: migrate.Saved) -> None:
-        with may_refuse("the state cannot be taken over"):
+        with may_refuse("the saved state cannot be loaded"):
             node.resume(context, saved.bytes, saved.version)
         loop.turn()
 

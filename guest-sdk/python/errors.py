@@ -26,7 +26,7 @@ class RpcError(Exception):
 
     def __init__(self, code: int, text: str = "") -> None:
         if not 0 <= code < 2**32:
-            raise ValueError(f"an error's code has 32 bits, {code} has not")
+            raise ValueError(f"an error code must fit in 32 bits, but {code} does not")
         super().__init__(code, text)
         self.code = code
         self.text = str(text)

@@ -37,7 +37,7 @@ class Migration:
         try:
             return _encode(state).encode()
         except Exception as error:
-            error.add_note(f"in what {self.save.__name__} returned")
+            error.add_note(f"in the value that {self.save.__name__} returned")
             raise
 
     def take_over(self, saved: bytes, version: int) -> None:

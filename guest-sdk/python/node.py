@@ -66,7 +66,7 @@ class Node:
     def handler(self, type: str) -> Callable[[Handler], Handler]:
         """Makes a coroutine the handler of messages of a type. It returns the body of the answer."""
         if not isinstance(type, str):
-            raise TypeError(f'a handler is for a type of messages, as in `@node.handler("echo")`, not for {type!r}')
+            raise TypeError(f'node.handler takes a message type, as in `@node.handler("echo")`, not {type!r}')
 
         def register(handler: Handler) -> Handler:
             if not inspect.iscoroutinefunction(handler):
@@ -203,7 +203,7 @@ class Node:
             return encode_body(answer)
         except Exception as error:
             # No line of the plugin is at work any more.
-            error.add_note(f"in the answer to {body['type']!r}")
+            error.add_note(f"in the reply to {body['type']!r}")
             raise
 
     def _refuse(self, message: types.Message, error: RpcError) -> None:
@@ -223,7 +223,7 @@ def at_once[F: Callable[..., Any]](place: str, function: F, instead: str = "") -
 def checked(name: str) -> str:
     """A name that is Unicode. Anything else would end the node on the way to the host, without a traceback."""
     if not isinstance(name, str):
-        raise TypeError(f"a node's name is a str, not {name!r}")
+        raise TypeError(f"a node name must be a str, not {name!r}")
     name.encode()
     return name
 

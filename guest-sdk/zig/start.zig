@@ -153,7 +153,7 @@ fn misfit(comptime Body: type, body: glomers.Json, err: anyerror) []const u8 {
 }
 
 fn unfit(err: anyerror) []const u8 {
-    const line = std.fmt.allocPrint(glomers.arena, "the body does not fit: {s}", .{@errorName(err)});
+    const line = std.fmt.allocPrint(glomers.arena, "the body does not match the handler's type: {s}", .{@errorName(err)});
     return line catch frame.exhausted();
 }
 

@@ -1,12 +1,12 @@
 /*
- * {{name}}: what it promises, how, and what it costs.
+ * {{name}}: an echo node. Describe your algorithm and its guarantees here.
  */
 #include "glomers.h"
 
-/* What a node remembers. */
+/* The node's state. */
 static unsigned long heard;
 
-/* What it shows of that to people and tests. */
+/* The state that reports, invariants and tests see. */
 static cJSON *state(void) {
     cJSON *shown = cJSON_CreateObject();
     cJSON_AddNumberToObject(shown, "heard", (double)heard);
@@ -15,7 +15,7 @@ static cJSON *state(void) {
 
 GLOMERS_INSPECT(state)
 
-/* Fill in: one function for each type of message. Calls, timers and the key-value services take callbacks. */
+/* Add one function for each message type. Calls, timers and the key-value services take callbacks. */
 static void on_echo(const glomers_message *message) {
     const cJSON *value = cJSON_GetObjectItemCaseSensitive(message->body, "echo");
     if (value == NULL) {
@@ -24,9 +24,9 @@ static void on_echo(const glomers_message *message) {
     }
     heard++;
     glomers_sometimes(heard > 1, "a node hears more than one echo");
-    cJSON *answer = glomers_body("echo_ok");
-    cJSON_AddItemToObject(answer, "echo", cJSON_Duplicate(value, true));
-    glomers_reply(message->request, answer);
+    cJSON *reply = glomers_body("echo_ok");
+    cJSON_AddItemToObject(reply, "echo", cJSON_Duplicate(value, true));
+    glomers_reply(message->request, reply);
 }
 
 const glomers_handler glomers_handlers[] = {{"echo", on_echo}, {0}};

@@ -1,14 +1,14 @@
 /*
- * {{name}}: what it promises, how, and what it costs.
+ * {{name}}: an echo node. Describe your algorithm and its guarantees here.
  */
 #include "glomers.hpp"
 
 using namespace glomers;
 
-/* What a node remembers. */
+/* The node's state. */
 static std::uint64_t heard = 0;
 
-/* What it shows of that to people and tests. */
+/* The state that reports, invariants and tests see. */
 static json state() { return {{"heard", heard}}; }
 
 GLOMERS_INSPECT(state)
@@ -19,7 +19,7 @@ Plugin glomers::plugin() {
         log(Level::info, context.node_id + " is one of " + std::to_string(context.node_ids.size()) + " nodes");
         return std::string();
     };
-    /* Fill in: one handler for each type of message. Calls, timers and the key-value services take lambdas. */
+    /* Add one handler for each message type. Calls, timers and the key-value services take lambdas. */
     plugin.on["echo"] = [](const Message &message) {
         if (!message.body.contains("echo")) return message.request.fail(malformed_request, "missing field `echo`");
         heard++;

@@ -1,4 +1,4 @@
-// {{name}}: what it promises, how, and what it costs.
+// {{name}}: an echo node. Describe your algorithm and its guarantees here.
 package main
 
 import (
@@ -9,13 +9,13 @@ import (
 	"glomers"
 )
 
-// What a node remembers: this is shown, and handed over when the plugin is swapped. Handlers run as goroutines, so what they
-// share is atomic, or locked.
+// The node's state. Reports show it, and a hot swap passes it to the new plugin. Handlers run as goroutines, so use atomics or
+// a lock for shared data.
 var state struct {
 	Heard int64 `json:"heard"`
 }
 
-// What has to happen in some test. What must never be otherwise is claimed on the spot, by glomers.Always.
+// A condition that must be true in at least one run. For an invariant, call glomers.Always.
 var heardAgain = glomers.Sometimes("a node hears more than one echo")
 
 func main() {
@@ -27,7 +27,7 @@ func main() {
 		return nil
 	})
 
-	// Fill in: one handler for each type of message. Calls, the key-value services and n.Sleep simply wait.
+	// Add one handler for each message type. Calls, the key-value services and n.Sleep block only their goroutine.
 	n.Handle("echo", func(msg glomers.Message) error {
 		var body struct{ Echo json.RawMessage }
 		if err := msg.Decode(&body); err != nil {

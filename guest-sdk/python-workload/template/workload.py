@@ -1,4 +1,4 @@
-"""{{name}}: what clients ask of nodes, and what must come of it."""
+"""{{name}}: a workload, which generates client operations and checks their results."""
 
 from glomers import JUDGE, Finding, Workload, ok, request
 
@@ -7,7 +7,7 @@ class Echoes(Workload):
     operations = {"echo": "write"}
     checks = {"echoes": JUDGE}
 
-    # Fill in: the next operation for a worker that has nothing to do. What is random comes from `draws`.
+    # Returns the next operation for an idle worker. Take random values from `draws`, so that runs can be replayed.
     def next(self, worker, elapsed_ms, draws):
         return "echo", draws.randrange(128)
 
@@ -20,4 +20,4 @@ class Echoes(Workload):
     def judge(self, history):
         for entry in history:
             if entry.kind == "ok" and entry.value != history[entry.invoked].value:
-                yield Finding("an echo is wrong", f"the answer was {entry.value}", [(entry, "answered")])
+                yield Finding("an echo is wrong", f"the reply was {entry.value}", [(entry, "replied")])

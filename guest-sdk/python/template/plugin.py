@@ -1,11 +1,11 @@
-"""{{name}}: what it promises, how, and what it costs."""
+"""{{name}}: an echo node. Describe your algorithm and its guarantees here."""
 
 import logging
 
 from glomers import Message, node, sometimes
 
 heard = 0
-"""What a node remembers."""
+"""The node's state."""
 
 
 @node.on_start
@@ -13,7 +13,7 @@ def start() -> None:
     logging.info("%s is one of %d nodes", node.id, len(node.ids))
 
 
-# Fill in: one coroutine for each type of message. It can await calls, timers and the key-value services.
+# Add one coroutine for each message type. It can await calls, timers and the key-value services.
 @node.handler("echo")
 async def echo(message: Message) -> dict:
     global heard
@@ -22,7 +22,7 @@ async def echo(message: Message) -> dict:
     return {"type": "echo_ok", "echo": message.body["echo"]}
 
 
-# What `host` shows of a node's state, and what a new version of the plugin takes over while the node runs.
+# The state that reports and invariants see, and the state that a hot swap passes to the new plugin.
 @node.on_inspect
 def state() -> dict:
     return {"heard": heard}

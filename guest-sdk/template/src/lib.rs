@@ -1,22 +1,22 @@
-//! `{{name}}`: what it promises, how, and what it costs.
+//! `{{name}}`: an echo node. Describe your algorithm and its guarantees here.
 
 use guest_sdk::{Context, Handler, Inspect, Json, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// What a node remembers. `host test` shows it as JSON.
+/// The node's state. Reports and invariants see it as JSON.
 #[derive(Default, Serialize)]
 struct State {
     heard: u64,
 }
 
-/// What a node is asked. A variant's name is the `type` of the message, its fields are the other fields of the body.
+/// Incoming messages. A variant's name is the message's `type`, and its fields are the other fields of the body.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Request {
     Echo { echo: Json },
 }
 
-/// What it answers.
+/// Replies, in the same format.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Response {
@@ -33,7 +33,7 @@ impl Handler for State {
 
     async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
         match request {
-            // Fill in: one arm for each message. `node.call`, `node.seq_kv()` and `node.sleep` are futures.
+            // Add one arm for each message type. You can await `node.call`, `node.sleep` and the methods of `node.seq_kv()`.
             Request::Echo { echo } => {
                 node.state().heard += 1;
                 Ok(Response::EchoOk { echo })
@@ -53,9 +53,9 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn what_is_said_comes_back() {
+    fn an_echo_returns_its_payload() {
         let mut cluster = Cluster::<State>::new(3);
-        let answer = cluster.request("n2", json!({"type": "echo", "echo": "hello"}));
-        assert_eq!(answer, Ok(json!({"type": "echo_ok", "echo": "hello"})));
+        let reply = cluster.request("n2", json!({"type": "echo", "echo": "hello"}));
+        assert_eq!(reply, Ok(json!({"type": "echo_ok", "echo": "hello"})));
     }
 }

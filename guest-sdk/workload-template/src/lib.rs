@@ -1,4 +1,4 @@
-//! `{{name}}`: what clients ask of nodes, and what must come of it.
+//! `{{name}}`: a workload, which generates client operations and checks their results.
 
 use std::time::Duration;
 
@@ -6,12 +6,12 @@ use guest_sdk::workload::{Check, Context, Description, Draws, Model, Reply, Step
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// What the workload remembers.
+/// The workload's state.
 struct Echoes {
     last: u64,
 }
 
-/// What clients do. In a history a variant's name is `f`, and what it holds is the value.
+/// Client operations. In the history, a variant's name is `f` and its payload is `value`.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Operation {
@@ -29,7 +29,7 @@ impl Workload for Echoes {
         Ok(Echoes { last: 0 })
     }
 
-    // Fill in: the next operation for a worker that has nothing to do. What is random comes from `draws`.
+    // Returns the next operation for an idle worker. Take random values from `draws`, so that runs can be replayed.
     fn next(&mut self, _worker: usize, _elapsed: Duration, _draws: &mut Draws) -> Option<Operation> {
         self.last += 1;
         Some(Operation::Echo(self.last))
@@ -45,7 +45,7 @@ impl Workload for Echoes {
     }
 }
 
-/// What the system is when only one client uses it at a time. The bench looks for an order of all operations that this allows.
+/// The sequential specification. The linearizability checker searches for an order of the operations that satisfies it.
 impl Model for Echoes {
     type State = ();
 
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_echo_returns_what_was_said() {
+    fn an_echo_returns_its_payload() {
         let returned = Echoes { last: 0 }.step((), &Operation::Echo(7), None);
         assert_eq!(returned, [((), json!(7))]);
     }

@@ -1,10 +1,10 @@
-//! {{name}}: what it promises, how, and what it costs.
+//! {{name}}: an echo node. Describe your algorithm and its guarantees here.
 
 const std = @import("std");
 
 const glomers = @import("glomers");
 
-/// The node is this file; what it remembers are its fields.
+/// This file is the node's struct, and its fields are the node's state.
 const Node = @This();
 
 heard: u64 = 0,
@@ -14,12 +14,12 @@ pub fn init(node: *Node, context: glomers.Context) !void {
     std.log.info("{s} is one of {d} nodes", .{ context.node_id, context.node_ids.len });
 }
 
-/// What it shows of that to people and tests.
+/// The state that reports, invariants and tests see.
 pub fn inspect(node: *const Node) glomers.Json {
     return .of(.{ .heard = node.heard });
 }
 
-/// Fill in: one function for each type of message. Calls, timers and the key-value services take callbacks.
+/// Add one function for each message type. Calls, timers and the key-value services take callbacks.
 pub const on = struct {
     pub fn echo(node: *Node, message: glomers.Message, body: struct { echo: glomers.Json }) !void {
         node.heard += 1;

@@ -21,7 +21,9 @@ pub(super) fn find(name: &str) -> Result<Option<PathBuf>> {
     let cache = Cache::for_user().directory().map(Path::to_owned);
     let unpacked = cache.and_then(|cache| unpack(&cache, name, wasm).ok());
     let unpacked = unpacked.map_or_else(|| unpack(&env::temp_dir(), name, wasm), Ok);
-    unpacked.map(Some).with_context(|| format!("cannot write {name}.wasm, which this host carries, anywhere"))
+    unpacked.map(Some).with_context(|| {
+        format!("cannot unpack the bundled plugin {name}; set GLOMERS_CACHE to a writable directory")
+    })
 }
 
 /// Writes a component below a directory, unless it is there.

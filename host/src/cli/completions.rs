@@ -13,13 +13,13 @@ use crate::bench::nemesis::Fault;
 use crate::checker::cycles::model::Model;
 use crate::protocol::HOST;
 
-/// Print a shell completion script.
+/// Print a shell completion script
 ///
-/// The script completes commands, flags and their values. In Bash, it also completes the names of the plugins
-/// that exist when you generate it.
+/// The script completes commands, flags and their values. The Bash script also completes the names of the plugins that existed when
+/// it was generated.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The shell.
+    /// Shell to generate the script for
     #[arg(value_name = "SHELL")]
     shell: Shell,
 }

@@ -10,15 +10,16 @@ use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use super::terminal::{fitted, say, while_saying};
 use crate::bench::processes;
+use crate::protocol::HOST;
 use crate::sandbox::{Cache, Sandbox};
 use crate::toolchains::{self, LANGUAGES, Language, nats};
 
 /// As many node programs as a test usually has, and some more.
 const MANY_NODES: u64 = 100;
 
-/// Check the installation and suggest fixes.
+/// Check the installation and suggest fixes
 ///
-/// Exit status: 0 if tests can run, whatever else is missing; 1 if they cannot.
+/// Exits with 0 if tests can run, even if optional tools are missing, and with 1 if they cannot.
 #[derive(Args)]
 pub(super) struct Arguments {}
 
@@ -36,7 +37,7 @@ enum State {
 type Finding = (State, &'static str, String);
 
 pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
-    let findings = while_saying("looking around", || {
+    let findings = while_saying("checking the installation", || {
         let mut findings = vec![engine(), store(), cache()];
         findings.extend(languages());
         findings.extend(cfg!(unix).then(servers));
@@ -69,23 +70,23 @@ fn engine() -> Finding {
 fn store() -> Finding {
     let store = Path::new("store");
     match unwritable(store) {
-        None => (State::Works, "results", "are kept in `store` here; `host runs` lists them".to_owned()),
+        None => (State::Works, "results", format!("runs are saved in ./store; `{HOST} runs` lists them")),
         Some(error) => {
-            let next = "go to a directory of your own, or say --store DIR";
-            (State::Broken, "results", format!("cannot be kept in `store` here ({error}): {next}"))
+            let next = "change to a writable directory, or pass --store DIR";
+            (State::Broken, "results", format!("cannot write to ./store ({error}); {next}"))
         }
     }
 }
 
 fn cache() -> Finding {
     let what = "cache";
-    let next = "name another directory in GLOMERS_CACHE, or each start compiles its plugin anew";
+    let next = "set GLOMERS_CACHE to a writable directory, or every command will recompile its plugin";
     match Cache::for_user().directory() {
-        None => (State::Missing, what, format!("there is no home directory: {next}")),
+        None => (State::Missing, what, format!("there is no home directory; {next}")),
         Some(dir) => match unwritable(dir) {
-            None => (State::Works, what, format!("compiled plugins are kept in {}", dir.display())),
+            None => (State::Works, what, format!("compiled plugins are cached in {}", dir.display())),
             Some(error) => {
-                (State::Missing, what, format!("cannot write to {} ({error}): {next}", dir.display()))
+                (State::Missing, what, format!("cannot write to {} ({error}); {next}", dir.display()))
             }
         },
     }
@@ -109,7 +110,11 @@ fn languages() -> Vec<Finding> {
     let mut findings = Vec::new();
     if !here.is_empty() {
         let titles = titled(&|language| here.contains(&language.name));
-        findings.push((State::Works, "languages", format!("{titles}: `host new NAME --lang {}`", here[0])));
+        findings.push((
+            State::Works,
+            "languages",
+            format!("{titles}; start with `{HOST} new NAME --lang {}`", here[0]),
+        ));
     }
     let (missing, others): (Vec<&Language>, Vec<&Language>) = LANGUAGES
         .iter()
@@ -119,7 +124,7 @@ fn languages() -> Vec<Finding> {
     if !missing.is_empty() {
         let names: Vec<_> = missing.iter().map(|language| language.name).collect();
         let titles = titled(&|language| names.contains(&language.name));
-        let text = format!("{titles}: `host toolchains --install {}`", names.join(" "));
+        let text = format!("{titles}; run `{HOST} toolchains --install {}`", names.join(" "));
         findings.push((State::Missing, "languages", text));
     }
     for other in others {
@@ -132,10 +137,12 @@ fn languages() -> Vec<Finding> {
 fn servers() -> Finding {
     let what = "clusters";
     match nats::SERVER.find() {
-        Some(found) => (State::Works, what, format!("nats-server {}: `host test --on nats`", found.version)),
+        Some(found) => {
+            (State::Works, what, format!("nats-server {}, for `{HOST} test --on nats`", found.version))
+        }
         None => {
             let next = nats::SERVER.install_line();
-            (State::Missing, what, format!("no nats-server, which `--on nats` and `host serve` need: {next}"))
+            (State::Missing, what, format!("--on nats and `{HOST} serve --node` need nats-server; {next}"))
         }
     }
 }
@@ -147,10 +154,10 @@ fn browser() -> Finding {
     let launchers = open::commands("report.html");
     let launcher = launchers.iter().find(|command| toolchains::has_program(command.get_program()));
     match launcher.filter(|_| has_screen) {
-        Some(_) => (State::Works, what, "--open shows reports".to_owned()),
+        Some(_) => (State::Works, what, "--open can show reports".to_owned()),
         None => {
-            let next = "report.html is one file that needs nothing: copy it to where there is one";
-            (State::Missing, what, format!("none that --open could use; {next}"))
+            let next = "report.html is self-contained, so you can copy it to a machine that has one";
+            (State::Missing, what, format!("--open cannot find a browser; {next}"))
         }
     }
 }
@@ -158,9 +165,9 @@ fn browser() -> Finding {
 /// Whether many nodes can be processes. None if nothing is in the way, or if there are none here.
 fn open_files() -> Option<Finding> {
     let nodes = processes::most_nodes()?;
-    let enough = format!("enough for {nodes} node programs at once (--bin)");
+    let enough = format!("the limit allows {nodes} node processes (--bin)");
     Some(match nodes {
         MANY_NODES.. => (State::Works, "open files", enough),
-        _ => (State::Missing, "open files", format!("{enough}; for more, first say: ulimit -Hn 4096")),
+        _ => (State::Missing, "open files", format!("{enough}; for more, run: ulimit -Hn 4096")),
     })
 }

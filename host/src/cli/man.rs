@@ -10,17 +10,20 @@ use clap::Args;
 use super::command_name;
 use crate::protocol::HOST;
 
-/// Write a man page for every command.
+/// Write a man page for every command
+///
+/// The pages are named after the executable. Another program's page of the same name, such as the DNS tool's host.1, is never
+/// overwritten.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Where to; made if it is not there. Another program's page of the same name is never overwritten.
+    /// Output directory, which is created if necessary
     #[arg(value_name = "DIR")]
     dir: PathBuf,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let dir = &arguments.dir;
-    install(dir).with_context(|| format!("cannot write the pages into {}", dir.display()))?;
+    install(dir).with_context(|| format!("cannot write man pages to {}", dir.display()))?;
     Ok(ExitCode::SUCCESS)
 }
 
@@ -34,7 +37,7 @@ fn install(dir: &Path) -> Result<()> {
         let is_free = target.symlink_metadata().is_err();
         ensure!(
             is_free || heading(&target) == heading(&page.path()),
-            "{} was not written by `{HOST} man`; move it away or choose another folder",
+            "{} was not written by `{HOST} man`; move it away or choose another directory",
             target.display()
         );
     }

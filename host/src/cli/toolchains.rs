@@ -7,6 +7,7 @@ use clap::Args;
 use clap::builder::PossibleValuesParser;
 use comfy_table::{Table, presets};
 
+use crate::protocol::HOST;
 use crate::toolchains::{Found, LANGUAGES, Language, Tool, nats};
 
 use super::terminal::{fitted, say};
@@ -27,17 +28,19 @@ fn kits() -> Vec<Kit> {
     LANGUAGES.iter().map(of_language).chain([server]).collect()
 }
 
-/// List or install the tools that each language and NATS need.
+/// List or install the tools that each language needs
 ///
-/// Tools are looked up in PATH and in a directory of their own: $GLOMERS_TOOLCHAINS, or glomers/toolchains in the user's
-/// data directory. --install writes only there.
+/// Also lists nats-server, which real clusters need. Tools are looked up in the toolchain directory and then in PATH. That directory
+/// is $GLOMERS_TOOLCHAINS, or glomers/toolchains in your data directory; --install writes nowhere else.
+///
+/// Exits with 1 if a listed tool is missing.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Only for these; without any, for all.
+    /// Languages to list or install; the default is all
     #[arg(value_name = "NAME", value_parser = PossibleValuesParser::new(kits().into_iter().map(|kit| kit.name)))]
     kits: Vec<String>,
 
-    /// Install what is missing, at the versions that are tested.
+    /// Install missing tools, at their tested versions
     #[arg(long)]
     install: bool,
 }
@@ -58,9 +61,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             let here = match found {
                 Some(found) => found.version,
                 None if tool.is_installed_here() => {
-                    format!("missing: host toolchains --install {}", kit.name)
+                    format!("missing; run: {HOST} toolchains --install {}", kit.name)
                 }
-                None => format!("missing: {}", tool.install_line()),
+                None => format!("missing; {}", tool.install_line()),
             };
             table.add_row([kit.title, tool.name, &tested(tool), &here]);
         }

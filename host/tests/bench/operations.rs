@@ -53,9 +53,7 @@ fn a_hunt_uses_declared_actions_and_settings_and_shrinks_them() {
     let folder = tempfile::tempdir().unwrap();
     let hunt = |flags: &str| {
         Command::new(env!("CARGO_BIN_EXE_host"))
-            .args(
-                format!("hunt {OPERATED} --runs 60 --for 1h --no-report {flags}").split_whitespace(),
-            )
+            .args(format!("hunt {OPERATED} --runs 60 --for 1h --no-report {flags}").split_whitespace())
             .env("GLOMERS_PLUGINS", plugins())
             .current_dir(&folder)
             .output()

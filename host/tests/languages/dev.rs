@@ -100,5 +100,5 @@ fn without_a_list_it_says_how_to_make_one() {
     let output = call(env!("CARGO_BIN_EXE_host"), place.path(), &["dev"]);
     assert_eq!(output.status.code(), Some(1));
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(said.contains("is not a plugin's directory") && said.lines().count() == 1, "{said}");
+    assert!(said.contains("is not a plugin directory") && said.lines().count() == 1, "{said}");
 }

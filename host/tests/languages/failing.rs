@@ -32,21 +32,30 @@ fn errors_of_zig_handlers_are_answers_and_panics_are_told() {
             (r#""type":"unknown""#, refused(13, "NobodyKnows")),
             (r#""type":"value""#, refused(12, "missing field `value`")),
             (r#""type":"note""#, refused(12, "missing field `value`")),
-            (r#""type":"nested","inner":{}"#, refused(12, "the body does not fit: MissingField")),
-            (r#""\ud800":1,"type":"known""#, refused(12, "the body does not fit: SyntaxError")),
+            (
+                r#""type":"nested","inner":{}"#,
+                refused(12, "the body does not match the handler's type: MissingField"),
+            ),
+            (
+                r#""\ud800":1,"type":"known""#,
+                refused(12, "the body does not match the handler's type: SyntaxError"),
+            ),
             (
                 r#""a":"\ud800","type":"value","value":"\ud800""#,
-                refused(12, "the body does not fit: SyntaxError"),
+                refused(12, "the body does not match the handler's type: SyntaxError"),
             ),
-            (r#""type":"index","at":-1"#, refused(12, "the body does not fit: Overflow")),
+            (
+                r#""type":"index","at":-1"#,
+                refused(12, "the body does not match the handler's type: Overflow"),
+            ),
             (r#""type":"never-heard-of""#, refused(10, "this type of message is not supported")),
             (r#""type":"Nothing""#, refused(10, "this type of message is not supported")),
             (r#""type":"whole""#, r#""type":"whole_ok","fields":2"#.to_owned()),
             (r#""type":7"#, refused(12, "the body has no type")),
             (r#""type":"log-bytes""#, r#""type":"log_ok""#.to_owned()),
             (&value(100), value(100).replace("\"value\",", "\"value_ok\",")),
-            (&value(128), refused(12, "the body does not fit: NestedTooDeeply")),
-            (&value(1_000_000), refused(12, "the body does not fit: NestedTooDeeply")),
+            (&value(128), refused(12, "the body does not match the handler's type: NestedTooDeeply")),
+            (&value(1_000_000), refused(12, "the body does not match the handler's type: NestedTooDeeply")),
         ]
         .map(|(request, answer)| exchange(request, &answer))
         .concat();

@@ -104,14 +104,14 @@ fn promises_timers_errors_and_numbers_are_as_the_sdk_says() {
             ("timeout", "timeoutMs must be a number of milliseconds, not \"100\""),
             ("nan", "timeoutMs must be a number of milliseconds, not NaN"),
             ("bytes", "what disk.writeBytes writes must be a Uint8Array, not \"text\""),
-            ("key", "a key of the disk must be a string, not undefined"),
+            ("key", "a disk key must be a string, not undefined"),
             ("options", "the options of a call must be an object, not 100"),
             ("cas", "the options of a call must be an object, not 100"),
             ("range", "the options of a scan must be an object, not \"b\""),
             ("sleep", "the time to sleep must be a number of milliseconds, not undefined"),
             ("assertion", "the name of an assertion must be a string, not true"),
             ("handler", "the handler of other must be a function, not undefined"),
-            ("callback", "what a timer calls must be a function, not \"text\""),
+            ("callback", "the callback of a timer must be a function, not \"text\""),
         ] {
             let (_, log) = node(&dir, &request("mistake", &format!(r#","name":"{name}""#)), &[]);
             assert!(log.contains("uncaught TypeError: ") && log.contains(reason), "{name}: {log}");
@@ -125,7 +125,7 @@ fn promises_timers_errors_and_numbers_are_as_the_sdk_says() {
             [("number", "must be an object, not 5"), ("cycle", "circular"), ("bigint", "bigint")]
         {
             let (_, log) = node(&dir, &request(kind, ""), &[]);
-            let told = format!("the handler of {kind} returned what cannot be sent: ");
+            let told = format!("the handler of {kind} returned a value that cannot be sent: ");
             assert!(log.contains(&told) && log.to_lowercase().contains(reason), "{kind}: {log}");
             let line = line_of(&format!("node.on('{kind}'"));
             assert!(log.contains(&format!("plugin.js:{line}")), "{kind}: {log}");

@@ -163,7 +163,7 @@ fn mistakes_are_told_with_what_to_do_or_where_they_are() {
             ("sleep", "RuntimeError: time.sleep cannot wait in a node: write `await asyncio.sleep(1)` (plugin.py:42 in sleep)"),
             (
                 "date",
-                "TypeError: Object of type date is not JSON serializable, when serializing dict item 'date', in the answer to 'date'",
+                "TypeError: Object of type date is not JSON serializable, when serializing dict item 'date', in the reply to 'date'",
             ),
             ("group", "ValueError: at once (plugin.py:12 in fail_at_once)"),
         ]
@@ -182,7 +182,7 @@ fn mistakes_are_told_with_what_to_do_or_where_they_are() {
         let log = String::from_utf8_lossy(&output.stderr).into_owned();
         assert!(output.status.success(), "{}{log}", String::from_utf8_lossy(&output.stdout));
         for text in [
-            "a handler is for a type of messages",
+            "node.handler takes a message type",
             "the function of on_start is a coroutine function: write `def`",
             "the function of on_inspect is",
             "the function of on_save is",

@@ -13,7 +13,7 @@ fn a_new_workload_in_rust_builds_and_runs_as_it_is() {
     let dir = new_workload(place.path(), "parrot-workload", "rust");
     let early = host(&dir, &["test", "-w", "parrot", "--plugin", "echo"]);
     let told = String::from_utf8_lossy(&early.stderr).into_owned();
-    assert!(told.contains("the plugin parrot-workload is not built yet; say: host build ."), "{told}");
+    assert!(told.contains("the plugin parrot-workload is not built yet; run: host build ."), "{told}");
     host_ok(&dir, &["build"]);
     let echo = toolchains::one(&root().join("plugins/echo"), None).expect("echo compiles").wasm;
     let echo = echo.to_str().expect("a path of letters");
@@ -34,7 +34,7 @@ fn a_language_without_an_sdk_for_workloads_is_told_what_there_is() {
     let place = tempfile::tempdir().unwrap();
     let refused = host(place.path(), &["new", "parrot", "--workload", "--lang", "zig"]);
     let told = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(told.contains("no SDK for workloads in zig, only in rust and python"), "{told}");
+    assert!(told.contains("no workload SDK for zig, only in rust and python"), "{told}");
 }
 
 /// What a new project in Python does, without the ten seconds that it takes to compile an interpreter.
@@ -115,7 +115,7 @@ fn a_mistake_of_a_workload_in_python_is_told_with_its_place_and_not_blamed_on_a_
             toolchains::one(source, Some(&plugins)).expect("it compiles");
         }
         for (mistake, expected) in [
-            ("next", "Mistaken.next returned 'echo': an operation is a name and a value"),
+            ("next", "Mistaken.next returned 'echo': an operation must be a name and a value"),
             ("begin", "Mistaken.begin returned {'type': 'echo'}: a step is what `request`"),
             ("reply", "KeyError: 'own'"),
             ("judge", "Mistaken.judge returned None"),

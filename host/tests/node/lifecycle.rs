@@ -206,7 +206,7 @@ fn a_plugin_that_cannot_be_found_is_reported_with_the_places_and_what_to_do() {
     assert_eq!(stderr.lines().count(), 1, "{stderr}");
     assert!(stderr.starts_with("host: no plugin nowhere; "), "{stderr}");
     assert!(stderr.contains("/elsewhere ($GLOMERS_PLUGINS)"), "{stderr}");
-    assert!(stderr.ends_with("to begin one, say: host new nowhere\n"), "{stderr}");
+    assert!(stderr.ends_with("to create it, run: host new nowhere\n"), "{stderr}");
 }
 
 #[test]

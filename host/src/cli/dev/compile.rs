@@ -7,12 +7,16 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result};
 
+use crate::protocol::HOST;
+
 /// Lines of an error that are shown. Those that matter come first.
 const MAX_LINES: usize = 20;
 
 /// Compiles the plugin in a directory. The inner error is what the compiler minds.
 pub(super) fn compile(dir: &Path) -> Result<Result<(), String>> {
     let mut build = Command::new(env::current_exe()?);
+    #[cfg(unix)]
+    std::os::unix::process::CommandExt::arg0(&mut build, HOST.as_str());
     build.arg("build").arg("--draft").arg(dir).env("CARGO_TERM_QUIET", "true");
     if std::io::stdout().is_terminal() && env::var_os("NO_COLOR").is_none() {
         build.env("CARGO_TERM_COLOR", "always");
@@ -26,14 +30,16 @@ pub(super) fn compile(dir: &Path) -> Result<Result<(), String>> {
 
 /// The first error in what a compiler said: to the next empty line, or to the next error.
 pub(super) fn first_error(said: &str) -> String {
-    let mut lines: Vec<&str> = said.trim().lines().collect();
+    let prefix = format!("{HOST}: ");
+    let mut lines: Vec<&str> = said.trim_end().trim_start_matches('\n').lines().collect();
     if lines.len() > 1 {
         // That it does not compile is known.
-        lines.pop_if(|line| line.starts_with("host: "));
+        lines.pop_if(|line| line.starts_with(&prefix));
     }
     let plain: Vec<String> =
         lines.iter().map(|line| anstream::adapter::strip_str(line).to_string()).collect();
-    if let Some(begin) = plain.iter().position(|line| line.starts_with("Traceback ")) {
+    let is_python = |line: &String| line.starts_with("Traceback ") || line.starts_with("  File \"");
+    if let Some(begin) = plain.iter().position(is_python) {
         // Python says what is wrong at the end, below where it is.
         return lines[begin.max(lines.len().saturating_sub(MAX_LINES))..].join("\n");
     }
@@ -45,7 +51,7 @@ pub(super) fn first_error(said: &str) -> String {
     let begin = plain.iter().position(is_error).or_else(|| plain.iter().position(names_place)).unwrap_or(0);
     let length = plain[begin..].iter().skip(1).position(|line| line.is_empty() || is_error(line));
     let end = length.map_or(lines.len(), |length| begin + 1 + length).min(begin + MAX_LINES);
-    lines[begin..end].join("\n").trim_start_matches("host: ").to_owned()
+    lines[begin..end].join("\n").trim_start_matches(&prefix).to_owned()
 }
 
 #[cfg(test)]
@@ -62,14 +68,16 @@ mod tests {
             first_error(c),
             "plugin.c:9:5: error: use of undeclared identifier 'x'\n    x = 1;\n    ^"
         );
-        let go = "# parrot\n./plugin.go:12:3: undefined: x\nhost: parrot does not compile; the messages of go are above\n";
+        let go =
+            "# parrot\n./plugin.go:12:3: undefined: x\nhost: parrot does not compile; fix the errors above\n";
         assert_eq!(first_error(go), "./plugin.go:12:3: undefined: x");
         let missing = "host: C plugins need zig, which is not installed; run `host toolchains --install c`\n";
         assert!(first_error(missing).starts_with("C plugins need zig"));
         let python = "Traceback (most recent call last):\n  File \"plugin.py\", line 3\n    def f()\n           ^\nSyntaxError: expected ':'";
-        let told =
-            format!("{python}\nhost: parrot does not compile; the messages of componentize-py are above\n");
+        let told = format!("{python}\nhost: parrot does not compile; fix the errors above\n");
         assert_eq!(first_error(&told), python);
+        let (_, without_frames) = python.split_once('\n').unwrap();
+        assert_eq!(first_error(&format!("{without_frames}\nhost: parrot does not compile")), without_frames);
         assert_eq!(first_error(""), "");
     }
 }

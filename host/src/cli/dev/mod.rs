@@ -23,36 +23,47 @@ use self::round::{Explained, Rounds, Tested};
 use self::subject::Subject;
 use super::report;
 use super::terminal::{fitted, say, while_saying};
+use crate::protocol::HOST;
 
-/// Rebuild and test a plugin or program whenever its source changes.
+/// Rebuild and test a plugin or program whenever its source changes
 ///
-/// Says what passes, which figures have moved, and what goes wrong first, made small. The tests are listed in the plugin's
-/// host.toml, each by its flags of `host test`: tests = ["-w echo", "-w broadcast --nemesis partition --seeds 10"]. A plugin in
-/// Rust is compiled to be there soon; `host build` makes the one that is fast. Ctrl-C ends it.
+/// After each save, prints which tests pass, which metrics changed, and the first failure, shrunk. It also watches local
+/// dependencies, including Cargo's `[patch]` paths. Press Ctrl-C to stop.
+///
+/// The tests are listed in the plugin's host.toml, each as flags of `host test`: `tests = ["-w echo", "-w broadcast --seeds 10"]`.
+///
+/// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build` for an optimised one.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// The plugin's directory.
+    /// Directory of the plugin
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
 
-    /// Test an ordinary Maelstrom program instead of a plugin: a source directory or file, or a WASI command. PATH is then only
-    /// the directory of host.toml.
+    /// Test an ordinary Maelstrom program instead of a plugin
+    ///
+    /// Takes a source directory, a source file or a WASI command. The positional PATH is then only the directory of host.toml.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
 
-    /// Workloads to run instead of the list in host.toml.
+    /// Workload to run instead of the tests in host.toml
+    ///
+    /// Can be repeated.
     #[arg(short, long = "workload", value_name = "NAME")]
     workloads: Vec<String>,
 
-    /// Show the report of the first run that fails, or else of the first, in the browser: always the latest.
+    /// Open a report in the browser and keep it up to date
+    ///
+    /// The report shows the first failing run, or the first run if all pass.
     #[arg(long)]
     open: bool,
 
-    /// Print the address of that report, and leave it to you to open it.
+    /// Like --open, but only print the report's URL
     #[arg(long)]
     serve: bool,
 
-    /// Flags of `host test` that hold for all of them, such as: -- --node-count 3 --nemesis partition
+    /// Flags of `host test` to add to every test
+    ///
+    /// For example: `-- --node-count 3 --nemesis partition`.
     #[arg(last = true, value_name = "FLAGS")]
     flags: Vec<String>,
 }
@@ -102,7 +113,7 @@ impl Round<'_> {
     fn go(&self, saved: Option<Instant>, rounds: &mut Rounds) -> Result<()> {
         let name = self.subject.name();
         let began = Instant::now();
-        let with_all = if saved.is_none() { ", the first time with all that it is made of" } else { "" };
+        let with_all = if saved.is_none() { " and its dependencies" } else { "" };
         let compiled = while_saying(&format!("compiling {name}{with_all}"), || self.subject.compile())?;
         let compiling = began.elapsed();
         if self.interrupt.is_there() {
@@ -121,12 +132,12 @@ impl Round<'_> {
         let tested = while_saying(&format!("testing {name}"), || rounds.test(&tests, self.interrupt));
         let Some((tested, shown)) = tested.inspect_err(|_| clear())? else { return Ok(()) };
         clear();
-        tests.iter().for_each(|test| test.flags.warn_ignored_by("host dev"));
+        tests.iter().for_each(|test| test.flags.warn_ignored_by(&format!("{HOST} dev")));
         let since = saved.unwrap_or(began).elapsed();
         say(&heading(&name, &tested, since, compiling))?;
         say(&fitted(table(&tested)))?;
         let explain = || rounds.explain(shown, self.desk.is_some(), self.interrupt);
-        let explained = while_saying("making the failure small", explain);
+        let explained = while_saying("shrinking the failure", explain);
         if self.interrupt.is_there() {
             return Ok(());
         }
@@ -157,7 +168,7 @@ fn heading(name: &str, tested: &[Tested], since: Duration, compiling: Duration) 
     let count =
         if passed == tested.len() { "all".to_owned() } else { format!("{passed} of {}", tested.len()) };
     let (since, compiling) = (since.as_secs_f64(), compiling.as_secs_f64());
-    format!("{name}: {count} pass, after {since:.1} s, {compiling:.1} s of them to compile\n")
+    format!("{name}: {count} pass, after {since:.1} s ({compiling:.1} s compiling)\n")
 }
 
 fn table(tested: &[Tested]) -> Table {

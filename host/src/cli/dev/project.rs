@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 
 use crate::cli::{host_test, plugin, toml_file};
+use crate::protocol::HOST;
 use crate::trial::spec::shell::{self, quoted};
 
 /// The list's file.
@@ -35,12 +36,12 @@ pub(super) fn tests(dir: &Path, workloads: &[String], more: &[String]) -> Result
     if said.is_empty() {
         ensure!(
             file.is_file(),
-            "what is to be run? Say -w WORKLOAD, or list it in {}, for instance: tests = [\"-w echo\", \"-w broadcast --nemesis \
+            "there are no tests to run; pass -w WORKLOAD, or list them in {}, for example: tests = [\"-w echo\", \"-w broadcast --nemesis \
              partition --seeds 10\"]",
             file.display()
         );
         said = toml_file::read::<Project>(&file)?.tests;
-        ensure!(!said.is_empty(), "{}: the list of tests is empty", file.display());
+        ensure!(!said.is_empty(), "{}: `tests` is empty; add one, such as \"-w echo\"", file.display());
     }
     said.into_iter().map(|words| Wanted::new(dir, words + &more)).collect()
 }
@@ -57,7 +58,10 @@ pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<Pa
 impl Wanted {
     fn new(dir: &Path, words: String) -> Result<Wanted> {
         let mut flags: host_test::Arguments = shell::parse(&words).with_context(|| words.clone())?;
-        ensure!(!flags.is_real_time(), "{words}: only tests in virtual time are fast enough for each save");
+        ensure!(
+            !flags.is_real_time(),
+            "{words}: `{HOST} dev` runs only simulated tests; use `{HOST} test` for real processes"
+        );
         // Scenarios belong to the plugin, wherever one is.
         for pattern in &mut flags.schedule {
             *pattern = plugin::from_here(&dir.join(&*pattern));

@@ -21,6 +21,7 @@ use crate::cli::host_test::replay::replay;
 use crate::cli::host_test::scenarios::{self, Ready};
 use crate::cli::host_test::smaller::counted;
 use crate::guest::TrapCause;
+use crate::protocol::HOST;
 use crate::report::abort;
 use crate::report::recording::Recording;
 use crate::search::MAX_EVENTS;
@@ -157,7 +158,7 @@ impl Rounds {
             let reason =
                 ran.results.gravest().map_or_else(|| ran.results.reason(), |finding| finding.text.clone());
             let text = format!(
-                "{reason}\n  It took so long that nothing else was tried.\n  replay: {}\n",
+                "{reason}\n  The remaining tests were skipped, because the node does not return.\n  replay: {}\n",
                 job.replay(ran.seed)
             );
             return Ok(Explained { text, recording: None });
@@ -254,10 +255,10 @@ impl Job {
     fn failure(&self, wrong: &[&Ran], count: usize) -> String {
         let Ran { results, endless_ns, .. } = wrong[0];
         let what = match (endless_ns, results.gravest(), &self.header.expect) {
-            (Some(_), ..) => "Endless talk",
+            (Some(_), ..) => "Message storm",
             (None, Some(finding), _) => finding.kind.title(),
-            (None, None, Some(_)) => "Not as expected",
-            (None, None, None) => results.doubt.as_deref().unwrap_or("Could not be judged"),
+            (None, None, Some(_)) => "Unexpected verdict",
+            (None, None, None) => results.doubt.as_deref().unwrap_or("Unknown verdict"),
         };
         if count == 1 {
             return what.to_owned();
@@ -270,8 +271,8 @@ impl Job {
     fn endless(&self, ran: &Ran, time_ns: u64) -> String {
         let nodes = counted(self.trial.test.options.nodes.len(), "node");
         format!(
-            "Endless talk: {nodes} sent more than {MAX_EVENTS} messages by {} (seed {}). Does each message cause others, and \
-             those the first again?",
+            "Message storm: {nodes} sent more than {MAX_EVENTS} messages by {} (seed {}). Look for messages that trigger each \
+             other in a loop.",
             seconds(time_ns),
             ran.seed
         )
@@ -282,7 +283,7 @@ impl Job {
         match (&outcome.results.aborted, &self.header.expect) {
             (Some(aborted), _) => format!("{}\n{}", abort::headline(aborted), abort::details(aborted)),
             (None, Some(expected)) if outcome.results.valid == Valid::True => {
-                format!("{}: expected {expected}, and the run is valid", self.words)
+                format!("{}: expected {expected}, but the run is valid", self.words)
             }
             _ => outcome.results.reason(),
         }
@@ -290,6 +291,6 @@ impl Job {
 
     /// The command that runs a seed again.
     fn replay(&self, seed: Seed) -> String {
-        format!("host test {} --seed {seed}{}", self.replay_flags, self.flags.replay_arguments())
+        format!("{HOST} test {} --seed {seed}{}", self.replay_flags, self.flags.replay_arguments())
     }
 }

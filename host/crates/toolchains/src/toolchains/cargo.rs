@@ -21,7 +21,13 @@ pub(super) fn workspace_root(dir: &Path) -> Result<PathBuf> {
         .args(["locate-project", "--workspace", "--message-format", "plain"])
         .output()
         .context("cannot run cargo; install Rust through rustup")?;
-    ensure!(output.status.success(), "{} is not in a cargo project", dir.display());
+    let error = String::from_utf8_lossy(&output.stderr);
+    ensure!(
+        output.status.success(),
+        "cannot find the Cargo workspace of {}:\n{}",
+        dir.display(),
+        error.trim()
+    );
     let manifest = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
     manifest.parent().map(Path::to_owned).context("cargo named a manifest without a directory")
 }
@@ -48,7 +54,7 @@ pub(super) fn add_member(root: &Path, member: &str) -> Result<()> {
     let path = root.join("Cargo.toml");
     let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
     let with = with_member(&text, member).with_context(|| {
-        format!("{} could not be changed; add {member:?} to the members of its workspace", path.display())
+        format!("cannot edit {}; add {member:?} to its workspace.members", path.display())
     })?;
     super::files::replace_file(&path, with.as_bytes())
 }
@@ -83,7 +89,7 @@ pub(super) fn is_plugin(dir: &Path) -> bool {
 /// The name of the crate in a directory.
 pub(super) fn package_name(dir: &Path) -> Result<String> {
     let package = manifest(dir)?.package;
-    Ok(package.with_context(|| format!("{} has no package", dir.display()))?.name)
+    Ok(package.with_context(|| format!("the Cargo.toml in {} has no [package] section", dir.display()))?.name)
 }
 
 /// A profile of the workspace's manifest.
@@ -123,7 +129,7 @@ struct Package {
 fn manifest(dir: &Path) -> Result<Manifest> {
     let path = dir.join("Cargo.toml");
     let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
-    toml::from_str(&text).with_context(|| format!("cannot understand {}", path.display()))
+    toml::from_str(&text).with_context(|| format!("cannot parse {}", path.display()))
 }
 
 #[cfg(test)]

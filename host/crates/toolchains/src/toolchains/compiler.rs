@@ -22,7 +22,7 @@ pub(super) fn run(command: &mut Command, what: &str) -> Result<()> {
     // Standard output is for the results of `host`; a compiler's chatter goes where its errors go.
     let status = command.stdin(Stdio::null()).stdout(std::io::stderr()).status();
     let status = status.with_context(|| format!("cannot run {program}"))?;
-    check(status, &program, what)
+    check(status, what)
 }
 
 /// The same for a tool that runs the plugin's top level, which may never end. It talks even when there is nothing to say:
@@ -35,7 +35,7 @@ pub(super) fn run_top_level(
 ) -> Result<()> {
     let program = command.get_program().to_string_lossy().into_owned();
     // A file, which is never full.
-    let mut said = tempfile::tempfile().context("cannot make a temporary file")?;
+    let mut said = tempfile::tempfile().context("cannot create a temporary file")?;
     let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(said.try_clone()?).spawn();
     let status = end_of(child.with_context(|| format!("cannot run {program}"))?, limit)?;
     let status = status.with_context(|| timeout_message(what, limit))?;
@@ -45,13 +45,13 @@ pub(super) fn run_top_level(
         said.read_to_end(&mut bytes)?;
         eprintln!("{}", relevant(&String::from_utf8_lossy(&bytes)).trim_end());
     }
-    check(status, &program, what)
+    check(status, what)
 }
 
 /// The error for top-level code that does not end.
 pub(super) fn timeout_message(what: &str, limit: Duration) -> String {
     format!(
-        "building {what} took longer than {} s and was stopped. Its top-level code runs during the build: look for an endless loop there",
+        "building {what} took longer than {} s and was stopped. Its top-level code runs during the build: look for an infinite loop there",
         limit.as_secs()
     )
 }
@@ -70,8 +70,8 @@ fn end_of(mut child: Child, limit: Duration) -> Result<Option<ExitStatus>> {
     Ok(None)
 }
 
-fn check(status: ExitStatus, program: &str, what: &str) -> Result<()> {
-    ensure!(status.success(), "{what} does not compile; the messages of {program} are above");
+fn check(status: ExitStatus, what: &str) -> Result<()> {
+    ensure!(status.success(), "{what} does not compile; fix the errors above");
     Ok(())
 }
 
@@ -91,7 +91,7 @@ mod tests {
         let run = |limit| run_top_level(Command::new("sleep").arg("2"), "trial", limit, str::to_owned);
         let error = run(Duration::from_millis(1)).unwrap_err().to_string();
         assert!(
-            error.starts_with("building trial took longer than 0 s") && error.contains("endless loop"),
+            error.starts_with("building trial took longer than 0 s") && error.contains("infinite loop"),
             "{error}"
         );
         run(TOP_LEVEL_LIMIT).unwrap();

@@ -48,16 +48,16 @@ pub(super) fn with_whole_world(contract: &str, is_exported: impl Fn(&str) -> boo
 /// the module does not use are left out. Errors name the first function that is missing or has the wrong type.
 pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
     let mut resolve = Resolve::default();
-    let mut module = without_dwarf(module).context("the module cannot be read")?;
+    let mut module = without_dwarf(module).context("cannot read the compiled WebAssembly module")?;
     let exports = exports(&module)?;
     let version =
         exports.iter().find_map(|(_, version)| Some(version.as_str()).filter(|text| is_version(text)));
     let contract = version.map_or_else(|| CONTRACT.to_owned(), contract_at);
-    let package = resolve.push_str("node.wit", &contract).context("the contract does not parse")?;
+    let package = resolve.push_str("node.wit", &contract).context("cannot parse node.wit")?;
     let has = |interface: &str| exports.iter().any(|(exported, _)| exported == interface);
     let added = OPTIONAL.into_iter().filter(|(interface, _)| has(interface)).map(|(_, world)| world);
     for world in [world].into_iter().chain(added) {
-        let world = resolve.select_world(&[package], Some(world)).context("no such world in the contract")?;
+        let world = resolve.select_world(&[package], Some(world)).context("node.wit has no such world")?;
         embed_component_metadata(&mut module, &resolve, world, StringEncoding::UTF8)?;
     }
     ComponentEncoder::default()
@@ -66,7 +66,7 @@ pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
             encoder.adapter(WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER)
         })
         .and_then(|encoder| encoder.validate(true).encode())
-        .context("the module does not fit the contract")
+        .context("the compiled module does not implement the plugin interface (node.wit)")
 }
 
 /// The interfaces of the contract of which the module exports functions, with the version that each is named by.

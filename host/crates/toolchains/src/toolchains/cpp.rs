@@ -69,7 +69,10 @@ fn json_headers() -> Result<PathBuf> {
     let where_is_it = "import nlohmann_json, os; print(os.path.join(nlohmann_json.__path__[0], 'include'))";
     let output = python.args(["-c", where_is_it]).output().context("cannot run python3")?;
     let dir = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-    ensure!(dir.join("nlohmann/json.hpp").is_file(), "the package nlohmann-json has no nlohmann/json.hpp");
+    ensure!(
+        dir.join("nlohmann/json.hpp").is_file(),
+        "the Python package nlohmann-json lacks nlohmann/json.hpp; reinstall it"
+    );
     Ok(dir)
 }
 

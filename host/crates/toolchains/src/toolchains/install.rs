@@ -46,7 +46,7 @@ pub(super) fn install(sandbox: &Sandbox, plugins: &Path, name: &str, wasm: &[u8]
     if is_new {
         check(sandbox, name, wasm)?;
         // A node that starts meanwhile must find the old file or the new one, never half of one.
-        fs::create_dir_all(plugins).with_context(|| format!("cannot make {}", plugins.display()))?;
+        fs::create_dir_all(plugins).with_context(|| format!("cannot create {}", plugins.display()))?;
         let mut file = files::unfinished(0o666).tempfile_in(plugins)?;
         file.write_all(wasm)?;
         file.persist(&place).with_context(|| format!("cannot write {}", place.display()))?;

@@ -121,7 +121,7 @@ fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places)> {
     let scratch = source.scratch()?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let plugins = JS.markers_in(&source.dir);
-    let plugin = plugins.first().context("the plugin is gone")?;
+    let plugin = plugins.first().context("the plugin's source file was deleted during the build")?;
     ensure!(
         plugins.len() == 1,
         "{} has {}, and only one can be the plugin: remove or rename the other",
@@ -160,7 +160,7 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
 /// changed stays the same, and compiled, one is made only of something new.
 fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Places) -> Result<Vec<u8>> {
     let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
-    let version = version(&text).context("the SDK imports nothing of the contract")?;
+    let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
     let contract = with_whole_world(&contract_at(version), |interface| exports(&text, interface));
     let flags = format!("{COMPONENT_FLAGS:?}");
     let parts = [&componentize.version, &flags, &contract, &text].map(|part| part.as_bytes());

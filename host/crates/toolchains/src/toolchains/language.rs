@@ -88,7 +88,11 @@ impl Language {
             Packaging::Crate => cargo::package_name(dir),
             Packaging::Directory => {
                 let name = dir.file_name().and_then(|name| name.to_str());
-                Ok(name.with_context(|| format!("{} has no usable name", dir.display()))?.to_owned())
+                Ok(name
+                    .with_context(|| {
+                        format!("cannot name a plugin after {}; rename the directory", dir.display())
+                    })?
+                    .to_owned())
             }
         }
     }
@@ -138,7 +142,7 @@ impl Source {
     /// A directory for intermediate files, inside the plugin's own. It is below `build`, which may hold the user's files too.
     pub fn scratch(&self) -> Result<PathBuf> {
         let scratch = self.dir.join("build").join("host-scratch");
-        fs::create_dir_all(&scratch).with_context(|| format!("cannot make {}", scratch.display()))?;
+        fs::create_dir_all(&scratch).with_context(|| format!("cannot create {}", scratch.display()))?;
         Ok(scratch)
     }
 

@@ -41,6 +41,7 @@ use self::language::{Packaging, Source};
 pub use self::profile::{Profile, has_checks};
 pub use self::sources::{concerns_sources, newer_source, patch_files, source_dirs, source_of};
 pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
+use crate::protocol::HOST;
 
 /// Every language there is, in the order shown to people.
 pub const LANGUAGES: &[&Language] =
@@ -61,7 +62,7 @@ impl Language {
         found.with_context(|| {
             let names: Vec<_> = WORKLOAD_LANGUAGES.iter().map(|language| language.name).collect();
             format!(
-                "there is no SDK for workloads in {name}, only in {}; wit/workload.wit is what a component must fit",
+                "there is no workload SDK for {name}, only for {}; in other languages, implement wit/workload.wit directly",
                 names.join(" and ")
             )
         })
@@ -82,7 +83,7 @@ pub fn workspace(dir: &Path) -> Result<Vec<Built>> {
 
 /// Like [`workspace`], with a choice of profile.
 pub fn workspace_with(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
-    let around = std::path::absolute(dir).context("there is no working directory")?;
+    let around = std::path::absolute(dir).context("cannot read the working directory")?;
     if !around.ancestors().any(|dir| dir.join("Cargo.toml").is_file()) {
         // Cargo could only say that it is none of its own.
         language_of(dir)?;
@@ -151,7 +152,11 @@ fn language_of(dir: &Path) -> Result<&'static Language> {
         .iter()
         .map(|language| format!("{} ({})", language.markers.join(" or "), language.title))
         .collect();
-    bail!("{} is not a plugin's directory: it has none of {}", dir.display(), markers.join(", "));
+    bail!(
+        "{} is not a plugin directory: it has none of {}; create one with `{HOST} new NAME`",
+        dir.display(),
+        markers.join(", ")
+    );
 }
 
 fn subdirectories(dir: &Path) -> Result<Vec<PathBuf>> {

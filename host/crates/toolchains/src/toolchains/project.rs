@@ -8,10 +8,11 @@ use anyhow::{Context, Result, bail, ensure};
 use super::cargo::{self, workspace_with_sdk};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place};
+use crate::protocol::with_command_name;
 
 /// An example of a test that needs no load: `host test --schedule 'scenarios/*.json'`.
 const SCENARIO: &str = r#"{
-  "about": "two clients at once, one of them on the other side of a cut",
+  "about": "two concurrent clients, on opposite sides of a partition",
   "plugin": {"name": "{{name}}"},
   "test": "-w echo --nodes n1,n2 --time-limit 2",
   "expect": "valid",
@@ -24,7 +25,7 @@ const SCENARIO: &str = r#"{
 "#;
 
 /// What `host dev` runs in a new plugin's directory.
-const TESTS: &str = r#"# What `host dev` runs whenever a source is saved: flags of `host test`.
+const TESTS: &str = r#"# `host dev` runs these tests on every save. Each is a list of `host test` flags.
 tests = [
     "-w echo --time-limit 10",
     "--schedule scenarios/*.json",
@@ -34,25 +35,28 @@ tests = [
 /// Makes a plugin's directory and returns it. A bare name means a directory in the working directory; inside a workspace
 /// with the SDK, or inside another plugin that is a crate, one in its `plugins`. Refuses a directory that exists; leaves nothing behind when it fails.
 pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
-    let name = path.file_name().and_then(|name| name.to_str()).context("a plugin needs a name")?;
+    let name = path
+        .file_name()
+        .and_then(|name| name.to_str())
+        .context("the path must end with the name of the plugin")?;
     check_name(name)?;
     let place = place(path, name, language)?;
     ensure!(!place.dir.exists(), "{} already exists; nothing was changed", place.dir.display());
     let parent = place.dir.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    fs::create_dir_all(parent).with_context(|| format!("cannot make {}", parent.display()))?;
+    fs::create_dir_all(parent).with_context(|| format!("cannot create {}", parent.display()))?;
     let unfinished = files::unfinished(0o777)
         .tempdir_in(parent)
-        .with_context(|| format!("cannot write in {}", parent.display()))?;
+        .with_context(|| format!("cannot write to {}", parent.display()))?;
     for File { path, text } in (language.template)(&place)? {
         files::write(&unfinished.path().join(path), text.as_bytes())?;
     }
     if !language.makes_workloads {
         let scenario = SCENARIO.replace("{{name}}", name);
         files::write(&unfinished.path().join("scenarios/two-echoes.json"), scenario.as_bytes())?;
-        files::write(&unfinished.path().join("host.toml"), TESTS.as_bytes())?;
+        files::write(&unfinished.path().join("host.toml"), with_command_name(TESTS).as_bytes())?;
     }
     fs::rename(unfinished.path(), &place.dir)
-        .with_context(|| format!("cannot make {}", place.dir.display()))?;
+        .with_context(|| format!("cannot create {}", place.dir.display()))?;
     let _ = unfinished.keep();
     if let Some(sibling) = &place.sibling {
         cargo::add_member(sibling, &format!("plugins/{name}"))?;
@@ -69,12 +73,12 @@ fn check_name(name: &str) -> Result<()> {
     let starts_well = name.starts_with(|first: char| first.is_ascii_lowercase());
     if !starts_well || !name.split('-').all(is_word) {
         bail!(
-            "{name:?} cannot be a plugin's name: use lower-case letters, digits and single hyphens, with a letter first, as in tree-broadcast"
+            "invalid plugin name {name:?}: start with a letter, and use lower-case letters, digits and single hyphens, as in tree-broadcast"
         );
     }
     // A plugin needs packages of these names, and two of one name are not told apart.
     if ["guest-sdk", "serde", "wit-bindgen"].contains(&name) {
-        bail!("{name:?} cannot be a plugin's name: a package that plugins need has it");
+        bail!("invalid plugin name {name:?}: a dependency of every plugin has that name; choose another");
     }
     Ok(())
 }

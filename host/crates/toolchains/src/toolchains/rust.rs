@@ -98,7 +98,7 @@ fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Resul
     let artefacts = run_cargo(build_command(root, crates, profile)?)?;
     ensure!(
         !artefacts.is_empty(),
-        "cargo built no {TARGET} component; does the crate have crate-type = [\"cdylib\"]?"
+        "cargo built no {TARGET} component; add crate-type = [\"cdylib\"] under [lib] in Cargo.toml"
     );
     Ok(artefacts)
 }
@@ -169,7 +169,7 @@ fn run_cargo(mut cargo: Command) -> Result<Vec<Artefact>> {
             artefacts.push(Artefact { name: package_name(dir)?, wasm: wasm.clone() });
         }
     }
-    ensure!(child.wait()?.success(), "the plugins do not compile; cargo's messages are above");
+    ensure!(child.wait()?.success(), "the build failed; fix the errors from cargo above");
     Ok(artefacts)
 }
 
@@ -189,7 +189,7 @@ fn template_of(place: &Place, folder: &str, features: &[&str]) -> Result<Vec<Fil
         let around = place.dir.parent().map(dunce::canonicalize).and_then(Result::ok);
         ensure!(
             around.as_deref() == Some(&*root.join("plugins")),
-            "a crate of this workspace belongs in {}",
+            "a plugin crate of this workspace must be in {}; pass only its name to create it there",
             root.join("plugins").join(&place.name).display()
         );
         return Ok(files);

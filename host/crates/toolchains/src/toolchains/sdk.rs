@@ -6,12 +6,14 @@ use anyhow::{Context, Result};
 use include_dir::{Dir, DirEntry, include_dir};
 
 use super::files::File;
+use crate::protocol::with_command_name;
 
 static SDK: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../../../guest-sdk");
 
 /// The files below a folder of `guest-sdk`, by their paths in it.
 pub(super) fn folder(path: &str) -> Result<Vec<File>> {
-    let dir = SDK.get_dir(path).with_context(|| format!("this host carries no guest-sdk/{path}"))?;
+    let dir =
+        SDK.get_dir(path).with_context(|| format!("guest-sdk/{path} is not embedded in this executable"))?;
     let mut files = Vec::new();
     collect(dir, path, &mut files)?;
     Ok(files)
@@ -19,7 +21,8 @@ pub(super) fn folder(path: &str) -> Result<Vec<File>> {
 
 /// One file of `guest-sdk`.
 pub(super) fn text(path: &str) -> Result<String> {
-    let file = SDK.get_file(path).with_context(|| format!("this host carries no guest-sdk/{path}"))?;
+    let file =
+        SDK.get_file(path).with_context(|| format!("guest-sdk/{path} is not embedded in this executable"))?;
     Ok(file.contents_utf8().context("the SDK is text")?.to_owned())
 }
 
@@ -27,7 +30,7 @@ pub(super) fn text(path: &str) -> Result<String> {
 pub(super) fn template(path: &str, name: &str) -> Result<Vec<File>> {
     let mut files = folder(path)?;
     for file in &mut files {
-        file.text = file.text.replace("{{name}}", name);
+        file.text = with_command_name(&file.text).replace("{{name}}", name);
         // Cargo parses every `Cargo.toml` in a git dependency, and would print an error for the placeholder.
         if file.path.ends_with("Cargo.toml.in") {
             file.path.set_extension("");

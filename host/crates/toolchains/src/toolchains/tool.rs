@@ -8,6 +8,8 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
+use crate::protocol::HOST;
+
 /// A tool from a package registry.
 #[derive(Debug)]
 pub struct Tool {
@@ -85,7 +87,7 @@ impl Missing {
     /// A tool of a kit, as `host toolchains` calls it, and who needs it: `C plugins need`.
     pub(super) fn new(tool: &Tool, kit: &'static str, who: String) -> Missing {
         let next = match tool.is_installed_here() {
-            true => format!("run `host toolchains --install {kit}`, or: {}", tool.install_line()),
+            true => format!("run `{HOST} toolchains --install {kit}`, or: {}", tool.install_line()),
             false => tool.install_line(),
         };
         let tool = match tool.oldest {
@@ -223,7 +225,7 @@ impl Registry {
         // Folders from earlier releases have no marker, and are recognised by their tools.
         ensure!(
             is_empty || marker.exists() || own.iter().any(|tool| folder.join(tool).exists()),
-            "{} holds files that the host did not install; move them, or set GLOMERS_TOOLCHAINS to another folder",
+            "{} holds files that the host did not install; move them, or set GLOMERS_TOOLCHAINS to another directory",
             folder.display()
         );
         super::files::write(&marker, b"")

@@ -74,7 +74,7 @@ impl Language {
         let versions: Vec<_> = commands.iter().map(|(tool, arguments)| (&tool.version, arguments)).collect();
         let key = serde_json::to_string(&(SCRIPT_WORLD, inputs, versions))?;
         let make = || {
-            let work = tempfile::tempdir().context("cannot make a temporary directory")?;
+            let work = tempfile::tempdir().context("cannot create a temporary directory")?;
             files::write(&work.path().join("script.wit"), SCRIPT_WORLD.as_bytes())?;
             for (path, text) in inputs {
                 files::write(&work.path().join(path), text.as_bytes())?;
