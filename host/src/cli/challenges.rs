@@ -124,7 +124,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         return Ok(status::failed(BAD_ARGUMENTS, &error));
     }
     if arguments.build {
-        toolchains::workspace(Path::new("."))?;
+        toolchains::workspace_with(Path::new("."), toolchains::Profile::Test)?;
     }
     let rows = match rows(arguments) {
         Ok(rows) => rows,

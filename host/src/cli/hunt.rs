@@ -309,8 +309,7 @@ fn tell_evidence(trial: &Trial, seed: u64, problem: &Problem) -> Result<()> {
     else {
         return Ok(());
     };
-    let text =
-        findings::line("  ", &finding.headline()) + &findings::evidence(finding, Some(&outcome.run.history));
+    let text = findings::violation("  ", finding, Some(&outcome.run.history));
     say(text.trim_end())
 }
 

@@ -103,9 +103,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     let finding = outcome.results.violations.iter().find(|finding| finding.problem() == problem);
     let violation = finding.map_or_else(
         || problem.to_string(),
-        |finding| {
-            findings::line("", &finding.headline()) + &findings::evidence(finding, Some(&outcome.run.history))
-        },
+        |finding| findings::violation("", finding, Some(&outcome.run.history)),
     );
     say(violation.trim_end())?;
     tell_faults(trial, &outcome)?;

@@ -34,7 +34,7 @@ fn a_dropped_reply_explains_a_silent_plugin_even_without_a_log() {
         "-w g-counter --plugin g-counter --node-count 1 --latency 20 --request-timeout 1ms --time-limit 10 --seed 1 \
          --log-level error --no-report",
     );
-    assert!(run.stdout().contains("comes after --request-timeout"), "{}", run.stdout());
+    assert!(run.stdout().contains("sent after --request-timeout"), "{}", run.stdout());
 }
 
 #[test]

@@ -41,7 +41,7 @@ const EDN: &str = "{:type :invoke, :f :add, :value 1, :time 1, :process 0, :inde
 fn jepsen_s_own_history_is_judged() {
     let (status, stdout, stderr) = told(&check(&["-", "-w", "g-set"], EDN.as_bytes()));
     assert_eq!(status, 1, "{stderr}");
-    assert!(stdout.starts_with("g-set: INVALID\n  element 1 (acknowledged "), "{stdout}");
+    assert!(stdout.starts_with("g-set: INVALID\n  Lost element: element 1 (acknowledged "), "{stdout}");
     let good = EDN.replace("[]", "[1]");
     assert_eq!(told(&check(&["-", "-w", "g-set"], good.as_bytes())).0, 0);
 }
@@ -156,10 +156,15 @@ fn what_is_proven_makes_a_history_invalid_whatever_cannot_be_judged() {
         + &pair("txn", "[[:r :x nil]]", "[[:r :x [2 1]]]");
     let unjudged = "inconclusive: ";
     for (workload, input, violation, beside) in [
-        ("kafka", kafka.concat(), "  lost-write: no poll returned message 1", true),
-        ("unique-ids", ids.concat(), "  ID 1 was returned 2 times", true),
-        ("g-set", set, "  element 1 (acknowledged", true),
-        ("txn-list-append", lists, "  unwritten-read: operation 3 (process 0) read 2 of key :x", false),
+        ("kafka", kafka.concat(), "  Lost message (lost-write): no poll returned message 1", true),
+        ("unique-ids", ids.concat(), "  Duplicate ID: ID 1 was returned 2 times", true),
+        ("g-set", set, "  Lost element: element 1 (acknowledged", true),
+        (
+            "txn-list-append",
+            lists,
+            "  Read of an unwritten value (unwritten-read): operation 3 (process 0) read 2 of key :x",
+            false,
+        ),
     ] {
         let (status, stdout) = judged(&["-", "-w", workload], &input);
         assert_eq!(status, 1, "{stdout}");
@@ -181,7 +186,7 @@ fn strictness_makes_suspicions_violations() {
     let phantom = pair("add", "1", "1") + &pair("read", "nil", "[1 2]");
     for (workload, input, warning) in [
         ("txn-rw-register", unwritten, "read 9 from key 1, which no transaction wrote"),
-        ("txn-rw-register", zero, "to write; a read of a key without a value must return null"),
+        ("txn-rw-register", zero, "wrote; a read of a key without a value must return null"),
         ("txn-rw-register", short.clone(), "does not match the request: it has 1 step instead of 2"),
         ("txn-rw-register", short.clone() + &short.replace('8', "9"), "2 transaction replies do not match"),
         ("g-counter", unread, "no final read succeeded, so nothing was checked"),
@@ -283,7 +288,7 @@ fn a_run_s_history_that_was_cut_short_is_not_judged() {
     let half: String = whole.lines().take(20).map(|line| format!("{line}\n")).collect();
     std::fs::write(folder.join("history.jsonl"), half).unwrap();
     let (status, stdout, stderr) = told(&check(&[folder.to_str().unwrap()], b""));
-    assert!(status == 255 && stdout.is_empty() && stderr.contains("it is cut short"), "{stdout}{stderr}");
+    assert!(status == 255 && stdout.is_empty() && stderr.contains("truncated"), "{stdout}{stderr}");
 }
 
 #[test]

@@ -64,11 +64,11 @@ fn a_state_is_explained_back_to_the_request_that_led_to_it() {
     let told = String::from_utf8(output.stdout).expect("it is text");
     let answers: Vec<&str> = told.split("\n> ").skip(1).collect();
     assert!(answers[0].contains("role: ") && answers[0].contains("→ \"leader\""), "{}", answers[0]);
-    assert!(answers[1].contains("there is none before this"), "{}", answers[1]);
+    assert!(answers[1].contains("no matching event before this one"), "{}", answers[1]);
     let why: Vec<&str> = answers[3].lines().skip(1).collect();
     assert_eq!(why[0], "last_index of n1 is 4; before it was 3");
     assert!(why[1].contains("  n1  received raft #") && why[2].contains("  n2  received write #"), "{why:?}");
-    assert!(why[3].ends_with("asked for write [0,2] (process 1, 1.400 s)"), "{why:?}");
+    assert!(why[3].ends_with("requested write key 0 = 2 (process 1, 1.400 s)"), "{why:?}");
     assert!(answers[4].contains("last_index: 3 → 4"), "{}", answers[4]);
     assert!(answers[5].contains("\"last_index\":4"), "{}", answers[5]);
     assert!(answers[6].contains("n1 has had no field `no` so far; its fields: role, term"), "{}", answers[6]);
@@ -86,13 +86,17 @@ fn a_failure_that_would_not_have_been_is_kept_as_a_scenario() {
     let spared = &answers[2];
     for words in [
         "branch 1: without the next wipe at 1.200 s",
-        "original: INVALID, lost-element: ",
+        "original: INVALID, Lost element: ",
         "branch 1: valid",
         "the first difference is at 1.",
     ] {
         assert!(spared.contains(words), "{words}: {spared}");
     }
-    assert!(answers[3].contains("* 1  valid  without the next wipe at 1.200 s, from 0"), "{}", answers[3]);
+    assert!(
+        answers[3].contains("* 1  valid  without the next wipe at 1.200 s, from branch 0"),
+        "{}",
+        answers[3]
+    );
     let again = test_with(&["--schedule", file.to_str().expect("a path of letters")]);
     assert!(again.stdout().contains(": valid, as expected"), "{}{}", again.stdout(), again.stderr());
 }
@@ -127,11 +131,11 @@ fn what_cannot_be_said_or_done_is_told_in_a_line() {
         ("why", "usage: why FIELD [NODE]"),
         ("go n1", "or #MESSAGE, found `n1`"),
         ("go #999999", "there is no message #999999"),
-        ("state n9", "there is no node n9; there are n1, n2, n3"),
+        ("state n9", "unknown node n9; the nodes are n1, n2, n3"),
         ("run nodes.all(n, n.stat", "column"),
         ("lose", "this event receives no message"),
         ("lose #0", "and network faults do not apply to client messages"),
-        ("kill n9", "there is no node n9"),
+        ("kill n9", "unknown node n9"),
         ("branch 7", "there is no branch 7"),
     ];
     let said: Vec<_> = lines.iter().map(|(line, _)| *line).collect();
@@ -152,7 +156,7 @@ fn a_run_that_cannot_be_debugged_is_refused_in_a_line() {
     let native = empty.path().join("native.json");
     std::fs::write(&native, r#"{"program": ["/bin/true"], "test": "-w echo"}"#).expect("it can be written");
     for (run, complaint) in [
-        (empty.path(), "holds no schedule.json"),
+        (empty.path(), "has no schedule.json"),
         (&gone, "no plugin gone"),
         (&native, "native processes cannot be debugged"),
     ] {

@@ -127,8 +127,7 @@ fn a_set_up_that_was_refused_is_told_with_the_text() {
 
     let run = refusing("echo", &["init", "14", "not", "today"]);
     assert_eq!(run.status(), 255);
-    let expected =
-        r#"n0 answered init wrongly: expected type init_ok, got error 14 (abort): "14 not today init""#;
+    let expected = r#"n0 sent an invalid reply to init: expected type init_ok, got error 14 (abort): "14 not today init""#;
     assert!(run.stderr().contains(expected), "{}", run.stderr());
 }
 
@@ -187,7 +186,7 @@ fn a_panic_in_init_is_told_where_the_test_cannot_begin() {
 #[test]
 fn an_overflow_is_told_apart_from_a_wrong_pointer() {
     for (die, expected, frame) in [
-        ("overflow", "stack overflow: endless recursion", "      at mortal::dig, "),
+        ("overflow", "stack overflow: infinite recursion", "      at mortal::dig, "),
         ("frame", "stack overflow: ", "      at mortal::wide"),
         ("stray", "the plugin trapped: wasm trap: out of bounds memory access", ""),
         (
@@ -206,7 +205,7 @@ fn an_overflow_is_told_apart_from_a_wrong_pointer() {
 fn a_death_in_real_time_is_told_alike() {
     let run = dying("--node-count 1 --rate 30 --time-limit 2 --real-time --set die=panic");
     assert_eq!(run.status(), 1, "{}", run.stderr());
-    let expected = format!(": it exited with status 1; it said last: {REASON}\n");
+    let expected = format!(": it exited with status 1; last log line: {REASON}\n");
     assert!(run.stdout().contains(&expected), "{}", run.stdout());
 }
 

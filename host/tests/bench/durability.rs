@@ -17,7 +17,7 @@ fn sweep(words: &str) -> Finished {
 #[track_caller]
 fn names_what_is_lost(sweep: &Finished) {
     let is_named = |line: &str| {
-        line.contains("INVALID: element ")
+        line.contains("INVALID: Lost element: element ")
             && (line.contains("appears in no read since it was added") || line.contains("missing from"))
     };
     assert!(sweep.stdout().lines().any(is_named), "{}{}", sweep.stdout(), sweep.stderr());

@@ -79,7 +79,7 @@ fn a_condition_that_cannot_be_right_is_refused_before_the_run() {
         (["--plugin", "lin-kv", "--invariant", "nodes.all(n, m.id == 'n1')"], "column 14 of"),
         (
             ["--plugin", "echo", "--invariant", "true"],
-            "echo shows nothing of its state: it does not export `inspect`",
+            "cannot inspect the state of echo: it does not export `inspect`",
         ),
         (["--plugin", "lin-kv", "--invariants", "nowhere.toml"], "cannot read nowhere.toml"),
     ] {

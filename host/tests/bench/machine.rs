@@ -80,7 +80,7 @@ fn too_few_files_for_all_nodes_are_told_of_with_the_remedy() {
     let output = machine.run(&format!("ulimit -n 64; host {ECHO} --real-time --node-count 25"));
     let told = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(255), "{told}");
-    assert!(told.contains("Too many open files (os error 24); `ulimit -n` allows more of them"), "{told}");
+    assert!(told.contains("Too many open files (os error 24); raise the limit with `ulimit -n`"), "{told}");
 }
 
 #[test]

@@ -41,6 +41,7 @@ mod schedules;
 #[path = "../support/servers.rs"]
 mod servers;
 mod shrinking;
+mod snapshots;
 mod strategies;
 mod support;
 mod swap;

@@ -87,7 +87,7 @@ fn a_node_that_dies_under_load_is_a_crash_with_its_last_words() {
     let run = script(&format!("{INIT_OK} read line; echo the end is near >&2; kill -9 $$"), &[]);
     assert_eq!(run.status(), 1, "{}", run.stdout());
     assert!(
-        run.stdout().contains("node n1 died at ") && run.stdout().contains("it was ended by signal 9"),
+        run.stdout().contains("node n1 died at ") && run.stdout().contains("it was killed by signal 9"),
         "{}",
         run.stdout()
     );
@@ -106,7 +106,7 @@ fn garbage_is_reported_and_dropped() {
 fn a_flood_is_named_and_survived() {
     let run = script(&format!("{INIT_OK} yes garbage"), &[]);
     assert_eq!(run.status(), 1);
-    assert!(run.stdout().contains("it writes more than 50000 lines in a second"), "{}", run.stdout());
+    assert!(run.stdout().contains("it wrote more than 50000 lines in one second"), "{}", run.stdout());
 }
 
 #[test]

@@ -155,9 +155,9 @@ fn a_message_to_nobody_and_a_line_that_is_none_are_invalid_if_strict() {
 #[test]
 fn a_reply_that_answers_nothing_is_told_with_the_reason_and_the_message() {
     for (line, reason) in [
-        (GOOD.replace("NUMBER", "\"NUMBER\""), "`in_reply_to` is \"1\", it must be 1"),
-        (GOOD.replace("NUMBER", "NUMBER.0"), "`in_reply_to` is 1.0, it must be 1"),
-        (GOOD.replace("NUMBER", "1NUMBER"), "`in_reply_to` is 11, it must be 1"),
+        (GOOD.replace("NUMBER", "\"NUMBER\""), "`in_reply_to` is \"1\", but it must be 1"),
+        (GOOD.replace("NUMBER", "NUMBER.0"), "`in_reply_to` is 1.0, but it must be 1"),
+        (GOOD.replace("NUMBER", "1NUMBER"), "`in_reply_to` is 11, but it must be 1"),
         (GOOD.replace("\"in_reply_to\":NUMBER,", ""), "`in_reply_to` is missing; it must be 1"),
     ] {
         let run = answering(&line, &[]);
@@ -172,9 +172,10 @@ fn a_reply_that_answers_nothing_is_told_with_the_reason_and_the_message() {
 
 #[test]
 fn more_than_a_message_in_a_line_is_told_and_makes_no_node_mute() {
-    for (behind, told) in
-        [(GOOD, "two messages in one line; end each with a newline"), (",", "`,` stands behind the message")]
-    {
+    for (behind, told) in [
+        (GOOD, "two messages on one line; end each with a newline"),
+        (",", "unexpected `,` after the message"),
+    ] {
         let run = answering(&format!("{GOOD}{behind}"), &[]);
         assert!(run.stdout().contains(told) && !run.stdout().contains(MUTED), "{}", run.stdout());
         assert!(kinds(&run).contains(&("not-a-message".to_owned(), false)));
@@ -264,7 +265,7 @@ fn a_service_is_told_of_with_what_it_could_make_of_a_request() {
             r#"{"type":"write","key":1,"msg_id":1}"#,
             "it sent seq-kv a request without `value`, which counts as null",
         ),
-        (r#"{"type":"read","key":1}"#, "it asked seq-kv without `msg_id`"),
+        (r#"{"type":"read","key":1}"#, "it sent seq-kv a request without `msg_id`"),
     ] {
         let run = script(&format!("{INIT_OK} {} cat >/dev/null", ask(body)), &[]);
         assert!(run.stdout().contains(told), "{}", run.stdout());

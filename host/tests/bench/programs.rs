@@ -32,17 +32,20 @@ fn refused(run: &Finished, words: &[&str]) {
 
 #[test]
 fn an_interpreter_that_is_not_there_is_named() {
-    refused(&program(b"#!/bin/python-nope\n", 0o755), &["the file is there", "/bin/python-nope", "is not"]);
+    refused(&program(b"#!/bin/python-nope\n", 0o755), &["interpreter", "/bin/python-nope", "does not exist"]);
     refused(&program(b"#! /bin/nope -x\nrest", 0o755), &["interpreter", "/bin/nope,"]);
-    refused(&program(b"#!/usr/bin/env nope-at-all\n", 0o755), &["env for nope-at-all, which is not in PATH"]);
-    refused(&program(b"#!/usr/bin/env -S nope-at-all -u\n", 0o755), &["env for nope-at-all,"]);
+    refused(&program(b"#!/usr/bin/env nope-at-all\n", 0o755), &["runs nope-at-all, which is not in PATH"]);
+    refused(&program(b"#!/usr/bin/env -S nope-at-all -u\n", 0o755), &["runs nope-at-all,"]);
     refused(&program(b"#!/tmp\n", 0o755), &["interpreter", "it is a directory"]);
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn words_that_env_takes_for_one_are_shown_with_the_remedy() {
-    refused(&program(b"#!/usr/bin/env sh -e\n", 0o755), &["`sh -e`, as one word", "#!/usr/bin/env -S sh -e"]);
+    refused(
+        &program(b"#!/usr/bin/env sh -e\n", 0o755),
+        &["`sh -e` to env as a single", "#!/usr/bin/env -S sh -e"],
+    );
 }
 
 #[test]
@@ -53,7 +56,7 @@ fn what_was_meant_is_said_where_there_is_no_such_file() {
     for (bin, told) in [
         ("sh", "--bin does not search PATH; try: --bin /"),
         ("sh ./node.sh -v", "arguments come after `--`; try: --bin /"),
-        ("/bin/sh -v", "say: --bin /"),
+        ("/bin/sh -v", "try: --bin /"),
         ("~/node.py", "the shell does not expand `~` in quotes"),
         (link.to_str().unwrap(), "it is a link to /no/such/node, which does not exist"),
         ("no such node", "No such file"),
@@ -69,7 +72,7 @@ fn what_was_meant_is_said_where_there_is_no_such_file() {
 fn what_is_typed_for_a_program_and_does_not_reach_it_is_told_with_the_remedy() {
     for (words, told) in [
         ("--bin=/bin/sh -u ./node.sh", "after `--`: -- -u"),
-        ("--bin /bin/sh –-nemesis partition", "has an en dash (–) where hyphens belong; type --nemesis"),
+        ("--bin /bin/sh –-nemesis partition", "contains an en dash (–) instead of a hyphen; type --nemesis"),
         ("--bin /bin/sh --set a=b", "--set is for plugins; pass arguments to a --bin program after `--`"),
         ("--bin /bin/sh --max-memory 1GiB", "--max-memory is for plugins"),
         ("--bin /bin/sh --cluster-wait 1s", "--cluster-wait is for plugins"),
@@ -83,21 +86,21 @@ fn what_is_typed_for_a_program_and_does_not_reach_it_is_told_with_the_remedy() {
 
 #[test]
 fn a_missing_run_bit_is_told_with_chmod() {
-    refused(&program(b"#!/bin/sh\n", 0o644), &["it has no permission to run; say: chmod +x /"]);
+    refused(&program(b"#!/bin/sh\n", 0o644), &["it is not executable; run: chmod +x /"]);
 }
 
 #[test]
 fn text_that_was_saved_on_windows_is_told_with_the_remedy() {
-    refused(&program(b"#!/bin/sh\r\necho\r\n", 0o755), &["carriage return", r"`/bin/sh\r`", "sed -i"]);
-    refused(&program(b"#!/usr/bin/env sh\r\necho\r\n", 0o755), &["carriage return", r"`sh\r`"]);
-    refused(&program(b"\xef\xbb\xbf#!/bin/sh\n", 0o755), &["byte-order mark stands before its #!"]);
+    refused(&program(b"#!/bin/sh\r\necho\r\n", 0o755), &["(CRLF)", r"`/bin/sh\r`", "sed -i"]);
+    refused(&program(b"#!/usr/bin/env sh\r\necho\r\n", 0o755), &["(CRLF)", r"`sh\r`"]);
+    refused(&program(b"\xef\xbb\xbf#!/bin/sh\n", 0o755), &["byte-order mark hides its #!"]);
 }
 
 #[test]
 fn what_is_no_program_is_called_what_it_is() {
-    refused(&run(&std::env::temp_dir()), &["it is a directory; name the program in it"]);
+    refused(&run(&std::env::temp_dir()), &["it is a directory; pass the executable in it"]);
     refused(&run(Path::new("/dev/null")), &["it is not a regular file"]);
-    refused(&program(b"", 0o755), &["it is empty"]);
+    refused(&program(b"", 0o755), &["the file is empty"]);
     refused(&program(b"\0asm\x0d\0\x01\0", 0o755), &["it is WebAssembly", "--program", "--plugin"]);
 }
 
@@ -105,17 +108,13 @@ fn what_is_no_program_is_called_what_it_is() {
 #[test]
 fn a_program_that_is_not_whole_is_told_so() {
     let own = fs::read("/proc/self/exe").unwrap();
-    refused(&program(&own[..30], 0o755), &["it is the beginning of a program"]);
+    refused(&program(&own[..30], 0o755), &["it is a truncated executable"]);
 }
 
 #[test]
 fn a_script_without_a_first_line_runs_and_that_is_said_when_it_dies() {
     let run = program(b"import sys\n", 0o755);
     assert_eq!(run.status(), 255, "{}", run.stderr());
-    assert!(
-        run.stderr().contains("does not begin with #!, so the system had /bin/sh run it"),
-        "{}",
-        run.stderr()
-    );
+    assert!(run.stderr().contains("does not start with #!, so it was run by /bin/sh"), "{}", run.stderr());
     assert_eq!(run.stderr().matches("host: ").count(), 1, "{}", run.stderr());
 }

@@ -44,7 +44,7 @@ fn a_node_that_ends_no_line_is_told_so() {
     let run = saying(r#"echo oh dear >&2; printf '{"src":"n1","dest":"c0"}'"#);
     cannot_begin(
         &run,
-        r#"n1 did not answer init within 10 s: it wrote 24 bytes without a newline: {"src":"n1","dest":"c0"}"#,
+        r#"n1 did not reply to init within 10 s: it wrote 24 bytes without a newline: {"src":"n1","dest":"c0"}"#,
         &[
             "end each message with a newline, and flush",
             "stderr: oh dear",
@@ -106,7 +106,7 @@ fn a_field_in_the_wrong_place_is_told() {
 fn an_answer_to_somebody_else_is_no_answer() {
     cannot_begin(
         &answering(r#"{"src":"n1","dest":"n1","body":{"type":"init_ok","in_reply_to":1}}"#),
-        r#"n1 did not answer init within 10 s: it sent its answer to "n1", not to "c0", which asked: {"type":"init_ok""#,
+        r#"n1 did not reply to init within 10 s: it sent its reply to "n1" instead of the requester "c0": {"type":"init_ok""#,
         &["a reply's `dest` must be the `src` of its request"],
     );
 }
@@ -115,14 +115,14 @@ fn an_answer_to_somebody_else_is_no_answer() {
 fn an_answer_of_another_type_ends_the_run_at_once() {
     cannot_begin(
         &answering(r#"{"src":"n1","dest":"c0","body":{"type":"init_okay","in_reply_to":1}}"#),
-        r#"n1 answered init wrongly: its type is "init_okay", not "init_ok": {"type":"init_okay","#,
+        r#"n1 sent an invalid reply to init: its type is "init_okay", not "init_ok": {"type":"init_okay","#,
         &[],
     );
     cannot_begin(
         &answering(
             r#"{"src":"n1","dest":"c0","body":{"type":"error","code":10,"text":"what?","in_reply_to":1}}"#,
         ),
-        r#"n1 answered init wrongly: expected type init_ok, got error 10 (not-supported): "what?""#,
+        r#"n1 sent an invalid reply to init: expected type init_ok, got error 10 (not-supported): "what?""#,
         &[],
     );
 }
@@ -226,6 +226,6 @@ fn a_node_that_is_mute_after_a_restart_is_told_in_the_same_words() {
     // What has a final phase waits long enough before it.
     let run = script(&node, &[&["-w", "g-set"][..], &kills].concat());
     let offences = run.results()["nodes"]["offences"].to_string();
-    let text = r#"it did not answer init within 10 s after it was restarted: it wrote 8 bytes without a newline: {\"half\": (end each message"#;
+    let text = r#"it did not reply to init within 10 s after it was restarted: it wrote 8 bytes without a newline: {\"half\": (end each message"#;
     assert!(offences.contains(text), "{offences}");
 }

@@ -64,7 +64,7 @@ fn an_altered_echo_is_caught() {
 
 #[test]
 fn a_repeated_id_is_caught() {
-    caught("unique-ids", "repeat", &[], &["id "]);
+    caught("unique-ids", "repeat", &[], &["Duplicate ID: ID "]);
 }
 
 #[test]

@@ -104,7 +104,7 @@ fn another_plugin_runs_the_same_scenario_and_is_told_apart() {
 #[test]
 fn what_makes_no_sense_is_named_with_its_line() {
     for (entry, complaint) in [
-        (r#"{"at": 1, "node": "n9", "f": "generate"}"#, "there is no node n9; there are n1, n2"),
+        (r#"{"at": 1, "node": "n9", "f": "generate"}"#, "unknown node n9; the nodes are n1, n2"),
         (r#"{"at": 1, "node": "n1", "f": "read"}"#, "unknown operation read; expected one of: generate"),
         (r#"{"at": 1, "node": "n1", "f": "generate", "value": 3}"#, "generate: `value` must be null, got 3"),
         (r#"{"at": -1, "node": "n1", "f": "generate"}"#, "`at` must be from 0 to 10^9 seconds"),

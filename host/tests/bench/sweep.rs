@@ -38,9 +38,12 @@ fn what_is_wrong_is_told_once_however_many_seeds_show_it() {
     let sweep = test(&format!("{SABOTEUR} --set fault=lose --seed 40 --seeds 30 --no-report --no-shrink"));
     let stdout = sweep.stdout();
     assert_eq!(sweep.status(), 1, "{stdout}{}", sweep.stderr());
-    assert!(stdout.contains("30 of 30 not valid: 40, 41, 42, "), "{stdout}");
-    assert_eq!(stdout.matches("INVALID: element ").count(), 1, "{stdout}");
-    assert!(stdout.contains("  lost-element: 40, 41, 42, ") && stdout.contains(" and 20 more"), "{stdout}");
+    assert!(stdout.contains("30 of 30 not valid: seeds 40, 41, 42, "), "{stdout}");
+    assert_eq!(stdout.matches("INVALID: Lost element: element ").count(), 1, "{stdout}");
+    assert!(
+        stdout.contains("  lost-element: seeds 40, 41, 42, ") && stdout.contains(" and 20 more"),
+        "{stdout}"
+    );
     assert!(stdout.lines().count() < 10, "{stdout}");
     assert_eq!(runs_kept(sweep.store.path()), 3, "a few are enough");
     let commands: Vec<_> = stdout.lines().filter_map(|line| line.trim().strip_prefix("replay: ")).collect();

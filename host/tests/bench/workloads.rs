@@ -155,7 +155,11 @@ fn what_fails_in_a_workload_is_its_own_fault() {
         ("start", 254, "host: picky: it does not want to"),
         ("next", 255, "host: the workload failed: panicked at host/tests/plugins/picky-workload/src/lib.rs:"),
         ("request", 255, "host: the workload failed: `begin` returned something that is not JSON"),
-        ("loop", 255, "host: the workload failed: one event took longer than 900ms: an endless loop"),
+        (
+            "loop",
+            255,
+            "host: the workload failed: one event took longer than 900ms; look for an infinite loop",
+        ),
         ("end", 255, "host: the workload failed: its operation `read` exceeded the limit of 10000 requests"),
     ] {
         let run = run(fails);
@@ -185,11 +189,8 @@ fn what_makes_no_sense_is_refused_in_a_line() {
     for (words, told) in [
         ("-w lock --plugin objects --option key=1", "--option key: lock has hold"),
         ("-w g-set --plugin g-set --option key=1", "g-set is a built-in"),
-        (
-            "-w plugins/echo.wasm --plugin echo",
-            "this host needs a WebAssembly component for glomers:workload@",
-        ),
-        ("-w nowhere.wasm --plugin echo", "there is no workload nowhere.wasm"),
+        ("-w plugins/echo.wasm --plugin echo", "expected a WebAssembly component for glomers:workload@"),
+        ("-w nowhere.wasm --plugin echo", "cannot find the workload nowhere.wasm"),
     ] {
         let refused = refused(words);
         assert!(refused.contains(told), "{refused}");

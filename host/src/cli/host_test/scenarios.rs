@@ -144,6 +144,9 @@ fn run_each(arguments: &Arguments, cases: &mut Vec<Case>) -> Result<ExitCode> {
                 path.display(),
                 undone.unwrap_or_default()
             ))?;
+            if paths.len() == 1 && !arguments.quiet {
+                tell_expected(expected, path, &outcome)?;
+            }
             continue;
         }
         failures += 1;
@@ -161,6 +164,16 @@ fn run_each(arguments: &Arguments, cases: &mut Vec<Case>) -> Result<ExitCode> {
         say(&format!("{} scenarios, {failures} not as expected", paths.len()))?;
     }
     Ok(status::of(if failures == 0 { Valid::True } else { Valid::False }))
+}
+
+/// Prints the violation that a scenario expects, if it expects one.
+fn tell_expected(expected: &str, path: &Path, outcome: &Outcome) -> Result<()> {
+    let Some(finding) = outcome.results.violations.iter().find(|finding| finding.problem().is(expected))
+    else {
+        return Ok(());
+    };
+    let violation = findings::violation("  ", finding, Some(&outcome.run.history));
+    say(&format!("{violation}  next: {} --trace", replay(path)))
 }
 
 /// Whether more is wanted of a run than whether it is as expected.

@@ -80,8 +80,10 @@ fn tell(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Re
     say(&format!("  shrunk from {}", told(from)))?;
     say(&format!("           to {}", told(shrunk.candidate.size())))?;
     let end = match shrunk.is_minimal {
-        true => "no single schedule entry can be removed",
-        false => "stopped early: `{HOST} shrink` with a longer --budget may find a smaller counterexample",
+        true => "no single schedule entry can be removed".to_owned(),
+        false => {
+            format!("stopped early: `{HOST} shrink` with a longer --budget may find a smaller counterexample")
+        }
     };
     say(&format!("  {} runs in {:.1} s; {end}", shrunk.runs, wall.as_secs_f64()))?;
     let Attempts { needed, of } = Attempts::for_subject(&trial.subject);

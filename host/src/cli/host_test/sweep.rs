@@ -245,10 +245,11 @@ fn kinds(arguments: &Arguments, failures: &[Failure]) -> String {
 
 /// Seeds by their numbers.
 fn named<'f>(failures: impl ExactSizeIterator<Item = &'f Failure>) -> String {
+    let noun = if failures.len() == 1 { "seed" } else { "seeds" };
     let others = failures.len().saturating_sub(NAMED);
     let named: Vec<String> = failures.take(NAMED).map(|failure| failure.seed.to_string()).collect();
     match others {
-        0 => named.join(", "),
-        _ => format!("{} and {others} more", named.join(", ")),
+        0 => format!("{noun} {}", named.join(", ")),
+        _ => format!("{noun} {} and {others} more", named.join(", ")),
     }
 }

@@ -27,7 +27,10 @@ fn a_key_beside_the_value_is_the_key() {
     for words in [&["-", "-w", "lin-kv"][..], &["-", "-w", "register", "--independent"]] {
         assert_eq!(judged(words, &keyed("1")).0, 0, "{words:?}");
         let (status, stdout) = judged(words, &keyed("2"));
-        assert!(status == 1 && stdout.contains(r#"key "a""#), "{stdout}");
+        assert!(
+            status == 1 && stdout.contains("→ 2 (operation 5)") && stdout.contains("read a → 2"),
+            "{stdout}"
+        );
     }
     let twice =
         keyed("1").replace("\"value\":1", r#""value":["a",1]"#).replace("\"value\":2", r#""value":["b",2]"#);
@@ -98,7 +101,7 @@ fn a_history_of_another_workload_is_unknown() {
     ] {
         let (status, stdout) = judged(&["-", "-w", workload], &input);
         assert_eq!((status, stdout.lines().count()), (2, 2), "{stdout}");
-        assert!(stdout.contains("the history has none of this workload's operations (`"), "{stdout}");
+        assert!(stdout.contains("but none of this workload's operations (`"), "{stdout}");
         assert!(stdout.contains("has `zap`, but none"), "{stdout}");
     }
 }

@@ -30,7 +30,7 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("write", "1", "1"),
             ("cas", "[2 3]", "[2 3]"),
             ("cas", "[1 3]", "[1 3]"),
-            "leaves the register at 1",
+            "no operation can have written 2",
         ),
         (
             "closed-predicate",
@@ -67,7 +67,7 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("write", "1", "1"),
             ("read", "nil", "2"),
             ("read", "nil", "1"),
-            "leaves the register at 1",
+            "no operation can have written 2",
         ),
         (
             "sequential",
@@ -176,6 +176,6 @@ fn all_that_transactions_show_is_summed_up() {
     let input = intermediate + &aborted;
     let (status, stdout) = judged(&["-", "-w", "list-append"], &input);
     assert!(status == 1 && stdout.contains("found: 1 G1a, 7 G1b"), "{stdout}");
-    assert!(stdout.contains("\n  G1a: "), "one of each kind is shown: {stdout}");
+    assert!(stdout.contains("\n  Aborted read (G1a): "), "one of each kind is shown: {stdout}");
     assert!(stdout.contains("this rules out read-"), "{stdout}");
 }

@@ -64,7 +64,7 @@ fn a_run_of_maelstrom_is_checked_with_its_own_options() {
     let (status, stdout) = checked(&[&run]);
     assert!(status == 2 && stdout.contains("pass --consistency-models"), "{stdout}");
     let (_store, run) = store("txn-rw-register", &[files[0], ("results.edn", "{:stats {:count 5}}")]);
-    assert!(told(&check(&[&run], b"")).2.contains("it is cut short"));
+    assert!(told(&check(&[&run], b"")).2.contains("it is truncated"));
 }
 
 #[test]

@@ -114,7 +114,7 @@ mod tests {
         assert_eq!(result.violations()[0].kind, Anomaly::WrongEcho);
         assert_eq!(
             result.violations()[0].text,
-            r#"the echo of "a" by process 0 at 0.000 s was answered with {"echo":"b"}"#
+            r#"the echo of "a" by process 0 at 0.000 s returned {"echo":"b"}"#
         );
     }
 
@@ -130,9 +130,6 @@ mod tests {
         let result = check(&history);
         assert_eq!((result.valid, result.errors.len()), (Valid::False, 3));
         assert!(result.violations().iter().all(|finding| finding.kind.is_mere_unavailability()));
-        assert_eq!(
-            result.violations()[2].text,
-            r#"the echo of "c" by process 2 at 0.004 s was never answered"#
-        );
+        assert_eq!(result.violations()[2].text, r#"the echo of "c" by process 2 at 0.004 s got no reply"#);
     }
 }

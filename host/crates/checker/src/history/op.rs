@@ -291,7 +291,7 @@ mod tests {
             (r#"{":type":"ok",":f":"read"}"#, r#"an operation must have a `type`; this has ":type", ":f""#),
             (
                 r#"{"ops":[{"type":"ok"}]}"#,
-                r#"this is no operation; if "ops" is a list of them, call it "history""#,
+                r#"this is not an operation; if "ops" is a list of operations, rename it to "history""#,
             ),
             (
                 r#"{"stats":{},"valid?":true}"#,

@@ -14,7 +14,7 @@ const MAX_FINDINGS: usize = 5;
 /// How many operations of a finding are printed.
 const MAX_OPERATIONS: usize = 12;
 /// A line of more characters is wrapped.
-const MAX_LINE: usize = 160;
+const MAX_LINE: usize = 240;
 /// The width to which such a line is wrapped.
 const WIDTH: usize = 120;
 /// The indentation of a finding's evidence.
@@ -39,7 +39,7 @@ impl Groups<'_> {
     /// operations.
     pub fn describe(&self, history: Option<&History>) -> String {
         let mut text = group(self.violations, "", |finding, is_first| {
-            line("  ", &finding.headline()) + &evidence(finding, history.filter(|_| is_first))
+            violation("  ", finding, history.filter(|_| is_first))
         });
         text.extend(self.summary.map(|summary| line("  ", summary)));
         for (label, findings) in
@@ -69,6 +69,11 @@ fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding, bool) ->
     text
 }
 
+/// A violation's headline at this indentation, followed by its evidence.
+pub fn violation(indent: &str, finding: &Finding, history: Option<&History>) -> String {
+    line(indent, &finding.headline()) + &evidence(finding, history)
+}
+
 /// `prefix` and the reason why a run is not valid, followed by the evidence of its most serious violation.
 pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
     let evidence = results.gravest().map(|finding| evidence(finding, Some(history)));
@@ -76,7 +81,7 @@ pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
 }
 
 /// The lines below a finding's headline: its operations, if there is a history, and its details.
-pub fn evidence(finding: &Finding, history: Option<&History>) -> String {
+fn evidence(finding: &Finding, history: Option<&History>) -> String {
     let mut text = history.map(|history| operations(&finding.involved, history)).unwrap_or_default();
     text.extend(finding.details.iter().map(|detail| line(EVIDENCE, detail)));
     text
@@ -111,6 +116,7 @@ fn row(part: &Involved, history: &History) -> Option<[String; 5]> {
     let time = |op: &Op| plain_seconds(i64::try_from(op.time_ns).unwrap_or(i64::MAX));
     let span = match &completion {
         _ if !history.has_timestamps() => String::new(),
+        Some(end) if time(end) == time(&invocation) => format!("{} s", time(end)),
         Some(end) => format!("{}–{} s", time(&invocation), time(end)),
         None => format!("from {} s", time(&invocation)),
     };

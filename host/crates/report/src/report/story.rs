@@ -13,7 +13,7 @@ use crate::bench::network::NETWORK;
 use crate::bench::operator::OPERATOR;
 use crate::checker::verdict::seconds;
 use crate::history::{Kind, Op, Process, Value, notation};
-use crate::protocol::excerpt;
+use crate::protocol::{excerpt, quote};
 use crate::report::participants::is_client;
 
 /// Sentences that people read one after the other.
@@ -77,8 +77,10 @@ pub fn events(recording: &Recording) -> Vec<Event> {
     let operation = |op: &Op| Event { op: Some(op.index), ..Event::new(op.time_ns, &asked(recording, op)) };
     let mut events: Vec<Event> =
         faults.chain(without_retries(recording).into_iter().map(operation)).collect();
-    events.extend(healed_ns(recording).map(|time_ns| Event::new(time_ns, "the liveness check begins")));
+    let results: serde_json::Value = serde_json::from_str(&recording.results).unwrap_or_default();
+    events.extend(healed_ns(&results).map(|time_ns| Event::new(time_ns, "the liveness check begins")));
     events.extend(oddities(recording));
+    events.extend(node_failures(&results));
     events.sort_by_key(|event| event.time_ns);
     if events.len() > MAX_TIMELINE {
         let omitted = events.len() - MAX_TIMELINE + 1;
@@ -89,10 +91,30 @@ pub fn events(recording: &Recording) -> Vec<Event> {
 }
 
 /// When the liveness check began, if the run failed it.
-fn healed_ns(recording: &Recording) -> Option<u64> {
-    let results: serde_json::Value = serde_json::from_str(&recording.results).ok()?;
+fn healed_ns(results: &serde_json::Value) -> Option<u64> {
     let liveness = results.get("liveness").filter(|liveness| liveness["valid?"] == false)?;
     liveness["healed"].as_u64()
+}
+
+/// Failed assertions, violated invariants and nodes that died by themselves. They often explain a client's wrong result.
+fn node_failures(results: &serde_json::Value) -> Vec<Event> {
+    let lists = [
+        ("/assertions/broken", "assertion", "assertion failed"),
+        ("/invariants/breaches", "invariant", "invariant violated"),
+        ("/nodes/crashes", "reason", "died"),
+    ];
+    let mut events = Vec::new();
+    for (list, field, what) in lists {
+        let entries = results.pointer(list).and_then(serde_json::Value::as_array).into_iter().flatten();
+        for entry in entries.filter(|entry| entry["undecided"].is_null()) {
+            let [node, subject] = ["node", field].map(|key| entry[key].as_str().unwrap_or_default());
+            let details =
+                entry.get("details").filter(|_| field == "assertion").map(|details| format!(" ({details})"));
+            let text = format!("{node}: {what}: {subject}{}", details.unwrap_or_default());
+            events.push(Event::new(entry["time"].as_u64().unwrap_or_default(), &quote(&text)));
+        }
+    }
+    events
 }
 
 /// The invocations, but of a final operation that a worker had to retry only the last attempt.
@@ -306,6 +328,20 @@ mod tests {
         assert!(many.ends_with("9 unsynced writes (log/0, log/1, log/2, log/3, log/4 and others)"));
         let spoilt = told_of(Loss { unreadable: Some("log/1".to_owned()), ..Loss::default() });
         assert_eq!(spoilt, "; the disk of n1 loses log/1, which is now unreadable");
+    }
+
+    #[test]
+    fn failures_inside_nodes_are_events() {
+        let results = serde_json::json!({
+            "assertions": {"broken": [{"node": "n2", "time": 5_000_000, "assertion": "always: one log", "details": {"at": 2}}]},
+            "invariants": {"breaches": [{"node": "n1", "time": 0, "invariant": "x", "undecided": "no field"}]},
+            "nodes": {"crashes": [{"node": "n1", "time": -1, "reason": "panicked", "details": ["at f"]}]},
+        });
+        let lines: Vec<String> = node_failures(&results).into_iter().map(|event| event.text).collect();
+        assert_eq!(
+            lines,
+            [r#"0.005 s  n2: assertion failed: always: one log ({"at":2})"#, "0.000 s  n1: died: panicked"]
+        );
     }
 
     #[test]

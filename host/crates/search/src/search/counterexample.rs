@@ -55,10 +55,7 @@ impl Counterexample {
         ensure!(!test.given_up.load(Relaxed), "the run was cancelled");
         let finding = outcome.results.violations.iter().find(|finding| finding.problem() == *problem);
         let mut text = match finding {
-            Some(finding) => {
-                findings::line("", &finding.headline())
-                    + &findings::evidence(finding, Some(&outcome.run.history))
-            }
+            Some(finding) => findings::violation("", finding, Some(&outcome.run.history)),
             None => problem.kind.title().to_owned(),
         };
         if problem.kind.is_mere_unavailability() {

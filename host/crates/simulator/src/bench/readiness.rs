@@ -273,12 +273,12 @@ mod tests {
         let told = |body: &str| Failure::not_init_ok(&Value::from_json(body).unwrap()).told_of("n1");
         assert_eq!(
             told(r#"{"type":"init_okay"}"#),
-            r#"n1 answered init wrongly: its type is "init_okay", not "init_ok": {"type":"init_okay"}"#
+            r#"n1 sent an invalid reply to init: its type is "init_okay", not "init_ok": {"type":"init_okay"}"#
         );
         assert_eq!(
             told(r#"{"type":"error","code":10,"text":"no"}"#),
-            r#"n1 answered init wrongly: expected type init_ok, got error 10 (not-supported): "no""#
+            r#"n1 sent an invalid reply to init: expected type init_ok, got error 10 (not-supported): "no""#
         );
-        assert!(told("{}").starts_with("n1 answered init wrongly: its `body` has no `type`"));
+        assert!(told("{}").starts_with("n1 sent an invalid reply to init: its `body` has no `type`"));
     }
 }

@@ -315,7 +315,7 @@ mod tests {
     #[test]
     fn both_ways_of_writing_an_error_are_told_alike() {
         for (crash, silence) in [(CRASH, SILENCE), (OPEN, OPEN_SILENCE)] {
-            let expected = r#"`add`: 3 of 4 did not succeed: crash (13): "I do not know add" (2 times), no answer (once)"#;
+            let expected = r#"`add`: 3 of 4 did not succeed: crash (13): "I do not know add" (2 times), timed out (once)"#;
             assert_eq!(told(&[crash, crash, silence, OK], Valid::False), [expected]);
         }
     }

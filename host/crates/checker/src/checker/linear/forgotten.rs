@@ -38,8 +38,7 @@ pub(super) fn of(history: &History, parts: Parts) -> Option<Finding> {
     let (read, write, key) = first?;
     let what = if key.is_null() { "the register".to_owned() } else { format!("key {}", key.told()) };
     let text = format!(
-        "{what}: a read by {}{} found no value, although a {} had been acknowledged{}; Maelstrom does \
-         not check this",
+        "{what}: a read by {}{} found no value, although a {} had been acknowledged{}",
         history.speaker(read.process),
         at_time(history, read.time_ns),
         write.f,

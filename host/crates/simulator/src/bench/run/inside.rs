@@ -17,7 +17,7 @@ const MAX_READ: usize = 4 << 30;
 const MAX_REMEMBERED: usize = 512 << 20;
 
 /// What a node shows from then on.
-const TOO_MUCH: &str = r#""not shown any more: the states of this run are too many and too large""#;
+const TOO_MUCH: &str = r#""omitted: the node states of this run exceed the size limit""#;
 
 /// What has been seen so far.
 pub(super) struct Inside<'t> {

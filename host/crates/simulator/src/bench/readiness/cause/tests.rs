@@ -49,11 +49,11 @@ fn an_answer_to_somebody_else_is_told_from_a_message_to_a_peer() {
     let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
     assert_eq!(
         told(&[("n1", "n2", r#"{"type":"hello"}"#), ("n1", "n1", ok)]),
-        format!(r#"it sent its answer to "n1", not to "c0", which asked: {ok}"#)
+        format!(r#"it sent its reply to "n1" instead of the requester "c0": {ok}"#)
     );
     assert_eq!(
         told(&[("n1", "n2", r#"{"type":"hello"}"#), ("n2", "c1", ok)]),
-        r#"it sent a message to "n2" and none to "c0", which asked: {"type":"hello"}"#
+        r#"it sent a message to "n2" and none to the requester "c0": {"type":"hello"}"#
     );
     assert_eq!(
         told(&[("echo", "c", ok)]),
