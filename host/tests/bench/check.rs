@@ -162,7 +162,7 @@ fn what_is_proven_makes_a_history_invalid_whatever_cannot_be_judged() {
         (
             "txn-list-append",
             lists,
-            "  Read of an unwritten value (unwritten-read): operation 3 (process 0) read 2 of key :x",
+            "  Read of an unwritten value (unwritten-read): operation 3 (process 0) read 2 from key :x",
             false,
         ),
     ] {

@@ -32,6 +32,15 @@ fn warned_and_strictly_invalid(words: &str, kind: &str, told: &str) {
     assert!(stdout.lines().any(|line| line.contains(told) && !line.contains("warning")), "{stdout}");
 }
 
+/// Standard output, with each wrapped finding on one line.
+fn unwrapped(run: &Finished) -> String {
+    let line = |line: &str| match line.strip_prefix("    ").filter(|rest| !rest.starts_with(' ')) {
+        Some(continuation) => format!(" {continuation}"),
+        None => format!("\n{line}"),
+    };
+    run.stdout().lines().map(line).collect()
+}
+
 #[test]
 fn a_message_to_a_node_that_is_not_there_yet_is_told() {
     let words = "-w echo --plugin saboteur --set fault=early --node-count 25 --time-limit 2 --seed 1 --cluster-wait 0s";
@@ -147,7 +156,7 @@ fn a_message_to_nobody_and_a_line_that_is_none_are_invalid_if_strict() {
     ] {
         let run = answering(&line, &[]);
         assert_eq!((run.status(), kinds(&run)), (0, vec![(kind.to_owned(), true)]), "{}", run.stdout());
-        assert!(run.stdout().contains(told) && run.stdout().contains(MUTED), "{}", run.stdout());
+        assert!(unwrapped(&run).contains(told) && unwrapped(&run).contains(MUTED), "{}", run.stdout());
         assert_eq!(answering(&line, &["--strict"]).status(), 1, "{line}");
     }
 }
@@ -236,10 +245,10 @@ fn a_read_of_what_nobody_wrote_is_warned_of_and_strictly_invalid() {
     let run = test(words);
     let told = |stdout: &str| stdout.lines().find(|line| line.contains("1000000")).map(str::to_owned);
     assert_eq!(run.status(), 0, "{}", run.stdout());
-    assert!(told(&run.stdout()).is_some_and(|line| line.contains("warning: ")), "{}", run.stdout());
+    assert!(told(&unwrapped(&run)).is_some_and(|line| line.contains("warning: ")), "{}", run.stdout());
     let strict = test(&format!("{words} --strict"));
     assert_eq!(strict.status(), 1, "{}", strict.stdout());
-    assert!(told(&strict.stdout()).is_some_and(|line| !line.contains("warning: ")), "{}", strict.stdout());
+    assert!(told(&unwrapped(&strict)).is_some_and(|line| !line.contains("warning: ")), "{}", strict.stdout());
 }
 
 #[test]

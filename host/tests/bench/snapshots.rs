@@ -96,8 +96,10 @@ fn a_scenario_reports_its_violation_and_not_the_operation_that_never_succeeded()
     let schedule =
         host::report::store::file::read(&terminal.0.path().join("store/latest/schedule.json")).unwrap();
     let mut scenario: serde_json::Value = serde_json::from_slice(&schedule).unwrap();
-    let cas = serde_json::json!({"at": 0.0, "worker": 1, "f": "cas", "value": [77, [1, 2]]});
-    scenario["schedule"].as_array_mut().unwrap().push(cas);
+    // No compare-and-set can succeed on a key that was never written.
+    for entry in scenario["schedule"].as_array_mut().unwrap().iter_mut().filter(|entry| entry["f"] == "cas") {
+        entry["value"] = serde_json::json!([77, [1, 2]]);
+    }
     let mut write = |expect: &str| {
         scenario["expect"] = expect.into();
         std::fs::write(terminal.0.path().join("stale.json"), scenario.to_string()).unwrap();

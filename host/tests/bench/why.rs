@@ -69,7 +69,7 @@ fn an_element_is_lost_from_the_moment_its_only_disk_is_wiped() {
     assert!(told.contains("wipe of n1 begins") && told.contains("state: {\"values\":1"), "{told}");
     assert!(told.contains("from 1.500 s, at least 90% of continuations hit it"), "{told}");
     assert!(
-        told.contains("so continuations inject those of its schedule at a similar rate: partition,wipe"),
+        told.contains("continuations inject those of its schedule at a similar rate: partition,wipe"),
         "{told}"
     );
 }

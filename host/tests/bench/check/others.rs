@@ -39,7 +39,7 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("txn", phantom[2], phantom[2]),
             "G-single-realtime",
         ),
-        ("counter", ("add", "3", "3"), ("read", "nil", "2"), ("read", "nil", "3"), "allows only 3"),
+        ("counter", ("add", "3", "3"), ("read", "nil", "2"), ("read", "nil", "3"), "allow only 3"),
         (
             "g2",
             ("insert", "[1 [1 nil]]", "[1 [1 nil]]"),
@@ -61,7 +61,7 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("read", &both, &both),
             "the opposite",
         ),
-        ("mutex", acquire, acquire, ("release", "nil", "nil"), "leaves the mutex at held"),
+        ("mutex", acquire, acquire, ("release", "nil", "nil"), "the mutex could only be held"),
         (
             "register",
             ("write", "1", "1"),

@@ -160,11 +160,7 @@ mod tests {
         assert_eq!(checked.valid, Valid::False);
         let finding = &checked.violations[0];
         assert_eq!(finding.op_index, Some(5), "indices are those of the whole history");
-        assert!(
-            finding.text.starts_with("key \"b\": acquire by process 2 (operation 5) "),
-            "{}",
-            finding.text
-        );
+        assert!(finding.text.starts_with("key \"b\": acquire → ok (operation 5 "), "{}", finding.text);
         let json: serde_json::Value = serde_json::from_str(checked.result.get()).unwrap();
         assert_eq!(
             (&json["results"]["a"]["valid?"], &json["failures"]),

@@ -355,10 +355,10 @@ mod tests {
         assert_eq!(reason(client, "1"), Err("it arrived too late".to_owned()));
         assert_eq!(reason(client, "1"), Err("request 1 was already answered".to_owned()));
         client.ask(None);
-        assert_eq!(reason(client, "\"2\""), Err("`in_reply_to` is \"2\", it must be 2".to_owned()));
-        assert_eq!(reason(client, "2.0"), Err("`in_reply_to` is 2.0, it must be 2".to_owned()));
+        assert_eq!(reason(client, "\"2\""), Err("`in_reply_to` is \"2\", but it must be 2".to_owned()));
+        assert_eq!(reason(client, "2.0"), Err("`in_reply_to` is 2.0, but it must be 2".to_owned()));
         assert_eq!(reason(client, "null"), Err("`in_reply_to` is missing; it must be 2".to_owned()));
-        assert_eq!(reason(client, "17"), Err("`in_reply_to` is 17, it must be 2".to_owned()));
+        assert_eq!(reason(client, "17"), Err("`in_reply_to` is 17, but it must be 2".to_owned()));
         assert_eq!(reason(client, "2"), Ok(()));
         assert_eq!(reason(client, "2"), Err("request 2 was already answered".to_owned()));
     }

@@ -129,7 +129,7 @@ mod tests {
         for (fields, explanation) in [
             (r#""action":["compact"]"#, "unknown field `action`"),
             (r#""actions":["two words"]"#, "not a valid action name"),
-            (r#""faults":["crash"]"#, "`crash` is not a fault"),
+            (r#""faults":["crash"]"#, "unknown fault `crash`"),
             (r#""actions":["remove-node"]"#, "also needs `add-node`"),
             (r#""actions":["compact"],"settings":{"batch":[]}"#, "the setting `batch` needs a list"),
             (r#""settings":{"peers":["a,b"]}"#, "without commas"),

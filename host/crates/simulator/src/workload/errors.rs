@@ -351,6 +351,13 @@ mod tests {
     }
 
     #[test]
+    fn expected_errors_are_not_listed_next_to_unexpected_ones() {
+        let errors = Errors::of(&history_of("txn", &[CONFLICT, CONFLICT, SILENCE, OK]), Valid::False, &[]);
+        assert_eq!(errors.findings[0].text, "`txn`: 1 of 4 had unexpected errors: timed out (once)");
+        assert_eq!((errors.findings[0].kind, errors.by_f["txn"].error_count), (Anomaly::NetTimeout, 2));
+    }
+
+    #[test]
     fn texts_that_differ_in_numbers_are_one_and_the_commonest_come_first() {
         let ends: Vec<String> = (0..9)
             .map(|number| format!(r#"["abort","term {number} is over"]"#))

@@ -205,7 +205,7 @@ mod tests {
     fn concurrency_must_be_a_multiple_of_twice_the_nodes() {
         for concurrency in [3, 5, 7, 9] {
             let error = named("lin-kv", &Options { concurrency, ..options() }).err().unwrap();
-            assert!(error.contains("--concurrency must be a positive multiple of 6 for 3 nodes"), "{error}");
+            assert!(error.contains("3 nodes, --concurrency must be a positive multiple of 6"), "{error}");
         }
         assert!(named("lin-kv", &Options { concurrency: 12, ..options() }).is_ok());
     }

@@ -202,7 +202,7 @@ mod tests {
     #[test]
     fn an_unknown_workload_is_refused_with_the_known_ones() {
         let error = named("paxos", &options()).err().unwrap();
-        assert!(error.starts_with("unknown workload paxos; there are broadcast, echo,"), "{error}");
+        assert!(error.starts_with("unknown workload paxos; expected one of: broadcast, echo,"), "{error}");
     }
 
     #[test]

@@ -181,6 +181,9 @@ mod tests {
             assert_eq!((name.parse(), topology.to_string()), (Ok(topology), name.to_owned()));
         }
         let error = "ring".parse::<Topology>().unwrap_err();
-        assert_eq!(error, "unknown topology ring; there are line, grid, tree, tree2, tree3, tree4, total");
+        assert_eq!(
+            error,
+            "unknown topology ring; expected one of: line, grid, tree, tree2, tree3, tree4, total"
+        );
     }
 }

@@ -121,11 +121,7 @@ mod tests {
         let simulation = run(|key, element| key == 9 && element == 2);
         let checked = simulation.check();
         assert_eq!(checked.valid, Valid::False);
-        assert!(
-            checked.violations.iter().any(|finding| finding.text.contains("key 9")),
-            "{:?}",
-            checked.violations
-        );
+        assert!(checked.to_string().contains("key 9"), "{:?}", checked.violations);
     }
 
     #[test]

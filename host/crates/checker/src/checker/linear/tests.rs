@@ -228,8 +228,8 @@ fn what_nobody_can_have_written_is_no_matter_for_a_search() {
         let result = after_many_crashes(lines);
         assert_eq!(result.valid, Valid::False, "{lines:?}");
         let text = &result.violations()[0].text;
-        assert!(text.contains("no operation that may have happened"), "{text}");
-        assert!(text.contains("puts 99 there"), "{text}");
+        let causes = ["no operation can have written 99", "which tried to write 99, failed"];
+        assert!(causes.iter().any(|cause| text.contains(cause)), "{text}");
     }
 }
 

@@ -235,8 +235,8 @@ mod tests {
         for (text, expected) in [
             ("nodes.all(n, n.state.term >", "column 28 of"),
             ("nodes.all(n, n.state.term = 3)", "column 27 of"),
-            ("node.all(n, true)", "column 1 of `node.all(n, true)`: there is no `node`"),
-            ("nodes.all(n, m.id == 'n1')", "column 14 of `nodes.all(n, m.id == 'n1')`: there is no `m`"),
+            ("node.all(n, true)", "column 1 of `node.all(n, true)`: unknown variable `node`"),
+            ("nodes.all(n, m.id == 'n1')", "column 14 of `nodes.all(n, m.id == 'n1')`: unknown variable `m`"),
             ("nodes.al(n, true)", "unknown function `al`"),
             ("size(nodes) > least(1)", "unknown function `least`"),
             ("", "column 1 of"),
@@ -264,7 +264,7 @@ mod tests {
     fn what_a_state_does_not_have_is_told_when_it_is_looked_for() {
         for (text, expected) in [
             ("nodes.all(n, n.state.rol == 'leader')", "no state has a field `rol`"),
-            ("nodes.size()", "neither true nor false"),
+            ("nodes.size()", "not to true or false"),
             ("nodes.all(n, n.state.role > 3)", "no matching overload"),
             ("time - 1 > 0.0", "write 1.0 for 1"),
             ("nodes.all(n, n.state.load * n.state.term > 3)", "`double(…)` around a field"),

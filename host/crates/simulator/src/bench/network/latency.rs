@@ -121,9 +121,6 @@ mod tests {
             assert_eq!(distribution.to_string().parse(), Ok(distribution));
         }
         let error = "gauss".parse::<Distribution>().unwrap_err();
-        assert_eq!(
-            error,
-            "`gauss` is not a latency distribution; there are constant, uniform and exponential"
-        );
+        assert_eq!(error, "unknown latency distribution `gauss`; expected constant, uniform or exponential");
     }
 }

@@ -326,7 +326,7 @@ fn broken_logs_are_invalid_and_told() {
 fn committed_offsets_that_cannot_be_right_are_warnings() {
     for (fault, what) in [
         (Fault::KeepsFirstCommit, "had already been committed"),
-        (Fault::ListsMore, "the highest that was committed"),
+        (Fault::ListsMore, "the highest committed offset was"),
         (Fault::ForgetsCommits, "no committed offset for key"),
         (Fault::None, ""),
     ] {

@@ -30,7 +30,7 @@ fn a_get_must_show_every_acknowledged_append() {
     assert_eq!(after(r#"["m","n"]"#).valid, Valid::Unknown);
     let stale = after(r#""m""#);
     let text = &stale.violations()[0].text;
-    assert!(text.contains(r#"it lacks "n", although that append (operation 3) was acknowledged"#), "{text}");
+    assert!(text.contains(r#"lacks "n", although that append (operation 3) was acknowledged"#), "{text}");
 }
 
 #[test]

@@ -69,7 +69,7 @@ fn a_register_may_hold_something_at_first() {
     let stale = on(&Object::Register(Value::Int(7)), &[cas, read].concat());
     assert_eq!(failing_op(&stale), Some(3));
     assert!(
-        stale.violations()[0].text.contains("leaves the register at 8"),
+        stale.violations()[0].text.contains("the register could only be 8"),
         "{}",
         stale.violations()[0].text
     );

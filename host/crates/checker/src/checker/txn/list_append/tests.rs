@@ -360,8 +360,8 @@ fn other_anomalies_name_operation_process_and_time() {
 #[test]
 fn an_answer_without_the_steps_that_were_asked_is_a_warning_that_counts_when_strict() {
     for (shown, told) in [
-        ("[]", "it shows 0 steps instead of 1"),
-        (r#"[["r","7",[1]]]"#, r#"it shows ["r","7",[1]] for ["r",7,null]"#),
+        ("[]", "it has 0 steps instead of 1"),
+        (r#"[["r","7",[1]]]"#, r#"it has ["r","7",[1]] in place of ["r",7,null]"#),
     ] {
         let lines = [r#"0 invoke txn [["r",7,null]]"#.to_owned(), format!("0 ok txn {shown}")];
         let history = written(&lines.each_ref().map(String::as_str));

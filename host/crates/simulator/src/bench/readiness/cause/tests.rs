@@ -57,7 +57,7 @@ fn an_answer_to_somebody_else_is_told_from_a_message_to_a_peer() {
     );
     assert_eq!(
         told(&[("echo", "c", ok)]),
-        format!(r#"a message came from "echo", which does not exist, and none from "n1": {ok}"#)
+        format!(r#"it sent a message from "echo", which does not exist, instead of "n1": {ok}"#)
     );
 }
 
@@ -66,7 +66,7 @@ fn an_answer_that_goes_the_way_of_its_request_is_told() {
     for body in [r#"{"type":"init_ok","in_reply_to":1}"#, r#"{"type":"init","msg_id":1}"#] {
         assert_eq!(
             told(&[("c0", "n1", body)]),
-            format!(r#"it sent a message from "c0" to "n1", as the request went, and none back: {body}"#)
+            format!(r#"it sent a message from "c0" to "n1", in the same direction as the request: {body}"#)
         );
     }
 }
