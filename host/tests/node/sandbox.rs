@@ -114,7 +114,7 @@ fn memory_is_bounded() {
 fn time_is_bounded() {
     let (reason, _) = fatal("loop for ever", &["--event-timeout", "100ms"]);
     assert!(reason.starts_with("one event took longer than 100ms; look for an infinite loop"), "{reason}");
-    assert!(reason.ends_with("(--event-timeout)"), "{reason}");
+    assert!(reason.ends_with("raise --event-timeout"), "{reason}");
 }
 
 #[test]
