@@ -7,7 +7,7 @@ use async_nats::{Client, Subject};
 use super::fragments::{self, SendError};
 use super::metrics::{self, Metrics};
 use super::names::{MAX_SUBJECT_BYTES, Names, accepts_fragments};
-use crate::protocol::{ErrorCode, MsgId, is_client, json};
+use crate::protocol::{ErrorCode, HOST, MsgId, is_client, json};
 use crate::services::{in_reply_to, kv};
 
 /// Subjects that are remembered.
@@ -83,7 +83,7 @@ impl Wire {
         let Some(request) = json::field(reply, "in_reply_to").filter(|_| bytes > limit) else { return };
         let text = format!(
             "cannot deliver a reply of {bytes} bytes ({reason}): the NATS server's max_payload is {limit}; \
-             use `host call`, which receives large replies in fragments, or raise max_payload"
+             use `{HOST} call`, which receives large replies in fragments, or raise max_payload"
         );
         let error = in_reply_to(Some(&MsgId::Other(request.into())), kv::error(ErrorCode::CRASH, &text));
         // The caller counts the loss.
