@@ -43,8 +43,8 @@ function firstConflict(sequences) {
   return first !== undefined && elementsAt(first - 1).length > 1 ? first : -1;
 }
 
-/** Whether a field changed on two nodes during the run. A list of peers does not. @param {string[]} path @returns {boolean} */
-const hasGrown = path => historyOf(run.turns, path).filter(({ turns }) => turns.length > 1).length >= 2;
+/** Whether a field's length changed on two nodes. That of a list of peers does not, even at a restart. @param {string[]} path @returns {boolean} */
+const hasGrown = path => historyOf(run.turns, path).filter(({ values }) => new Set(values.filter(Number.isInteger)).size > 1).length >= 2;
 
 /** Whether one node has held all the differing values in turn, so that the others may just be behind. @param {Divergence} divergence @param {number} turn */
 function isLag({ path, index, sequences }, turn) {

@@ -39,7 +39,8 @@ function positionAt(ms, side = 'first') {
   const { clocks } = axis, first = lower(clocks, ms - INSTANT), after = upper(clocks, ms + INSTANT);
   if (first < after) return side === 'first' ? first : after - 1;
   if (first === 0 || first === clocks.length) return Math.max(0, first - 1);
-  return first - 1 + (ms - clocks[first - 1]) / (clocks[first] - clocks[first - 1]);
+  // Times are sums of fractions. Rounding to nanoseconds gives one instant one position.
+  return first - 1 + (Math.round(ms * 1e6) / 1e6 - clocks[first - 1]) / (clocks[first] - clocks[first - 1]);
 }
 
 /** Switches the axis, or lays it out again after a filter has changed. The view keeps its span of time. @param {boolean} isOrder */
