@@ -13,6 +13,7 @@ use super::maelstrom::MaelstromRun;
 use crate::checker::Checked;
 use crate::cli::terminal::note;
 use crate::history::{Recorded, Value};
+use crate::protocol::HOST;
 use crate::report::imported::Imported;
 use crate::report::page;
 use crate::report::recording::Recording;
@@ -76,7 +77,7 @@ fn describe(
     if let Some(models) = &options.consistency_models {
         settings.insert("consistency-models".to_owned(), models.as_str().into());
     }
-    let words = ["host", "check", &input.file.to_string_lossy()].map(str::to_owned);
+    let words = [HOST.as_str(), "check", &input.file.to_string_lossy()].map(str::to_owned);
     let words: Vec<String> =
         words.into_iter().chain(options.words()).map(|word| shell::quoted(&word)).collect();
     let (stats, availability) = judge.success(&recorded.history);
