@@ -1,8 +1,8 @@
-//! The guide (`guest-sdk/src/guide`) shows what is so. A node that a chapter shows is built and becomes the reader's plugin, `mine`;
-//! after that every command is run, and must say what is shown. (`console faults_1` runs them with the first node of `faults.md`.)
-//! Other code is an excerpt from a plugin of the tree.
+//! Runs the commands in the `console` blocks of the guide, the README and the manual, and compares their output.
+//! Each complete node in the guide becomes the plugin `mine` for the commands after it; `console faults_1` selects the first node of
+//! `faults.md`. Other code in the guide must be an excerpt from a plugin.
 //!
-//! In a chapter's output `…` stands for what was left out: on a line of its own for any lines, within a line for any characters.
+//! In quoted output, `…` on its own line matches any lines, and within a line any characters.
 
 use std::fs;
 use std::io::Write;
@@ -27,6 +27,14 @@ fn chapters() -> Vec<(String, String)> {
     names.map(|name| (name.to_owned(), read(name))).collect()
 }
 
+/// The names and texts of the README and the manual's pages.
+fn manual() -> Vec<(String, String)> {
+    let entries = fs::read_dir(root().join("host/docs")).expect("the manual is there");
+    let files = entries.map(|entry| entry.expect("it can be read").path()).chain([root().join("README.md")]);
+    let pages = files.filter(|file| file.extension().is_some_and(|extension| extension == "md"));
+    pages.map(|page| (page.display().to_string(), fs::read_to_string(&page).expect("it is text"))).collect()
+}
+
 /// The language and the text of each block of code.
 fn blocks(chapter: &str) -> impl Iterator<Item = (&str, &str)> {
     let blocks = chapter.split("\n```").skip(1).step_by(2);
@@ -43,7 +51,7 @@ fn commands_do_what_the_guide_shows() {
     fs::copy(plugins().join("guide.wasm"), plugins().join("mine.wasm")).expect("it is there");
     let mut wrong = Vec::new();
     let mut mine = String::new();
-    for (name, text) in chapters() {
+    for (name, text) in chapters().into_iter().chain(manual()) {
         let place = tempfile::tempdir().expect("a directory");
         let mut nodes = 0;
         for (language, code) in blocks(&text) {
@@ -67,9 +75,12 @@ fn misread(run: &str, mine: &str, place: &TempDir) -> Option<String> {
     if command == "host build" {
         return None;
     }
-    let mut words: Vec<&str> = command.split(' ').skip(1).collect();
-    if words.contains(&"mine") {
-        words.extend(["--set", mine]);
+    // The command runs in an empty directory, so a path into the repository must be made absolute.
+    let argument =
+        |word: &str| if word.starts_with("host/") { root().join(word) } else { PathBuf::from(word) };
+    let mut words: Vec<PathBuf> = command.split(' ').skip(1).map(argument).collect();
+    if command.split(' ').any(|word| word == "mine") {
+        words.extend(["--set", mine].map(PathBuf::from));
     }
     let shown: Vec<_> = shown.collect();
     let typed = shown.iter().filter_map(|line| line.strip_prefix("> "));
@@ -128,13 +139,21 @@ fn excerpts_are_from_files_that_are_there() {
     }
 }
 
+/// Only the guide's nodes are compiled.
+#[test]
+fn the_plugin_in_the_readme_is_a_node_of_the_guide() {
+    let readme = fs::read_to_string(root().join("README.md")).expect("it is there");
+    let (_, node) = blocks(&readme).find(|(_, code)| is_node(code)).expect("the README shows a plugin");
+    assert!(chapters().iter().any(|(_, text)| text.contains(node)), "{node}");
+}
+
 /// The documentation of the macros is compiled.
 #[test]
 fn assertions_are_shown_as_the_sdk_documents_them() {
     let read = |path: &str| fs::read_to_string(root().join(path)).expect("it is there");
     let sdk = read("guest-sdk/src/assert.rs").replace("//! ", "");
     let page = read("host/docs/inspection.md");
-    let shown: Vec<_> = blocks(&page).collect();
+    let shown: Vec<_> = blocks(&page).filter(|(language, _)| *language == "rust").collect();
     assert!(!shown.is_empty() && shown.iter().all(|(_, code)| sdk.contains(code)), "{shown:?}");
 }
 
