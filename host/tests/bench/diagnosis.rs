@@ -158,7 +158,7 @@ fn a_death_is_told_once_in_the_plugin_s_own_words_with_every_node_s_time() {
     let stdout = run.stdout();
     assert_eq!(stdout.matches("panicked at").count(), 1, "{stdout}");
     let line = stdout.lines().find(|line| line.contains(" died at ")).expect("a death");
-    assert!(line.starts_with("  node n") && line.ends_with(REASON), "{line}");
+    assert!(line.starts_with("  Crash: node n") && line.ends_with(REASON), "{line}");
     assert_eq!(line.matches(" at 0.").count() + line.matches(" at 1.").count(), 3, "{line}");
     assert!(stdout.contains("      at mortal::look_up\n"), "{stdout}");
     assert!(!stdout.contains("std::") && !stdout.contains("rust_panic"), "{stdout}");
