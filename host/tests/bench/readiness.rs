@@ -182,7 +182,7 @@ fn a_sweep_tells_of_seeds_that_cannot_begin_once_and_where_files_are() {
     assert_eq!(sweep.status(), 255, "{}", sweep.stderr());
     // Seeds run side by side, so either may be told of.
     for words in
-        [": the test cannot start: n1 died before it was ready: ", "  start-died: 1, 2\n", "  files: "]
+        [": the test cannot start: n1 died before it was ready: ", "  start-died: seeds 1, 2\n", "  files: "]
     {
         assert_eq!(sweep.stdout().matches(words).count(), 1, "{words}: {}", sweep.stdout());
     }

@@ -87,7 +87,7 @@ fn a_stored_run_is_judged_by_the_workload_that_it_had() {
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
     let told = check(&[]);
-    assert!(told.starts_with("bank: INVALID\n") && told.contains(", not 21"), "{told}");
+    assert!(told.starts_with("bank: INVALID\n") && told.contains("not 21"), "{told}");
     assert_eq!(check(&["-w", "bank"]), told, "it has the name that it had then");
 }
 
@@ -176,7 +176,7 @@ fn what_fails_in_a_workload_is_its_own_fault() {
 fn a_system_that_does_nothing_that_is_asked_is_not_valid() {
     let run = test("-w lock --plugin echo --time-limit 5 --seed 1 --no-report");
     assert_eq!(run.status(), 1, "{}", run.stdout());
-    assert!(run.stdout().contains("\n  no operation succeeded: "), "{}", run.stdout());
+    assert!(run.stdout().contains(": no operation succeeded: "), "{}", run.stdout());
 }
 
 #[test]

@@ -7,6 +7,9 @@ use super::fixtures::Fixtures;
 /// Each stored run and its exit status.
 const RUNS: [(&str, i32); 3] = [("runs/valid", 0), ("runs/invalid", 1), ("runs/compressed", 0)];
 
+/// The keys of a finding whose values are prose, which may be reworded.
+const PROSE: [&str; 2] = ["/text", "/role"];
+
 /// Asserts that `current` has every key and value of `released`. New keys are allowed.
 fn assert_extends(current: &Value, released: &Value, path: &str) {
     match (current, released) {
@@ -21,6 +24,7 @@ fn assert_extends(current: &Value, released: &Value, path: &str) {
                 assert_extends(current, released, &format!("{path}/{index}"));
             }
         }
+        (Value::String(_), Value::String(_)) if PROSE.iter().any(|key| path.ends_with(key)) => {}
         _ => assert_eq!(current, released, "{path}"),
     }
 }

@@ -45,7 +45,7 @@ fn a_write_may_be_visible_unless_it_failed() {
 }
 
 #[test]
-#[should_panic(expected = "returned at 1.500 s")]
+#[should_panic(expected = "read → 1 (operation 3 at 1.500 s)")]
 fn a_failed_assertion_prints_the_findings() {
     read_after_write(Invocation::fail).assert_valid();
 }
