@@ -144,7 +144,7 @@ fn mistakes_are_named_by_their_line() {
         for (text, reason) in [
             ("import 'glomers';\nthis is no JavaScript", "plugin.js:2:"),
             ("import 'glomers';\nawait 1;", "plugin.js:2:"),
-            ("console.log('hello');", "there is no host (log): use node.on('init', ...)"),
+            ("console.log('hello');", "cannot call the host (log); move the call into node.on('init', ...)"),
             (
                 "import 'glomers';\nfunction look() {\n  return nxt;\n}\n\nlook();",
                 "nxt is not defined\n    at look (plugin.js:3)\n    at <anonymous> (plugin.js:6)\n",

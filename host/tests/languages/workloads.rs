@@ -34,7 +34,7 @@ fn a_language_without_an_sdk_for_workloads_is_told_what_there_is() {
     let place = tempfile::tempdir().unwrap();
     let refused = host(place.path(), &["new", "parrot", "--workload", "--lang", "zig"]);
     let told = String::from_utf8_lossy(&refused.stderr).into_owned();
-    assert!(told.contains("no workload SDK for zig, only in rust and python"), "{told}");
+    assert!(told.contains("no workload SDK for zig, only for rust and python"), "{told}");
 }
 
 /// What a new project in Python does, without the ten seconds that it takes to compile an interpreter.
@@ -116,7 +116,7 @@ fn a_mistake_of_a_workload_in_python_is_told_with_its_place_and_not_blamed_on_a_
         }
         for (mistake, expected) in [
             ("next", "Mistaken.next returned 'echo': an operation must be a name and a value"),
-            ("begin", "Mistaken.begin returned {'type': 'echo'}: a step is what `request`"),
+            ("begin", "Mistaken.begin returned {'type': 'echo'}: a step must be the result of `request`"),
             ("reply", "KeyError: 'own'"),
             ("judge", "Mistaken.judge returned None"),
             ("node", "'value' is missing in"),
