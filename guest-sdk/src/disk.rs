@@ -106,7 +106,7 @@ impl Disk {
         &self,
         prefix: impl AsRef<[u8]>,
     ) -> Result<Vec<(Vec<u8>, T)>, DiskError> {
-        self.scan_bytes(prefix)?.into_iter().map(|(key, value)| Ok((key, from_bytes(&value)?))).collect()
+        from_entries(self.scan_bytes(prefix)?)
     }
 
     /// Reads all keys with this prefix, in order, with their values as bytes.
@@ -194,6 +194,11 @@ pub(crate) fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 pub(crate) fn from_bytes<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DiskError> {
     let text = str::from_utf8(bytes).map_err(|error| DiskError::Unexpected(error.to_string()))?;
     nesting::from_stored(text).map_err(|error| DiskError::Unexpected(error.to_string()))
+}
+
+/// Parses the JSON value of each entry.
+pub(crate) fn from_entries<T: DeserializeOwned>(entries: Vec<Entry>) -> Result<Vec<(Vec<u8>, T)>, DiskError> {
+    entries.into_iter().map(|(key, value)| Ok((key, from_bytes(&value)?))).collect()
 }
 
 /// The first key behind all that begin like this; none if there is no end to them.

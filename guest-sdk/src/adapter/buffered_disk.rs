@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::disk::{Disk, from_bytes, to_bytes};
+use crate::disk::{Disk, from_bytes, from_entries, to_bytes};
 use crate::executor::lock;
 use crate::host::{DiskError, Entry};
 use crate::notify::Notify;
@@ -52,7 +52,7 @@ impl BufferedDisk {
         &self,
         prefix: impl AsRef<[u8]>,
     ) -> Result<Vec<(Vec<u8>, T)>, DiskError> {
-        self.scan_bytes(prefix)?.into_iter().map(|(key, value)| Ok((key, from_bytes(&value)?))).collect()
+        from_entries(self.scan_bytes(prefix)?)
     }
 
     /// Reads all keys with this prefix, in order, with their values as bytes.

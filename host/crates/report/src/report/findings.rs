@@ -94,11 +94,12 @@ fn operations(involved: &[Involved], history: &History) -> String {
     // One long operation must not push the roles of all others to the right.
     let width =
         |column: usize| rows.iter().map(|row| row[column].chars().count()).filter(|width| *width <= 60).max();
+    let widths: [Option<usize>; 5] = std::array::from_fn(width);
     let mut text = String::new();
     for row in &rows {
-        let cells = row.iter().enumerate().filter(|(column, _)| width(*column) != Some(0));
+        let cells = row.iter().zip(widths).filter(|(_, width)| *width != Some(0));
         let cells: Vec<String> =
-            cells.map(|(column, cell)| format!("{cell:<0$}", width(column).unwrap_or(0))).collect();
+            cells.map(|(cell, width)| format!("{cell:<0$}", width.unwrap_or(0))).collect();
         text += &format!("{EVIDENCE}{}\n", cells.join("  ").trim_end());
     }
     if involved.len() > MAX_OPERATIONS {

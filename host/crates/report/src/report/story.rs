@@ -316,7 +316,10 @@ mod tests {
         let told_of = |loss: Loss| {
             let losses = BTreeMap::from([("n1".to_owned(), loss)]);
             let told = told(&Span { losses, ..span("kill", &["n1", "n2"], "null") }).unwrap();
-            told.split_once("restart at 2.000 s").expect("it is told first").1.to_owned()
+            told.split_once("restart at 2.000 s")
+                .expect("the restart precedes the disk's losses")
+                .1
+                .to_owned()
         };
         let keys = |count: usize| (0..count).map(|nth| format!("log/{nth}")).collect();
         let unsynced = Loss { writes: 2, keys: keys(1), torn: Some("log/2".to_owned()), unreadable: None };

@@ -13,6 +13,7 @@ use wasmtime::{Store, StoreContextMut, Trap, WasmCoreDump};
 use super::engine::TICK;
 use super::memory_image::MemoryImage;
 use super::{Cache, Sandbox};
+use crate::guest::DiskError;
 
 /// The exports that a world needs for [`load`]. If `load-plugin` fails, it returns whether the cause is a syntax error, and
 /// `load-error` then returns the message.
@@ -47,20 +48,6 @@ pub enum Outcome {
 struct Loading {
     read: ReadFile,
     has_used_files: bool,
-}
-
-/// `glomers:node/disk.error`.
-#[derive(Clone, Copy, ComponentType, Lower)]
-#[component(enum)]
-#[repr(u8)]
-#[expect(dead_code, reason = "reading a source file never fails")]
-enum DiskError {
-    #[component(name = "full")]
-    Full,
-    #[component(name = "too-large")]
-    TooLarge,
-    #[component(name = "unreadable")]
-    Unreadable,
 }
 
 /// `wasi:clocks/wall-clock.datetime`.

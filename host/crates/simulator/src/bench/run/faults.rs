@@ -103,7 +103,7 @@ impl Loop<'_> {
     }
 
     pub(super) fn kill(&mut self, node: usize) {
-        if !matches!(self.nodes.all[node].life, Life::Up | Life::Paused { .. }) {
+        if !self.nodes.all[node].is_alive() {
             return;
         }
         self.name_if_unready(node);

@@ -88,6 +88,11 @@ impl Node {
         self.is_up() && self.began_ns.max(self.resumed_ns.unwrap_or(0)) <= time_ns
     }
 
+    /// Whether its process exists, even if it is paused.
+    pub fn is_alive(&self) -> bool {
+        matches!(self.life, Life::Up | Life::Paused { .. })
+    }
+
     pub fn is_up(&self) -> bool {
         self.life == Life::Up
     }

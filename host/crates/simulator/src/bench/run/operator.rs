@@ -1,6 +1,6 @@
 //! Carries out operator actions, upgrades and rollbacks, and restores the membership at the end of a run.
 
-use super::{Event, Life, Loop, NS_PER_MS, QUIET_NS};
+use super::{Event, Loop, NS_PER_MS, QUIET_NS};
 use crate::bench::nemesis::Action;
 use crate::bench::operator::{self, ADD_NODE, OPERATOR, REMOVE_NODE};
 
@@ -12,7 +12,7 @@ impl Loop<'_> {
     pub(super) fn announce_action(&mut self, action: &str, node: usize) {
         let body = operator::body(action, &self.nodes.names[node]);
         for (state, name) in self.nodes.all.iter().zip(self.nodes.names) {
-            if matches!(state.life, Life::Up | Life::Paused { .. }) {
+            if state.is_alive() {
                 self.world.announce(OPERATOR, name, &body, 0);
             }
         }
@@ -20,7 +20,7 @@ impl Loop<'_> {
 
     /// Restarts a node on the same disk with another plugin. A node that is down uses that plugin when it next starts.
     pub(super) fn change_version(&mut self, node: usize, is_upgraded: bool) {
-        let was_running = matches!(self.nodes.all[node].life, Life::Up | Life::Paused { .. });
+        let was_running = self.nodes.all[node].is_alive();
         self.kill(node);
         self.update_connections();
         self.nodes.cluster.choose_version(node, is_upgraded);
