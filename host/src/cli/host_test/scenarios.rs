@@ -249,6 +249,7 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
                 arguments.bin = Some(program.into());
                 arguments.program_arguments = rest.iter().map(Into::into).collect();
             }
+            (None, None) if arguments.plugin.is_some() || arguments.bin.is_some() => {}
             (None, None) => {
                 bail!("{} names no plugin or program; pass --plugin or --program", path.display())
             }
