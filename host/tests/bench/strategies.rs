@@ -39,6 +39,24 @@ fn runs_with_strategies_replay_byte_for_byte_from_their_schedules() {
     }
 }
 
+/// n2 backs off during the partition. If its timers stayed slow afterwards, its next retry would come after the final reads.
+#[test]
+fn slow_timers_end_before_the_final_reads() {
+    let folder = tempfile::tempdir().unwrap();
+    let scenario = serde_json::json!({
+        "version": 1,
+        "test": "-w broadcast --plugin broadcast-flood --nodes n1,n2 --start-timers --time-limit 5 --slow-timers n2=1000",
+        "schedule": [
+            {"at": 1, "until": 5, "fault": "partition", "isolated": ["n2"]},
+            {"at": 2, "node": "n2", "f": "broadcast", "value": 9},
+        ],
+        "expect": "valid",
+    });
+    std::fs::write(folder.path().join("slow.json"), scenario.to_string()).unwrap();
+    let replay = host(folder.path(), "test --no-report --schedule slow.json");
+    assert_eq!(replay.status.code(), Some(0), "{}", stdout(&replay));
+}
+
 #[test]
 fn a_varied_setting_that_causes_a_bug_is_in_the_shrunk_scenario() {
     let folder = tempfile::tempdir().unwrap();

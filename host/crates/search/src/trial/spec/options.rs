@@ -281,7 +281,7 @@ pub struct TestOptions {
 
     /// Make a node's timers take FACTOR times as long.
     ///
-    /// The node's clock is not affected. Can be repeated.
+    /// The node's clock is not affected. Like other faults, this ends before the final reads. Can be repeated.
     #[arg(long, value_name = "NODE=FACTOR", value_parser = slow_timers, help_heading = "Faults")]
     pub slow_timers: Vec<(String, u32)>,
 

@@ -33,12 +33,26 @@ impl Loop<'_> {
             return;
         }
         let name = &self.nodes.names[node];
-        let slowness = if self.is_recovering { 1 } else { self.test.variation.timer_slowness(name) };
+        let slowness = if self.has_slow_timers { self.test.variation.timer_slowness(name) } else { 1 };
         let alarm_ns = wanted_ns
             .saturating_add(wanted_ns.saturating_sub(self.world.now_ns).saturating_mul(slowness - 1));
         if state.alarm_ns.is_none_or(|planned_ns| alarm_ns < planned_ns) {
             (state.alarm_ns, state.wanted_alarm_ns) = (Some(alarm_ns), wanted_ns);
             self.world.plan(alarm_ns, Event::Alarm { node });
+        }
+    }
+
+    /// Lets all timers run at normal speed, including those that are already delayed.
+    pub(super) fn end_slow_timers(&mut self) {
+        if !std::mem::take(&mut self.has_slow_timers) {
+            return;
+        }
+        for (node, state) in self.nodes.all.iter_mut().enumerate() {
+            let due_ns = state.wanted_alarm_ns.max(self.world.now_ns);
+            if state.alarm_ns.is_some_and(|alarm_ns| due_ns < alarm_ns) {
+                state.alarm_ns = Some(due_ns);
+                self.world.plan(due_ns, Event::Alarm { node });
+            }
         }
     }
 
@@ -160,7 +174,7 @@ impl Loop<'_> {
                 _ if node.began_ns > self.world.load_began_ns => {
                     (node.began_ns, format!("after it was restarted at {}", since_load(node.began_ns)))
                 }
-                _ => (self.world.load_began_ns, "at all".to_owned()),
+                _ => (self.world.load_began_ns, "to any client".to_owned()),
             };
             let requests = if count == 1 { "1 request" } else { &*format!("{count} requests") };
             let written = self.nodes.cluster.written(index);

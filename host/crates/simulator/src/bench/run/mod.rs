@@ -128,8 +128,8 @@ pub(super) struct Loop<'t> {
     test: &'t Test,
     progress: &'t mut dyn FnMut(Progress),
     phase: Phase,
-    /// Whether the liveness check has begun, which also ends slow timers.
-    is_recovering: bool,
+    /// Whether `--slow-timers` still applies. It ends with the other faults.
+    has_slow_timers: bool,
     world: World,
     nodes: Nodes<'t>,
     clients: Clients,
@@ -159,7 +159,7 @@ impl<'t> Loop<'t> {
             test,
             progress,
             phase: Phase::Preparation,
-            is_recovering: false,
+            has_slow_timers: !test.variation.slow_timers.is_empty(),
             world: World::new(test),
             nodes: Nodes::new(&test.options.nodes, cluster),
             clients: Clients::default(),
@@ -316,6 +316,7 @@ impl<'t> Loop<'t> {
         for action in self.world.decisions.heal() {
             self.act(action);
         }
+        self.end_slow_timers();
         self.plan_readmissions();
         self.nodes.cluster.settle();
         self.world.now_ns = self.nodes.cluster.wait(self.world.now_ns).max(self.world.now_ns);

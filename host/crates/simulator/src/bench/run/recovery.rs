@@ -151,7 +151,7 @@ impl Loop<'_> {
 
     fn recover(&mut self, check: &mut Check, lasting: &[Action]) -> Result<(), Failure> {
         let scope = self.test.liveness.scope;
-        self.is_recovering = true;
+        self.end_slow_timers();
         self.world.network.clear_permanent_faults();
         self.update_connections();
         // After a removal, a majority of all nodes need not be a quorum.
