@@ -267,7 +267,14 @@ pub(in crate::bench) fn why_unanswered(journal: &Journal, asked: Asked<'_>, writ
         let body = Value::from_json(&journal.body(*message)).unwrap_or_default();
         body.get("type").and_then(Value::as_str) == Some(&answer)
     };
-    if let Some(message) = own().find(is_answer) {
+    // A reply to another client's open request is not misaddressed, even if it is late.
+    let is_awaited = |reply: MessageId| {
+        let other = journal.dest(reply);
+        let mut earlier = (0..reply).rev();
+        let last = earlier.find(|message| journal.src(*message) == other || journal.dest(*message) == other);
+        is_client(other) && last.is_some_and(|last| journal.dest(last) == node && journal.kind(last) == kind)
+    };
+    if let Some(message) = own().filter(is_answer).find(|reply| !is_awaited(*reply)) {
         return Cause::OtherDest(sent(message), dest(message), client.to_owned());
     }
     if let Some(message) = since().find(is_forth) {

@@ -62,6 +62,14 @@ fn an_answer_to_somebody_else_is_told_from_a_message_to_a_peer() {
 }
 
 #[test]
+fn a_reply_that_another_client_awaits_is_not_misaddressed() {
+    let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
+    let (request, reply) = (("c2", "n1", r#"{"type":"init","msg_id":1}"#), ("n1", "c2", ok));
+    assert_eq!(told(&[request, reply]), "it replied to other requests, but not to `init`");
+    assert!(told(&[request, reply, reply]).starts_with(r#"it sent its reply to "c2" instead of"#));
+}
+
+#[test]
 fn an_answer_that_goes_the_way_of_its_request_is_told() {
     for body in [r#"{"type":"init_ok","in_reply_to":1}"#, r#"{"type":"init","msg_id":1}"#] {
         assert_eq!(
