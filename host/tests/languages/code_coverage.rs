@@ -67,6 +67,32 @@ fn a_rust_program_reports_exactly_what_ran() {
 }
 
 #[test]
+fn a_patched_library_is_measured_however_the_patch_names_it() {
+    let place = tempfile::tempdir().unwrap();
+    let source = root().join("host/tests/languages/code_coverage/rust");
+    let write = |file: &str, text: &str| {
+        fs::create_dir_all(place.path().join(file).parent().unwrap()).unwrap();
+        fs::write(place.path().join(file), text).unwrap();
+    };
+    for (from, to) in [("src/main.rs", "app/"), ("log/Cargo.toml", ""), ("log/src/lib.rs", "")] {
+        write(&format!("{to}{from}"), &fs::read_to_string(source.join(from)).unwrap());
+    }
+    let manifest = "[package]\nname = 'covered'\nedition = '2024'\n[dependencies]\njournal = '0.1'\n";
+    let patch = |path: &Path| format!("[patch.crates-io]\njournal.path = '{}'\n", path.display());
+    let (relative, absolute) = (patch(Path::new("../log")), patch(&place.path().join("log")));
+    for (in_manifest, in_configuration) in [(&*relative, ""), (&*absolute, ""), ("", &*relative)] {
+        write("app/Cargo.toml", &format!("{manifest}{in_manifest}"));
+        write("app/.cargo/config.toml", &format!("net.offline = true\n{in_configuration}"));
+        let stdout =
+            host_ok(place.path(), &words("test -w echo --time-limit 2 --no-report --program app --coverage"));
+        assert!(
+            stdout.contains("`Log::install_snapshot` (log/src/lib.rs"),
+            "{in_manifest}{in_configuration}{stdout}"
+        );
+    }
+}
+
+#[test]
 fn a_go_program_reports_exactly_what_ran() {
     when_installed("go", |_| check_program("go", "`InstallSnapshot`"));
 }

@@ -5,8 +5,10 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, Result};
+use toml::Value;
 
 use super::update;
+use crate::toolchains::local_dependencies::with_local_dependencies;
 
 /// Larger files are not sources. Solutions often keep Maelstrom's release and its results in the repository.
 const MAX_FILE: u64 = 8 << 20;
@@ -25,16 +27,16 @@ impl Mirror {
     /// Brings the copy of the workspace at `root` up to date. Unchanged files keep their times, so Cargo does not rebuild them.
     pub fn of(root: &Path, cache: &Path) -> Result<Mirror> {
         let mirror = Mirror::empty(cache);
-        let (mut pending, mut copied) = (vec![root.to_owned()], Vec::<PathBuf>::new());
+        // This adds patches from configurations above the workspace. The root is copied first.
+        let mut pending: Vec<_> = with_local_dependencies(root).into_iter().rev().collect();
+        let mut copied = Vec::<PathBuf>::new();
         let mut files = BTreeSet::new();
         while let Some(directory) = pending.pop() {
             if copied.iter().any(|done| directory.starts_with(done)) {
                 continue;
             }
             list(&directory, &mut Vec::new(), &mut files)?;
-            pending.extend(
-                files.iter().filter(|file| file.ends_with("Cargo.toml")).flat_map(|file| local_paths(file)),
-            );
+            pending.extend(files.iter().flat_map(|file| local_paths(file)));
             // Settings and inherited manifests apply from the directories above.
             let names = ["Cargo.toml", ".cargo/config.toml", "rust-toolchain.toml", "rust-toolchain"];
             let above = directory.ancestors().skip(1).flat_map(|above| names.map(|name| above.join(name)));
@@ -48,7 +50,10 @@ impl Mirror {
         // Cargo reads the user's own configuration anyway, and it may hold tokens.
         files.remove(&dirs::home_dir().unwrap_or_default().join(".cargo/config.toml"));
         for file in &files {
-            let mut bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+            let mut bytes = match mirror.with_mirrored_paths(file) {
+                Some(text) => text.into_bytes(),
+                None => fs::read(file).with_context(|| format!("cannot read {}", file.display()))?,
+            };
             // Cargo would otherwise look for a workspace above the cache.
             if *file == root.join("Cargo.toml")
                 && parse(file).is_some_and(|manifest| !manifest.contains_key("workspace"))
@@ -82,6 +87,18 @@ impl Mirror {
     /// Replaces the copy's paths in a compiler's messages with the original ones.
     pub fn restore_paths(&self, messages: &str) -> String {
         messages.replace(&*self.base.to_string_lossy(), "")
+    }
+
+    /// The text of a Cargo file whose absolute paths lead to the copies. `None` if it has no such paths.
+    fn with_mirrored_paths(&self, file: &Path) -> Option<String> {
+        let mut has_changed = false;
+        let table = visit_directories(file, |path, directory| {
+            if Path::new(path).is_absolute() {
+                *path = self.path(&directory).to_string_lossy().into_owned();
+                has_changed = true;
+            }
+        })?;
+        has_changed.then(|| table.to_string())
     }
 
     /// Replaces the copy's lock file only when the user's has changed, because the build may have updated the copy.
@@ -130,19 +147,40 @@ fn is_cache(directory: &Path) -> bool {
     cache.directory().and_then(|cache| dunce::canonicalize(cache).ok()).as_deref() == directory.parent()
 }
 
-/// The directories that a manifest names with `path` keys or as workspace members.
-fn local_paths(manifest: &Path) -> Vec<PathBuf> {
-    let parsed = parse(manifest);
-    let mut tables = Vec::from_iter(parsed.as_ref());
+/// The directories that a manifest or a Cargo configuration names. Any other file names none.
+fn local_paths(file: &Path) -> Vec<PathBuf> {
     let mut paths = Vec::new();
-    while let Some(table) = tables.pop() {
-        paths.extend(table.get("path").and_then(toml::Value::as_str));
-        let members = table.get("members").and_then(toml::Value::as_array);
-        paths.extend(members.into_iter().flatten().filter_map(toml::Value::as_str));
-        tables.extend(table.values().filter_map(toml::Value::as_table));
+    visit_directories(file, |_, directory| paths.push(directory));
+    paths
+}
+
+/// Parses a manifest or a Cargo configuration. Calls `visit` with each `path` value or workspace member that names a directory, and
+/// with that directory.
+fn visit_directories(file: &Path, mut visit: impl FnMut(&mut String, PathBuf)) -> Option<toml::Table> {
+    let is_configuration = file.ends_with(".cargo/config.toml");
+    if !is_configuration && !file.ends_with("Cargo.toml") {
+        return None;
     }
-    let paths = paths.into_iter().filter_map(|path| dunce::canonicalize(manifest.with_file_name(path)).ok());
-    paths.filter(|path| path.is_dir()).collect()
+    let base = file.ancestors().nth(if is_configuration { 2 } else { 1 })?;
+    let mut parsed = parse(file)?;
+    let mut pending: Vec<_> = parsed.iter_mut().map(|(key, value)| (key.as_str(), value)).collect();
+    pending.retain(|(key, _)| !is_configuration || *key == "patch");
+    while let Some(entry) = pending.pop() {
+        match entry {
+            (_, Value::Table(table)) => {
+                pending.extend(table.iter_mut().map(|(key, value)| (key.as_str(), value)))
+            }
+            ("members", Value::Array(members)) => {
+                pending.extend(members.iter_mut().map(|member| ("path", member)))
+            }
+            ("path", Value::String(path)) => match dunce::canonicalize(base.join(&*path)) {
+                Ok(directory) if directory.is_dir() => visit(path, directory),
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+    Some(parsed)
 }
 
 fn parse(manifest: &Path) -> Option<toml::Table> {
