@@ -4,6 +4,7 @@ mod list;
 mod row;
 
 use std::ffi::OsString;
+use std::mem;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Instant;
@@ -16,7 +17,8 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use crate::bench::random::Seed;
 use crate::bench::readiness::Failure;
 use crate::bench::results::{Results, is_harmless};
-use crate::checker::Valid;
+use crate::checker::verdict::Finding;
+use crate::checker::{Anomaly, Valid};
 use crate::protocol::{ErrorCode, HOST};
 use crate::toolchains;
 use crate::trial::Trial;
@@ -234,6 +236,23 @@ fn with_faults(trial: &Trial, seed: u64, seeds: u64) -> Results {
     outcome.results
 }
 
+/// Runs `test` on the seeds from 1 to `seeds`.
+fn run_seeds(test: &host_test::Arguments, seeds: u64) -> Result<Vec<Results>> {
+    let trial = test.trial()?;
+    Ok((1..=seeds).into_par_iter().map(|seed| with_faults(&trial, seed, seeds)).collect())
+}
+
+/// Whether a kafka run failed only because messages were never polled, while polls timed out and sends did not. A final poll reads
+/// thousands of messages, which takes too long at 1 ms of latency if the node fetches them one by one.
+fn has_only_slow_polls(results: &Results) -> bool {
+    let has_timeouts = |f: &str| results.stats.by_f.get(f).is_some_and(|counts| counts.info_count > 0);
+    let is_unseen = |finding: &Finding| finding.kind == Anomaly::Unseen;
+    results.valid == Valid::False
+        && results.violations.iter().all(is_unseen)
+        && has_timeouts("poll")
+        && !has_timeouts("send")
+}
+
 impl Challenge {
     fn spec(&self) -> TestSpec {
         self.flags.parse().expect("the flags of a challenge are valid")
@@ -259,21 +278,32 @@ impl Challenge {
     fn run(&'static self, arguments: &Arguments) -> Result<Row> {
         let began = Instant::now();
         let mut test = self.test(arguments);
-        let mut row = self.row(arguments, &test)?;
+        let runs = run_seeds(&test, arguments.seeds)?;
+        let mut row = self.row(arguments, &test, &runs);
+        let mut failures = runs.iter().filter(|run| run.valid != Valid::True).peekable();
+        if failures.peek().is_some() && failures.all(has_only_slow_polls) {
+            row = self.without_latency(arguments, row)?;
+        }
         if row.has_passed() && self.is_timed() {
             test.spec = test.spec.overlay(&BUSY.join(" ").parse()?)?;
-            row = row.and_when_busy(self.row(arguments, &test)?);
+            row = row.and_when_busy(self.row(arguments, &test, &run_seeds(&test, arguments.seeds)?));
         }
         row.wall_seconds = began.elapsed().as_secs_f64();
         Ok(row)
     }
 
-    /// Runs `test` on all seeds.
-    fn row(&'static self, arguments: &Arguments, test: &host_test::Arguments) -> Result<Row> {
-        let trial = test.trial()?;
-        let seeds = (1..=arguments.seeds).into_par_iter();
-        let runs: Vec<_> = seeds.map(|seed| with_faults(&trial, seed, arguments.seeds)).collect();
+    /// Repeats a challenge that may have failed only because of the added latency, with fly.io's exact flags.
+    fn without_latency(&'static self, arguments: &Arguments, failed: Row) -> Result<Row> {
+        let mut test = self.test(arguments);
+        if mem::take(&mut test.spec.latency) == 0 {
+            return Ok(failed);
+        }
+        let exact = self.row(arguments, &test, &run_seeds(&test, arguments.seeds)?);
+        Ok(if exact.has_passed() { exact.despite_slow_polls(&failed) } else { failed })
+    }
+
+    fn row(&'static self, arguments: &Arguments, test: &host_test::Arguments, runs: &[Results]) -> Row {
         let plugin = arguments.own().unwrap_or_else(|| [&[self.plugin], self.settings].concat().join(" "));
-        Ok(Row::of(self, plugin, &runs, test))
+        Row::of(self, plugin, runs, test)
     }
 }

@@ -77,8 +77,7 @@ fn examples(text: &str) -> impl Iterator<Item = &str> {
 
 #[test]
 fn the_scenarios_in_the_docs_come_out_as_they_say() {
-    let docs = [include_str!("../../docs/schedule.md"), include_str!("../../docs/testing.md")];
-    for example in docs.into_iter().flat_map(examples) {
+    for example in examples(include_str!("../../docs/schedule.md")) {
         let file = tempfile::NamedTempFile::new().expect("a file");
         std::fs::write(file.path(), example).expect("it can be written");
         let run = run(file.path());

@@ -8,7 +8,7 @@ use host::program::{Executable, Options, Output, Process, Stop, Time};
 use host::toolchains::program;
 use serde_json::Value;
 
-use super::support::{host, root, when_installed};
+use super::support::{host, host_ok, root, when_installed};
 
 const REQUEST: &[u8] = b"{\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"generate\",\"msg_id\":1}}\n";
 
@@ -160,5 +160,15 @@ fn javascript_programs_run_unmodified() {
         let lacking = ["net.createServer", "child_process.execSync", "fs.watch", "URL", "recursion"];
         check_endings(&executable, &["RangeError: no such key", &format!("main.js:{line}")], &lacking);
         check_verdicts("javascript", "URL", "node");
+    });
+}
+
+#[test]
+fn the_latency_that_challenges_add_does_not_fail_a_correct_but_slow_log() {
+    when_installed("js", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let program = source("javascript/slow-log.js");
+        let stdout = host_ok(place.path(), &["challenges", "5b", "--program", program.to_str().unwrap()]);
+        assert!(stdout.contains("with 1 ms of latency, polls time out"), "{stdout}");
     });
 }

@@ -160,6 +160,15 @@ impl Row {
         }
     }
 
+    /// Adds a warning about `failed`, the same challenge with latency.
+    pub fn despite_slow_polls(mut self, failed: &Row) -> Row {
+        self.warnings.push(format!(
+            "with 1 ms of latency, polls time out and messages are never read; replay: {}",
+            failed.replay
+        ));
+        self
+    }
+
     /// The row as a JUnit test case.
     pub fn case(&self) -> Case {
         let figures: Vec<_> = self.figures.iter().map(|figure| format!("{}\n", figure.told)).collect();
