@@ -140,7 +140,9 @@ fn explain(history: &History, holders: &[&Op]) -> Finding {
         at_time(history, second.time_ns),
         if holders.len() > 2 { ", …" } else { "" }
     );
-    let parts = holders.iter().take(LISTED).map(|op| (op.index, format!("returned {}", op.value.told())));
+    let parts = (0..LISTED)
+        .zip(holders)
+        .map(|(nth, op)| (op.index, if nth == 0 { "first use" } else { "duplicate" }));
     Finding::at(Anomaly::DuplicateId, second, text).involving(parts)
 }
 

@@ -56,6 +56,10 @@ impl Groups<'_> {
 fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding, bool) -> String) -> String {
     let (mut text, mut kinds, mut omitted) = (String::new(), BTreeSet::new(), 0);
     for (place, finding) in findings.iter().enumerate() {
+        // A transaction that reads the same bad value twice has two findings with one text.
+        if place > 0 && findings[place - 1].text == finding.text {
+            continue;
+        }
         let is_first = kinds.insert(finding.kind);
         match is_first || place < MAX_FINDINGS {
             true => text += &describe(finding, is_first),

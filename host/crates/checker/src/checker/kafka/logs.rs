@@ -8,7 +8,7 @@ use rustc_hash::FxHashSet;
 use smallvec::SmallVec;
 
 use super::cases::Cases;
-use super::records::{KeyId, MessageId, Placed, Records};
+use super::records::{KeyId, MessageId, Placed, Record, Records};
 use crate::checker::Anomaly;
 use crate::checker::cycles::evidence::{Case, Field};
 use crate::checker::places::Places;
@@ -157,9 +157,15 @@ fn inconsistent_offset(
     values.sort();
     let key = records.keys[key];
     let count = values.len();
+    let found = |message: &MessageId| Some((witness(records, *message, offset)?, records.value(*message)));
+    let witnesses: Vec<_> = messages.iter().filter_map(found).take(2).collect();
+    let observations = witnesses.iter().map(|((record, is_sender), value)| {
+        format!("{} {} {}", record.name(records), if *is_sender { "sent" } else { "polled" }, value.told())
+    });
     let text = format!(
-        "offset {offset} of key {key} holds {count} different messages: {}",
+        "offset {offset} of key {key} holds {count} different messages: {}; {}",
         listed(values.iter().copied()),
+        observations.collect::<Vec<_>>().join(", "),
         key = key.told()
     );
     let fields = vec![
@@ -168,14 +174,17 @@ fn inconsistent_offset(
         ("index", Field::Value(Value::Int(index as i64))),
         ("values", Field::Value(values.into_iter().take(KEPT).cloned().collect())),
     ];
-    let last_seen = messages.iter().filter_map(|message| records.first_seen(*message)).max();
-    Case { op: last_seen, fields, text }
+    Case { op: witnesses.iter().map(|((record, _), _)| record.op.index).max(), fields, text }
 }
 
 fn duplicate(records: &Records, key: KeyId, message: MessageId, offsets: &[i64]) -> Case {
     let count = offsets.len();
-    let witnesses: Vec<_> =
-        offsets.iter().filter_map(|offset| witness(records, message, *offset)).take(2).collect();
+    let observation = |offset: &i64| {
+        let (record, is_sender) = witness(records, message, *offset)?;
+        let learnt = if is_sender { "sent it and got offset" } else { "polled it at" };
+        Some(format!("{} {learnt} {offset}", record.name(records)))
+    };
+    let witnesses: Vec<_> = offsets.iter().filter_map(observation).take(2).collect();
     let offsets: Vec<Value> = offsets.iter().take(KEPT).map(|offset| Value::Int(*offset)).collect();
     let (key, value) = (records.keys[key], records.value(message));
     let text = format!(
@@ -194,16 +203,16 @@ fn duplicate(records: &Records, key: KeyId, message: MessageId, offsets: &[i64])
     Case { op: records.first_seen(message), fields, text }
 }
 
-/// Who first learnt that a message is at an offset, and how.
-fn witness(records: &Records, message: MessageId, offset: i64) -> Option<String> {
+/// The first operation that saw a message at an offset, and whether it sent the message rather than polled it.
+fn witness<'r, 'h>(
+    records: &'r Records<'h>,
+    message: MessageId,
+    offset: i64,
+) -> Option<(&'r Record<'h>, bool)> {
     let is_there = |placed: &Placed| placed.message() == message && placed.offset() == Some(offset);
     records.ops.iter().find_map(|record| {
-        let learnt = match (record.sent().any(is_there), record.polled().any(is_there)) {
-            (true, _) => "sent it and got offset",
-            (_, true) => "polled it at",
-            _ => return None,
-        };
-        Some(format!("{} {learnt} {offset}", record.name(records)))
+        let is_sender = record.sent().any(is_there);
+        (is_sender || record.polled().any(is_there)).then_some((record, is_sender))
     })
 }
 

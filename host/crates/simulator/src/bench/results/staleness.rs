@@ -34,9 +34,8 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run, options: &Options) {
         let when = seconds(answers[known - 1].time_ns.saturating_sub(run.load_began_ns));
         let (name, plural) = (&options.nodes[node], if *versions == 1 { "" } else { "s" });
         finding.details.push(format!(
-            "seq-kv returned {name} a value at {when} that was {versions} version{plural} old, which \
-             sequential consistency allows; a node reads no older version after it has written a new \
-             value to seq-kv"
+            "{name} read a stale value from seq-kv at {when}, {versions} version{plural} old; sequential \
+             consistency allows this, so write a new value to seq-kv before a read that must be current"
         ));
     }
 }
