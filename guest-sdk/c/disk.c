@@ -18,7 +18,7 @@ const char *glomers_disk_text(glomers_disk_result result) {
     case GLOMERS_DISK_OK: return "success";
     case GLOMERS_DISK_FULL: return "the disk is full";
     case GLOMERS_DISK_TOO_LARGE: return "the value is too large for the disk";
-    case GLOMERS_DISK_UNREADABLE: return "the disk cannot read what was written there";
+    case GLOMERS_DISK_UNREADABLE: return "the stored value is unreadable";
     }
     return "the disk has failed";
 }

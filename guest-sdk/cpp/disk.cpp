@@ -33,7 +33,7 @@ const char *text(Error error) {
     case Error::none: return "success";
     case Error::full: return "the disk is full";
     case Error::too_large: return "the value is too large for the disk";
-    case Error::unreadable: return "the disk cannot read what was written there";
+    case Error::unreadable: return "the stored value is unreadable";
     }
     return "the disk has failed";
 }

@@ -14,7 +14,7 @@ var (
 	// ErrTooLarge says that a key or a value is longer than the host allows. Nothing was written.
 	ErrTooLarge = errors.New("the value is too large for the disk")
 	// ErrUnreadable says that what was written there is damaged, or not what was asked for. Another write makes it good again.
-	ErrUnreadable = errors.New("the disk cannot read what was written there")
+	ErrUnreadable = errors.New("the stored value is unreadable")
 )
 
 // diskErrors are in the contract's order.

@@ -9,7 +9,7 @@ import { decode, encode } from './utf8.js';
 const TEXTS = {
   full: 'the disk is full',
   'too-large': 'the value is too large for the disk',
-  unreadable: 'the disk cannot read what was written there',
+  unreadable: 'the stored value is unreadable',
 };
 
 /** What the disk has not done. A handler that does not catch it answers with error 13. */

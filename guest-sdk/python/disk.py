@@ -38,7 +38,7 @@ class ValueTooLarge(DiskError):
 class Unreadable(DiskError):
     """What was written there is damaged, or no JSON. Another write makes it good again."""
 
-    reason = "the disk cannot read what was written there"
+    reason = "the stored value is unreadable"
 
 
 _ERRORS = {host.Error.FULL: DiskFull, host.Error.TOO_LARGE: ValueTooLarge, host.Error.UNREADABLE: Unreadable}

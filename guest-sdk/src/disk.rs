@@ -147,7 +147,7 @@ impl Disk {
 }
 
 /// Changes that belong together, from [`Disk::batch`].
-#[must_use = "nothing is written before `write_all`"]
+#[must_use = "the changes are not written until you call `write_all`"]
 pub struct Batch {
     runtime: Arc<Runtime>,
     changes: Vec<Change>,

@@ -135,8 +135,8 @@ impl fmt::Display for DiskError {
         match self {
             DiskError::Full => f.write_str("the disk is full"),
             DiskError::TooLarge => f.write_str("the value is too large for the disk"),
-            DiskError::Unreadable => f.write_str("the disk cannot read what was written there"),
-            DiskError::Unexpected(reason) => write!(f, "the disk has something else there: {reason}"),
+            DiskError::Unreadable => f.write_str("the stored value is unreadable"),
+            DiskError::Unexpected(reason) => write!(f, "unexpected data on the disk: {reason}"),
         }
     }
 }

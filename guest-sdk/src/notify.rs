@@ -34,7 +34,7 @@ impl Notify {
 }
 
 /// The future of [`Notify::changed`].
-#[must_use = "a change is waited for only as long as this is awaited"]
+#[must_use = "this future does nothing unless you await it"]
 pub struct Changed {
     seen: u64,
     changes: Arc<Mutex<Changes>>,

@@ -58,7 +58,7 @@ impl Origin {
 }
 
 /// The right to answer a request later, from [`Origin::defer`]. Dropped without an answer, it leaves the sender waiting.
-#[must_use = "the sender waits for an answer"]
+#[must_use = "the sender is waiting for a reply"]
 pub struct Deferred<T> {
     runtime: Arc<Runtime>,
     reply_to: ReplyTo,
@@ -93,9 +93,9 @@ impl<T> Serialize for Deferred<T> {
 impl<'de, T> Deserialize<'de> for Deferred<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Self, D::Error> {
         let reply_to = ReplyTo::deserialize(deserializer)?;
-        let runtime = LOADING.with_borrow(Clone::clone).ok_or_else(|| {
-            de::Error::custom("a `Deferred` can be read only by a node that takes over from another")
-        })?;
+        let runtime = LOADING
+            .with_borrow(Clone::clone)
+            .ok_or_else(|| de::Error::custom("a `Deferred` can be deserialized only during a hot swap"))?;
         Ok(Deferred { runtime, reply_to, of: PhantomData })
     }
 }

@@ -213,7 +213,7 @@ impl Drop for Waiting {
 }
 
 /// The future of [`Node::sleep`](crate::Node::sleep). Dropped, it cancels its timer.
-#[must_use = "a sleep lasts only as long as it is awaited"]
+#[must_use = "a sleep does nothing unless you await it"]
 pub struct Sleep {
     runtime: Arc<Runtime>,
     timer: TimerId,

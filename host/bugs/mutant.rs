@@ -40,7 +40,7 @@ pub fn all() -> Result<Vec<Mutant>> {
     for folder in list(&project().join("host/bugs"))?.into_iter().filter(|path| path.is_dir()) {
         let flags = read(&folder.join("flags"))?;
         let flags =
-            shlex::split(&flags).with_context(|| format!("{}: a quote has no end", folder.display()))?;
+            shlex::split(&flags).with_context(|| format!("{}: a quote is not closed", folder.display()))?;
         for patch in
             list(&folder)?.into_iter().filter(|path| path.extension().is_some_and(|ext| ext == "patch"))
         {
@@ -56,7 +56,7 @@ impl Mutant {
         let sentences = text.split_once("\n--- ").and_then(|(head, _)| head.trim().split_once("\n\n"));
         let (mistake, violates) = sentences.with_context(|| {
             format!(
-                "{}: before `---` must stand what is wrong, an empty line, and what it violates",
+                "{}: the text before `---` must describe the bug and, after an empty line, the violated property",
                 patch.display()
             )
         })?;
@@ -104,16 +104,15 @@ impl Mutant {
     fn patch(&self, sources: &mut Sources) -> Result<()> {
         let Mutant { plugin, name, .. } = self;
         let patch = diffy::Patch::from_str(&self.diff)
-            .with_context(|| format!("{plugin}/{name}.patch is no patch"))?;
+            .with_context(|| format!("{plugin}/{name}.patch is not a valid patch"))?;
         let path = patch.original().and_then(|path| path.strip_prefix("a/"));
         let path = path.with_context(|| format!("{plugin}/{name}.patch names no file: `--- a/plugins/…`"))?;
         let file = sources.get_mut(Path::new(path));
-        let file = file
-            .with_context(|| format!("{plugin}/{name}.patch is for {path}, which {plugin} is not made of"))?;
+        let file = file.with_context(|| {
+            format!("{plugin}/{name}.patch changes {path}, which is not a source of {plugin}")
+        })?;
         let Ok(changed) = diffy::apply(file, &patch) else {
-            bail!(
-                "{path} has changed, and {plugin}/{name}.patch does not apply any more; make the patch anew"
-            );
+            bail!("{path} has changed, and {plugin}/{name}.patch no longer applies; regenerate the patch");
         };
         *file = changed;
         Ok(())

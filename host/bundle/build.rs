@@ -15,7 +15,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let components = match env::var("PROFILE")?.as_str() {
         "release" => compile(&out).unwrap_or_else(|error| {
             // A host without them is better than none.
-            println!("cargo::warning=this host will carry no plugins: {error}");
+            println!("cargo::warning=this executable will have no bundled plugins: {error}");
             Vec::new()
         }),
         _ => Vec::new(),

@@ -144,7 +144,7 @@ fn main() -> Result<ExitCode> {
             break;
         }
         let draws = &mut Seed(seed).stream("soak", nth);
-        let promise = promises.choose(draws).context("no plugin has such a name")?;
+        let promise = promises.choose(draws).context("no plugin has that name")?;
         let (flags, first, since) = (flags(promise, draws), draws.random::<u32>().into(), Instant::now());
         let tally = batch(&flags, first, &arguments)?;
         for Finding { problem, seed } in &tally.findings {
@@ -158,7 +158,7 @@ fn main() -> Result<ExitCode> {
     let Tally { runs, operations, events, invalid, undecided, endless, again, .. } = &all;
     println!(
         "{runs} runs in {:.0} s: {operations} operations, {events} events; {invalid} invalid, {undecided} without a verdict, \
-         {endless} without end; {again} done again",
+         {endless} at the event limit; {again} replayed",
         began.elapsed().as_secs_f64()
     );
     let faults: Vec<String> = all.faults.iter().map(|(fault, runs)| format!("{fault} in {runs}")).collect();

@@ -67,7 +67,7 @@ fn a_queue_in_python_accepts_what_is_right_and_catches_what_is_not() {
         assert_eq!(status, Some(0), "{told}");
         for (design, more, rule) in [
             ("read-then-remove", "--latency 10", " came out 2 times"),
-            ("in-memory", "--nemesis kill --nemesis-interval 2", " acknowledged values never came out"),
+            ("in-memory", "--nemesis kill --nemesis-interval 2", " acknowledged values were never dequeued"),
         ] {
             let (status, told) = run(&format!("--plugin crooked --set design={design} {more}"));
             assert!(status == Some(1) && told.contains(rule), "{design}: {told}");

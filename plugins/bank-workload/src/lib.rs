@@ -34,9 +34,9 @@ impl Workload for Bank {
         Description::new()
             .attempt("transfer")
             .read("read")
-            .option("accounts", "how many accounts there are", "8")
-            .option("balance", "what is on each at first", "10")
-            .option("max-transfer", "the most that goes at once", "5")
+            .option("accounts", "the number of accounts", "8")
+            .option("balance", "the initial balance of each account", "10")
+            .option("max-transfer", "the largest amount of one transfer", "5")
             .check("accounts", Check::Judge)
     }
 
@@ -44,7 +44,7 @@ impl Workload for Bank {
         let (count, balance): (usize, i64) = (context.option("accounts")?, context.option("balance")?);
         let most: i64 = context.option("max-transfer")?;
         if count < 2 || most < 1 {
-            return Err("there must be two accounts and something to transfer".to_owned());
+            return Err("accounts must be at least 2, and max-transfer at least 1".to_owned());
         }
         Ok(Bank { accounts: (0..count).map(|name| (name.to_string(), balance)).collect(), most })
     }
@@ -106,9 +106,12 @@ impl Bank {
         let (rule, text) = if let Some((name, balance)) = shown.iter().find(|(_, balance)| **balance < 0) {
             ("an account is overdrawn", format!("account {name} holds {balance}"))
         } else if !shown.keys().eq(self.accounts.keys()) {
-            ("there are other accounts", format!("there are the accounts {:?}", shown.keys()))
+            (
+                "there are other accounts",
+                format!("a read returned the wrong set of accounts: {:?}", shown.keys()),
+            )
         } else if sum != expected {
-            ("the sum is another one", format!("all accounts together hold {sum}, and not {expected}"))
+            ("the sum is another one", format!("the balances add up to {sum} instead of {expected}"))
         } else {
             return None;
         };

@@ -152,7 +152,7 @@ impl Inspect for GCounter {
 guest_sdk::export!(GCounter, inspect, migrate);
 
 fn full() -> Error {
-    Error::new(ErrorCode::Abort, "more than this counter can count")
+    Error::new(ErrorCode::Abort, "the counter would overflow")
 }
 
 #[cfg(test)]

@@ -236,12 +236,12 @@ async fn answer_in_time(node: Node<Kafka>) {
 fn no_offset_in_time() -> Error {
     Error::new(
         ErrorCode::Timeout,
-        "the owner of the key has not told the offset; the message may still get one",
+        "the key's owner did not return an offset in time; the message may still be appended",
     )
 }
 
 fn owner_died() -> Error {
-    Error::new(ErrorCode::Crash, "the owner of the key has lost its memory; the message may have been in it")
+    Error::new(ErrorCode::Crash, "the key's owner lost its state; the message may have been appended")
 }
 
 #[cfg(test)]

@@ -42,7 +42,7 @@ void add(const Request &request, std::uint64_t delta) {
 
 void on_add(const Message &message) {
     if (!message.body.contains("delta") || !message.body["delta"].is_number_unsigned()) {
-        return message.request.fail(malformed_request, "`delta` must be an integer that is not negative");
+        return message.request.fail(malformed_request, "`delta` must be a non-negative integer");
     }
     add(message.request, message.body["delta"].get<std::uint64_t>());
 }

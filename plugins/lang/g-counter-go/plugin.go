@@ -46,7 +46,7 @@ func (s *server) add(msg glomers.Message) error {
 		return err
 	}
 	if body.Delta == nil || *body.Delta < 0 {
-		return glomers.NewRPCError(glomers.MalformedRequest, "`delta` must be a number that is not negative")
+		return glomers.NewRPCError(glomers.MalformedRequest, "`delta` must be a non-negative number")
 	}
 	for {
 		err := s.tryToAdd(*body.Delta)

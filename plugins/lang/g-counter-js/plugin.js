@@ -31,7 +31,7 @@ async function tryToAdd(delta) {
 
 node.on('add', async ({ body: { delta } }) => {
   if (!Number.isSafeInteger(delta) || delta < 0) {
-    throw new RpcError(ErrorCode.MALFORMED_REQUEST, '`delta` must be an integer that is not negative');
+    throw new RpcError(ErrorCode.MALFORMED_REQUEST, '`delta` must be a non-negative integer');
   }
   while (!(await tryToAdd(delta))) lastKnown = await seqKv.read(COUNTER);
   return { type: 'add_ok' };

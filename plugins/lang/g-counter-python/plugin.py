@@ -17,7 +17,7 @@ last_known = 0
 async def add(message: Message) -> dict:
     delta = message.body["delta"]
     if type(delta) is not int or delta < 0:
-        raise RpcError(ErrorCode.MALFORMED_REQUEST, "`delta` must be an integer that is not negative")
+        raise RpcError(ErrorCode.MALFORMED_REQUEST, "`delta` must be a non-negative integer")
     await increase(delta)
     return {"type": "add_ok"}
 

@@ -15,7 +15,7 @@ EMPTY = 20
 
 class Queue(Workload):
     operations = {"enqueue": "write", "dequeue": "attempt"}
-    options = {"delivery": ("what the queue promises: exactly-once or at-least-once", "exactly-once")}
+    options = {"delivery": ("the delivery guarantee: exactly-once or at-least-once", "exactly-once")}
     checks = {"queue": JUDGE}
     final_phase = True
 
@@ -63,5 +63,5 @@ class Queue(Workload):
         lost = [entry for value, entry in added.items() if value not in times]
         unknown = sum(entry.f == "dequeue" and entry.kind == "info" for entry in ended)
         if len(lost) > unknown:
-            text = f"{len(lost)} acknowledged values never came out, the first of them {lost[0].value}"
+            text = f"{len(lost)} acknowledged values were never dequeued; the first is {lost[0].value}"
             yield Finding("a value is lost", text, [(lost[0], "acknowledged")])

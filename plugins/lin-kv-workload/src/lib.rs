@@ -40,14 +40,16 @@ impl Workload for LinKv {
             .read("read")
             .write("write")
             .write("cas")
-            .option("values", "how many different values clients write", "5")
+            .option("values", "the number of distinct values that clients write", "5")
             .check("registers", Check::Linearizable)
     }
 
     fn start(context: &Context) -> Result<LinKv, String> {
         let (readers, group) = (context.nodes.len(), 2 * context.nodes.len());
         if !context.workers.is_multiple_of(group) {
-            return Err("each key takes two workers a node: --concurrency 2n, or 4n, and so on".to_owned());
+            return Err(
+                "each key needs two workers per node; pass --concurrency 2n, 4n, and so on".to_owned()
+            );
         }
         let keys = (context.workers / group) as i64;
         Ok(LinKv {

@@ -31,7 +31,7 @@ impl Lock {
     /// one is no longer good.
     pub fn acquire(&mut self, owner: &Json) -> Result<u64> {
         if self.owner.as_ref().is_some_and(|other| other != owner) {
-            return Err(refused("somebody else has the lock"));
+            return Err(refused("another client holds the lock"));
         }
         self.owner = Some(owner.clone());
         self.token += 1;
@@ -41,7 +41,7 @@ impl Lock {
     /// Takes the lock back from whoever has this token.
     pub fn release(&mut self, token: u64) -> Result<()> {
         if self.owner.is_none() || self.token != token {
-            return Err(refused("this token is no longer good"));
+            return Err(refused("this token has expired"));
         }
         self.owner = None;
         Ok(())

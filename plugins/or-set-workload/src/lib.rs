@@ -37,7 +37,7 @@ impl Workload for OrSet {
             .write("add")
             .write("remove")
             .read("read")
-            .option("elements", "how many elements each worker has", "10")
+            .option("elements", "the number of elements per worker", "10")
             .check("elements", Check::Judge)
             .final_phase()
     }
@@ -96,7 +96,7 @@ impl Judge for OrSet {
         let mut found = Vec::new();
         if let Some(other) = reads.iter().find(|other| shown(other) != shown(first)) {
             let difference: Vec<_> = shown(first).symmetric_difference(&shown(other)).copied().collect();
-            let text = format!("in the end one node has {difference:?}, and another has not");
+            let text = format!("the final reads of two nodes differ in the elements {difference:?}");
             found.push(Finding::new("replicas disagree", text).with(first, "one").with(other, "the other"));
         }
         let begun = history.iter().filter(|entry| entry.kind == Kind::Invoke);
@@ -117,7 +117,9 @@ fn wrong(history: &[Entry], element: usize, read: &Entry, is_there: bool) -> Opt
         let lost = added
             .iter()
             .find(|add| add.done.is_some() && removed.iter().all(|remove| is_before(remove, add)))?;
-        let text = format!("{element} is missing in the end, though nobody removed it after it was added");
+        let text = format!(
+            "{element} is missing from the final read, although no client removed it after it was added"
+        );
         return Some(
             Finding::new("an element is lost", text).with(lost.done?, "added").with(read, "missing"),
         );
@@ -128,12 +130,12 @@ fn wrong(history: &[Entry], element: usize, read: &Entry, is_there: bool) -> Opt
     };
     let undone = added.iter().map(|add| removed.iter().find(|remove| undoes(remove, add)));
     let undone: Option<Vec<_>> = undone.collect();
-    let text = format!("{element} is there in the end, though whoever had added it has removed it");
+    let text = format!("{element} is in the final read, although every client that added it also removed it");
     let finding = Finding::new("a removed element is back", text);
     Some(match undone?.last() {
         Some(remove) => finding.with(remove.done?, "removed").with(read, "still there"),
         None => {
-            let text = format!("{element} is there in the end, and nobody ever added it");
+            let text = format!("{element} is in the final read, although no client added it");
             Finding::new("an element comes from nowhere", text).with(read, "read it")
         }
     })

@@ -64,7 +64,7 @@ impl Sums {
         let sum = if delta < 0 { &mut sums.decrements } else { &mut sums.increments };
         *sum = sum
             .checked_add(delta.unsigned_abs())
-            .ok_or_else(|| Error::new(ErrorCode::Abort, "more than this counter can count"))?;
+            .ok_or_else(|| Error::new(ErrorCode::Abort, "the counter would overflow"))?;
         Ok(sums)
     }
 

@@ -57,6 +57,6 @@ fn answer(shown: &Mutex<Shown>, path: &str) -> port::Response {
     match path {
         "" => port::page(shown.page.clone()),
         "number" => port::plain(shown.number.to_string().into_bytes()),
-        _ => port::refused(404, "There is nothing here.\n"),
+        _ => port::refused(404, "Not found.\n"),
     }
 }

@@ -25,5 +25,7 @@ pub(crate) fn send<S: Send + 'static, B: Serialize + Send + 'static>(node: &Node
 /// Who has sent a batch. An error if that is not another node of this cluster.
 pub(crate) fn sender<S>(node: &Node<S>, origin: &Origin) -> Result<usize> {
     let peer = node.index_of(origin.src()).filter(|_| origin.src() != node.id());
-    peer.ok_or_else(|| Error::new(ErrorCode::MalformedRequest, "only nodes of this cluster send batches"))
+    peer.ok_or_else(|| {
+        Error::new(ErrorCode::MalformedRequest, "the sender of this batch is not a node of this cluster")
+    })
 }

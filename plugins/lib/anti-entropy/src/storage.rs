@@ -110,7 +110,7 @@ pub(crate) fn read_all<S, T: DeserializeOwned>(node: &Node<S>, prefix: &str) -> 
     let disk = node.disk();
     if is_unreadable(&disk, prefix.as_bytes()) {
         let lost = give_up_unreadable(&disk, prefix.as_bytes());
-        warn!(node, "the disk cannot read some values ({lost}); only other nodes can give them back");
+        warn!(node, "the disk cannot read some values ({lost}); they must be recovered from other nodes");
     }
     let found = disk.scan(prefix).unwrap_or_else(|error| panic!("the state cannot be read: {error}"));
     found.into_iter().map(|(_, value)| value).collect()

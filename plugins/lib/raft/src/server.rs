@@ -197,7 +197,7 @@ fn begin<H: HasServer>(node: &Node<H>) {
         Err(DiskError::Unreadable) if storage::had_log(&node.disk()) => {
             warn!(
                 node,
-                "the disk has lost some of the log: this node waits until a leader gives it all of it"
+                "part of the log is missing from the disk; this node waits until a leader restores it"
             );
             server.raft.succeed(incarnation, seed);
         }
@@ -250,7 +250,7 @@ fn clock_ms<H>(node: &Node<H>) -> Millis {
 
 /// Takes a message of another server.
 pub fn receive<H: HasServer>(node: &Node<H>, origin: &Origin, message: Message<H::Machine>) -> Result<()> {
-    let stranger = || Error::new(ErrorCode::MalformedRequest, "only nodes of this cluster send this");
+    let stranger = || Error::new(ErrorCode::MalformedRequest, "the sender is not a node of this cluster");
     let from = node.index_of(origin.src()).ok_or_else(stranger)?;
     step(node, Input::Receive(from, message));
     Ok(())

@@ -63,7 +63,7 @@ pub(crate) fn read<M: StateMachine>(disk: &Disk, slot: (Slot, usize)) -> Result<
     let Some(record) = disk.read::<Record>(RECORD)? else { return Ok(None) };
     if record.slot != slot {
         let (number, of) = (record.slot.0 + 1, record.slot.1);
-        return Err(DiskError::Unexpected(format!("it is of node {number} of {of}")));
+        return Err(DiskError::Unexpected(format!("it was written by node {number} of a cluster of {of}")));
     }
     let state = match record.snapshot.index {
         0 => None,

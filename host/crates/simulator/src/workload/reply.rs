@@ -84,7 +84,7 @@ impl Schema {
         let content = self.content.iter().copied();
         for (field, expected) in content.chain([("in_reply_to", Type::Integer)]) {
             match body.get(field) {
-                None => faults.push(format!("`{field}` is missing, {}", expected.as_requirement())),
+                None => faults.push(format!("`{field}` is missing; {}", expected.as_requirement())),
                 Some(value) => faults.extend(expected.fault(&Place::Field(field), value)),
             }
         }
@@ -160,7 +160,7 @@ impl Type {
 
     fn as_requirement(&self) -> String {
         match self {
-            Type::Any => "though it may be anything, even null".to_owned(),
+            Type::Any => "it may have any value, including null".to_owned(),
             _ => format!("it must be {self}"),
         }
     }
@@ -308,7 +308,7 @@ mod tests {
         let text = fault(&INTEGER, r#"{"type":"read_ok","value":1,"in_reply_to":3.0}"#);
         assert_eq!(text, "`in_reply_to` must be an integer, got 3.0");
         let text = fault(&INTEGER, r#"{"type":"read_ok","value":1}"#);
-        assert_eq!(text, "`in_reply_to` is missing, it must be an integer");
+        assert_eq!(text, "`in_reply_to` is missing; it must be an integer");
     }
 
     #[test]
@@ -329,7 +329,7 @@ mod tests {
         let text = fault(&MESSAGES, r#"{"type":"read_ok","value":[1],"in_reply_to":3,"extra":null}"#);
         assert_eq!(
             text,
-            "`messages` is missing, it must be an array; unexpected field `value`; unexpected field `extra`"
+            "`messages` is missing; it must be an array; unexpected field `value`; unexpected field `extra`"
         );
         let text = fault(&MESSAGES, r#"{"type":"read_ok","messages":7,"in_reply_to":3}"#);
         assert_eq!(text, "`messages` must be an array, got 7");
@@ -339,7 +339,7 @@ mod tests {
     fn any_field_may_be_null_but_must_be_there() {
         assert_eq!(accepted(&ANYTHING, r#"{"type":"echo_ok","echo":null,"in_reply_to":3}"#), "null");
         let text = fault(&ANYTHING, r#"{"type":"echo_ok","in_reply_to":3}"#);
-        assert_eq!(text, "`echo` is missing, though it may be anything, even null");
+        assert_eq!(text, "`echo` is missing; it may have any value, including null");
     }
 
     #[test]

@@ -22,7 +22,7 @@ impl Lock {
         // Another clock may be far ahead of the one that `until_ms` is from.
         let is_free = self.owner.as_ref().is_none_or(|other| *other == owner) || self.until_ms < now_ms;
         if !is_free {
-            return Err(refused("somebody else has the lock"));
+            return Err(refused("another client holds the lock"));
         }
         Ok(Lock { owner: Some(owner), token: self.token + 1, until_ms: now_ms + LEASE_MS })
     }
@@ -30,7 +30,7 @@ impl Lock {
     fn released(&self, token: u64) -> Result<Lock> {
         match self.owner.is_some() && self.token == token {
             true => Ok(Lock { owner: None, ..self.clone() }),
-            false => Err(refused("this token is no longer good")),
+            false => Err(refused("this token has expired")),
         }
     }
 }

@@ -65,7 +65,9 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         let Some(record) = disk.read::<Record>(RECORD)? else { return Ok(false) };
         if (record.me, record.peers.len()) != (self.me, self.links.len()) {
             let (number, of) = (record.me + 1, record.peers.len());
-            return Err(DiskError::Unexpected(format!("it is of node {number} of {of}")));
+            return Err(DiskError::Unexpected(format!(
+                "it was written by node {number} of a cluster of {of}"
+            )));
         }
         let changes = disk.scan::<(u64, Item<T>)>(CHANGES)?;
         self.incarnation = record.incarnation;
