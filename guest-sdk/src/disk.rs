@@ -185,7 +185,7 @@ impl Batch {
 
 pub(crate) fn to_bytes<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     let mut bytes = serde_json::to_vec(value)
-        .unwrap_or_else(|error| panic!("a value that cannot be written as JSON: {error}"));
+        .unwrap_or_else(|error| panic!("a value cannot be written as JSON: {error}"));
     // A batch holds many of these, and growth may have doubled each.
     bytes.shrink_to_fit();
     bytes

@@ -64,7 +64,10 @@ fn read<O: DeserializeOwned>(operation: &types::Operation) -> Result<O, String> 
 /// An operation of a run: it has been accepted before.
 fn known<O: DeserializeOwned>(operation: &types::Operation) -> O {
     read(operation).unwrap_or_else(|error| {
-        panic!("{} of {} is no operation of this workload: {error}", operation.f, operation.value)
+        panic!(
+            "{} with the value {} is not an operation of this workload: {error}",
+            operation.f, operation.value
+        )
     })
 }
 

@@ -102,7 +102,7 @@ fn a_node_whose_log_is_damaged_ends_and_says_what_to_do() {
     let words = "-w kafka --plugin kafka --nemesis corrupt --nemesis-interval 2 --rate 50 --time-limit 15";
     let sweep = test(&format!("{words} --concurrency 2n --latency 10 --seeds 2 --no-report --no-shrink"));
     assert_eq!(sweep.status(), 1, "{}", sweep.stdout());
-    assert!(sweep.stdout().contains("with an empty disk it starts anew"), "{}", sweep.stdout());
+    assert!(sweep.stdout().contains("Restart this node"), "{}", sweep.stdout());
 }
 
 /// Where no majority can talk for nearly the whole run hardly any operation succeeds, and the run is invalid by its

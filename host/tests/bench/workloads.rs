@@ -87,7 +87,7 @@ fn a_stored_run_is_judged_by_the_workload_that_it_had() {
         String::from_utf8_lossy(&output.stdout).into_owned()
     };
     let told = check(&[]);
-    assert!(told.starts_with("bank: INVALID\n") && told.contains("not 21"), "{told}");
+    assert!(told.starts_with("bank: INVALID\n") && told.contains("instead of 21"), "{told}");
     assert_eq!(check(&["-w", "bank"]), told, "it has the name that it had then");
 }
 

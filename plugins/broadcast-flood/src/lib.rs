@@ -76,9 +76,7 @@ impl Handler for Flood {
     /// Goes on where the disk says.
     fn start(node: &Node<Self>) {
         node.state().restore(&node.disk()).unwrap_or_else(|error| {
-            panic!(
-                "{error}. This node cannot go on; with an empty disk it starts anew, and hears what is new"
-            )
+            panic!("{error}. Restart this node with an empty disk; it will then receive only new values")
         });
         tell_untold(node);
     }

@@ -69,9 +69,7 @@ pub fn start<S: Replicated>(node: &Node<S>, interval: Duration) {
     let incarnation = node.random_id();
     if node.state().exchange().incarnation() == 0 {
         let is_known = restore(node).unwrap_or_else(|error| {
-            panic!(
-                "{error}. This node cannot go on; with an empty disk it starts anew, without what only it had"
-            )
+            panic!("{error}. Restart this node with an empty disk; data that it had not replicated is lost")
         });
         if !is_known {
             node.state().exchange().start(incarnation);

@@ -255,8 +255,8 @@ fn one_offset_must_not_hold_two_messages() {
     let result = sends_and_polls(&[(0, 1), (0, 2)], &["[[0,1]]"]);
     assert_eq!(result.error_types(), ["inconsistent-offsets", "lost-write", "unseen"]);
     let text = explanations(&result).into_iter().find(|text| text.starts_with("inconsistent")).unwrap();
-    assert!(text.contains("offset 0 of key \"0\" holds 2 different messages: 1, 2; operation 1 "), "{text}");
-    assert!(text.contains(" sent 1, operation 3 ") && text.ends_with(" sent 2"), "{text}");
+    assert!(text.contains("offset 0 of key \"0\" holds 2 different messages: 1, 2; operation 3 "), "{text}");
+    assert!(text.contains(" sent 1, operation 5 ") && text.ends_with(" sent 2"), "{text}");
 }
 
 #[test]
