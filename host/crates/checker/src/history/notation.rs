@@ -54,8 +54,11 @@ fn outcome(invocation: &Op, completion: Option<&Op>) -> String {
 }
 
 fn result(invocation: &Op, returned: &Value) -> String {
-    match (&*invocation.f, invocation.value.as_list(), returned.as_list()) {
-        ("read" | "get", Some([asked, _]), Some([name, found])) if asked == name => value(found),
+    match (&*invocation.f, invocation.value.as_list(), returned) {
+        // `as_list` would expand a long list and keep the copy, for every read in a report.
+        ("read" | "get", Some([asked, _]), Value::List(pair)) if pair.len() == 2 && pair[0] == *asked => {
+            value(&pair[1])
+        }
         ("read" | "get", ..) => value(returned),
         ("echo", ..) => value(returned.get("echo").unwrap_or(returned)),
         _ if returned.is_null() || *returned == invocation.value => "ok".to_owned(),
@@ -76,8 +79,8 @@ pub fn error(error: &Value) -> String {
 
 /// A list of micro-operations, as transactions and kafka have them. `is_done` says that they hold results.
 fn steps(f: &str, list: &Value, is_done: bool) -> Option<String> {
-    let list = list.as_list().filter(|_| matches!(f, "txn" | "send" | "poll"))?;
-    let steps: Option<Vec<String>> = list.iter().take(MAX_BYTES).map(|one| step(one, is_done)).collect();
+    let list = list.elements().filter(|_| matches!(f, "txn" | "send" | "poll"))?;
+    let steps: Option<Vec<String>> = list.take(MAX_BYTES).map(|one| step(one, is_done)).collect();
     match &steps?[..] {
         [only] if f != "txn" => Some(only.clone()),
         steps => Some(format!("{f} [{}]", steps.join(", "))),
