@@ -7,7 +7,7 @@ use std::process::Command;
 use host::toolchains::Language;
 
 use super::process::output;
-use super::support::{call, host, host_ok, new_project};
+use super::support::{call, host, host_ok, new_project, root};
 
 super::each_language!(from_nothing_to_a_tested_plugin);
 
@@ -209,4 +209,12 @@ fn a_plugin_that_does_not_compile_leaves_the_one_that_is_there() {
         assert_eq!(host(&dir, &["build"]).status.code(), Some(1));
         assert_eq!(fs::read(dir.join("plugins/parrot.wasm")).unwrap(), before);
     });
+}
+
+#[test]
+fn building_all_plugins_leaves_out_an_ordinary_program() {
+    let found = host::toolchains::other_languages(root()).unwrap();
+    let has = |name: &str| found.iter().any(|(dir, _)| dir.ends_with(name));
+    assert!(has("echo-go") && root().join("plugins/third-party/etcd-raft/go.mod").is_file());
+    assert!(!has("etcd-raft"));
 }

@@ -120,7 +120,7 @@ pub fn component_of(dir: &Path) -> Result<PathBuf> {
 }
 
 /// Plugins of the workspace around `dir` that are not crates: the directories below its `plugins`, two levels deep, that
-/// bear a language's marker.
+/// bear a language's marker. Ordinary programs are left out.
 pub fn other_languages(dir: &Path) -> Result<Vec<(PathBuf, &'static Language)>> {
     let plugins = cargo::workspace_root(dir)?.join("plugins");
     let mut found = Vec::new();
@@ -128,6 +128,7 @@ pub fn other_languages(dir: &Path) -> Result<Vec<(PathBuf, &'static Language)>> 
         for dir in std::iter::once(dir.clone()).chain(subdirectories(&dir)?) {
             let language = Language::marked(&dir);
             let language = language.filter(|language| language.packaging == Packaging::Directory);
+            let language = language.filter(|_| !program::is_program(&dir));
             found.extend(language.map(|language| (dir, language)));
         }
     }
