@@ -1,49 +1,37 @@
-//! A WASI preview 1 command: checks and compiles the module, and gives each thread its own store and instance.
+//! A WASI preview 1 command: checks the compiled module, and gives each thread its own store and instance.
 
 use std::sync::{Arc, OnceLock};
 
-use anyhow::{Result, anyhow, bail, ensure};
+use anyhow::{Result, ensure};
 use wasmtime::{Extern, ExternType, Linker, MemoryType, Module, SharedMemory, Store};
 
-use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::{Guest, LinearMemory, PAGE};
 use super::{rewrite, threads, wasi};
-use crate::sandbox::Cache;
+use crate::sandbox::Sandbox;
 
 #[derive(Clone)]
 pub(super) struct Command {
+    pub sandbox: &'static Sandbox,
     module: Module,
     /// Defines every import except the memory.
     linker: Arc<Linker<Guest>>,
 }
 
 impl Command {
-    pub fn load(cache: &Cache, wasm: &[u8]) -> Result<Command> {
-        match wasm {
-            [0, b'a', b's', b'm', 1, 0, 0, 0, ..] => {}
-            [0, b'a', b's', b'm', _, _, 1, 0, ..] => bail!(
-                "this is a WebAssembly component. If it is a plugin, pass it to --plugin; otherwise build it for WASI \
-                 preview 1 (wasm32-wasip1)"
-            ),
-            _ => bail!("this is not a WebAssembly module"),
-        }
-        let invalid = |error: &dyn std::fmt::Display| anyhow!("this module is invalid: {error:#}");
-        let prepared = rewrite::prepare(wasm).map_err(|error| invalid(&error))?;
-        let engine = sandbox(prepared.has_threads)?.engine();
-        let module = cache.module(engine, &prepared.wasm).map_err(|error| invalid(&error))?;
+    pub fn link(sandbox: &'static Sandbox, module: Module) -> Result<Command> {
         ensure!(
             matches!(module.get_export("_start"), Some(ExternType::Func(_))),
             "this module is a library, not a command: it does not export `_start`"
         );
-        let mut linker = Linker::new(engine);
+        let mut linker = Linker::new(sandbox.engine());
         wasi::link(&mut linker)?;
         threads::link(&mut linker)?;
         rewrite::gaps::link(&mut linker)?;
         rewrite::stacks::link(&mut linker)?;
         crate::coverage::link_command(&mut linker)?;
-        let command = Command { module, linker: Arc::new(linker) };
+        let command = Command { sandbox, module, linker: Arc::new(linker) };
         command.check_imports()?;
         Ok(command)
     }
@@ -76,14 +64,14 @@ impl Command {
 /// Starts the threads of one process, all on the same memory.
 #[derive(Clone)]
 pub(super) struct Launcher {
-    command: Command,
+    pub command: Command,
     shared_memory: Arc<OnceLock<SharedMemory>>,
 }
 
 impl Launcher {
     /// Runs `_start`, or with an argument the entry point of a spawned thread.
     pub async fn run(self, thread: Thread, argument: Option<i32>) -> wasmtime::Result<()> {
-        let Command { module, linker } = &self.command;
+        let Command { module, linker, .. } = &self.command;
         let id = thread.id;
         let mut store = Store::new(module.engine(), Guest::new(thread));
         store.limiter(|guest| guest);
@@ -93,7 +81,7 @@ impl Launcher {
         for import in module.imports() {
             imports.push(match import.ty() {
                 ExternType::Memory(ty) => self.import_memory(&mut store, ty)?,
-                _ => linker.get_by_import(&mut store, &import).expect("`load` has checked the imports"),
+                _ => linker.get_by_import(&mut store, &import).expect("`link` has checked the imports"),
             });
         }
         let instance = wasmtime::Instance::new_async(&mut store, module, &imports).await?;

@@ -1,14 +1,15 @@
 //! A compiled program, shared by all its processes.
 
 use std::pin::Pin;
+use std::sync::Arc;
 
 use anyhow::Result;
 
-use super::command::{self, Command};
-use super::engines::sandbox;
+use super::command;
 use super::kernel::Thread;
 use super::model::ProcessModel;
 use super::script::Script;
+use super::tiers::Tiers;
 use crate::sandbox::{Cache, Sandbox};
 
 /// A program that is compiled and ready to start.
@@ -20,7 +21,7 @@ pub struct Executable {
 
 #[derive(Clone)]
 enum Format {
-    Command(Command),
+    Command(Arc<Tiers>),
     Script(Script),
 }
 
@@ -36,7 +37,7 @@ pub(super) enum Launcher {
 impl Executable {
     /// Compiles a WASI preview 1 command, or takes it from the cache. The error says why the file cannot be run.
     pub fn command(cache: &Cache, wasm: &[u8]) -> Result<Executable> {
-        Command::load(cache, wasm).map(|command| Executable::new(Format::Command(command)))
+        Tiers::load(cache, wasm).map(|tiers| Executable::new(Format::Command(Arc::new(tiers))))
     }
 
     /// Compiles an interpreter, or takes it from the cache. It is a component of [`SCRIPT_WORLD`](super::SCRIPT_WORLD), and each
@@ -64,13 +65,25 @@ impl Executable {
     /// Whether the program runs with a shared memory, because it starts threads.
     pub fn has_shared_memory(&self) -> bool {
         match &self.format {
-            Format::Command(command) => command.has_threads(),
+            Format::Command(tiers) => tiers.current().has_threads(),
             Format::Script(_) => false,
         }
     }
 
-    pub(super) fn sandbox(&self) -> &'static Sandbox {
-        sandbox(self.has_shared_memory()).expect("this engine has compiled the program")
+    /// Announces about how many events the next processes will handle. If that justifies faster code, it is compiled now.
+    #[doc(hidden)]
+    pub fn prepare_for(&self, expected_events: u64) {
+        if let Format::Command(tiers) = &self.format {
+            tiers.prepare_for(expected_events);
+        }
+    }
+
+    /// Reports how many events some processes have handled, which counts towards [`Executable::prepare_for`].
+    #[doc(hidden)]
+    pub fn count_events(&self, events: u64) {
+        if let Format::Command(tiers) = &self.format {
+            tiers.count(events);
+        }
     }
 
     /// Default environment variables.
@@ -82,13 +95,20 @@ impl Executable {
 
     pub(super) fn launcher(&self) -> Launcher {
         match &self.format {
-            Format::Command(command) => Launcher::Command(command.launcher()),
+            Format::Command(tiers) => Launcher::Command(tiers.current().launcher()),
             Format::Script(script) => Launcher::Script(script.clone()),
         }
     }
 }
 
 impl Launcher {
+    pub(super) fn sandbox(&self) -> &'static Sandbox {
+        match self {
+            Launcher::Command(launcher) => launcher.command.sandbox,
+            Launcher::Script(script) => script.sandbox,
+        }
+    }
+
     /// The fiber of a thread: the main thread, or a spawned one with its argument.
     pub(super) fn launch(&self, thread: Thread, argument: Option<i32>) -> Fiber {
         match self {

@@ -17,6 +17,7 @@ mod rewrite;
 mod scheduler;
 mod script;
 mod threads;
+mod tiers;
 mod wasi;
 
 pub use self::engines::end_calls;

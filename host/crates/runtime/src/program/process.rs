@@ -22,7 +22,8 @@ impl Process {
     /// Creates a process whose files are those on `disk`. The seed decides its random numbers and its thread interleaving.
     /// Nothing runs before [`Process::run`].
     pub fn new(executable: &Executable, options: &Options, seed: u64, disk: &Contents) -> Process {
-        let deadline = executable.sandbox().deadline(options.limits.event_timeout);
+        let launcher = executable.launcher();
+        let deadline = launcher.sandbox().deadline(options.limits.event_timeout);
         let main = Thread::main(Kernel::new(
             options,
             executable.model(),
@@ -31,7 +32,6 @@ impl Process {
             disk,
             deadline,
         ));
-        let launcher = executable.launcher();
         let fibers = BTreeMap::from([(MAIN, launcher.launch(main.clone(), None))]);
         Process { main, launcher, fibers, exit: None }
     }

@@ -19,15 +19,16 @@ use std::hash::{Hash, Hasher};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::thread;
 use std::time::SystemTime;
 
 use wasmtime::component::Component;
-use wasmtime::{Engine, Module};
+use wasmtime::{Engine, Module, Strategy};
 
 use self::artefact::Artefact;
 use self::eviction::{evict, is_artefact, is_key};
-use super::engine;
 use super::functions::Functions;
+use super::{engine, go};
 
 /// Enough for some thousand Rust plugins, or ten in Python.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
@@ -91,24 +92,30 @@ impl Cache {
         self.compiled(engine, wasm)
     }
 
+    /// Whether `wasm` has been compiled for this engine. The entry may still turn out to be damaged.
+    pub(crate) fn contains(&self, engine: &Engine, wasm: &[u8]) -> bool {
+        let found = self.dir.as_ref().and_then(|dir| artefacts(&dir.join(key(engine, wasm))).ok()?.next());
+        found.is_some()
+    }
+
     fn compiled<A: Artefact>(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<A> {
-        let Some(dir) = &self.dir else { return A::compile(engine, wasm) };
+        let uncached = || compile(wasm, |wasm| A::compile(engine, wasm));
+        let Some(dir) = &self.dir else { return uncached() };
         let entry = Entry { dir: dir.join(key(engine, wasm)) };
         if let Some(compiled) = entry.load(engine) {
             return Ok(compiled);
         }
         // Whatever stands in the way of caching (a full disk, a read-only home) costs time, not the start.
-        let Ok(_lock) = entry.lock() else { return A::compile(engine, wasm) };
+        let Ok(_lock) = entry.lock() else { return uncached() };
         if let Some(compiled) = entry.load(engine) {
             return Ok(compiled);
         }
-        let artefact = match wasm.len() < RUNTIME_BYTES {
-            true => A::precompile(engine, wasm)?,
-            false => match template::fill(self, engine, wasm) {
-                Some(artefact) => artefact,
-                None => self.compile_news::<A>(dir, engine, wasm)?,
-            },
-        };
+        let artefact = compile(wasm, |wasm| {
+            if wasm.len() < RUNTIME_BYTES || engine.get_strategy() == Some(Strategy::Winch) {
+                return A::precompile(engine, wasm);
+            }
+            template::fill(self, engine, wasm).map_or_else(|| self.compile_news::<A>(dir, engine, wasm), Ok)
+        })?;
         self.keep(dir, &entry, &artefact);
         // SAFETY: the artefact comes from this very engine. In a template, only the guest's initial memory was replaced.
         unsafe { A::from_bytes(engine, &artefact) }
@@ -136,10 +143,27 @@ impl Cache {
     }
 }
 
+/// Calls `compiler` with the optimized form of `wasm`, if it has one. An error refers to the original.
+///
+/// The call has its own thread pool. The caller holds locks, for which the workers of a shared pool may be waiting.
+fn compile<T: Send>(
+    wasm: &[u8],
+    compiler: impl Fn(&[u8]) -> wasmtime::Result<T> + Sync,
+) -> wasmtime::Result<T> {
+    let attempts =
+        || go::optimize(wasm).and_then(|faster| compiler(&faster).ok()).map_or_else(|| compiler(wasm), Ok);
+    let in_pool = || rayon::ThreadPoolBuilder::new().build()?.install(attempts);
+    thread::scope(|scope| {
+        let thread = thread::Builder::new().name("compiler".into()).spawn_scoped(scope, in_pool)?;
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
+}
+
 fn key(engine: &Engine, wasm: &[u8]) -> String {
     let mut hasher = Blake3(blake3::Hasher::new());
     engine.precompile_compatibility_hash().hash(&mut hasher);
     env!("CARGO_PKG_VERSION").hash(&mut hasher);
+    go::VERSION.hash(&mut hasher);
     hasher.0.update(wasm);
     hasher.0.finalize().to_hex().to_string()
 }

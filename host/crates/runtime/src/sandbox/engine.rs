@@ -7,12 +7,21 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
-use wasmtime::{CacheStore, Config, Engine, EngineWeak};
+use wasmtime::{CacheStore, Config, Engine, EngineWeak, Strategy};
 
 use super::deadline::Deadline;
 
 /// How often running guests are checked against their event timeout. Coarse, because it costs a wake-up each time.
 pub(super) const TICK: Duration = Duration::from_millis(20);
+
+/// The compiler of an engine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Tier {
+    /// Winch, which compiles several times faster.
+    Baseline,
+    /// Cranelift, whose code runs about twice as fast.
+    Optimized,
+}
 
 /// An engine that compiles and runs plugins. One per process is enough.
 pub struct Sandbox {
@@ -37,11 +46,19 @@ impl Sandbox {
     }
 
     /// An engine for stdio programs, which run on fibers. Only programs that start threads get shared memory.
-    pub(crate) fn for_programs(has_shared_memory: bool) -> wasmtime::Result<Sandbox> {
+    pub(crate) fn for_programs(tier: Tier, has_shared_memory: bool) -> wasmtime::Result<Sandbox> {
         let mut config = config();
         config.wasm_threads(true).shared_memory(has_shared_memory).coredump_on_trap(false);
         // The stack of a native main thread. Pages that a program does not touch cost nothing.
-        config.max_wasm_stack(8 << 20).async_stack_size(9 << 20);
+        let mut stack_bytes = 8 << 20;
+        if tier == Tier::Baseline {
+            config.strategy(Strategy::Winch);
+            // Its frames are larger.
+            stack_bytes *= 2;
+        }
+        config.max_wasm_stack(stack_bytes).async_stack_size(stack_bytes + (1 << 20));
+        // Backtraces need only the names of functions.
+        config.generate_address_map(false);
         Sandbox::with(&config)
     }
 
@@ -107,6 +124,8 @@ fn config() -> Config {
     config.wasm_backtrace_max_frames(NonZeroUsize::new(1 << 16));
     // Tells an overflow of the guest's stack from other accesses beyond memory. Costs nothing until a guest dies.
     config.coredump_on_trap(true);
+    // The rewritten code of Go marks its panics as cold.
+    config.wasm_branch_hinting(true);
     // Whatever differs between machines is pinned down, and components get no threads.
     config.wasm_threads(false);
     config.cranelift_nan_canonicalization(true);

@@ -14,7 +14,7 @@ use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::Guest;
-use crate::sandbox::Cache;
+use crate::sandbox::{Cache, Sandbox, Tier};
 
 /// The WIT text of the world `script`, which interpreters implement.
 pub const SCRIPT_WORLD: &str = include_str!("script.wit");
@@ -23,19 +23,21 @@ type Context<'a> = StoreContextMut<'a, Guest>;
 
 #[derive(Clone)]
 pub(super) struct Script {
+    pub sandbox: &'static Sandbox,
     interpreter: InstancePre<Guest>,
     source: Arc<str>,
 }
 
 impl Script {
     pub fn load(cache: &Cache, interpreter: &[u8], source: &str) -> anyhow::Result<Script> {
-        let engine = sandbox(false)?.engine();
+        let sandbox = sandbox(Tier::Optimized, false)?;
+        let engine = sandbox.engine();
         let component = cache.component(engine, interpreter)?;
         let mut linker = Linker::new(engine);
         system::link(&mut linker.instance("glomers:script/system")?)?;
         files::link(&mut linker.instance("glomers:script/files")?)?;
         wasi::link(&mut linker, &component)?;
-        Ok(Script { interpreter: linker.instantiate_pre(&component)?, source: source.into() })
+        Ok(Script { sandbox, interpreter: linker.instantiate_pre(&component)?, source: source.into() })
     }
 
     /// Runs the program. The error has no backtrace, because its frames would be the interpreter's.

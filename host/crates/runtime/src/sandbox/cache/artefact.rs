@@ -6,7 +6,7 @@ use wasmtime::component::Component;
 use wasmtime::{Engine, Module, Result};
 
 /// Compiled code that can be saved and loaded.
-pub(super) trait Artefact: Sized {
+pub(super) trait Artefact: Sized + Send {
     fn compile(engine: &Engine, wasm: &[u8]) -> Result<Self>;
 
     fn precompile(engine: &Engine, wasm: &[u8]) -> Result<Vec<u8>>;

@@ -52,6 +52,8 @@ pub struct ProgramCluster<'p> {
     busy: Vec<usize>,
     has_synced: bool,
     has_read_back: bool,
+    /// How often a node has run.
+    events: u64,
 }
 
 struct Slot {
@@ -75,6 +77,9 @@ impl<'p> ProgramCluster<'p> {
             0 => IDLE_MACHINE,
             max_delay_ns => Preemption { one_in: BUSY_ONE_IN, max_delay_ns },
         };
+        // An operation takes about a message and a reply for each node.
+        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
+        program.executable.prepare_for((2.0 * operations * test.options.nodes.len() as f64) as u64);
         let model = program.executable.model();
         let slot = |(index, name): (u64, &String)| Slot {
             name: name.into(),
@@ -102,6 +107,7 @@ impl<'p> ProgramCluster<'p> {
             busy: Vec::new(),
             has_synced: false,
             has_read_back: false,
+            events: 0,
         }
     }
 
@@ -119,6 +125,7 @@ impl<'p> ProgramCluster<'p> {
             return;
         };
         (*ran_ns, disk.now_ns) = (now_ns, now_ns);
+        self.events += 1;
         event(process);
         input.wake_up_ns = None;
         let commands = process.run_for_disk(clock.read(now_ns), output);
@@ -256,6 +263,7 @@ impl Cluster for ProgramCluster<'_> {
     }
 
     fn stop(&mut self) -> Vec<Log> {
+        self.program.executable.count_events(std::mem::take(&mut self.events));
         (0..self.nodes.len()).for_each(|node| self.kill(node));
         self.nodes.iter_mut().map(|slot| Log::Lines(std::mem::take(&mut slot.streams.log))).collect()
     }
