@@ -149,6 +149,14 @@ fn sync_map(patch: &mut Patch<'_>) -> Option<()> {
         (is_exported && line.ends_with('{')).then(|| format!("{line} simulatorInspect();"))
     };
     let count = patch.change_lines("sync/map.go", switch) + patch.change_lines("sync/hashtriemap.go", switch);
+    // `encoding/json` looks up a sync.Map for every value. The loads inside it never switch, so they need not ask.
+    let unwatched = |line: &str, _: &str| {
+        let loads = ["root.Load()", "].Load()", "overflow.Load()"];
+        loads.iter().any(|load| line.contains(load)).then(|| line.replace(".Load()", ".SimulatorLoad()"))
+    };
+    patch.change_lines("internal/sync/hashtriemap.go", unwatched);
+    let load = "package atomic\n\nfunc (x *Pointer[T]) SimulatorLoad() *T { return (*T)(x.v) }\n";
+    patch.add("sync/atomic/simulator_load.go", load);
     (count > 0).then_some(())
 }
 
