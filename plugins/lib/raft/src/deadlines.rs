@@ -34,6 +34,11 @@ impl Deadlines {
         self.by_ticket.remove(&ticket);
     }
 
+    /// The time from the last reading of the clock to the next deadline.
+    pub(crate) fn remaining_ms(&self) -> Millis {
+        self.by_ticket.values().min().map_or(Millis::MAX, |deadline| deadline.saturating_sub(self.now))
+    }
+
     /// Moves the usual round trip towards the current one. It takes one step per tick.
     pub(crate) fn observe_rtt(&mut self, rtt_ms: Millis, ticks: u64) {
         for _ in 0..ticks {

@@ -1,35 +1,52 @@
-//! Says for how long ticks would change nothing, so that an idle server need not be woken for them.
+//! Says for how long ticks would change nothing, so that a server need not be woken for them.
 
+use crate::ballot::Ballot;
 use crate::core::{Raft, Role};
 use crate::leader::Leadership;
 use crate::machine::StateMachine;
 use crate::timing::Millis;
 
+/// A server with more waiting requests takes every tick. That is cheaper than finding their next deadline after each input.
+pub(crate) const MAX_IDLE_REQUESTS: usize = 16;
+
 impl<M: StateMachine> Raft<M> {
     /// The time until a tick has something to do, unless another input comes first. 0 if the next one may.
     pub(crate) fn idle_ms(&self) -> Millis {
-        let due = match &self.role {
-            _ if self.requests.waiting() > 0 => self.now,
-            Role::Follower { .. } => self.election_due,
-            Role::Candidate(_) => self.now,
-            Role::Leader(leadership) => self.next_duty(leadership),
+        if self.requests.waiting() > MAX_IDLE_REQUESTS {
+            return 0;
+        }
+        let (due, forward_from) = match &self.role {
+            Role::Follower { leader } => (self.election_due, leader.map(|_| self.requests.next_batch_at)),
+            Role::Candidate(ballot) => (self.next_ballot_step(ballot), None),
+            Role::Leader(leadership) => (self.next_duty(leadership), Some(self.now)),
         };
-        due.saturating_sub(self.now)
+        due.min(self.requests.next_due(forward_from)).saturating_sub(self.now)
     }
 
     /// Has the effect of all ticks up to `now`, which must lie within [`idle_ms`](Self::idle_ms).
     pub(crate) fn idle_until(&mut self, now: Millis) {
         self.now = self.now.max(now);
-        if let Role::Leader(leadership) = &mut self.role {
+        if let Role::Leader(leadership) = &mut self.role
+            && self.commit == self.log.last().index
+            && leadership.reads.is_empty()
+        {
             leadership.progress_at = self.now;
         }
     }
 
-    /// When a leader next has to send a heartbeat or check its quorum.
+    /// When a candidate next has to conclude its ballot, ask again or start over.
+    fn next_ballot_step(&self, ballot: &Ballot) -> Millis {
+        if ballot.is_won(self.log.members(), self.log.is_empty()) {
+            return self.now;
+        }
+        self.election_due.min(ballot.asked_at + self.timing.overdue())
+    }
+
+    /// When a leader next has to send a batch or a heartbeat, repeat itself, or check its quorum.
     fn next_duty(&self, leadership: &Leadership) -> Millis {
-        let is_busy = leadership.dirty
-            || self.commit < self.log.last().index
-            || !leadership.reads.is_empty()
+        let is_waiting = self.commit < self.log.last().index || !leadership.reads.is_empty();
+        // A leader that is a majority by itself commits a change of members at its next step.
+        let is_busy = is_waiting && self.log.members().quorum() <= 1
             || leadership.followers.iter().any(|follower| follower.upload.is_some())
             || self.quorum_rtt(leadership).is_some_and(|rtt_ms| Some(rtt_ms) != self.timing.measured_rtt());
         if is_busy {
@@ -41,6 +58,8 @@ impl<M: StateMachine> Raft<M> {
             let missed_at = follower.heard_at + self.timing.resignation();
             if missed_at >= self.now { heartbeat_at.min(missed_at) } else { heartbeat_at }
         });
-        duties.min().unwrap_or(self.now + self.timing.election())
+        let batch_at = leadership.dirty.then_some(leadership.next_batch_at);
+        let repeat_at = is_waiting.then(|| leadership.progress_at + self.timing.overdue());
+        duties.chain(batch_at).chain(repeat_at).min().unwrap_or(self.now + self.timing.election())
     }
 }

@@ -47,7 +47,7 @@
 //!   A large state keeps a longer log, and is sent and stored in chunks.
 //! * Appends and forwarded commands are bounded by bytes, as is the unacknowledged data per follower.
 //! * Each client gets a reply by a deadline on the node's clock, even while the disk is stalled. Election timeouts count
-//!   ticks instead, so a node that was not scheduled does not suspect its leader. An idle server sleeps until the next tick
+//!   ticks instead, so a node that was not scheduled does not suspect its leader. A server sleeps until the next tick
 //!   that has something to do.
 //! * What an input changes (term, vote, entries, now and then a snapshot) is saved as one atomic batch. While a sync is under way,
 //!   further changes and outputs gather and go with the next one.

@@ -171,6 +171,21 @@ impl<M: StateMachine> Requests<M> {
         Forward { low, commands, reads }
     }
 
+    /// The earliest time at which a request can expire or has to be passed on. `forward_from` is `None` without a leader.
+    pub(crate) fn next_due(&self, forward_from: Option<Millis>) -> Millis {
+        let forward_at = |due_at: Millis| forward_from.map_or(Millis::MAX, |from| from.max(due_at));
+        let commands = self.commands.values().map(|waiting| {
+            forward_at(waiting.due_at)
+                .min(waiting.since + if waiting.sent { GIVE_UP_MS } else { PATIENCE_MS })
+        });
+        let patience_ms = if forward_from.is_some() { GIVE_UP_MS } else { PATIENCE_MS };
+        let reads = self.reads.values().map(|waiting| match waiting.what.index {
+            Some(_) => waiting.since + patience_ms,
+            None => forward_at(waiting.due_at).min(waiting.since + patience_ms),
+        });
+        commands.chain(reads).min().unwrap_or(Millis::MAX)
+    }
+
     /// Ends the wait for a command that has been applied.
     pub(crate) fn take_command(&mut self, seq: u64) -> Option<Ticket> {
         self.commands.remove(&seq).map(|waiting| waiting.ticket)

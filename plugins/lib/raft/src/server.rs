@@ -16,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::core::Raft;
 use crate::deadlines::{Deadlines, MAX_DEADLINE_MS};
+use crate::idle::MAX_IDLE_REQUESTS;
 use crate::interface::{Input, Output, Refusal, Ticket};
 use crate::machine::StateMachine;
 use crate::message::Message;
@@ -146,12 +147,15 @@ where
 
     /// The time until a tick has something to do.
     fn idle_ms(&self) -> Millis {
-        if self.clients.is_empty() { self.raft.idle_ms() } else { 0 }
+        if self.clients.len() > MAX_IDLE_REQUESTS {
+            return 0;
+        }
+        self.raft.idle_ms().min(self.deadlines.remaining_ms())
     }
 
     /// Fails the requests that have missed their deadlines. These errors promise nothing, so they wait for no sync.
-    fn enforce_deadlines(&mut self, reading: Millis) {
-        for ticket in self.deadlines.take_overdue(reading, TICK_MS) {
+    fn enforce_deadlines(&mut self, reading: Millis, passed_ms: Millis) {
+        for ticket in self.deadlines.take_overdue(reading, passed_ms) {
             let refusal = self.raft.requests.time_out(ticket);
             self.answer(ticket, Err(error_of(refusal)));
         }
@@ -212,7 +216,7 @@ async fn tick<H: HasServer>(node: Node<H>) {
     node.state().server().ticker.plan(TICK_MS);
     loop {
         let clock = node.now();
-        {
+        let passed_ms = {
             let mut state = node.state();
             let server = state.server();
             let passed_ms = server.ticker.finish(clock);
@@ -220,12 +224,13 @@ async fn tick<H: HasServer>(node: Node<H>) {
             if passed_ms > TICK_MS {
                 server.raft.idle_until(server.now - TICK_MS);
             }
-        }
+            passed_ms
+        };
         step(&node, Input::Tick);
         {
             let mut state = node.state();
             let server = state.server();
-            server.enforce_deadlines(clock.as_millis() as Millis);
+            server.enforce_deadlines(clock.as_millis() as Millis, passed_ms);
             server.ticker.plan(server.idle_ms());
         }
         while !sleep(&node).await {}

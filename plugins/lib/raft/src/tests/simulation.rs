@@ -167,7 +167,13 @@ impl Simulation {
         if self.paused.contains(&slot) {
             return;
         }
-        let outputs = self.servers[slot].step(self.now, input);
+        let server = &mut self.servers[slot];
+        let is_skippable = matches!(input, Input::Tick) && self.now < server.now + server.idle_ms();
+        let outputs = server.step(self.now, input);
+        assert!(
+            !is_skippable || outputs.is_empty(),
+            "a server would sleep through a tick that has an effect"
+        );
         if self.killed_permille > 0 && self.random.below(1000) < self.killed_permille {
             return self.kill(slot);
         }
