@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use bytesize::ByteSize;
 use clap::Args;
+use glomers_toolchains::toolchains::{from_module, is_module};
 
 use super::program;
 use super::terminal::{note, say, while_saying};
@@ -19,7 +20,7 @@ use crate::toolchains::{self, Built, Missing, Profile};
 /// Rust plugins and their dependencies are built with debug assertions and overflow checks, unless you pass --release.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Directories of the plugins to build
+    /// Directories of the plugins to build, or core modules as .wasm or .wat files
     ///
     /// The default is the working directory if it is a plugin, and otherwise every plugin crate of the Cargo workspace.
     #[arg(value_name = "PATH")]
@@ -64,6 +65,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Builds one plugin. Cargo prints its own progress.
 fn one(dir: &Path, profile: Profile) -> Result<Built> {
+    if is_module(dir) {
+        return from_module(dir, &std::path::absolute("plugins")?);
+    }
     let is_crate = dir.join("Cargo.toml").is_file();
     // A plugin crate is never a program, and asking Cargo takes time.
     if !(is_crate && toolchains::is_plugin(dir)) {

@@ -159,8 +159,7 @@ impl Running {
             log.write("", Level::Info, Origin::Host, &text);
             Ok(plugin)
         });
-        let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()));
-        let plugin = plugin.map_err(|error| program::suggest_flag(error, &path))?;
+        let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()))?;
         let otherwise = if self.swap_fresh { Otherwise::StartCold } else { Otherwise::Refuse };
         let reload = if self.watch {
             Reload::watch(&path, &wasm, load, otherwise)?

@@ -177,7 +177,6 @@ pub(super) fn load(path: &Path, nodes: usize) -> Result<Plugin> {
 /// Compiles the bytes of a plugin for so many nodes.
 pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
     while_saying(&format!("compiling {}", path.display()), || load::plugin(path, wasm, nodes))
-        .map_err(|error| program::suggest_flag(error, path))
 }
 
 /// The user's places, and then those above the host's executable.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use anyhow::{Result, anyhow, bail};
+use anyhow::{Result, bail};
 use glomers_campaign::subject::program::explain_unsupported;
 use glomers_runtime::program::ProcessModel;
 use glomers_toolchains::toolchains::program::{self, Native, Program};
@@ -64,13 +64,4 @@ pub(super) fn refuse_as_plugin(path: &Path) -> Result<()> {
         );
     }
     Ok(())
-}
-
-/// Adds a pointer to `--program` to the error of a file that did not load as a plugin, if it may be a WASI command.
-pub(super) fn suggest_flag(error: anyhow::Error, path: &Path) -> anyhow::Error {
-    if program::is_program(path) {
-        anyhow!("{error:#}; pass a WASI command to --program instead")
-    } else {
-        error
-    }
 }

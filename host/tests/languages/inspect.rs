@@ -38,7 +38,7 @@ fn a_file_that_does_not_fit_is_shown_as_far_as_it_can_be_read_and_why() {
     .unwrap();
     for (bytes, reason) in [
         (&whole[..whole.len() / 2], "this component is truncated"),
-        (&wat::parse_str("(module)").unwrap(), "this is a core WebAssembly module"),
+        (&wat::parse_str("(module)").unwrap(), "this core WebAssembly module does not implement"),
         (b"hello", "this is a text file"),
         (b"", "this file is empty"),
         (&other, "this component imports a:b/c@1.0.0"),

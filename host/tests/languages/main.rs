@@ -18,6 +18,7 @@ mod handover;
 mod http;
 mod inspect;
 mod javascript;
+mod modules;
 mod name;
 mod numbers;
 mod packages;

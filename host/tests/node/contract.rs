@@ -29,7 +29,10 @@ fn files_that_are_not_components_are_told_apart() {
     assert_eq!(rejection(b""), format!("this file is empty{NEEDS}"));
     assert_eq!(rejection(b"(component)"), format!("this is a text file{NEEDS}"));
     assert_eq!(rejection(&[0xff; 64]), format!("this is not WebAssembly{NEEDS}"));
-    assert_eq!(rejection(&component("(module)")), format!("this is a core WebAssembly module{NEEDS}"));
+    assert!(rejection(b"(module)").starts_with("this is WebAssembly text, which `host build"));
+    assert!(rejection(&component("(module (func))")[..12]).starts_with("this module is truncated"));
+    let command = r#"(component (instance $i) (export "wasi:cli/run@0.2.0" (instance $i)))"#;
+    assert!(rejection(&component(command)).contains("--program"));
 }
 
 #[test]

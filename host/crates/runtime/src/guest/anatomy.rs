@@ -61,10 +61,11 @@ pub struct Producer {
 }
 
 impl Anatomy {
-    /// Takes a component apart, as far as it can be read: from a damaged file, what stands before the damage.
+    /// Takes a component apart, as far as it can be read: from a damaged file, what stands before the damage. A core module
+    /// that is a plugin is shown as the component that it becomes.
     pub fn of(wasm: &[u8]) -> Anatomy {
         let mut anatomy = Anatomy { bytes: wasm.len() as u64, ..Anatomy::default() };
-        let _damage = anatomy.read(wasm);
+        let _damage = anatomy.read(&super::module::to_component(wasm).unwrap_or(wasm.into()));
         anatomy
     }
 

@@ -7,6 +7,7 @@ mod contract;
 mod host;
 mod imports;
 mod instance;
+pub mod module;
 mod plugin;
 mod types;
 

@@ -4,7 +4,7 @@ use wasmtime::component::{InstancePre, Linker};
 
 use super::contract::{self, CONTRACT, Exports};
 use super::host::Host;
-use super::imports;
+use super::{imports, module};
 use crate::sandbox::{Cache, Rejected, Sandbox, State, wasi};
 
 /// A component, compiled, checked and linked: everything instances share, whatever [`Host`] each of them runs on.
@@ -15,10 +15,10 @@ pub struct Plugin {
 }
 
 impl Plugin {
-    /// Compiles a component, or takes it from the cache, and checks that it fits the contract.
+    /// Compiles a component or a core module, or takes it from the cache, and checks that it fits the contract.
     pub fn load(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Plugin, Rejected> {
         let engine = sandbox.engine();
-        let component = CONTRACT.compile(sandbox, cache, wasm)?;
+        let component = CONTRACT.compile(sandbox, cache, &module::to_component(wasm)?)?;
         let exports = Exports::from(CONTRACT.exports(engine, &component, "node")?);
         let mut linker = Linker::new(engine);
         let pre = imports::link(&mut linker, engine, &component)

@@ -23,7 +23,13 @@ pub struct Contract {
     pub version: &'static str,
 }
 
-/// Why a file does not fit a contract, in one line: what was found, and what is needed.
+/// What a file is, if it was passed to the wrong flag.
+pub(crate) const WORKLOAD: &str =
+    "this component is a workload, not a node: pass it to --workload, and the node to --plugin";
+pub(crate) const WASI_COMMAND: &str = "this is a WASI command, not a plugin: pass it to --program instead";
+
+/// Why a file does not fit a contract: what was found, and what is needed. It is one line, unless it lists the expected items of a
+/// core module.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejected(String);
 
@@ -35,6 +41,12 @@ impl fmt::Display for Rejected {
 
 impl std::error::Error for Rejected {}
 
+impl Rejected {
+    pub(crate) fn with_details(text: String) -> Rejected {
+        Rejected(text)
+    }
+}
+
 impl Contract {
     /// What was found, and what is needed instead.
     pub fn found(&self, found: impl fmt::Display) -> Rejected {
@@ -45,7 +57,7 @@ impl Contract {
     /// Compiles a component, or takes it from the cache.
     pub fn compile(&self, sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Component, Rejected> {
         self.check_magic(wasm)?;
-        cache.component(sandbox.engine(), wasm).map_err(|error| self.reject_invalid(&error))
+        cache.component(sandbox.engine(), wasm).map_err(|error| self.reject_invalid("component", &error))
     }
 
     /// Says what a file is, by its first bytes, if it is not a component.
@@ -53,7 +65,10 @@ impl Contract {
         // The eight bytes are magic, version and layer: layer 1 is a component, layer 0 a core module.
         match bytes {
             [0, b'a', b's', b'm', _, _, 1, 0, ..] => Ok(()),
-            [0, b'a', b's', b'm', 1, 0, 0, 0, ..] => Err(self.found("this is a core WebAssembly module")),
+            [0, b'a', b's', b'm', 1, 0, 0, 0, ..] => {
+                Err(self
+                    .found("this is a core WebAssembly module, which `wasm-tools component new` can convert"))
+            }
             [] => Err(self.found("this file is empty")),
             [0, b'a', b's', b'm', ..] => {
                 Err(self.found("this is WebAssembly of an unknown version, or truncated"))
@@ -62,18 +77,21 @@ impl Contract {
                 Err(self.found(format!("this is a native executable, which `{HOST} test --bin` can test")))
             }
             bytes if std::str::from_utf8(&bytes[..bytes.len().min(256)]).is_ok() => {
-                Err(self.found("this is a text file"))
+                Err(self.found(match memchr::memmem::find(bytes, b"(module") {
+                    Some(_) => format!("this is WebAssembly text, which `{HOST} build FILE.wat` assembles"),
+                    None => "this is a text file".to_owned(),
+                }))
             }
             _ => Err(self.found("this is not WebAssembly")),
         }
     }
 
     /// An error of the compiler, as a verdict on the file.
-    fn reject_invalid(&self, error: &wasmtime::Error) -> Rejected {
+    pub(crate) fn reject_invalid(&self, kind: &str, error: &wasmtime::Error) -> Rejected {
         let reason = format!("{error:#}");
         let is_truncated = reason.contains("unexpected end") || reason.contains("out of bounds (bound");
         let what = if is_truncated { "truncated" } else { "invalid" };
-        self.found(format!("this component is {what} ({})", reason.lines().next().unwrap_or_default()))
+        self.found(format!("this {kind} is {what} ({})", reason.lines().next().unwrap_or_default()))
     }
 
     /// An import of the wrong type, as a verdict on the file.
@@ -111,6 +129,9 @@ impl Contract {
         match (exports.contains_key(needed), other) {
             (true, _) => Ok(exports),
             (false, Some(version)) => Err(self.wrong_version(&version)),
+            (false, None) if ty.exports(engine).any(|(name, _)| name.starts_with("wasi:cli/run@")) => Err(self.found(
+                "this is a WASI 0.2 command, not a plugin: build it for wasm32-wasip1, and pass it to --program",
+            )),
             (false, None) => {
                 let Contract { package, version, .. } = self;
                 Err(self.found(format!("this component does not export {package}/{needed}@{version}")))
@@ -126,11 +147,7 @@ impl Contract {
             },
             Some((package, ..)) if package.starts_with("wasi:") => Ok(()),
             _ if name == crate::coverage::INTERFACE => Ok(()),
-            Some(("glomers:workload", ..)) => {
-                let text = "this component is a workload, not a node: pass it to --workload, and the node to \
-                     --plugin";
-                Err(self.found(text))
-            }
+            Some(("glomers:workload", ..)) => Err(self.found(WORKLOAD)),
             _ => Err(self.found(format!("this component imports {name}, which the host does not provide"))),
         }
     }

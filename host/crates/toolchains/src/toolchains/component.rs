@@ -2,18 +2,14 @@
 //! not make components itself.
 
 use anyhow::{Context, Result};
-use wasi_preview1_component_adapter_provider::{
-    WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER,
-};
+use glomers_runtime::guest::module::wrap;
+pub(super) use glomers_runtime::guest::module::{WIT as CONTRACT, wit_at as contract_at};
 use wasmparser::{Parser, Payload};
-use wit_component::{ComponentEncoder, StringEncoding, embed_component_metadata};
+use wit_component::{StringEncoding, embed_component_metadata};
 use wit_parser::Resolve;
 
-/// The contract's text.
-pub(super) const CONTRACT: &str = include_str!("../../../../../wit/node.wit");
-
 /// The contract of workloads.
-pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../../wit/workload.wit");
+pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../../wit/workload.wit/package.wit");
 
 /// The contract's package, as names of its interfaces begin.
 const PACKAGE: &str = "glomers:node/";
@@ -24,14 +20,6 @@ const OPTIONAL: [(&str, &str); 4] =
 
 /// The world that [`with_whole_world`] adds.
 pub(super) const WHOLE_WORLD: &str = "whole";
-
-/// The contract's text, under an older version if need be: a project has an SDK of its own, which names the version that it
-/// was made for, and a component keeps that name. Within 0.1 a version lacks nothing that an older one has.
-pub(super) fn contract_at(version: &str) -> String {
-    let (before, package) = CONTRACT.split_once("package glomers:node@").expect("the contract has a package");
-    let (_, after) = package.split_once(';').expect("a package is declared by a statement");
-    format!("{before}package glomers:node@{version};{after}")
-}
 
 /// The contract's text with one more world, for toolchains that take one: `plugin` and what the SDK exports besides. A
 /// project's own copy may be older than some of it.
@@ -60,13 +48,7 @@ pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
         let world = resolve.select_world(&[package], Some(world)).context("node.wit has no such world")?;
         embed_component_metadata(&mut module, &resolve, world, StringEncoding::UTF8)?;
     }
-    ComponentEncoder::default()
-        .module(&module)
-        .and_then(|encoder| {
-            encoder.adapter(WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER)
-        })
-        .and_then(|encoder| encoder.validate(true).encode())
-        .context("the compiled module does not implement the plugin interface (node.wit)")
+    wrap(&module).context("the compiled module does not implement the plugin interface (node.wit)")
 }
 
 /// The interfaces of the contract of which the module exports functions, with the version that each is named by.

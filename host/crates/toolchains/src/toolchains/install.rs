@@ -29,7 +29,7 @@ pub(super) fn sandbox() -> Result<Sandbox> {
 }
 
 /// Whether a component does for what it was made: as a node's algorithm, or as a workload.
-fn check(sandbox: &Sandbox, name: &str, wasm: &[u8]) -> Result<()> {
+pub(super) fn check(sandbox: &Sandbox, name: &str, wasm: &[u8]) -> Result<()> {
     let cache = Cache::for_user();
     if Component::is_meant(wasm) {
         let loaded =

@@ -38,6 +38,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
+use glomers_runtime::guest::module::to_component;
 
 pub use self::component::componentize;
 pub use self::files::{from_here, replace_file};
@@ -117,6 +118,28 @@ pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Bu
     let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
     let wasm = language.compile(&Source { dir, name: name.clone(), profile })?;
     install::install(&install::sandbox()?, &place, &name, &wasm)
+}
+
+/// Whether a path names a file that [`from_module`] takes.
+pub fn is_module(path: &Path) -> bool {
+    !path.is_dir() && path.extension().is_some_and(|ending| ending == "wasm" || ending == "wat")
+}
+
+/// Builds a plugin from a core module or a component, in the binary or the text format. The component goes to `place`.
+pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
+    let cannot_use = || format!("cannot use {}", file.display());
+    let mut wasm = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+    if file.extension().is_some_and(|ending| ending == "wat") {
+        wasm = wat::Parser::new().parse_bytes(Some(file), &wasm).with_context(cannot_use)?.into_owned();
+    }
+    let component = to_component(&wasm).with_context(cannot_use)?;
+    let name = file.file_stem().unwrap_or_default().to_string_lossy();
+    let sandbox = install::sandbox()?;
+    install::check(&sandbox, &name, &component)?;
+    // The input is never replaced. It loads as it is.
+    let is_in_place =
+        dunce::canonicalize(place.join(format!("{name}.wasm"))).ok() == dunce::canonicalize(file).ok();
+    install::install(&sandbox, place, &name, if is_in_place { &wasm } else { &component })
 }
 
 /// Where the component of the plugin in a directory is put.
