@@ -9,6 +9,8 @@ use anyhow::{Context, Result, anyhow, bail};
 use bytesize::ByteSize;
 use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
+use glomers_drivers::process::warn_unless_swappable;
+use glomers_runtime::sandbox::shortage;
 
 use crate::bench::processes;
 use crate::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
@@ -177,6 +179,9 @@ impl Running {
             log,
             reload,
         };
+        if self.watch {
+            warn_unless_swappable(&plugin, &options);
+        }
         Ok(Loaded { path, wasm, plugin, options })
     }
 }

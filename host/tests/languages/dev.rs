@@ -113,6 +113,43 @@ fn a_file_that_the_compiler_read_is_watched_wherever_it_is() {
 }
 
 #[test]
+fn a_project_is_watched_again_after_its_path_was_replaced() {
+    let place = tempfile::tempdir().unwrap();
+    let at = |path: &str| place.path().join(path);
+    // The program exits at once, and the status tells its versions apart.
+    let write = |directory: &str, status: u8| {
+        let text = format!(
+            r#"(module (import "wasi_snapshot_preview1" "proc_exit" (func $exit (param i32)))
+                (memory (export "memory") 1) (func (export "_start") (call $exit (i32.const {status}))))"#
+        );
+        fs::create_dir_all(at(directory)).unwrap();
+        fs::write(at(directory).join("node.wasm"), wat::parse_str(text).unwrap()).unwrap();
+        format!("exited with status {status}")
+    };
+    let first = write("outer/project/v1", 11);
+    let link = |target: &str| std::os::unix::fs::symlink(target, at("outer/project/current")).unwrap();
+    link("v1");
+    let mut dev = Command::new(env!("CARGO_BIN_EXE_host"));
+    dev.args(["dev", "--program", "current/node.wasm", "-w", "echo"]).current_dir(at("outer/project"));
+    let mut work = Work { source: PathBuf::new(), text: String::new(), dev: Process::start(&mut dev) };
+    work.hear(&first);
+
+    let relinked = write("outer/project/v2", 12);
+    fs::remove_file(at("outer/project/current")).unwrap();
+    link("v2");
+    work.hear(&relinked);
+    work.hear(&write("outer/project/v2", 13));
+
+    fs::rename(at("outer"), at("old")).unwrap();
+    work.hear(&write("outer/project/current", 14));
+    fs::rename(at("outer"), at("older")).unwrap();
+    fs::remove_dir_all(at("older")).unwrap();
+    work.hear("cannot");
+    work.hear(&write("outer/project/current", 15));
+    work.hear(&write("outer/project/current", 16));
+}
+
+#[test]
 fn without_a_list_it_says_how_to_make_one() {
     let place = tempfile::tempdir().unwrap();
     let output = call(env!("CARGO_BIN_EXE_host"), place.path(), &["dev"]);

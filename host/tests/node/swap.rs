@@ -209,6 +209,80 @@ fn a_plugin_behind_links_is_taken_up_wherever_it_is_replaced() {
 }
 
 #[test]
+fn the_watch_survives_every_ancestor() {
+    let prepare = |root: &Path| {
+        fs::create_dir_all(root.join("a/b/c")).unwrap();
+        fs::rename(root.join("plugin.wasm"), root.join("a/b/c/plugin.wasm")).unwrap();
+    };
+    let mut watched = Watched::start_at("puppet", "a/b/c/plugin.wasm", &["--watch"], prepare);
+    let file = watched.file.clone();
+    for (depth, ancestor) in file.ancestors().enumerate().skip(1).take(3) {
+        for how in ["deleted", "renamed"] {
+            let state = format!("{how} {depth}");
+            watched.keep(&format!(r#""state":"{state}""#));
+            watched.expect_alive();
+            match how {
+                "deleted" => fs::remove_dir_all(ancestor).unwrap(),
+                _ => fs::rename(ancestor, ancestor.with_extension("old")).unwrap(),
+            }
+            fs::create_dir_all(file.parent().unwrap()).unwrap();
+            watched.replace("puppet");
+            watched.expect_load(&state);
+        }
+    }
+}
+
+/// A core module whose `save` refuses with "no", or succeeds.
+fn module(can_save: bool) -> Vec<u8> {
+    let saved = if can_save { r"\00\00\00\00\01" } else { r"\01\00\00\00\40\00\00\00\02" };
+    let text = r#"(module (memory (export "memory") 1) (data (i32.const 16) "SAVED") (data (i32.const 64) "no")
+        (func (export "cabi_realloc") (param i32 i32 i32 i32) (result i32) (i32.const 1024))
+        (func (export "node_init") (param i32 i32 i32 i32 i32 i32) (result i32) (i32.const 0))
+        (func (export "node_on_message") (param i32 i32 i32 i64 i32 i32))
+        (func (export "migrate_save") (result i32) (i32.const 16))
+        (func (export "migrate_load") (param i32 i32 i32 i32 i32 i32 i32 i32 i32) (result i32) (i32.const 0)))"#;
+    wat::parse_str(text.replace("SAVED", saved)).unwrap()
+}
+
+#[test]
+fn a_relative_path_survives_the_working_directory() {
+    let root = tempfile::tempdir().unwrap();
+    let project = root.path().join("project");
+    let build = |version: u8| {
+        fs::create_dir(&project).unwrap();
+        fs::write(project.join("x.wasm"), [module(true), vec![0, 3, 1, b'v', version]].concat()).unwrap();
+    };
+    build(1);
+    let mut node = Node::start(host().args(["--plugin", "./x.wasm", "--watch"]).current_dir(&project));
+    node.say(
+        r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#,
+    );
+    node.expect(r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#);
+    fs::remove_dir_all(&project).unwrap();
+    build(2);
+    node.expect_logged("swapped the plugin with 0 bytes of state");
+}
+
+#[test]
+fn a_plugin_that_cannot_keep_its_state_gets_a_warning_at_startup() {
+    let without_export = fs::read(plugin("saboteur")).unwrap();
+    for (wasm, flags, warning) in [
+        (without_export.clone(), &["--watch"][..], Some("it does not export `migrate`; pass --swap-fresh")),
+        (without_export.clone(), &["--watch", "--swap-fresh"], Some("each swap will start with empty state")),
+        (module(false), &["--watch"], Some("cannot save its state: no")),
+        (module(true), &["--watch"], None),
+        (without_export, &[], None),
+    ] {
+        let file = tempfile::Builder::new().suffix(".wasm").tempfile().unwrap();
+        fs::write(&file, wasm).unwrap();
+        let output = super::process::output(host().arg("--plugin").arg(file.path()).args(flags));
+        let log = String::from_utf8(output.stderr).unwrap();
+        assert!(output.status.success() && log.contains(warning.unwrap_or_default()), "{log}");
+        assert_eq!(log.contains("WARN"), warning.is_some(), "{log}");
+    }
+}
+
+#[test]
 fn a_hangup_takes_up_the_file_of_a_node_that_does_not_watch_it() {
     let mut watched = Watched::start_at("puppet", "plugin.wasm", &[], |_| {});
     watched.keep(r#""state":"by hand""#);

@@ -41,7 +41,7 @@ pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> R
     let below = Pattern::escape(&sources.to_string_lossy());
     let foreign = foreign_extensions().map(|extension| format!("{below}/**/*.{extension}").into());
     let files: Vec<_> = foreign.chain(program).collect();
-    watch(arguments, &sources, || files.clone(), |round| grade(round, challenges))
+    watch(arguments, || (sources.clone(), files.clone()), |round| grade(round, challenges))
 }
 
 /// The files that the solution of a test was built from.

@@ -14,6 +14,7 @@ use notify::event::ModifyKind;
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
+use super::anchors::Anchors;
 use crate::cli::limit::heed;
 use crate::cli::plugin::engine;
 use crate::guest::Sandbox;
@@ -31,6 +32,9 @@ const CALLS_ENDED: Duration = Duration::from_millis(50);
 /// The sources of a plugin and its tests, watched.
 pub(super) struct Changes {
     plugin: PathBuf,
+    /// The working directory at the start.
+    here: PathBuf,
+    anchors: Anchors,
     watcher: RecommendedWatcher,
     news: Receiver<()>,
     interrupt: Interrupt,
@@ -94,8 +98,8 @@ impl Interrupt {
 }
 
 impl Changes {
-    /// Begins to watch a plugin, and to listen to signals: the first ends the work in hand, the second everything.
-    pub fn of(plugin: &Path) -> Result<Changes> {
+    /// Begins to listen to signals: the first ends the work in hand, the second everything.
+    pub fn new() -> Result<Changes> {
         let (tell, news) = channel();
         let (interrupt, filter) = (Interrupt::default(), Arc::<Mutex<Filter>>::default());
         for signal in [SIGINT, SIGTERM] {
@@ -113,18 +117,48 @@ impl Changes {
             }
         });
         let watcher = watcher.context("cannot watch files")?;
-        Ok(Changes { plugin: plugin.to_owned(), watcher, news, interrupt, filter, began: SystemTime::now() })
+        let here = std::env::current_dir().context("cannot read the working directory")?;
+        Ok(Changes {
+            plugin: here.clone(),
+            here,
+            anchors: Anchors::default(),
+            watcher,
+            news,
+            interrupt,
+            filter,
+            began: SystemTime::now(),
+        })
+    }
+
+    /// Follows paths that lead elsewhere now: the working directory, the arguments in `typed`, and the watched directories.
+    pub fn reattach(&mut self, typed: &[&Path]) {
+        for directory in std::mem::take(&mut self.anchors).moved() {
+            let _ = self.watcher.unwatch(directory);
+        }
+        self.anchors.add(&self.here);
+        typed.iter().for_each(|path| self.anchors.add(&self.here.join(path)));
+        // If it is missing, the round fails, and the next one starts when it is back.
+        let _ = std::env::set_current_dir(&self.here);
     }
 
     /// Notes that everything that has been saved so far is going to be looked at. Says when the first of it was saved. Files of
     /// these names, or patterns, matter from now on like sources.
-    pub fn take(&mut self, named: &[PathBuf]) -> Result<Option<Instant>> {
-        // Directories may have come or been made again, and one of them may be gone already.
-        let mut watch = |dir: &PathBuf| self.watcher.watch(dir, RecursiveMode::NonRecursive);
-        let own = watch(&self.plugin);
-        own.with_context(|| format!("cannot watch {}", self.plugin.display()))?;
-        source_dirs(&self.plugin).iter().for_each(|dir| drop(watch(dir)));
-        named.iter().filter_map(|path| path.parent()).for_each(|dir| drop(watch(&dir.to_owned())));
+    pub fn take(&mut self, plugin: &Path, named: &[PathBuf]) -> Result<Option<Instant>> {
+        self.plugin = plugin.to_owned();
+        let sources = source_dirs(plugin);
+        let inputs = self.filter().inputs.clone();
+        let parents = named.iter().filter_map(|path| path.parent());
+        let links = sources.iter().map(PathBuf::as_path).filter(|directory| directory.is_symlink());
+        let others: Vec<&Path> = parents.chain(links).chain(inputs.directories()).collect();
+        others.iter().chain([&plugin]).for_each(|directory| self.anchors.add(directory));
+        // Directories may have come or been made again, and any of them may be gone.
+        let mut watch = |dir: &Path| self.watcher.watch(dir, RecursiveMode::NonRecursive);
+        if let Err(error) = watch(plugin)
+            && plugin.exists()
+        {
+            return Err(error).with_context(|| format!("cannot watch {}", plugin.display()));
+        }
+        sources.iter().map(PathBuf::as_path).chain(others).for_each(|dir| drop(watch(dir)));
         let mut filter = self.filter();
         filter.named = named.iter().filter_map(|path| Pattern::new(path.to_str()?).ok()).collect();
         // The edit may have added a source.
@@ -161,6 +195,7 @@ impl Changes {
     pub fn follow(&mut self, inputs: Inputs) {
         let known = std::mem::replace(&mut self.filter().inputs, inputs.clone());
         for directory in inputs.directories() {
+            self.anchors.add(directory);
             let _ = self.watcher.watch(directory, RecursiveMode::NonRecursive);
         }
         // A new input may have been saved during the build, before it was watched.
@@ -185,6 +220,9 @@ impl Changes {
         let is_over = || self.interrupt.is_over.load(SeqCst);
         while !self.interrupt.is_there() {
             let _ = self.news.recv_timeout(SIGNAL_NOTICED); // Not every system can wait for files and signals at once.
+            if self.anchors.moved().next().is_some() {
+                self.interrupt.note_save();
+            }
         }
         while !is_over() && self.news.recv_timeout(SETTLED).is_ok() {}
         !is_over()

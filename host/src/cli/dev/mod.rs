@@ -1,6 +1,7 @@
 //! `host dev`: the loop of whoever writes a plugin. Something is saved; it is compiled, put to its tests, and the first thing
 //! that goes wrong is made small and told.
 
+mod anchors;
 mod challenge;
 mod changes;
 mod compile;
@@ -9,6 +10,7 @@ mod project;
 mod round;
 mod subject;
 
+use std::cell::RefCell;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -76,25 +78,39 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         return challenge::run(arguments, &challenges);
     }
     let path = &arguments.path;
-    let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
-    let subject = Subject::of(&dir, arguments.program.as_deref())?;
-    let files =
-        || [project::files(&dir, &arguments.workloads, &arguments.flags), subject.files(&dir)].concat();
-    watch(arguments, subject.sources(), files, |round| round.go(&dir, &subject))
+    let find = || -> Result<(PathBuf, Subject)> {
+        let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
+        let subject = Subject::of(&dir, arguments.program.as_deref())?;
+        Ok((dir, subject))
+    };
+    let found = RefCell::new(find()?);
+    let locate = || {
+        // A link on the way may have been replaced. If the subject is missing, its build reports that.
+        let _ = find().map(|now| found.replace(now));
+        let (dir, subject) = &*found.borrow();
+        let files = [project::files(dir, &arguments.workloads, &arguments.flags), subject.files(dir)];
+        (subject.sources().to_owned(), files.concat())
+    };
+    watch(arguments, locate, |round| {
+        let (dir, subject) = &*found.borrow();
+        round.go(dir, subject)
+    })
 }
 
-/// Calls `go` now, and whenever a source below `sources` or one of `files` is saved.
+/// Calls `go` now, and whenever a file is saved. `locate` returns the directory of the sources, and further files.
 fn watch(
     arguments: &Arguments,
-    sources: &Path,
-    files: impl Fn() -> Vec<PathBuf>,
+    locate: impl Fn() -> (PathBuf, Vec<PathBuf>),
     go: impl Fn(&mut Round<'_>) -> Result<()>,
 ) -> Result<ExitCode> {
-    let mut changes = Changes::of(sources)?;
+    let mut changes = Changes::new()?;
+    let typed: Vec<&Path> = arguments.program.as_deref().into_iter().chain([&*arguments.path]).collect();
     let desk = (arguments.open || arguments.serve).then(Desk::open).transpose()?;
     let mut rounds = Rounds::default();
     loop {
-        let saved = changes.take(&files())?;
+        changes.reattach(&typed);
+        let (sources, files) = locate();
+        let saved = changes.take(&sources, &files)?;
         let interrupt = changes.interrupt().clone();
         let mut round = Round {
             arguments,

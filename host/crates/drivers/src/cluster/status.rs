@@ -107,7 +107,7 @@ impl Plugin {
     /// A plugin by its file, which holds these bytes.
     pub fn new(path: PathBuf, wasm: &[u8]) -> Plugin {
         let version = blake3::hash(wasm).to_hex()[..12].to_owned();
-        Plugin { path, version }
+        Plugin { path: crate::process::anchored(&path), version }
     }
 
     /// Looks at the file again.

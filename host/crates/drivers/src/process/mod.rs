@@ -3,6 +3,7 @@
 
 mod disk;
 mod environment;
+mod rehearsal;
 mod reload;
 mod stop;
 mod turn;
@@ -14,9 +15,11 @@ use crate::node::{Node, Timeouts};
 
 pub use self::disk::has_disk;
 pub use self::environment::{Data, Log, LogFormat, Process};
+pub use self::rehearsal::warn_unless_swappable;
 pub use self::reload::{Load, Reload};
 pub(crate) use self::stop::Stop;
 pub(crate) use self::turn::{Fatal, finish_syncs, fire, swap};
+pub(crate) use self::watch::anchored;
 
 /// How a node is run.
 pub struct Options {

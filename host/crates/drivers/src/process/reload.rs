@@ -17,7 +17,7 @@ use signal_hook::consts::SIGHUP;
 use signal_hook::iterator::Signals;
 
 use super::wake::Sleeper;
-use super::watch::Watch;
+use super::watch::{self, anchored};
 use crate::guest::Plugin;
 use crate::node::Otherwise;
 
@@ -58,7 +58,7 @@ impl Reload {
     /// From now on SIGHUP means: read the file again. It had these contents. To be called by the node's thread.
     pub fn on_hangup(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
-        let file = File { path: path.to_owned(), seen: blake3::hash(contents), load, watch: None };
+        let file = File { path: anchored(path), seen: blake3::hash(contents), load };
         Reload::start(file, reason, reasons, otherwise)
     }
 
@@ -66,9 +66,9 @@ impl Reload {
     pub fn watch(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
         let change = reason.clone();
-        let watch = Watch::start(path, move || drop(change.send(Reason::Change)))
-            .with_context(|| format!("cannot watch the directory of {}", path.display()))?;
-        let file = File { path: path.to_owned(), seen: blake3::hash(contents), load, watch: Some(watch) };
+        let file = File { path: anchored(path), seen: blake3::hash(contents), load };
+        watch::start(file.path.clone(), move || change.send(Reason::Change).is_ok())
+            .with_context(|| format!("cannot watch {}", path.display()))?;
         Reload::start(file, reason, reasons, otherwise)
     }
 
@@ -148,7 +148,6 @@ struct File {
     path: PathBuf,
     seen: blake3::Hash,
     load: Load,
-    watch: Option<Watch>,
 }
 
 impl File {
@@ -156,10 +155,6 @@ impl File {
     fn follow(mut self, reasons: &Receiver<Reason>, mut announcer: Announcer) {
         while let Ok(reason) = reasons.recv() {
             let is_wanted = matches!(reason, Reason::Hangup) || is_wanted_soon(reasons);
-            if let Some(watch) = &mut self.watch {
-                // What is not there now is watched when it comes.
-                let _ = watch.follow();
-            }
             let Some(version) = self.look(is_wanted) else { continue };
             if !announcer.tell(version) {
                 return;

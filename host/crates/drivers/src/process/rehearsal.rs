@@ -1,0 +1,71 @@
+//! Finds out at startup whether a plugin can be swapped with its state.
+//!
+//! Most SDKs export `migrate` in every plugin and refuse in `save`, so the exports do not tell. A temporary node is therefore
+//! started and swapped for the same plugin. It has no effect outside its own memory.
+
+use std::time::Duration;
+
+use super::Options;
+use crate::guest::{Level, Origin, Plugin};
+use crate::node::disk::{Disk, Memory};
+use crate::node::{Environment, Node, Otherwise, Timeouts};
+use crate::protocol::Envelope;
+
+const INIT: &str = r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#;
+
+/// Logs a warning if a swap would fail or lose the state.
+pub fn warn_unless_swappable(plugin: &Plugin, options: &Options) {
+    let Some(reason) = obstacle(plugin, options) else { return };
+    let text = match options.reload.otherwise {
+        Otherwise::Refuse => format!("--watch cannot swap this plugin with its state: {reason}"),
+        Otherwise::StartCold => {
+            "this plugin cannot be swapped with its state, so each swap will start with empty state"
+                .to_owned()
+        }
+    };
+    options.log.write("", Level::Warn, Origin::Host, &text);
+}
+
+/// Why a swap would fail. A plugin that does not start here, or that is still busy, gives no evidence.
+fn obstacle(plugin: &Plugin, options: &Options) -> Option<String> {
+    if !plugin.can_migrate() {
+        return Some(
+            "it does not export `migrate`; pass --swap-fresh to swap it without the state".to_owned(),
+        );
+    }
+    let environment = Isolated { disk: Memory::new(options.data.limits), random: 0 };
+    let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..options.timeouts };
+    let mut node = Node::new(plugin, environment, options.limits, timeouts, options.settings.clone()).ok()?;
+    node.receive(0, &Envelope::new("c0", "n1", INIT).ok()?).ok()?;
+    match node.swap(0, plugin, Otherwise::Refuse) {
+        Ok(()) => node.take_swap()?.err(),
+        Err(trap) => Some(format!("it crashed while saving its state: {trap}")),
+    }
+}
+
+struct Isolated {
+    disk: Memory,
+    random: u64,
+}
+
+impl Environment for Isolated {
+    fn now_ns(&mut self) -> u64 {
+        0
+    }
+
+    fn wall_clock_ns(&mut self) -> u64 {
+        // Go's runtime takes zero for a broken clock.
+        1_000_000_000
+    }
+
+    fn random(&mut self) -> u64 {
+        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        self.random
+    }
+
+    fn log(&mut self, _node: &str, _level: Level, _origin: Origin, _text: &str) {}
+
+    fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {
+        Ok(&mut self.disk)
+    }
+}
