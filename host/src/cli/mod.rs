@@ -28,6 +28,8 @@ mod junit;
 mod lessons;
 mod limit;
 mod man;
+#[cfg(target_os = "linux")]
+mod memory;
 #[cfg(unix)]
 mod nats;
 mod new;
@@ -105,6 +107,8 @@ enum Command {
 /// Parses the command line, does what it says, and reports an error in one line.
 pub fn main() -> ExitCode {
     crate::protocol::HOST.set(&std::env::args_os().next().unwrap_or_default());
+    #[cfg(target_os = "linux")]
+    memory::prepare();
     if let Some(instead) = command_line::own_words().first().and_then(|word| command_line::equivalent(word)) {
         terminal::note(instead);
         return ExitCode::from(status::BAD_ARGUMENTS);

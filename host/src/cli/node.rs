@@ -194,7 +194,7 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
         return run_program(in_shell_dir.as_deref().unwrap_or(path), &node, flags);
     }
     let Loaded { plugin, options, .. } = node.load(flags.cluster_wait, shell_dir.as_deref())?;
-    Ok(ended(&stdio::run(&plugin, options).context("cannot read or write messages")?))
+    exit_status(|| stdio::run(&plugin, options).context("cannot read or write messages"))
 }
 
 fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
@@ -217,10 +217,12 @@ fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
     }
 }
 
-/// The exit status of a node.
-pub(super) fn ended(end: &End) -> ExitCode {
-    match end {
+/// Runs a node, and returns its exit status.
+pub(super) fn exit_status(run: impl FnOnce() -> Result<End>) -> Result<ExitCode> {
+    let shortage = shortage::Watch::start();
+    Ok(match run()? {
         End::Finished => ExitCode::SUCCESS,
+        End::Trapped if shortage.refusal().is_some() => ExitCode::from(shortage::EXIT_STATUS),
         End::Trapped => ExitCode::FAILURE,
-    }
+    })
 }

@@ -73,7 +73,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     }
     let member = Member { cluster: nats.names().cluster().to_owned(), node, nodes };
     let cluster = Options { access: nats.access(), http, plugin: Plugin::new(path, &wasm) };
-    Ok(node::ended(&cluster::serve(&plugin, member, cluster, options)?))
+    node::exit_status(|| cluster::serve(&plugin, member, cluster, options))
 }
 
 /// Where a cluster's nodes have their disks, below `--data`: nodes of others may be called the same.

@@ -21,6 +21,7 @@ use std::sync::mpsc::{Receiver, SyncSender, TrySendError, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use glomers_runtime::sandbox::{TrapCause, shortage};
 use rustix::process::Signal;
 use tempfile::TempDir;
 
@@ -84,6 +85,8 @@ struct Slot {
     /// Reads its standard error to the end.
     log_keeper: Option<thread::JoinHandle<()>>,
     lines: u64,
+    /// Whether its process was this host, and ended because it could not allocate memory.
+    lacked_memory: bool,
     flood: Flood,
 }
 
@@ -125,6 +128,7 @@ impl Processes {
             log: Arc::default(),
             log_keeper: None,
             lines: 0,
+            lacked_memory: false,
             flood: Flood { second: 0, lines: 0 },
         };
         let nodes = names.iter().map(slot).collect();
@@ -241,7 +245,11 @@ impl Processes {
         self.nodes[node].input = None;
         let status = self.await_exit(node, PATIENCE);
         self.kill(node);
+        let lacked_memory = status.and_then(|status| status.code()) == Some(shortage::EXIT_STATUS.into())
+            && std::env::current_exe().is_ok_and(|host| host == self.program.file);
+        self.nodes[node].lacked_memory = lacked_memory;
         let reason = match status {
+            _ if lacked_memory => "could not be run".to_owned(),
             None => "it closed its standard output".to_owned(),
             Some(status) => match status.signal() {
                 Some(signal) => format!("it was killed by signal {signal}"),
@@ -339,6 +347,10 @@ impl Cluster for Processes {
             self.hear(heard);
         }
         self.now_ns()
+    }
+
+    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
+        self.nodes[node].lacked_memory.then_some(TrapCause::Unsupported)
     }
 
     fn written(&mut self, node: usize) -> Written {

@@ -1,6 +1,7 @@
 //! The kinds of code that a test can run. Each kind is one module with a [`Source`], which a front end puts in a request, and the
 //! [`Subject`] that it loads. Other code asks a subject for its [`Capabilities`], and never for its kind.
 
+mod admission;
 mod capabilities;
 pub mod plugin;
 pub mod process;
@@ -14,9 +15,11 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::Result;
+use glomers_runtime::sandbox::shortage::Watch;
 
 pub use self::capabilities::{Capabilities, Transport};
 use crate::bench::cluster::Cluster;
+use crate::bench::readiness::{Aborted, Failure};
 use crate::bench::results::Results;
 use crate::bench::{self, Progress, Test};
 use crate::campaign::{Loader, Request};
@@ -86,8 +89,22 @@ impl dyn Subject {
     /// Runs a test, whose options suit its workload, and checks it.
     pub fn run(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> Outcome {
         let began = Instant::now();
-        let mut workload = test.workload.begin(&test.options).expect("the trial has checked the options");
-        let run = bench::run(test, &mut *workload, &mut *self.cluster(test), progress);
+        let mut simulate = || {
+            let shortage = Watch::start();
+            let mut workload = test.workload.begin(&test.options)?;
+            let mut run = bench::run(test, &mut *workload, &mut *self.cluster(test), progress);
+            // The run has continued without an instance of the workload, such as that of the liveness probes.
+            if let Some(reason) = shortage.refusal().filter(|_| run.aborted.is_none()) {
+                let failure = Failure::Workload { reason };
+                run.aborted = Some(Aborted { node: String::new(), time_ns: 0, failure, details: Vec::new() });
+            }
+            Ok::<_, String>((workload, run))
+        };
+        let ended = match self.is_deterministic() {
+            true => admission::admit(test.options.nodes.len(), simulate),
+            false => simulate(),
+        };
+        let (workload, run) = ended.expect("the trial has started this workload with these options");
         let results = Results::of(test, &*workload, &run);
         Outcome { run, results, wall: began.elapsed() }
     }

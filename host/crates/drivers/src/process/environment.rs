@@ -71,7 +71,7 @@ impl Process {
     pub(crate) fn report(&mut self, node: &str, occasion: &str, trap: &Trap) {
         let is_disk_failure = self.stored().is_some_and(|disk| disk.has_failed());
         let mut log = |line: &str| self.log(node, Level::Error, Origin::Host, line);
-        if !is_disk_failure {
+        if !is_disk_failure && !glomers_runtime::sandbox::shortage::has_caused(trap) {
             log(&format!("the plugin crashed {occasion}:"));
         }
         log(&trap.reason);

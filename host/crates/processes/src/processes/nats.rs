@@ -159,6 +159,10 @@ impl Cluster for OverNats {
         Some(self)
     }
 
+    fn trap_cause(&self, node: usize) -> Option<glomers_runtime::sandbox::TrapCause> {
+        self.processes.trap_cause(node)
+    }
+
     fn written(&mut self, node: usize) -> Written {
         // Its standard output is not what matters here.
         Written { pipe: None, ..self.processes.written(node) }

@@ -88,6 +88,9 @@ impl Contract {
 
     /// An error of the compiler, as a verdict on the file.
     pub(crate) fn reject_invalid(&self, kind: &str, error: &wasmtime::Error) -> Rejected {
+        if let Some(reason) = super::shortage::explain(error) {
+            return Rejected(reason);
+        }
         let reason = format!("{error:#}");
         let is_truncated = reason.contains("unexpected end") || reason.contains("out of bounds (bound");
         let what = if is_truncated { "truncated" } else { "invalid" };

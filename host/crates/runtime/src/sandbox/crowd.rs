@@ -14,6 +14,9 @@ use rustix::io::{Errno, Result, write};
 use rustix::mm::{self, MapFlags, MprotectFlags, MremapFlags, ProtFlags};
 use wasmtime::{Config, LinearMemory, MemoryCreator, MemoryType};
 
+use super::reservation;
+use super::shortage::NO_MEMORY;
+
 /// What is compared, in bytes. Linear memory grows by multiples of it.
 const PAGE: usize = 1 << 12;
 
@@ -28,9 +31,12 @@ thread_local! {
     static MADE: RefCell<Vec<Arc<Memory>>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Settings for an engine whose instances share what is the same in their memories.
+/// Settings for an engine whose instances share what is the same in their memories. Sharing needs full reservations and saves no
+/// address space, so it is off where that is short.
 pub(super) fn share(mut config: Config) -> Config {
-    config.memory_init_cow(false).with_host_memory(Arc::new(Crowd::default()));
+    if !reservation::is_short() {
+        config.memory_init_cow(false).with_host_memory(Arc::new(Crowd::default()));
+    }
     config
 }
 
@@ -53,7 +59,7 @@ unsafe impl MemoryCreator for Crowd {
         guard: usize,
     ) -> std::result::Result<Box<dyn LinearMemory>, String> {
         let capacity = reserved.or(maximum).unwrap_or(minimum).max(minimum);
-        let told = |error| format!("cannot reserve address space for another linear memory: {error}");
+        let told = |_| NO_MEMORY.to_owned();
         let place = Mapping::reserve(capacity.saturating_add(guard)).map_err(told)?;
         let memory = Memory {
             place,

@@ -111,5 +111,6 @@ fn config() -> Config {
     config.wasm_threads(false);
     config.cranelift_nan_canonicalization(true);
     config.relaxed_simd_deterministic(true);
+    super::reservation::configure(&mut config);
     config
 }

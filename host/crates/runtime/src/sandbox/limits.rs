@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use wasmtime::{ResourceLimiter, bail};
 
+use super::shortage;
+
 /// Bounds on one guest.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
@@ -59,6 +61,14 @@ impl ResourceLimiter for Meter {
         }
         self.memory_used = used;
         Ok(true)
+    }
+
+    fn memory_grow_failed(&mut self, error: wasmtime::Error) -> wasmtime::Result<()> {
+        shortage::fail_on_refusal(error)
+    }
+
+    fn table_grow_failed(&mut self, error: wasmtime::Error) -> wasmtime::Result<()> {
+        shortage::fail_on_refusal(error)
     }
 
     fn table_growing(

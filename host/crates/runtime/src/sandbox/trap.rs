@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use wasmtime::{AsContextMut, Mutability, Trap as TrapCode, Val, WasmBacktrace, WasmCoreDump};
 
+use super::shortage;
 use crate::interface::{LastWords, Told, Trap, backtrace};
 
 /// The guest asked for its end: `exit` of WASI.
@@ -37,6 +38,9 @@ pub(super) fn of_error(
     event_timeout: Duration,
     store: impl AsContextMut,
 ) -> Trap {
+    if let Some(reason) = shortage::explain(error) {
+        return Trap::new(reason);
+    }
     let Told { reason, frames } = said.tell();
     let seen = Seen::of(error, store);
     let is_failure = matches!(seen, Seen::Exit { is_success: false });
