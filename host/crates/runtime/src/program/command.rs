@@ -10,7 +10,7 @@ use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::{Guest, LinearMemory, PAGE};
 use super::{rewrite, threads, wasi};
-use crate::sandbox::Cache;
+use crate::sandbox::{Cache, shortage};
 
 #[derive(Clone)]
 pub(super) struct Command {
@@ -32,7 +32,9 @@ impl Command {
         let invalid = |error: &dyn std::fmt::Display| anyhow!("this module is invalid: {error:#}");
         let prepared = rewrite::prepare(wasm).map_err(|error| invalid(&error))?;
         let engine = sandbox(prepared.has_threads)?.engine();
-        let module = cache.module(engine, &prepared.wasm).map_err(|error| invalid(&error))?;
+        let module = cache
+            .module(engine, &prepared.wasm)
+            .map_err(|error| shortage::explain(&error).map_or_else(|| invalid(&error), anyhow::Error::msg))?;
         ensure!(
             matches!(module.get_export("_start"), Some(ExternType::Func(_))),
             "this module is a library, not a command: it does not export `_start`"

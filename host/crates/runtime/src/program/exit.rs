@@ -4,7 +4,7 @@ use std::fmt;
 
 use wasmtime::{FrameInfo, Trap, WasmBacktrace};
 
-use crate::sandbox::backtrace;
+use crate::sandbox::{backtrace, shortage};
 
 /// The end of a process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +68,12 @@ impl Stop {
         Stop::Unsupported(format!("uses {feature}, which the simulator does not provide"))
     }
 
+    /// The host could not run the program. If a resource limit is the cause, the text names it.
+    pub(super) fn host_failure(error: &wasmtime::Error) -> Stop {
+        let reason = shortage::explain(error).unwrap_or_else(|| error.root_cause().to_string());
+        Stop::Unsupported(format!("could not be run: {reason}"))
+    }
+
     /// The program needs more than `limit` bytes of memory.
     pub(super) fn memory_limit(limit: usize) -> Stop {
         Stop::Unsupported(format!("needs more than {} of memory (--max-memory)", size(limit)))
@@ -102,7 +108,7 @@ impl Exit {
                 Stop::Unsupported("overflowed its 8 MiB stack; look for infinite recursion".to_owned())
             }
             (_, Some(trap)) => Stop::Trap(trap.to_string()),
-            (None, None) => Stop::Unsupported(format!("could not be run: {}", error.root_cause())),
+            (None, None) => Stop::host_failure(error),
         };
         let own = frames().filter(|name| !name.is_some_and(is_library));
         Exit { stop, frames: backtrace::own(own).into_iter().map(with_go_receiver).collect() }

@@ -5,6 +5,7 @@ use wasmtime::{Caller, ResourceLimiter, Result, SharedMemory};
 use super::exit::Stop;
 use super::kernel::{Kernel, Thread};
 use crate::sandbox::limits::MAX_TABLE_ELEMENTS;
+use crate::sandbox::shortage;
 
 /// The size of a page of linear memory.
 pub(super) const PAGE: usize = 64 << 10;
@@ -41,6 +42,14 @@ impl ResourceLimiter for Guest {
         let limit = self.thread().kernel().limits.memory_bytes;
         self.memory_bytes = self.memory_bytes.saturating_add(desired - current);
         if self.memory_bytes > limit { Err(Stop::memory_limit(limit).into()) } else { Ok(true) }
+    }
+
+    fn memory_grow_failed(&mut self, error: wasmtime::Error) -> Result<()> {
+        shortage::fail_on_refusal(error)
+    }
+
+    fn table_grow_failed(&mut self, error: wasmtime::Error) -> Result<()> {
+        shortage::fail_on_refusal(error)
     }
 
     fn table_growing(&mut self, _current: usize, desired: usize, _maximum: Option<usize>) -> Result<bool> {

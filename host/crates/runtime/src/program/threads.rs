@@ -148,9 +148,13 @@ async fn before_lock(caller: Caller<'_, Guest>) {
 
 /// Checks the limit before a shared memory grows, because wasmtime does not ask the store's limiter. Returns its argument.
 fn grow(mut caller: Caller<'_, Guest>, pages: u32) -> Result<u32> {
+    let more = (pages as usize).saturating_mul(PAGE);
     enter(&mut caller, |kernel, memory| {
         let limit = kernel.limits.memory_bytes;
-        let fits = memory.len().saturating_add((pages as usize).saturating_mul(PAGE)) <= limit;
-        if fits { Ok(pages) } else { Err(Stop::memory_limit(limit).into()) }
-    })
+        if memory.len().saturating_add(more) <= limit { Ok(()) } else { Err(Stop::memory_limit(limit)) }
+    })?;
+    if let Some(LinearMemory::Shared(memory)) = &caller.data().memory {
+        crate::sandbox::reservation::ensure_shared_growth(memory, more)?;
+    }
+    Ok(pages)
 }

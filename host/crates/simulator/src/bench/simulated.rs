@@ -15,6 +15,7 @@ use crate::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use crate::node::disk::{Disk, DiskLimits};
 use crate::node::{DroppedReply, Environment, Node, OPERATOR, Otherwise, Timeouts};
 use crate::protocol::{Envelope, quote};
+use crate::sandbox::shortage::Watch;
 
 /// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
@@ -141,6 +142,14 @@ struct Slot {
 }
 
 impl Slot {
+    /// Ends the node and its run without a verdict if the host was refused memory, also for the successor of a swap.
+    fn note_shortage(&mut self, shortage: Watch) {
+        if let Some(reason) = shortage.refusal() {
+            self.death = Some(Death { reason: format!("could not be run: {reason}"), details: Vec::new() });
+            self.trap_cause = Some(TrapCause::Unsupported);
+        }
+    }
+
     /// Keeps what outlives the node.
     fn keep(&mut self, world: &mut Simulated) {
         (self.log, self.disk) = (std::mem::take(&mut world.log), std::mem::take(&mut world.disk));
@@ -202,6 +211,7 @@ impl<'p> SimulatedCluster<'p> {
         let slot = &mut self.nodes[node];
         let Some(running) = &mut slot.node else { return };
         running.environment().now_ns = now_ns;
+        let shortage = Watch::start();
         if let Err(trap) = event(running) {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
@@ -210,6 +220,7 @@ impl<'p> SimulatedCluster<'p> {
         slot.runs_successor |= matches!(swap, Some(Ok(_)));
         slot.swap = swap.or(slot.swap.take());
         let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
+        slot.note_shortage(shortage);
         if slot.death.is_some() || slot.swap.is_some() || !is_quiet {
             self.busy.push(node);
         }
@@ -244,6 +255,7 @@ impl Cluster for SimulatedCluster<'_> {
         let successor = self.successor.filter(|_| slot.runs_successor);
         let upgrade = self.upgrade.filter(|_| slot.is_upgraded);
         let initial = self.initial.get(node).copied().flatten();
+        let shortage = Watch::start();
         match Node::new(
             successor.or(upgrade).or(initial).unwrap_or(self.plugin),
             environment,
@@ -254,6 +266,7 @@ impl Cluster for SimulatedCluster<'_> {
             Ok(running) => slot.node = Some(running),
             Err(trap) => {
                 slot.death = Some(death(trap));
+                slot.note_shortage(shortage);
                 self.busy.push(node);
             }
         }

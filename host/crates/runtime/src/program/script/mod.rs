@@ -47,7 +47,7 @@ impl Script {
                 "crashed the simulator's interpreter. The usual cause is very deep or infinite recursion"
                     .to_owned(),
             ),
-            (None, None) => Stop::Unsupported(format!("could not be run: {}", error.root_cause())),
+            (None, None) => Stop::host_failure(&error),
         };
         Err(stop.into())
     }
