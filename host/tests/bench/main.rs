@@ -22,6 +22,8 @@ mod kin;
 mod library;
 mod liveness;
 mod machine;
+#[cfg(target_os = "linux")]
+mod memory_limits;
 mod messages;
 mod mutants;
 mod native;
