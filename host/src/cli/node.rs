@@ -9,6 +9,8 @@ use anyhow::{Context, Result, anyhow, bail};
 use bytesize::ByteSize;
 use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
+use glomers_drivers::process::warn_unless_swappable;
+use glomers_runtime::sandbox::shortage;
 
 use crate::bench::processes;
 use crate::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
@@ -159,8 +161,7 @@ impl Running {
             log.write("", Level::Info, Origin::Host, &text);
             Ok(plugin)
         });
-        let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()));
-        let plugin = plugin.map_err(|error| program::suggest_flag(error, &path))?;
+        let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()))?;
         let otherwise = if self.swap_fresh { Otherwise::StartCold } else { Otherwise::Refuse };
         let reload = if self.watch {
             Reload::watch(&path, &wasm, load, otherwise)?
@@ -178,6 +179,9 @@ impl Running {
             log,
             reload,
         };
+        if self.watch {
+            warn_unless_swappable(&plugin, &options);
+        }
         Ok(Loaded { path, wasm, plugin, options })
     }
 }
@@ -190,7 +194,7 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
         return run_program(in_shell_dir.as_deref().unwrap_or(path), &node, flags);
     }
     let Loaded { plugin, options, .. } = node.load(flags.cluster_wait, shell_dir.as_deref())?;
-    Ok(ended(&stdio::run(&plugin, options).context("cannot read or write messages")?))
+    exit_status(|| stdio::run(&plugin, options).context("cannot read or write messages"))
 }
 
 fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
@@ -213,10 +217,12 @@ fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
     }
 }
 
-/// The exit status of a node.
-pub(super) fn ended(end: &End) -> ExitCode {
-    match end {
+/// Runs a node, and returns its exit status.
+pub(super) fn exit_status(run: impl FnOnce() -> Result<End>) -> Result<ExitCode> {
+    let shortage = shortage::Watch::start();
+    Ok(match run()? {
         End::Finished => ExitCode::SUCCESS,
+        End::Trapped if shortage.refusal().is_some() => ExitCode::from(shortage::EXIT_STATUS),
         End::Trapped => ExitCode::FAILURE,
-    }
+    })
 }

@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow, bail};
 use super::command::Command;
 use super::engines::sandbox;
 use super::rewrite;
-use crate::sandbox::{Cache, Tier};
+use crate::sandbox::{Cache, Tier, shortage};
 
 /// The number of events on which baseline code loses about the time that optimizing a Go program takes.
 const BREAK_EVEN_EVENTS: u64 = 80_000;
@@ -77,7 +77,8 @@ impl Tiers {
 
 fn compile(cache: &Cache, wasm: &[u8], tier: Tier, has_threads: bool) -> Result<Command> {
     let sandbox = sandbox(tier, has_threads)?;
-    Command::link(sandbox, cache.module(sandbox.engine(), wasm).map_err(invalid)?)
+    let explain = |error| shortage::explain(&error).map_or_else(|| invalid(&error), anyhow::Error::msg);
+    Command::link(sandbox, cache.module(sandbox.engine(), wasm).map_err(explain)?)
 }
 
 fn invalid(error: impl std::fmt::Display) -> anyhow::Error {

@@ -152,7 +152,8 @@ fn compile<T: Send>(
 ) -> wasmtime::Result<T> {
     let attempts =
         || go::optimize(wasm).and_then(|faster| compiler(&faster).ok()).map_or_else(|| compiler(wasm), Ok);
-    let in_pool = || rayon::ThreadPoolBuilder::new().build()?.install(attempts);
+    let threads = rayon::current_num_threads();
+    let in_pool = || rayon::ThreadPoolBuilder::new().num_threads(threads).build()?.install(attempts);
     thread::scope(|scope| {
         let thread = thread::Builder::new().name("compiler".into()).spawn_scoped(scope, in_pool)?;
         thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
