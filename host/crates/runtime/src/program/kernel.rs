@@ -35,6 +35,13 @@ const MAX_INPUT: usize = 128 << 20;
 /// The capacity of a pipe on Linux, and so the most that one read of standard input returns.
 pub const PIPE_BYTES: usize = 64 << 10;
 
+/// Each this many bytes of waiting input, a few thousand messages, extend the CPU limit by its own length, up to a factor.
+const BACKLOG_BYTES: usize = 256 << 10;
+const MAX_BACKLOG_FACTOR: usize = 20;
+
+/// How long that extension lasts. A program may read its backlog in one run, and handle it in a later one.
+const BACKLOG_NS: u64 = 100_000_000;
+
 /// The most yields of a program's only thread while its input waits.
 const MAX_YIELDS_WITH_INPUT: u32 = 10_000;
 
@@ -104,6 +111,8 @@ pub(super) struct Kernel {
     pub missing_file: Option<String>,
     /// How often the only thread has yielded since standard input was last empty.
     yields_with_input: u32,
+    /// The most input that waited recently, and until when it counts.
+    backlog: (usize, u64),
     /// The driver's time.
     time: Time,
     /// The last reading of the monotonic clock, which may be slightly ahead of the driver's time.
@@ -144,6 +153,7 @@ impl Kernel {
             is_first_start: disk.entries().next().is_none(),
             missing_file: None,
             yields_with_input: 0,
+            backlog: (0, 0),
             time: Time::default(),
             reading_ns: 0,
             random,
@@ -157,7 +167,11 @@ impl Kernel {
         self.missing_file = None;
         self.reading_ns = self.reading_ns.max(time.monotonic_ns);
         self.files.now_ns = self.now().wall_ns;
-        self.deadline.restart(self.limits.event_timeout);
+        if self.input.len() > self.backlog.0 || time.monotonic_ns > self.backlog.1 {
+            self.backlog = (self.input.len(), time.monotonic_ns.saturating_add(BACKLOG_NS));
+        }
+        let factor = (1 + self.backlog.0 / BACKLOG_BYTES).min(MAX_BACKLOG_FACTOR);
+        self.deadline.restart(self.limits.event_timeout.saturating_mul(factor as u32));
         self.scheduler.advance(time.monotonic_ns);
     }
 
