@@ -14,6 +14,16 @@ fn nodes_that_never_stop_talking_are_named() {
         "{told}"
     );
     assert!(told.contains("forward only values that are new"), "{told}");
+    assert!(told.contains("the cycle: `gossip` n") && told.contains("said nothing new"), "{told}");
+}
+
+#[test]
+fn a_loop_that_is_allowed_ends_at_the_fixed_limit() {
+    let run =
+        test("-w echo --plugin saboteur --set fault=storm --nodes n1,n2 --message-loops allow --no-report");
+    let told = run.stderr();
+    assert_eq!(run.status(), 255, "{told}");
+    assert!(told.contains("the cycle: `gossip` n") && told.contains("the simulator's limit"), "{told}");
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod differential;
 mod go;
 mod go_races;
 mod javascript;
+mod loops;
 mod python;
 mod refusals;
 mod rust;

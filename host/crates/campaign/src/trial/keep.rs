@@ -10,6 +10,7 @@ use super::scenario::{self, Header, PluginName};
 use super::spec::shell::quoted;
 use super::spec::{TestSpec, stored};
 use crate::bench::random::Seed;
+use crate::bench::readiness::Failure;
 use crate::bench::schedule::Names;
 use crate::bench::{Run, Test};
 use crate::report::recording::{About, Recording};
@@ -173,6 +174,12 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
     let workload = test.workload.begin(&test.options).map_err(anyhow::Error::msg)?;
     let mut out = store::file::Writer::create(folder, scenario::NAME);
     let names = Names::new(&test.options, &*workload);
-    scenario::write(&mut out, header, names, run.decisions(&test.options, &*workload))?;
+    let mut header = header.clone();
+    let is_loop =
+        run.aborted.as_ref().is_some_and(|aborted| matches!(aborted.failure, Failure::Storm { .. }));
+    if is_loop && test.stops_loops() && test.variation.message_loops.is_none() {
+        header.test.push_str(" --message-loops stop");
+    }
+    scenario::write(&mut out, &header, names, run.decisions(&test.options, &*workload))?;
     Ok(out.finish()?)
 }

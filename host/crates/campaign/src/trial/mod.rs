@@ -14,6 +14,7 @@ use anyhow::{Result, anyhow};
 
 use crate::bench::random::Seed;
 use crate::bench::schedule::Scripted;
+use crate::bench::strategies::MessageLoops;
 use crate::bench::{Progress, Test};
 use crate::search::Runner;
 use crate::subject::Subject;
@@ -36,8 +37,12 @@ pub struct Trial {
 
 impl Trial {
     /// Fails, in words, if the workload cannot work with the test's options.
-    pub fn new(test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
+    pub fn new(mut test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
         test.workload.begin(&test.options).map_err(|error| anyhow!(error))?;
+        if !subject.is_deterministic() {
+            // The timers of a process are invisible, so the causes of its messages are unknown.
+            test.variation.message_loops = Some(MessageLoops::Allow);
+        }
         Ok(Trial { test, subject, swarm: None })
     }
 

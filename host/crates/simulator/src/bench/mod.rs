@@ -60,7 +60,7 @@ use self::offence::Offence;
 use self::operator::Declaration;
 use self::random::Seed;
 use self::schedule::{Entry, Operation, Scripted};
-use self::strategies::{Strategies, Variation};
+use self::strategies::{MessageLoops, Strategies, Variation};
 
 pub use self::readiness::Aborted;
 
@@ -166,6 +166,13 @@ impl Test {
         let seconds = self.time_limit_ns as f64 / 1e9;
         let (operations, links) = (self.rate * seconds, (self.options.nodes.len() as f64).powi(2));
         2e6 + 500.0 * operations + links * (10.0 * operations + 500.0 * seconds)
+    }
+
+    /// Whether the run stops at the first evidence of a message loop. A schedule must ask for that, because an earlier release may
+    /// have run it to a verdict.
+    #[doc(hidden)]
+    pub fn stops_loops(&self) -> bool {
+        self.variation.message_loops.map_or(self.script.is_none(), |loops| loops == MessageLoops::Stop)
     }
 
     /// Whether the run uses search strategies, as a hunt does. Only such runs may differ from those of earlier releases.

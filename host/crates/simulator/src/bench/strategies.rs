@@ -93,6 +93,34 @@ impl fmt::Display for Strategies {
     }
 }
 
+/// What happens at the first evidence of a message loop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum MessageLoops {
+    /// End the run without a verdict.
+    Stop,
+    /// Continue up to the fixed limits on messages.
+    Allow,
+}
+
+/// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to services.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget {
+    /// A shorter run is always completed.
+    pub events: u64,
+    /// The messages that a longer run may send.
+    pub messages: usize,
+}
+
+impl Budget {
+    /// Whether a run with these totals ends.
+    pub fn is_spent(&self, events: u64, messages: usize) -> bool {
+        events >= self.events && messages > self.messages
+    }
+}
+
 /// What strategies or flags have chosen for one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -113,6 +141,11 @@ pub struct Variation {
     pub actions: Vec<String>,
     /// What the links between nodes guarantee.
     pub links: LinkMode,
+    /// What happens at the first evidence of a message loop, unless the default applies.
+    pub message_loops: Option<MessageLoops>,
+    /// Ends a long run that has sent too many messages.
+    #[doc(hidden)]
+    pub budget: Option<Budget>,
     /// The plugins besides the main one.
     #[cfg(feature = "wasm")]
     pub versions: Versions,

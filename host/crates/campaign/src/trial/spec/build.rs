@@ -183,6 +183,7 @@ impl TestSpec {
             variation.actions.clone_from(&self.actions);
         }
         (variation.links, variation.starts_timers) = (self.links, self.start_timers);
+        variation.message_loops = self.message_loops;
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)

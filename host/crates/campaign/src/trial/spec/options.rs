@@ -19,7 +19,7 @@ use crate::bench::Strict;
 use crate::bench::nemesis::{Fault, Faults};
 use crate::bench::network::{Distribution, LinkMode};
 use crate::bench::random::Probability;
-use crate::bench::strategies::Strategies;
+use crate::bench::strategies::{MessageLoops, Strategies};
 use crate::checker::availability::Availability;
 use crate::trial::swarm::Parts;
 use crate::workload;
@@ -315,6 +315,12 @@ pub struct TestOptions {
     #[arg(long, value_parser = strict(), value_name = "WHAT", num_args = 0..=1, require_equals = true, default_missing_value = "all",
         help_heading = "Verdict")]
     pub strict: Option<Strict>,
+
+    /// What to do when nodes seem to send messages in an endless loop.
+    ///
+    /// By default a simulated run stops, and the replay of a schedule does what the recorded run did.
+    #[arg(long, value_name = "WHAT", help_heading = "Verdict")]
+    pub message_loops: Option<MessageLoops>,
 
     /// Check an invariant over all node states after every event.
     ///

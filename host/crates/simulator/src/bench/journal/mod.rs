@@ -34,6 +34,8 @@ pub struct Journal {
     firsts: Vec<MessageId>,
     /// How many moments there are.
     happened: usize,
+    /// The size of all bodies.
+    bytes: u64,
     clients: Counts,
     servers: Counts,
     /// The cause of each of the run's crashes. It is here because [`Run`](super::Run) cannot gain a field compatibly.
@@ -76,6 +78,7 @@ impl Journal {
             self.firsts.push(message);
         }
         self.last_page().push(src, dest, body);
+        self.bytes += body.len() as u64;
         self.note(time_ns, Happening::Sent, message);
         message
     }
@@ -121,6 +124,21 @@ impl Journal {
     /// How many moments there are.
     pub fn happened(&self) -> usize {
         self.happened
+    }
+
+    /// The size of all bodies.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// How many messages were sent by or to a client.
+    pub(super) fn client_messages(&self) -> usize {
+        self.clients.msg_count
+    }
+
+    /// How many messages were sent between nodes, or between nodes and services.
+    pub(super) fn server_messages(&self) -> usize {
+        self.servers.msg_count
     }
 
     /// Clients, nodes and services that sent or were sent anything.
@@ -206,6 +224,12 @@ impl Journal {
     /// All pages in order: the way to go over a long journal.
     pub fn pages(&self) -> impl Iterator<Item = Opened<'_, Page>> {
         self.pages.iter()
+    }
+
+    /// The page of a message, and all later ones.
+    pub(super) fn pages_since(&self, message: MessageId) -> impl Iterator<Item = Opened<'_, Page>> {
+        let start = self.firsts.partition_point(|first| *first <= message).saturating_sub(1);
+        (start..self.firsts.len()).filter_map(|place| self.pages.get(place))
     }
 
     /// Everything that happened, in order.

@@ -127,6 +127,7 @@ impl Loop<'_> {
     /// Lets a node do something, and takes what comes of it.
     pub(super) fn turn(&mut self, node: usize, cause: Cause, act: impl FnOnce(&mut dyn Cluster, &World)) {
         let first = self.world.journal.messages().end;
+        self.loops.note_turn(node, self.world.now_ns, cause, first);
         act(self.nodes.cluster, &self.world);
         self.plan_alarm(node);
         self.collect_outputs(cause);

@@ -37,6 +37,7 @@ impl Loop<'_> {
             .saturating_add(wanted_ns.saturating_sub(self.world.now_ns).saturating_mul(slowness - 1));
         if state.alarm_ns.is_none_or(|planned_ns| alarm_ns < planned_ns) {
             (state.alarm_ns, state.wanted_alarm_ns) = (Some(alarm_ns), wanted_ns);
+            self.loops.note_alarm(node, self.world.now_ns, alarm_ns);
             self.world.plan(alarm_ns, Event::Alarm { node });
         }
     }

@@ -8,6 +8,7 @@ mod faults;
 mod incidents;
 mod inside;
 mod lives;
+mod loops;
 mod messages;
 mod nodes;
 mod operations;
@@ -20,11 +21,11 @@ mod steps;
 pub mod tests;
 mod world;
 
-use std::mem;
 use std::sync::atomic::Ordering::Relaxed;
 
 use self::incidents::Incidents;
 use self::inside::Inside;
+use self::loops::Watch;
 use self::nodes::{Life, Nodes};
 use self::operations::Operations;
 use self::world::World;
@@ -39,7 +40,6 @@ use crate::bench::readiness::{self, Asked, Failure, Request};
 use crate::bench::schedule::Entry;
 use crate::bench::{Aborted, Progress, Run, Test};
 use crate::history::{Contacts, History};
-use crate::services;
 use crate::workload::Workload;
 
 const NS_PER_MS: u64 = 1_000_000;
@@ -50,11 +50,6 @@ const SETUP_TIMEOUT_NS: u64 = 5_000 * NS_PER_MS;
 
 /// Between the end of the load and the final operations (spec §11.3).
 const QUIET_NS: u64 = 10_000 * NS_PER_MS;
-
-/// Events at one moment after which nobody believes in the next: so many, and so many for each link between nodes. A broadcast to
-/// everybody by everybody takes four.
-const STORM_EVENTS: u64 = 300_000;
-const STORM_EVENTS_A_LINK: u64 = 100;
 
 /// How often the progress is told, in events.
 const PROGRESS_EVENTS: u64 = 1 << 10;
@@ -138,8 +133,7 @@ pub(super) struct Loop<'t> {
     inside: Inside<'t>,
     /// When it was last said how far the run has come.
     told_ns: u64,
-    /// The present moment, and how many events had been planned when it came.
-    moment: (u64, u64),
+    loops: Watch,
 }
 
 impl<'t> Loop<'t> {
@@ -163,7 +157,7 @@ impl<'t> Loop<'t> {
             incidents: Incidents::default(),
             inside: Inside::new(&test.inspection, test.options.nodes.len()),
             told_ns: 0,
-            moment: (0, 0),
+            loops: Watch::new(test.options.nodes.len(), test.endless_messages()),
         }
     }
 
@@ -330,7 +324,7 @@ impl<'t> Loop<'t> {
 
     /// Lets things happen until `is_done`, or until a time.
     fn advance(&mut self, until_ns: u64, is_done: impl Fn(&Self) -> bool) {
-        while !is_done(self) && !self.is_ended() && !self.has_lost_workload() && !self.is_stuck() {
+        while !is_done(self) && !self.is_ended() && !self.has_lost_workload() && !self.is_looping() {
             let next_ns = self.world.next_ns().unwrap_or(u64::MAX).min(until_ns);
             self.world.now_ns = self.nodes.cluster.wait(next_ns).max(self.world.now_ns);
             self.collect_outputs(Cause::Timer);
@@ -349,7 +343,9 @@ impl<'t> Loop<'t> {
 
     /// Whether the run ends before its time, because whoever wanted it has seen enough.
     fn is_ended(&self) -> bool {
-        self.world.planned() >= self.test.max_events
+        let (events, messages) = (self.world.planned(), self.world.journal.server_messages());
+        events >= self.test.max_events
+            || self.test.variation.budget.is_some_and(|budget| budget.is_spent(events, messages))
             || self.test.ends_at_crash && !self.incidents.crashes.is_empty()
             || self.test.given_up.load(Relaxed)
             || matches!(self.incidents.aborted, Some(Aborted { failure: Failure::Unsupported { .. }, .. }))
@@ -362,31 +358,6 @@ impl<'t> Loop<'t> {
         let (node, time_ns) = (String::new(), self.world.now_ns);
         let failure = Failure::Workload { reason: trap.reason };
         self.incidents.aborted.get_or_insert(Aborted { node, time_ns, failure, details: trap.frames });
-        true
-    }
-
-    /// Whether nodes talk without end, so much that time no longer passes or the memory fills, which ends the run.
-    fn is_stuck(&mut self) -> bool {
-        let (now_ns, planned) = (self.world.now_ns, self.world.planned());
-        if self.moment.0 != now_ns {
-            self.moment = (now_ns, planned);
-        }
-        let links = (self.nodes.len() as u64).pow(2);
-        let stands_still = planned - self.moment.1 >= STORM_EVENTS + STORM_EVENTS_A_LINK * links;
-        if !stands_still && (self.world.journal.len() as f64) < self.test.endless_messages() {
-            return false;
-        }
-        let World { journal, .. } = &self.world;
-        let last = journal.messages().end - 1;
-        let (mut node, mut dest) = (journal.src(last).to_owned(), journal.dest(last).to_owned());
-        if services::NAMES.contains(&&*node) {
-            // It only answers.
-            mem::swap(&mut node, &mut dest);
-        }
-        let is_timeless = stands_still && self.test.network.latency.mean_ms == 0;
-        let failure = Failure::Storm { kind: journal.kind(last), dest, is_timeless };
-        let aborted = Aborted { node, time_ns: now_ns, failure, details: Vec::new() };
-        self.incidents.aborted.get_or_insert(aborted);
         true
     }
 
