@@ -1,6 +1,7 @@
 //! `host challenges`: grades solutions to the Gossip Glomers [challenges](list), and prints one table.
 //!
-//! [`selection`] finds the solutions and [`assignment`] gives each its challenges. [`grader`] runs them, and makes the [rows](row).
+//! [`selection`] finds the solutions and [`assignment`] gives each its challenges. [`pipeline`] passes them to [`grader`] as they
+//! are built, which runs them and makes the [rows](row).
 
 mod assignment;
 mod discovery;
@@ -9,6 +10,7 @@ pub(super) mod list;
 mod names;
 mod partitions;
 mod pins;
+mod pipeline;
 mod probe;
 mod row;
 mod run;
@@ -23,22 +25,21 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result};
 use clap::builder::PossibleValuesParser;
 use clap::{ArgAction, ArgGroup, Args};
 
 pub(super) use self::discovery::foreign_extensions;
-use self::grader::Grader;
 use self::list::{CHALLENGES, Challenge};
+use self::pipeline::Pipeline;
 use self::selection::{Origin, Selection};
-use self::slots::Slots;
 use self::solution::Solution;
 pub(super) use self::summary::Summary;
 use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, say};
-use super::{host_test, junit, lessons, project_file, terminal};
+use super::{host_test, junit, lessons, project_file};
 use crate::bench::processes;
 use crate::protocol::HOST;
 use crate::toolchains;
@@ -217,19 +218,25 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 fn grade(arguments: &Arguments) -> Result<Summary> {
     let requested = arguments.requested();
-    let (origin, slots) = (arguments.origin(), Slots::of_machine());
     let heed_signals = || processes::end_on_signals(host_test::tell_end);
     // Probes start the nodes of --bin already.
     if !arguments.bin.is_empty() {
         heed_signals()?;
     }
-    let selection = Selection::of(&origin, &requested, &slots)?;
-    if arguments.bin.is_empty() && selection.has_native() {
-        heed_signals()?;
-    }
-    let bar = terminal::bar(arguments.json, selection.entries.len() as u64, "{bar:30} {elapsed}: {wide_msg}");
-    let grader = Grader { seeds: arguments.seeds, slots: &slots, bar, interrupt: Arc::default() };
-    Summary::of(selection, &grader, !requested.is_empty())
+    let pipeline = Pipeline {
+        seeds: arguments.seeds,
+        is_quiet: arguments.json,
+        announces_rows: !arguments.json && requested.len() != 1,
+        interrupt: Arc::default(),
+    };
+    let (selection, rows) = pipeline.run(|work| {
+        let selection = Selection::of(&arguments.origin(), &requested, work)?;
+        if arguments.bin.is_empty() && selection.has_native() {
+            heed_signals()?;
+        }
+        Ok(selection)
+    })?;
+    Ok(Summary::new(selection, rows, !requested.is_empty()))
 }
 
 /// Grades challenges for `host dev`: on `program` if it is given, and otherwise on the solutions in the working directory.
@@ -239,13 +246,13 @@ pub(super) fn grade_own(
     interrupt: Arc<AtomicBool>,
 ) -> Result<Summary> {
     let origin = program.map_or(Origin::Repository, |path| Origin::Given(vec![Solution::program(path)]));
-    let slots = Slots::of_machine();
-    let selection = Selection::of(&origin, requested, &slots)?;
     let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
-    ensure!(
-        !selection.is_bundled,
-        "there is no solution in this directory; to start one, run: {HOST} new --challenge {first}"
-    );
-    let bar = terminal::bar(false, selection.entries.len() as u64, "{bar:30} {elapsed}: {wide_msg}");
-    Summary::of(selection, &Grader { seeds: 1, slots: &slots, bar, interrupt }, !requested.is_empty())
+    let pipeline = Pipeline { seeds: 1, is_quiet: false, announces_rows: false, interrupt };
+    let (selection, rows) =
+        pipeline.run(|work| {
+            Selection::of_own(&origin, requested, work)?.with_context(|| {
+        format!("there is no solution in this directory; to start one, run: {HOST} new --challenge {first}")
+    })
+        })?;
+    Ok(Summary::new(selection, rows, !requested.is_empty()))
 }

@@ -4,21 +4,25 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::io::{self, IsTerminal, Write};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use comfy_table::{ContentArrangement, Table};
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 
 use crate::protocol::{HOST, printable};
 
 /// How long nothing is said of something that may take long.
 const PATIENCE: Duration = Duration::from_millis(400);
 
+/// All progress bars, so that they do not overwrite each other or a note.
+static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
+
 /// Says a line of the host's own on standard error. Whoever reads may be gone, which is no reason to stop.
 pub(super) fn note(text: impl fmt::Display) {
-    let _ = writeln!(io::stderr(), "{HOST}: {}", printable(&text.to_string()));
+    let line = format!("{HOST}: {}\n", printable(&text.to_string()));
+    let _ = BARS.suspend(|| io::stderr().write_all(line.as_bytes()));
 }
 
 /// Like [`note`], for a line that each of several tests would print.
@@ -74,7 +78,7 @@ pub(super) fn bar(is_quiet: bool, length: u64, template: &str) -> ProgressBar {
         return ProgressBar::hidden();
     }
     let style = ProgressStyle::with_template(template);
-    let bar = ProgressBar::new(length).with_style(style.expect("the template is well formed"));
+    let bar = BARS.add(ProgressBar::new(length).with_style(style.expect("the template is well formed")));
     // Time goes by even if nothing else moves.
     bar.enable_steady_tick(Duration::from_millis(250));
     bar

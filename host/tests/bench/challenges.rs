@@ -56,11 +56,8 @@ fn only_the_bundled_log_is_held_to_a_message_budget() {
 }
 
 #[test]
-fn a_run_is_stopped_once_it_cannot_meet_its_target_and_a_merely_wasteful_one_is_measured() {
-    fails(
-        "3d --plugin saboteur --set fault=avalanche",
-        &["| missed ", "- gossip: ", "the run was stopped at"],
-    );
+fn an_endless_flood_is_named_and_a_merely_wasteful_one_is_measured() {
+    fails("3d --plugin saboteur --set fault=avalanche", &["| unknown |", "the cycle: `gossip` n"]);
     fails("3d --plugin broadcast-flood", &["| missed ", "stable median", "missed targets: msgs-per-op is"]);
 }
 
@@ -101,6 +98,35 @@ fn who_asks_for_more_than_challenges_do_is_told_the_command() {
         let said = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(254), "{said}");
         assert!(said.contains(told) && !said.contains("as a value"), "{said}");
+    }
+}
+
+#[test]
+fn each_row_is_announced_and_the_table_keeps_its_order() {
+    let output = challenges("3b 1 3a");
+    let (table, notes) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    for line in ["1 (echo): pass\n", "3a (broadcast): pass\n", "3b (broadcast): pass, "] {
+        assert_eq!(notes.matches(line).count(), 1, "{line}: {notes}");
+    }
+    let ids: Vec<_> = table.lines().skip(2).filter_map(|line| line.split_whitespace().nth(1)).collect();
+    assert_eq!(ids, ["1", "3a", "3b"], "{table}");
+}
+
+#[test]
+fn the_rows_do_not_depend_on_the_number_of_cores() {
+    // The first passes all further runs. The second fails 3c in its main run, while further runs may be in progress.
+    for (plugin, verdict) in [("broadcast", "pass"), ("broadcast-flood", "invalid")] {
+        let [one, many] = ["1", "8"].map(|cores| {
+            let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+            host.args(["challenges", "3b", "3c", "--json", "--plugin", plugin]);
+            let output =
+                host.env("GLOMERS_PLUGINS", plugins()).env("RAYON_NUM_THREADS", cores).output().unwrap();
+            let mut rows: Vec<Value> = serde_json::from_slice(&output.stdout).expect("JSON and nothing else");
+            rows.iter_mut().for_each(|row| row["wall-seconds"] = Value::Null);
+            rows
+        });
+        assert_eq!(one, many);
+        assert_eq!(one[1]["verdict"], verdict, "{one:?}");
     }
 }
 

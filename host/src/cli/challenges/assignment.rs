@@ -23,6 +23,7 @@ pub(super) enum Claim {
 }
 
 /// A challenge with one of its solutions.
+#[derive(Clone)]
 pub(super) struct Entry {
     pub challenge: &'static Challenge,
     /// `None` if the challenge is not started.
@@ -30,6 +31,13 @@ pub(super) struct Entry {
     pub claim: Claim,
     /// Why the solution cannot run.
     pub obstacle: Option<Obstacle>,
+}
+
+impl Entry {
+    /// Its solution, if that can run.
+    pub fn runnable(&self) -> Option<&Solution> {
+        self.solution.as_ref().filter(|_| self.obstacle.is_none())
+    }
 }
 
 /// Why a solution cannot run.

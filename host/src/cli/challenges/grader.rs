@@ -1,19 +1,20 @@
-//! Runs the entries of a selection, and makes a row of each. All runs are ordinary tests that `host test` replays.
+//! Runs a solution on a challenge, and makes its row. All runs are ordinary tests that `host test` replays.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::thread;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use glomers_campaign::trial::Trial;
 use indicatif::ProgressBar;
 
-use super::assignment::{Claim, Entry};
+use super::assignment::Claim;
 use super::list::{BUSY, CHALLENGES, Challenge, MAIN, Series};
 use super::partitions::Pattern;
 use super::row::{Row, Verdict};
 use super::run::Run;
-use super::slots::{Need, Slots};
+use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
 use crate::bench::nemesis::Fault;
 use crate::bench::{Progress, Test};
@@ -23,15 +24,19 @@ use crate::trial::spec::TestSpec;
 /// How many seeds a solution gets that misses a target narrowly.
 const NEAR_MISS_SEEDS: u64 = 4;
 
-/// Grades entries.
+/// Further runs may start on idle cores once the main run has survived one in this many parts of its load.
+const HEAD_START: u64 = 4;
+
+/// Grades solutions.
 pub(super) struct Grader<'a> {
     /// The value of `--seeds`.
     pub seeds: u64,
     pub slots: &'a Slots,
-    /// Advances by one for each entry.
+    /// Shows the progress of runs.
     pub bar: ProgressBar,
     /// Ends all runs when it is set. The rows are then worthless.
     pub interrupt: Arc<AtomicBool>,
+    pub memory: Memory,
 }
 
 /// A test with its seed.
@@ -42,66 +47,42 @@ struct Job {
     trial: Arc<Trial>,
 }
 
-/// The runs of one solution, by their replay commands. The parts of a workload share some runs.
-type Memory = std::sync::Mutex<BTreeMap<String, Arc<Run>>>;
+/// The runs by their replay commands, because the parts of a workload share some. A run's lock is held while it is in progress.
+type Memory = Mutex<BTreeMap<String, Arc<Mutex<Option<Arc<Run>>>>>>;
+
+/// Why a job is run.
+#[derive(Clone, Copy)]
+enum Role<'r> {
+    /// Its metrics count. The function is called once the run has had its head start.
+    Main(&'r (dyn Fn() + Sync)),
+    /// It is dropped, even in the middle, as soon as the function says that it is no longer needed.
+    Further(&'r (dyn Fn() -> bool + Sync)),
+}
 
 impl Grader<'_> {
-    /// A row for each entry, in order. The parts of a workload run one after the other on a solution, and all else in parallel.
-    pub fn grade(&self, entries: &[Entry]) -> Result<Vec<Row>> {
-        let mut groups: Vec<Vec<usize>> = Vec::new();
-        for (at, entry) in entries.iter().enumerate() {
-            let is_alike = |other: &Entry| {
-                other.solution == entry.solution && other.challenge.number() == entry.challenge.number()
-            };
-            match groups.iter_mut().find(|group| is_alike(&entries[group[0]])) {
-                Some(group) => group.push(at),
-                None => groups.push(vec![at]),
-            }
-        }
-        let graded = self.slots.map(&groups, |group| self.grade_parts(group.iter().map(|at| &entries[*at])));
-        let mut rows = BTreeMap::new();
-        for (group, graded) in groups.into_iter().zip(graded) {
-            rows.extend(group.into_iter().zip(graded?));
-        }
-        Ok(rows.into_values().collect())
-    }
-
-    fn grade_parts<'e>(&self, entries: impl Iterator<Item = &'e Entry>) -> Result<Vec<Row>> {
-        let (memory, mut rows) = (Memory::default(), Vec::<Row>::new());
-        for entry in entries {
-            let row = self
-                .grade_part(entry, &rows, &memory)
-                .with_context(|| format!("challenge {}", entry.challenge.id))?;
-            rows.push(row);
-            self.bar.inc(1);
-        }
-        Ok(rows)
-    }
-
-    /// `earlier` has the rows of the same solution on earlier parts. A part that the solution does not claim must not fail it.
-    fn grade_part(&self, entry: &Entry, earlier: &[Row], memory: &Memory) -> Result<Row> {
-        let Entry { challenge, solution, claim, obstacle } = entry;
-        let Some(solution) = solution else {
-            return Ok(Row::without_run(challenge, None, Verdict::NotStarted));
-        };
-        if let Some(obstacle) = obstacle {
-            return Ok(Row::blocked(challenge, solution, obstacle));
-        }
-        let mut since_pass =
-            earlier.iter().skip_while(|row| row.verdict != Verdict::Pass).map(|row| row.verdict);
+    /// `earlier` has the verdicts of the same solution on earlier parts, if the claim is inferred. A part that the solution does not
+    /// claim must not fail it.
+    pub fn grade(
+        &self,
+        challenge: &'static Challenge,
+        solution: &Solution,
+        claim: Claim,
+        earlier: &[Verdict],
+    ) -> Result<Row> {
+        let mut since_pass = earlier.iter().copied().skip_while(|verdict| *verdict != Verdict::Pass);
         let has_passed = since_pass.next().is_some();
         match since_pass.find(|verdict| ![Verdict::Pass, Verdict::Missed].contains(verdict)) {
-            Some(Verdict::NotStarted) if *claim == Claim::Inferred => {
+            Some(Verdict::NotStarted) => {
                 return Ok(Row::without_run(challenge, None, Verdict::NotStarted));
             }
-            Some(_) if *claim == Claim::Inferred => {
+            Some(_) => {
                 return Ok(Row::without_run(challenge, Some(solution), Verdict::Skipped));
             }
-            _ => {}
+            None => {}
         }
-        let row = self.run_challenge(challenge, solution, memory)?;
+        let row = self.run_challenge(challenge, solution)?;
         // The first part has the same bug, unless the program only works in a larger cluster.
-        if *claim == Claim::Inferred && !has_passed && !earlier.is_empty() && row.verdict > Verdict::Missed {
+        if !has_passed && !earlier.is_empty() && row.verdict > Verdict::Missed {
             return Ok(Row::without_run(challenge, Some(solution), Verdict::Skipped));
         }
         let is_unclaimed = match claim {
@@ -116,19 +97,41 @@ impl Grader<'_> {
         })
     }
 
-    fn run_challenge(
+    fn run_challenge(&self, challenge: &'static Challenge, solution: &Solution) -> Result<Row> {
+        let spec = &if solution.is_native() { challenge.exact_spec() } else { challenge.spec() };
+        let (start, may_start) = mpsc::channel();
+        let has_failed = &AtomicBool::new(false);
+        thread::scope(|scope| {
+            let further = scope.spawn(move || match may_start.recv() {
+                Ok(()) => self.run_further(challenge, solution, spec, has_failed),
+                Err(_) => Ok(Vec::new()),
+            });
+            let start = move || _ = start.send(());
+            let row = self.grade_main(challenge, solution, spec, &start);
+            match row.as_ref().is_ok_and(|row| row.verdict == Verdict::Pass) {
+                true => start(),
+                false => has_failed.store(true, Relaxed),
+            }
+            drop(start);
+            let (row, further) = (row?, further.join().expect("a run does not panic"));
+            Ok(if row.verdict == Verdict::Pass { row.with_further(&further?) } else { row })
+        })
+    }
+
+    /// The row without the further runs.
+    fn grade_main(
         &self,
         challenge: &'static Challenge,
         solution: &Solution,
-        memory: &Memory,
+        spec: &TestSpec,
+        on_head_start: &(dyn Fn() + Sync),
     ) -> Result<Row> {
-        let exact = challenge.exact_spec();
-        let spec = if solution.is_native() { exact.clone() } else { challenge.spec() };
-        let runs = self.run_main(challenge, solution, &spec, memory)?;
+        let (exact, role) = (challenge.exact_spec(), Role::Main(on_head_start));
+        let runs = self.run_main(challenge, solution, spec, role)?;
         let mut row = Row::of(challenge, solution, &runs);
         let mut failures = runs.iter().filter(|run| run.verdict > Verdict::Missed).peekable();
-        if spec != exact && failures.peek().is_some() && failures.all(|run| run.has_only_slow_polls()) {
-            let again = Row::of(challenge, solution, &self.run_main(challenge, solution, &exact, memory)?);
+        if *spec != exact && failures.peek().is_some() && failures.all(|run| run.has_only_slow_polls()) {
+            let again = Row::of(challenge, solution, &self.run_main(challenge, solution, &exact, role)?);
             row = if again.verdict == Verdict::Pass {
                 again.despite("with 1 ms of latency, polls time out and messages are never read", &row)
             } else {
@@ -136,27 +139,35 @@ impl Grader<'_> {
             };
         }
         if self.seeds == 1 && row.is_near_miss() {
-            row = self.with_other_seeds(row, &spec, solution, memory)?;
+            row = self.with_other_seeds(row, spec, solution, role)?;
         }
-        if row.verdict != Verdict::Pass {
-            return Ok(row);
-        }
+        Ok(row)
+    }
+
+    /// The runs that must be valid too, up to the first that is not.
+    fn run_further(
+        &self,
+        challenge: &Challenge,
+        solution: &Solution,
+        spec: &TestSpec,
+        has_failed: &AtomicBool,
+    ) -> Result<Vec<Arc<Run>>> {
         // In a program, the jitter delays each lock. That limits the throughput of a hub, which a busy machine does not.
         let busy = (challenge.is_timed() && matches!(solution, Solution::Plugin { .. }))
             .then_some(Series { seeds: self.seeds, ..BUSY });
         let series: Vec<_> = challenge.further.iter().copied().chain(busy).collect();
-        let jobs: Vec<_> = jobs(&series, solution, &spec)?.into_iter().enumerate().collect();
+        let jobs: Vec<_> = jobs(&series, solution, spec)?.into_iter().enumerate().collect();
         // Only later jobs are dropped, so the failure that is shown does not depend on timing.
         let first_failure = AtomicUsize::new(usize::MAX);
-        let runs = self.slots.map(&jobs, |(at, job)| -> Result<_> {
-            let run = self.run(challenge, job, solution, memory, &|| *at < first_failure.load(Relaxed))?;
+        let runs = self.slots.map(&jobs, |(at, job)| {
+            let is_needed = || *at < first_failure.load(Relaxed) && !has_failed.load(Relaxed);
+            let run = self.run(challenge, job, solution, Role::Further(&is_needed));
             if run.as_ref().is_some_and(|run| run.verdict > Verdict::Missed) {
                 first_failure.fetch_min(*at, Relaxed);
             }
-            Ok(run)
+            run
         });
-        let runs: Vec<_> = runs.into_iter().filter_map(Result::transpose).collect::<Result<_>>()?;
-        Ok(row.with_further(&runs))
+        Ok(runs.into_iter().flatten().collect())
     }
 
     /// Repeats a near miss. fly.io's test is one random run too, and a solution at the limit passes some of the time.
@@ -165,10 +176,10 @@ impl Grader<'_> {
         missed: Row,
         spec: &TestSpec,
         solution: &Solution,
-        memory: &Memory,
+        role: Role<'_>,
     ) -> Result<Row> {
         for job in jobs(&[Series { seeds: NEAR_MISS_SEEDS, ..MAIN }], solution, spec)?.iter().skip(1) {
-            let Some(run) = self.run(missed.of, job, solution, memory, &|| true)? else { continue };
+            let Some(run) = self.run(missed.of, job, solution, role) else { continue };
             match Row::of(missed.of, solution, &[run]) {
                 row if row.verdict == Verdict::Pass => {
                     return Ok(row.despite("it is at the limit, and other seeds miss a target", &missed));
@@ -186,7 +197,7 @@ impl Grader<'_> {
         challenge: &Challenge,
         solution: &Solution,
         spec: &TestSpec,
-        memory: &Memory,
+        role: Role<'_>,
     ) -> Result<Vec<Arc<Run>>> {
         let main = Series { pattern: challenge.pattern, ..MAIN };
         let pattern = if main.pattern == Pattern::None { Pattern::None } else { Pattern::Any };
@@ -194,49 +205,69 @@ impl Grader<'_> {
         let mut jobs = jobs(&[main].into_iter().chain(more).collect::<Vec<_>>(), solution, spec)?;
         jobs.sort_by_key(|job| job.test.seed.map(|seed| seed.0));
         jobs.dedup_by_key(|job| job.test.seed);
-        let runs = self.slots.map(&jobs, |job| self.run(challenge, job, solution, memory, &|| true));
-        runs.into_iter().filter_map(Result::transpose).collect()
+        let runs = self.slots.map(&jobs, |job| self.run(challenge, job, solution, role));
+        Ok(runs.into_iter().flatten().collect())
     }
 
-    /// Runs a job, unless it is no longer needed when its turn comes.
-    fn run(
+    /// The run of a job, unless it is no longer needed.
+    fn run(&self, challenge: &Challenge, job: &Job, solution: &Solution, role: Role<'_>) -> Option<Arc<Run>> {
+        let key = super::run::replay(&job.test);
+        let known =
+            self.memory.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default().clone();
+        let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.is_none() {
+            let attempt = |need| self.attempt(challenge, job, solution, role, need);
+            let run = match solution.is_native() {
+                false => attempt(Need::Core),
+                true if job.series.has_targets && challenge.is_timed() => attempt(Need::Machine),
+                // The other runs may have taken the processor from this one.
+                true => match attempt(Need::RealTime(&job.trial.test))? {
+                    run if run.may_be_overloaded() && self.slots.has_been_shared() => attempt(Need::Machine),
+                    run => Some(run),
+                },
+            };
+            *known = run.map(Arc::new);
+        }
+        known.clone()
+    }
+
+    /// Waits for the machine, and runs a job for as long as it is needed.
+    fn attempt(
         &self,
         challenge: &Challenge,
         job: &Job,
         solution: &Solution,
-        memory: &Memory,
-        is_needed: &dyn Fn() -> bool,
-    ) -> Result<Option<Arc<Run>>> {
-        let (key, remembered) =
-            (super::run::replay(&job.test), || memory.lock().expect("no thread panics with the lock"));
-        if let Some(run) = remembered().get(&key) {
-            return Ok(Some(run.clone()));
-        }
-        let trial = &job.trial;
+        role: Role<'_>,
+        need: Need<'_>,
+    ) -> Option<Run> {
+        let (trial, is_main) = (&job.trial, matches!(role, Role::Main(_)));
+        let is_dropped = || matches!(role, Role::Further(is_needed) if !is_needed());
+        (!is_dropped()).then_some(())?;
+        let _slots = self.slots.reserve(need, Priority::of(&trial.test, is_main));
+        (!is_dropped()).then_some(())?;
+        // A process can be silent for seconds, during which there is no progress to report.
+        let given_up = if is_main || solution.is_native() { self.interrupt.clone() } else { Arc::default() };
+        let test = Test { given_up, ..trial.test_of(job.test.seed?) };
+        let mut on_progress = |progress: Progress| {
+            let seconds = progress.time_ns / 1_000_000_000;
+            self.bar.set_message(format!(
+                "challenge {}, {solution}: {seconds} s, {} operations",
+                challenge.id, progress.ops
+            ));
+            // The progress of the preparation has no operations.
+            let is_under_way = progress.ops > 0 && progress.time_ns >= test.time_limit_ns / HEAD_START;
+            match role {
+                _ if solution.is_native() => {}
+                Role::Main(on_head_start) if is_under_way => on_head_start(),
+                _ if is_dropped() || self.interrupt.load(Relaxed) => test.given_up.store(true, Relaxed),
+                _ => {}
+            }
+        };
         let has_targets = job.series.has_targets;
         let peers: Vec<_> =
             CHALLENGES.iter().filter(|other| has_targets && other.flags == challenge.flags).collect();
-        let attempt = |need| {
-            let _slots = self.slots.reserve(need);
-            let mut show = |progress: Progress| {
-                let seconds = progress.time_ns / 1_000_000_000;
-                self.bar.set_message(format!(
-                    "challenge {}, {solution}: {seconds} s, {} operations",
-                    challenge.id, progress.ops
-                ));
-            };
-            let test = Test { given_up: self.interrupt.clone(), ..trial.test_of(job.test.seed?) };
-            is_needed().then(|| Run::of(job.series, &job.test, trial, &test, &peers, &mut show))
-        };
-        let run = match solution.is_native() {
-            false => attempt(Need::Core),
-            true if has_targets && challenge.is_timed() => attempt(Need::Machine),
-            // The other runs may have taken the processor from this one.
-            true => attempt(Need::RealTime(&trial.test))
-                .filter(|run| !run.may_be_overloaded() || !self.slots.has_been_shared())
-                .or_else(|| is_needed().then(|| attempt(Need::Machine))?),
-        };
-        Ok(run.map(|run| remembered().entry(key).or_insert(Arc::new(run)).clone()))
+        let run = Run::of(job.series, &job.test, trial, &test, &peers, &mut on_progress);
+        (!is_dropped()).then_some(run)
     }
 }
 

@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use super::list::{self, Challenge};
-use super::slots::{Need, Slots};
+use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
 use crate::bench::random::Seed;
 use crate::bench::readiness::Failure;
@@ -59,8 +59,8 @@ impl Probes {
             let challenge: &Challenge = list::named(id).next().expect("it is a challenge");
             let mut trial = solution.test(challenge.exact_spec().overlay(&FLAGS.parse()?)?)?.trial()?;
             trial.test.max_events = MAX_EVENTS;
-            let _slots =
-                slots.reserve(if solution.is_native() { Need::RealTime(&trial.test) } else { Need::Core });
+            let need = if solution.is_native() { Need::RealTime(&trial.test) } else { Need::Core };
+            let _slots = slots.reserve(need, Priority::Probe);
             let results = trial.run(Seed(1), &mut |_| {}).results;
             Ok((challenge.number(), Response::of(&results, operation), results.reason()))
         };

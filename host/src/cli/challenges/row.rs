@@ -238,6 +238,17 @@ impl Row {
         self
     }
 
+    /// The line that announces the row before the table is complete.
+    pub fn headline(&self) -> String {
+        let metrics: String = self.measured().map(|metric| format!(", {metric}")).collect();
+        format!("{} ({}): {}{metrics}", self.challenge, self.plugin, self.verdict.word().0)
+    }
+
+    /// The metrics that have a value, as text.
+    fn measured(&self) -> impl Iterator<Item = &str> {
+        self.figures.iter().filter(|metric| metric.value.is_some()).map(|metric| metric.text.as_str())
+    }
+
     /// The row as a JUnit test case. `has_rivals`: whether the challenge has other solutions.
     pub fn case(&self, has_rivals: bool) -> Case {
         let replay = Some(format!("replay: {}", self.replay)).filter(|_| self.shown.is_some());
@@ -368,8 +379,7 @@ pub(super) fn table(rows: &[Row]) -> Table {
     ]);
     for row in rows {
         let (verdict, color) = row.verdict.word();
-        let shown = row.figures.iter().filter(|metric| metric.value.is_some());
-        let figures: Vec<_> = shown.map(|metric| metric.text.as_str()).collect();
+        let figures: Vec<_> = row.measured().collect();
         let wall = row.shown.as_ref().map(|_| format!("{:.2} s", row.wall_seconds));
         table.add_row([
             Cell::new(row.challenge),

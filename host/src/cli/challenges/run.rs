@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use glomers_campaign::trial::Trial;
 use glomers_simulator::bench::log;
+use glomers_simulator::bench::strategies::Budget;
 
 use super::list::{Challenge, Series};
 use super::row::Verdict;
@@ -145,18 +146,18 @@ fn run_within_budget(
     progress: &mut dyn FnMut(Progress),
 ) -> (Outcome, bool) {
     let limits = challenges.iter().flat_map(|challenge| challenge.targets).filter(|target| is_cost(target));
-    if let Some(per_op) =
-        limits.map(|target| target.below).reduce(f64::max).filter(|_| trial.subject.is_deterministic())
-    {
-        let outcome = trial.run_as(&Test { max_events: PATIENCE_EVENTS, ..test.clone() }, progress);
-        let is_cut_short = outcome.run.events >= PATIENCE_EVENTS;
-        // The number of operations varies by a few percent.
-        let budget = 1.1 * per_op * test.rate * test.time_limit_ns as f64 / 1e9;
-        if !is_cut_short || outcome.results.net.servers.msg_count as f64 > budget {
-            return (outcome, is_cut_short);
-        }
-    }
-    (trial.run_as(test, progress), false)
+    let per_op =
+        limits.map(|target| target.below).reduce(f64::max).filter(|_| trial.subject.is_deterministic());
+    // The number of operations varies by a few percent.
+    let operations = 1.1 * test.rate * test.time_limit_ns as f64 / 1e9;
+    let budget =
+        per_op.map(|per_op| Budget { events: PATIENCE_EVENTS, messages: (per_op * operations) as usize });
+    let mut test = test.clone();
+    test.variation.budget = budget;
+    let outcome = trial.run_as(&test, progress);
+    let is_cut_short = budget
+        .is_some_and(|budget| budget.is_spent(outcome.run.events, outcome.results.net.servers.msg_count));
+    (outcome, is_cut_short)
 }
 
 /// The strict results of a run in which a node's final read lacks a value. Maelstrom fails such a run only if that node happens to

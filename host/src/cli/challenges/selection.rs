@@ -33,27 +33,42 @@ pub(super) struct Selection {
     pub is_bundled: bool,
 }
 
+/// Where a selection runs its probes, and who gets its entries.
+#[derive(Clone, Copy)]
+pub(super) struct Work<'w> {
+    pub slots: &'w Slots,
+    /// Receives each entry as soon as its solution is built.
+    pub submit: &'w dyn Fn(&Entry),
+}
+
 impl Selection {
     /// Selects and builds the solutions of the `requested` challenges, or of all challenges if there are none.
-    pub fn of(origin: &Origin, requested: &[&'static Challenge], slots: &Slots) -> Result<Selection> {
+    pub fn of(origin: &Origin, requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
+        Selection::of_own(origin, requested, work)?.map_or_else(|| bundled(requested, work), Ok)
+    }
+
+    /// Like [`Selection::of`], but `None` in place of the bundled plugins.
+    pub fn of_own(
+        origin: &Origin,
+        requested: &[&'static Challenge],
+        work: Work<'_>,
+    ) -> Result<Option<Selection>> {
         match origin {
-            Origin::Bundled => bundled(requested, slots),
-            Origin::Given(solutions) => given(solutions, requested, slots),
-            Origin::Repository => repository(requested, slots),
+            Origin::Bundled => Ok(None),
+            Origin::Given(solutions) => given(solutions, requested, work).map(Some),
+            Origin::Repository => repository(requested, work),
         }
     }
 
     /// Whether some nodes will be processes.
     pub fn has_native(&self) -> bool {
-        self.entries
-            .iter()
-            .any(|entry| entry.obstacle.is_none() && entry.solution.as_ref().is_some_and(Solution::is_native))
+        self.entries.iter().filter_map(Entry::runnable).any(Solution::is_native)
     }
 
-    fn assigned(assignment: &Assignment<'_>, requested: &[&'static Challenge]) -> Selection {
+    fn assigned(assignment: &Assignment<'_>, requested: &[&'static Challenge], work: Work<'_>) -> Selection {
         let is_requested = !requested.is_empty();
-        let entries: Vec<_> =
-            wanted(requested).flat_map(|challenge| assignment.entries(challenge, is_requested)).collect();
+        let entries = wanted(requested).flat_map(|challenge| assignment.entries(challenge, is_requested));
+        let entries: Vec<_> = entries.inspect(|entry| (work.submit)(entry)).collect();
         let is_complete = is_requested && entries.iter().all(|entry| entry.solution.is_some());
         let unused = assignment.unused(&entries).into_iter().filter(|_| !is_complete);
         let notes = unused.map(|(solution, reason)| format!("skipping {solution}: {reason}")).collect();
@@ -81,31 +96,35 @@ fn wanted(requested: &[&'static Challenge]) -> impl Iterator<Item = &'static Cha
 fn fixed(
     requested: &[&'static Challenge],
     solution_of: impl Fn(&Challenge) -> Solution,
-    slots: &Slots,
+    work: Work<'_>,
 ) -> Result<Selection> {
     let pinned = wanted(requested).map(|challenge| (challenge, vec![solution_of(challenge)])).collect();
-    Selection::assigned(&Assignment::new(pinned, Vec::new(), slots), requested).require_built()
+    Selection::assigned(&Assignment::new(pinned, Vec::new(), work.slots), requested, work).require_built()
 }
 
-fn bundled(requested: &[&'static Challenge], slots: &Slots) -> Result<Selection> {
-    Ok(Selection { is_bundled: true, ..fixed(requested, Solution::bundled, slots)? })
+fn bundled(requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
+    Ok(Selection { is_bundled: true, ..fixed(requested, Solution::bundled, work)? })
 }
 
-fn given(solutions: &[Solution], requested: &[&'static Challenge], slots: &Slots) -> Result<Selection> {
+fn given(solutions: &[Solution], requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
     let mut candidates = Vec::new();
     for solution in solutions {
         candidates.extend(expanded(solution)?);
     }
     let [only] = &mut candidates[..] else {
-        return Ok(Selection::assigned(&Assignment::new(Vec::new(), candidates, slots), requested));
+        return Ok(Selection::assigned(
+            &Assignment::new(Vec::new(), candidates, work.slots),
+            requested,
+            work,
+        ));
     };
     let solution = only.solution.clone();
     if !requested.is_empty() {
-        return fixed(requested, |_| solution.clone(), slots);
+        return fixed(requested, |_| solution.clone(), work);
     }
     (only.hint.is_tutorial, only.foreign) = (false, None);
-    let assignment = Assignment::new(Vec::new(), candidates, slots);
-    let mut selection = Selection::assigned(&assignment, requested);
+    let assignment = Assignment::new(Vec::new(), candidates, work.slots);
+    let mut selection = Selection::assigned(&assignment, requested, work);
     if let Some(error) = assignment.build_result(&solution).flatten() {
         bail!(error);
     }
@@ -143,10 +162,11 @@ fn expanded(solution: &Solution) -> Result<Vec<Candidate>> {
     }
 }
 
-fn repository(requested: &[&'static Challenge], slots: &Slots) -> Result<Selection> {
+/// `None` if the working directory has no solution.
+fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option<Selection>> {
     let here = dunce::canonicalize(".")?;
     if is_host_checkout(&here) {
-        return bundled(requested, slots);
+        return Ok(None);
     }
     let mut found = search(&here)?;
     // A directory such as `docs` belongs to the repository around it. A home directory may be a repository of settings.
@@ -160,7 +180,7 @@ fn repository(requested: &[&'static Challenge], slots: &Slots) -> Result<Selecti
         };
     }
     let Some((Discovery { candidates, unknown, .. }, pinned)) = found else {
-        return bundled(requested, slots);
+        return Ok(None);
     };
     let has_commands = pinned.iter().flat_map(|(_, solutions)| solutions).any(Solution::is_native);
     let advice = unknown.filter(|_| !has_commands).map(|project| {
@@ -176,7 +196,8 @@ fn repository(requested: &[&'static Challenge], slots: &Slots) -> Result<Selecti
     if let Some(advice) = advice.as_ref().filter(|_| candidates.is_empty() && pinned.is_empty()) {
         bail!("{advice}");
     }
-    let mut selection = Selection::assigned(&Assignment::new(pinned, candidates, slots), requested);
+    let mut selection =
+        Selection::assigned(&Assignment::new(pinned, candidates, work.slots), requested, work);
     selection.notes.extend(advice.filter(|_| requested.is_empty()));
     if selection.entries.iter().all(|entry| entry.solution.is_none() || entry.claim == Claim::Borrowed)
         && requested.is_empty()
@@ -185,7 +206,7 @@ fn repository(requested: &[&'static Challenge], slots: &Slots) -> Result<Selecti
             "if a program has to be told its workload, pass its arguments or --env, and save them: {HOST} challenges 3c --program PATH --save -- ARGS"
         ));
     }
-    Ok(selection)
+    Ok(Some(selection))
 }
 
 /// The code and the pins below a directory, unless there is none. Outer files take precedence.

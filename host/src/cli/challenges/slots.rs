@@ -1,6 +1,8 @@
 //! Shares the machine between runs. Simulated runs take a core each. Real-time runs mostly wait, so several share a core, unless
 //! they measure latency.
 
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::thread;
@@ -16,11 +18,34 @@ const RATE_PER_SLOT: f64 = 250.0;
 /// A counting semaphore over the machine's capacity.
 pub(super) struct Slots {
     all: usize,
-    free: Mutex<usize>,
-    /// Held by the run that waits for slots, so that small runs cannot overtake a large one forever.
-    queue: Mutex<()>,
+    state: Mutex<State>,
     has_changed: Condvar,
     has_been_shared: AtomicBool,
+}
+
+struct State {
+    free: usize,
+    /// The runs that wait, each with its ticket. Only the first may start, so that small runs cannot overtake a large one.
+    queue: BTreeSet<(Priority, u64)>,
+    tickets: u64,
+}
+
+/// The order in which waiting runs start. Long runs start early, so that short ones keep all cores busy at the end.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Priority {
+    /// Later builds wait for its result.
+    Probe,
+    /// Its result decides whether further runs count.
+    Main(Reverse<u64>),
+    Further(Reverse<u64>),
+}
+
+impl Priority {
+    pub fn of(test: &Test, is_main: bool) -> Priority {
+        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
+        let cost = Reverse(operations as u64 * test.options.nodes.len() as u64);
+        if is_main { Priority::Main(cost) } else { Priority::Further(cost) }
+    }
 }
 
 /// How much of the machine a run needs.
@@ -43,26 +68,29 @@ impl Slots {
         let all = rayon::current_num_threads() * PER_CORE;
         Slots {
             all,
-            free: Mutex::new(all),
-            queue: Mutex::new(()),
+            state: Mutex::new(State { free: all, queue: BTreeSet::new(), tickets: 0 }),
             has_changed: Condvar::new(),
             has_been_shared: AtomicBool::new(false),
         }
     }
 
     /// Waits until the run fits.
-    pub fn reserve(&self, need: Need<'_>) -> Reservation<'_> {
+    pub fn reserve(&self, need: Need<'_>, priority: Priority) -> Reservation<'_> {
         let count = self.all.min(match need {
             Need::Core => PER_CORE,
             Need::RealTime(test) => test.options.nodes.len() + (test.rate / RATE_PER_SLOT) as usize,
             Need::Machine => self.all,
         });
-        let _first_in_queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
-        let free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
-        let mut free =
-            self.has_changed.wait_while(free, |free| *free < count).unwrap_or_else(PoisonError::into_inner);
-        self.has_been_shared.fetch_or(*free < self.all, Relaxed);
-        *free -= count;
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.tickets += 1;
+        let place = (priority, state.tickets);
+        state.queue.insert(place);
+        let must_wait = |state: &mut State| state.queue.first() != Some(&place) || state.free < count;
+        let mut state = self.has_changed.wait_while(state, must_wait).unwrap_or_else(PoisonError::into_inner);
+        self.has_been_shared.fetch_or(state.free < self.all, Relaxed);
+        state.free -= count;
+        state.queue.remove(&place);
+        self.has_changed.notify_all();
         Reservation { slots: self, count }
     }
 
@@ -95,7 +123,7 @@ impl Slots {
 
 impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        *self.slots.free.lock().unwrap_or_else(PoisonError::into_inner) += self.count;
+        self.slots.state.lock().unwrap_or_else(PoisonError::into_inner).free += self.count;
         self.slots.has_changed.notify_all();
     }
 }

@@ -5,12 +5,11 @@ use std::path::Path;
 use anyhow::{Result, ensure};
 
 use super::assignment::Claim;
-use super::grader::Grader;
 use super::pins::{self, Pinned};
 use super::row::{self, Row, Verdict};
 use super::selection::Selection;
 use crate::cli::junit::{self, Case};
-use crate::cli::terminal::{fitted, note, say};
+use crate::cli::terminal::{fitted, say};
 use crate::cli::{host_test, project_file};
 use crate::protocol::HOST;
 
@@ -24,13 +23,8 @@ pub(in crate::cli) struct Summary {
 }
 
 impl Summary {
-    pub(super) fn of(selection: Selection, grader: &Grader<'_>, is_requested: bool) -> Result<Summary> {
-        if selection.has_native() && grader.bar.is_hidden() {
-            note("native programs run in real time, so a challenge can take a few minutes");
-        }
-        let rows = grader.grade(&selection.entries);
-        grader.bar.finish_and_clear();
-        Ok(Summary { rows: rows?, selection, is_requested })
+    pub(super) fn new(selection: Selection, rows: Vec<Row>, is_requested: bool) -> Summary {
+        Summary { selection, rows, is_requested }
     }
 
     /// The rows that decide the exit status.
