@@ -70,9 +70,9 @@ impl<P: Page> Packed<P> {
         self.bytes.get_or_init(|| {
             let plain = self.plain.lock().unwrap_or_else(PoisonError::into_inner).take();
             let Column(columns) = plain.expect("it is packed once").columns();
-            let mut packed = zstd::bulk::compress(&columns, 1).expect("memory takes everything");
-            packed.shrink_to_fit();
-            (packed, columns.len())
+            let packed = zstd::bulk::compress(&columns, 1).expect("memory takes everything");
+            // Shrinking the buffer in place would leave a hole in the heap that is too small for the next page.
+            (packed.as_slice().to_vec(), columns.len())
         })
     }
 

@@ -44,12 +44,21 @@ pub struct RawStr<'a> {
 
 impl<'a> RawStr<'a> {
     /// The string's value; `None` if its escapes name no character (an unpaired surrogate).
+    #[inline]
     pub fn decode(self) -> Option<Cow<'a, str>> {
-        let text = std::str::from_utf8(self.bytes).ok()?;
+        // SAFETY: the scanner takes these bytes from a `str`, between two quotes, which are character boundaries.
+        let text = unsafe { std::str::from_utf8_unchecked(self.bytes) };
         if !self.escaped {
             return Some(Cow::Borrowed(text));
         }
         serde_json::from_str(&format!("\"{text}\"")).ok().map(Cow::Owned)
+    }
+
+    /// The bytes of the string's value, or of its spelling if it has no value.
+    #[inline]
+    pub(super) fn bytes(self) -> Cow<'a, [u8]> {
+        let decoded = self.escaped.then(|| self.decode()).flatten();
+        decoded.map_or(Cow::Borrowed(self.bytes), |text| Cow::Owned(text.into_owned().into_bytes()))
     }
 
     /// Whether the string's value is `other`.
@@ -115,6 +124,7 @@ pub fn field<'a>(object: &'a str, key: &str) -> Option<&'a str> {
 }
 
 /// Appends a string as a JSON string, quotes included.
+#[inline]
 pub fn write_string(out: &mut Vec<u8>, text: &str) {
     if !text.bytes().any(is_special) {
         out.push(b'"');
@@ -124,6 +134,9 @@ pub fn write_string(out: &mut Vec<u8>, text: &str) {
         serde_json::to_writer(out, text).expect("a string can always be written to memory");
     }
 }
+
+/// The brackets that wait to be closed. Ordinary bodies need no allocation for them.
+type Brackets = smallvec::SmallVec<[u8; 16]>;
 
 /// A place in a text, up to which it is known to be JSON.
 pub(super) struct Scanner<'a> {
@@ -275,7 +288,7 @@ impl<'a> Scanner<'a> {
 
     /// Skips one value of any depth without recursion: `open` holds the brackets that wait to be closed.
     fn skip_value(&mut self) -> Result<(), SyntaxError> {
-        let mut open: Vec<u8> = Vec::new();
+        let mut open = Brackets::new();
         loop {
             match self.peek() {
                 Some(b'{') => {
@@ -328,7 +341,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// After a value: closes what ends here and moves to the next value inside what is still open, if anything is.
-    fn next_value(&mut self, open: &mut Vec<u8>) -> Result<bool, SyntaxError> {
+    fn next_value(&mut self, open: &mut Brackets) -> Result<bool, SyntaxError> {
         while let Some(&close) = open.last() {
             self.skip_space();
             match self.peek() {

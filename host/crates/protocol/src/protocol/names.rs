@@ -6,28 +6,61 @@ use rustc_hash::FxHashMap;
 #[derive(Clone, Debug, Default)]
 pub struct Names {
     all: Vec<String>,
-    number_of: FxHashMap<String, u32>,
+    /// The numbers of the names that [`packed`] accepts. The simulator looks up several for each message.
+    short: FxHashMap<u64, u32>,
+    long: FxHashMap<String, u32>,
+}
+
+/// A name of up to seven bytes as one integer. The leading 1 tells the lengths apart.
+#[inline]
+fn packed(name: &str) -> Option<u64> {
+    (name.len() < 8).then(|| name.bytes().fold(1, |packed, byte| packed << 8 | u64::from(byte)))
 }
 
 impl Names {
     /// The number of a string, if it is known.
+    #[inline]
     pub fn known(&self, name: &str) -> Option<u32> {
-        self.number_of.get(name).copied()
+        match packed(name) {
+            Some(key) => self.short.get(&key).copied(),
+            None => self.long.get(name).copied(),
+        }
     }
 
     /// The number of a string, which is new or known.
+    #[inline]
     pub fn number(&mut self, name: &str) -> u32 {
-        if let Some(number) = self.known(name) {
-            return number;
-        }
+        self.known(name).unwrap_or_else(|| self.add(name))
+    }
+
+    fn add(&mut self, name: &str) -> u32 {
         let number = self.all.len() as u32;
         self.all.push(name.to_owned());
-        self.number_of.insert(name.to_owned(), number);
+        match packed(name) {
+            Some(key) => self.short.insert(key, number),
+            None => self.long.insert(name.to_owned(), number),
+        };
         number
     }
 
     /// All of them.
+    #[inline]
     pub fn all(&self) -> &[String] {
         &self.all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_of_any_length_keep_their_own_numbers() {
+        let all = ["", "\0", "\0\0", "n1", "\0n1", "lin-tso", "lin-tso2", "a much longer name"];
+        let mut names = Names::default();
+        for _ in 0..2 {
+            assert_eq!(all.map(|name| names.number(name)), [0, 1, 2, 3, 4, 5, 6, 7]);
+        }
+        assert_eq!((names.known("n2"), names.known("lin-tso3")), (None, None));
     }
 }

@@ -1,28 +1,35 @@
 //! What kind of message a body is, without its values: two requests for votes are alike, an answer that grants one and an
 //! answer that refuses it are not. It works for any plugin, since it knows no type by name.
 
-use std::fmt;
 use std::hash::{Hash, Hasher};
 
 use rustc_hash::FxHasher;
-use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+
+use super::json::{RawStr, Scanner, SyntaxError};
 
 /// Longer strings are data, and not names.
 const MAX_NAME: usize = 32;
 
 /// The key of a binary payload, whose Base64 text is data however short it is.
-const PAYLOAD_KEY: &str = "bytes";
+const PAYLOAD_KEY: &[u8] = b"bytes";
+
+/// The contents of deeper objects are ignored.
+const MAX_DEPTH: usize = 128;
+
+/// The shapes of a string that is no name, and of an empty object.
+const DATA: u64 = 5;
+const OBJECT: u64 = 8;
 
 /// The number of a body's shape: its keys and names, which values are there at all, and whether lists are empty. 0 for what
 /// is no JSON.
 pub fn shape(body: &str) -> u64 {
-    Shape.deserialize(&mut serde_json::Deserializer::from_str(body)).unwrap_or_default()
+    value(&mut Scanner::new(body.trim_ascii_start()), 0).unwrap_or_default()
 }
 
 /// A text without its digits, so that `n1` and `n2` are alike.
-fn name(text: &str) -> u64 {
+fn name(text: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
-    text.bytes().filter(|byte| !byte.is_ascii_digit()).for_each(|byte| hasher.write_u8(byte));
+    text.iter().filter(|byte| !byte.is_ascii_digit()).for_each(|byte| hasher.write_u8(*byte));
     hasher.finish()
 }
 
@@ -32,70 +39,43 @@ fn of(parts: impl Hash) -> u64 {
     hasher.finish()
 }
 
-#[derive(Clone, Copy)]
-struct Shape;
-
-impl<'de> DeserializeSeed<'de> for Shape {
-    type Value = u64;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<u64, D::Error> {
-        deserializer.deserialize_any(self)
+/// The shape of the next value, inside `depth` objects.
+fn value(scanner: &mut Scanner<'_>, depth: usize) -> Result<u64, SyntaxError> {
+    if scanner.is_at_object() && depth < MAX_DEPTH {
+        let mut shape = OBJECT;
+        scanner.object(|scanner, _, key| member(scanner, key, depth + 1, &mut shape))?;
+        return Ok(shape);
     }
+    let start = scanner.position();
+    if let Some(text) = scanner.value()? {
+        return Ok(string(text));
+    }
+    Ok(match scanner.since(start).as_bytes() {
+        b"null" => 1,
+        b"false" => 2,
+        b"true" => 3,
+        [b'[', rest @ ..] => 6 + u64::from(!rest.trim_ascii_start().starts_with(b"]")),
+        _ => 4,
+    })
 }
 
-impl<'de> Visitor<'de> for Shape {
-    type Value = u64;
+/// Adds a member to the shape of its object. That is a sum, because members have no order.
+fn member(
+    scanner: &mut Scanner<'_>,
+    key: RawStr<'_>,
+    depth: usize,
+    shape: &mut u64,
+) -> Result<(), SyntaxError> {
+    let key = string(key);
+    let value =
+        if key == name(PAYLOAD_KEY) { scanner.value().map(|_| DATA)? } else { value(scanner, depth)? };
+    *shape = shape.wrapping_add(of((key, value)));
+    Ok(())
+}
 
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("JSON")
-    }
-
-    fn visit_unit<E>(self) -> Result<u64, E> {
-        Ok(1)
-    }
-
-    fn visit_bool<E>(self, is_so: bool) -> Result<u64, E> {
-        Ok(2 + u64::from(is_so))
-    }
-
-    fn visit_i64<E>(self, _: i64) -> Result<u64, E> {
-        Ok(4)
-    }
-
-    fn visit_u64<E>(self, _: u64) -> Result<u64, E> {
-        Ok(4)
-    }
-
-    fn visit_f64<E>(self, _: f64) -> Result<u64, E> {
-        Ok(4)
-    }
-
-    fn visit_str<E>(self, text: &str) -> Result<u64, E> {
-        Ok(if text.len() > MAX_NAME { 5 } else { name(text) })
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<u64, A::Error> {
-        let mut shape = 6;
-        while seq.next_element::<IgnoredAny>()?.is_some() {
-            shape = 7;
-        }
-        Ok(shape)
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<u64, A::Error> {
-        // A sum, for maps have no order.
-        let mut shape = 8_u64;
-        while let Some(key) = map.next_key_seed(Shape)? {
-            let value = if key == name(PAYLOAD_KEY) {
-                map.next_value::<IgnoredAny>().map(|_| 5)?
-            } else {
-                map.next_value_seed(Shape)?
-            };
-            let entry = of((key, value));
-            shape = shape.wrapping_add(entry);
-        }
-        Ok(shape)
-    }
+fn string(text: RawStr<'_>) -> u64 {
+    let text = text.bytes();
+    if text.len() > MAX_NAME { DATA } else { name(&text) }
 }
 
 #[cfg(test)]

@@ -126,6 +126,11 @@ pub trait Cluster {
     /// When a node wants to be woken.
     fn next_alarm_ns(&mut self, node: usize) -> Option<u64>;
 
+    /// False if [`Cluster::drain`] would hand over nothing. The event loop asks this twice for each event.
+    fn may_have_output(&self) -> bool {
+        true
+    }
+
     /// Hands over what has come out of nodes, in order, with the node's index.
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>));
 

@@ -15,6 +15,8 @@ pub struct Scheduler<E> {
     /// long: in the heap thousands of these would be in the way of what really happens.
     rows: [VecDeque<Planned<E>>; ROWS],
     planned: u64,
+    /// The key of the next event, and its row. [`ROWS`] stands for the heap.
+    next: Option<(u128, usize)>,
 }
 
 #[derive(Debug)]
@@ -26,8 +28,8 @@ struct Planned<E> {
 }
 
 impl<E> Planned<E> {
-    fn key(&self) -> (u64, u64) {
-        (self.at_ns, self.order)
+    fn key(&self) -> u128 {
+        u128::from(self.at_ns) << 64 | u128::from(self.order)
     }
 }
 
@@ -54,7 +56,7 @@ impl<E> Eq for Planned<E> {}
 
 impl<E> Default for Scheduler<E> {
     fn default() -> Scheduler<E> {
-        Scheduler { heap: BinaryHeap::new(), rows: Default::default(), planned: 0 }
+        Scheduler { heap: BinaryHeap::new(), rows: Default::default(), planned: 0, next: None }
     }
 }
 
@@ -80,8 +82,13 @@ impl<E> Scheduler<E> {
     }
 
     fn insert(&mut self, planned: Planned<E>) {
-        let fits = |row: &&mut VecDeque<Planned<E>>| row.back().is_none_or(|last| last.key() < planned.key());
-        match self.rows.iter_mut().find(fits) {
+        let key = planned.key();
+        let fits = |row: &VecDeque<Planned<E>>| row.back().is_none_or(|last| last.key() < key);
+        let place = self.rows.iter().position(fits).unwrap_or(ROWS);
+        if self.next.is_none_or(|(next, _)| key < next) {
+            self.next = Some((key, place));
+        }
+        match self.rows.get_mut(place) {
             Some(row) => row.push_back(planned),
             None => self.heap.push(planned),
         }
@@ -94,19 +101,24 @@ impl<E> Scheduler<E> {
 
     /// When the next event is due.
     pub fn next_ns(&self) -> Option<u64> {
-        let first = self.rows.iter().map(VecDeque::front).max().flatten();
-        self.heap.peek().max(first).map(|planned| planned.at_ns)
+        self.next.map(|(key, _)| (key >> 64) as u64)
     }
 
     /// Takes out the next event if it is due.
     pub fn pop_due(&mut self, now_ns: u64) -> Option<E> {
-        let row = self.rows.iter_mut().max_by(|one, other| one.front().cmp(&other.front()))?;
-        let is_in_heap = self.heap.peek() > row.front();
-        let next = if is_in_heap { self.heap.peek() } else { row.front() };
-        if next?.at_ns > now_ns {
-            return None;
+        let (_, place) = self.next.filter(|(key, _)| (key >> 64) as u64 <= now_ns)?;
+        let next = match self.rows.get_mut(place) {
+            Some(row) => row.pop_front(),
+            None => self.heap.pop(),
+        };
+        self.next = self.heap.peek().map(|first| (first.key(), ROWS));
+        for (place, row) in self.rows.iter().enumerate() {
+            if let Some(first) =
+                row.front().filter(|first| self.next.is_none_or(|(key, _)| first.key() < key))
+            {
+                self.next = Some((first.key(), place));
+            }
         }
-        let next = if is_in_heap { self.heap.pop() } else { row.pop_front() };
         next.map(|planned| planned.event)
     }
 

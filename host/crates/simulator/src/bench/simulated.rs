@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use rand::Rng;
+use smol_str::SmolStr;
 
 use super::cluster::{Cluster, Death, Delivery, Output, Written};
 use super::disks::SimulatedDisk;
@@ -316,11 +317,15 @@ impl Cluster for SimulatedCluster<'_> {
         self.nodes[node].node.as_mut()?.next_alarm_ns()
     }
 
+    fn may_have_output(&self) -> bool {
+        !self.busy.is_empty()
+    }
+
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
         for node in self.busy.drain(..) {
             let slot = &mut self.nodes[node];
             if let Some(running) = &mut slot.node {
-                let src = running.id().to_owned();
+                let src = SmolStr::new(running.id());
                 for (dest, body) in running.outbox().messages() {
                     take(node, Output::Message { src: &src, dest, body });
                 }

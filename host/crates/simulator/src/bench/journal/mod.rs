@@ -74,7 +74,7 @@ impl Journal {
         assert!(message < MessageId::MAX, "fewer than four thousand million messages");
         let (src, dest) = (self.names.number(src), self.names.number(dest));
         if self.pages.last().is_none_or(Page::is_full) {
-            self.pages.push(Page::starting_with(message));
+            self.pages.push(self.pages.last().map_or_else(Page::default, Page::next));
             self.firsts.push(message);
         }
         self.last_page().push(src, dest, body);
@@ -95,7 +95,8 @@ impl Journal {
     }
 
     fn note(&mut self, time_ns: u64, happening: Happening, message: MessageId) {
-        let is_of_client = is_client(self.src(message)) || is_client(self.dest(message));
+        let (src, dest) = self.ends(message);
+        let is_of_client = is_client(src) || is_client(dest);
         let counts = if is_of_client { &mut self.clients } else { &mut self.servers };
         counts.add(happening);
         self.last_page().moments.push(Moment { time_ns, happening, message });
@@ -193,8 +194,19 @@ impl Journal {
     }
 
     /// A message by its number.
+    #[inline]
     pub fn message(&self, message: MessageId) -> Message {
-        self.page_of(message).message(message)
+        match self.pages.last() {
+            Some(page) if page.first <= message => page.message(message),
+            _ => self.page_of(message).message(message),
+        }
+    }
+
+    /// Its sender and its receiver.
+    #[inline]
+    pub(super) fn ends(&self, message: MessageId) -> (&str, &str) {
+        let Message { src, dest, .. } = self.message(message);
+        (&self.names()[src as usize], &self.names()[dest as usize])
     }
 
     /// Who sent a message.

@@ -74,9 +74,16 @@ pub struct Page {
 }
 
 impl Page {
-    /// An empty page whose first message will have this number.
-    pub(super) fn starting_with(first: MessageId) -> Page {
-        Page { first, ..Page::default() }
+    /// The empty page after this one. It probably needs as much room, and growing would copy it several times.
+    pub(super) fn next(&self) -> Page {
+        let room = |used: usize| used + used / 8;
+        Page {
+            first: self.end(),
+            messages: Vec::with_capacity(room(self.messages.len())),
+            bodies: String::with_capacity(room(self.bodies.len().min(FULL_BYTES))),
+            long: None,
+            moments: Vec::with_capacity(room(self.moments.len())),
+        }
     }
 
     /// The number of the message that comes next.
@@ -200,7 +207,7 @@ mod tests {
 
     #[test]
     fn a_packed_page_is_the_same_page() {
-        let mut page = Page::starting_with(7);
+        let mut page = Page { first: 7, ..Page::default() };
         page.push(0, 1, r#"{"a":"ä"}"#);
         page.push(300, 0, "");
         page.push(1, 1, "{}");

@@ -10,10 +10,8 @@ mod partition;
 
 use std::fmt;
 
-use rustc_hash::FxHashMap;
-
 use super::random::Probability;
-use crate::protocol::is_client;
+use crate::protocol::{Names, is_client};
 use crate::services;
 
 pub(in crate::bench) use connections::{Connections, State};
@@ -159,7 +157,7 @@ pub struct Transit {
 pub struct Network {
     options: Options,
     /// Of nodes, and of services behind them.
-    place_of: FxHashMap<String, usize>,
+    places: Names,
     nodes: Vec<Node>,
     /// What the options cut and slow down for good.
     cut_for_good: Links,
@@ -189,14 +187,15 @@ impl Network {
     /// A network for these nodes, of which some links are cut and some slow for good. Wherever else a node is named by a number, it is the index in this list.
     pub fn new(options: Options, nodes: &[String], (cut_for_good, slow_for_good): (Links, Links)) -> Network {
         let count = nodes.len();
-        let servers = nodes.iter().map(String::as_str).chain(services::NAMES);
+        let mut places = Names::default();
+        nodes.iter().map(String::as_str).chain(services::NAMES).for_each(|name| _ = places.number(name));
         Network {
             cut_for_good,
             slow_for_good,
             cut: Links::none(count),
             loss: options.loss,
             duplication: options.duplication,
-            place_of: servers.map(str::to_owned).zip(0..).collect(),
+            places,
             nodes: vec![Node::default(); count],
             options,
             keeps_in_flight: false,
@@ -272,7 +271,8 @@ impl Network {
         }
         let previous_life = |reason| self.surviving(src, dest).map(|life| life - 1).ok_or(reason);
         let incarnation = self.receiver(dest).or_else(previous_life)?;
-        let link = self.link(src, dest);
+        let link = ends.map(|(src, dest)| (src as usize, dest as usize));
+        let link = link.filter(|(src, dest)| src != dest && *src.max(dest) < self.nodes.len());
         if !self.options.head_of_line && link.is_some_and(|link| self.is_cut(link)) {
             return Err(DropReason::Partition);
         }
@@ -393,13 +393,14 @@ impl Network {
     }
 
     /// The node of that name.
+    #[inline]
     pub fn node(&self, name: &str) -> Option<usize> {
-        self.place_of.get(name).copied().filter(|place| *place < self.nodes.len())
+        self.places.known(name).map(|place| place as usize).filter(|place| *place < self.nodes.len())
     }
 
     /// The places of two servers, by which their messages are named.
     pub fn ends(&self, src: &str, dest: &str) -> Option<(u32, u32)> {
-        Some((*self.place_of.get(src)? as u32, *self.place_of.get(dest)? as u32))
+        Some((self.places.known(src)?, self.places.known(dest)?))
     }
 
     /// Which life of its receiver a message sent now is meant for.

@@ -219,6 +219,10 @@ impl Cluster for ProgramCluster<'_> {
         timer_ns.into_iter().chain(slot.input.wake_up_ns).min()
     }
 
+    fn may_have_output(&self) -> bool {
+        !self.busy.is_empty()
+    }
+
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
         for node in self.busy.drain(..) {
             let slot = &mut self.nodes[node];

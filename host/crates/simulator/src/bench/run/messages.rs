@@ -19,7 +19,15 @@ use crate::services;
 
 impl Loop<'_> {
     /// Takes what has come out of nodes, which is for this cause.
+    #[inline]
     pub(super) fn collect_outputs(&mut self, cause: Cause) {
+        if self.nodes.cluster.may_have_output() {
+            self.drain_outputs(cause);
+        }
+        self.close_broken_connections();
+    }
+
+    fn drain_outputs(&mut self, cause: Cause) {
         let Loop { world, clients, incidents, nodes: Nodes { names, all, cluster, .. }, .. } = self;
         let (mut deaths, mut said, mut syncs) = (Vec::new(), Vec::new(), Vec::new());
         let is_strict = cluster.carrier().is_none();
@@ -53,11 +61,10 @@ impl Loop<'_> {
         for (node, death) in deaths {
             self.bury(node, death);
         }
-        self.close_broken_connections();
     }
 
     pub(super) fn arrive(&mut self, message: MessageId, incarnation: u32) {
-        let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
+        let (src, dest) = self.world.journal.ends(message);
         // A reply is lost with its caller: the next life numbers its calls from 1 again.
         let is_reply =
             || Body::scan(&self.world.journal.body(message)).is_ok_and(|body| body.in_reply_to.is_some());
@@ -94,7 +101,7 @@ impl Loop<'_> {
         }
         self.world.journal.recv(self.world.now_ns, message);
         self.turn(node, Cause::Message(message), |cluster, World { now_ns, journal, .. }| {
-            let (src, dest, body) = (journal.src(message), journal.dest(message), journal.body(message));
+            let ((src, dest), body) = (journal.ends(message), journal.body(message));
             cluster.deliver(node, *now_ns, Delivery { id: message, src, dest, body: &body });
         });
     }

@@ -183,11 +183,12 @@ impl<'t> Loop<'t> {
         let has_written =
             (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
         let events = world.planned();
-        let (noted, idle) = world.decisions.into_noted();
+        let (mut decided, idle) = world.decisions.into_noted();
         let mut exchanges = operations.exchanges;
         exchanges.sort_unstable();
         let contacts = Contacts { nodes: nodes.names.to_vec(), workers: test.options.concurrency };
         let spans = incidents.faults.all().iter().map(|fault| incidents.span(fault, nodes.names)).collect();
+        decided.extend(incidents.faults.into_all().into_iter().map(Entry::Fault));
         Run {
             history: History::of_run(operations.records)
                 .expect("the run loop records operations in pairs")
@@ -203,10 +204,7 @@ impl<'t> Loop<'t> {
             faults: spans,
             disks: incidents.disks,
             has_written,
-            decided: noted
-                .into_iter()
-                .chain(incidents.faults.into_all().into_iter().map(Entry::Fault))
-                .collect(),
+            decided,
             idle,
             aborted: incidents.aborted,
             logs: nodes.cluster.stop().into_iter().map(|log| log.since(world.load_began_ns)).collect(),
