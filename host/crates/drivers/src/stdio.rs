@@ -91,7 +91,7 @@ fn tell_uninitialised(node: &mut Node<Process>) {
 
 /// Hands every complete line to the node. A trap comes with what the node was doing.
 fn handle_lines(node: &mut Node<Process>, input: &mut Input) -> Result<(), Fatal> {
-    let mut gathered = 0..0;
+    let (mut gathered, mut now_ns) = (0..0, 0);
     while let Some(Line { number, text }) = input.next_line() {
         let message = match text.map(Envelope::parse) {
             Some(Ok(message)) => message,
@@ -105,7 +105,10 @@ fn handle_lines(node: &mut Node<Process>, input: &mut Input) -> Result<(), Fatal
                 continue;
             }
         };
-        let now_ns = node.environment().now_ns();
+        // No plugin code runs between the lines of a batch, so they share one reading of the clock.
+        if gathered.is_empty() {
+            now_ns = node.environment().now_ns();
+        }
         if node.gather(now_ns, &message) {
             gathered = if gathered.is_empty() { number..number + 1 } else { gathered.start..number + 1 };
             if node.has_gathered_enough() {
@@ -114,6 +117,7 @@ fn handle_lines(node: &mut Node<Process>, input: &mut Input) -> Result<(), Fatal
             continue;
         }
         receive_gathered(node, std::mem::take(&mut gathered))?;
+        let now_ns = node.environment().now_ns();
         node.receive(now_ns, &message).map_err(|trap| (on_line(number, &message.src), trap))?;
     }
     receive_gathered(node, gathered)

@@ -1,6 +1,6 @@
 //! Requests that wait for this node's answer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use smol_str::SmolStr;
 
@@ -22,38 +22,49 @@ impl Request {
     }
 }
 
+/// How many of the latest requests stay out of the trees. A batch of messages fits.
+const RECENT: usize = 32;
+
 /// Requests by number. Numbers only grow, as does the time at which requests came, so the newest is the last; most are
-/// answered while they are the newest, and those never reach a tree. Clients give up, other nodes do not: the requests of
+/// answered while they are recent, and those never reach a tree. Clients give up, other nodes do not: the requests of
 /// the former are apart, so that the oldest of them is at hand.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Requests {
-    newest: Option<(u64, Request)>,
+    recent: VecDeque<(u64, Request)>,
     of_clients: BTreeMap<u64, Request>,
     of_nodes: BTreeMap<u64, Request>,
 }
 
 impl Requests {
     pub fn len(&self) -> usize {
-        self.of_clients.len() + self.of_nodes.len() + usize::from(self.newest.is_some())
+        self.of_clients.len() + self.of_nodes.len() + self.recent.len()
     }
 
     /// Adds a request with a number above all others.
     pub fn push(&mut self, number: u64, request: Request) {
-        if let Some((number, request)) = self.newest.replace((number, request)) {
+        if self.recent.len() >= RECENT
+            && let Some((number, request)) = self.recent.pop_front()
+        {
             self.put_back(number, request);
         }
+        self.recent.push_back((number, request));
     }
 
     /// Adds a request that was removed.
     pub fn put_back(&mut self, number: u64, request: Request) {
+        if self.recent.front().is_some_and(|(first, _)| *first < number) {
+            let place = self.recent.partition_point(|(other, _)| *other < number);
+            return self.recent.insert(place, (number, request));
+        }
         let older = if is_client(&request.src) { &mut self.of_clients } else { &mut self.of_nodes };
         older.insert(number, request);
     }
 
     pub fn remove(&mut self, number: u64) -> Option<Request> {
-        match &self.newest {
-            Some((newest, _)) if *newest == number => self.newest.take().map(|(_, request)| request),
-            _ => self.of_clients.remove(&number).or_else(|| self.of_nodes.remove(&number)),
+        match self.recent.iter().position(|(other, _)| *other == number) {
+            Some(0) => self.recent.pop_front().map(|(_, request)| request),
+            Some(place) => self.recent.remove(place).map(|(_, request)| request),
+            None => self.of_clients.remove(&number).or_else(|| self.of_nodes.remove(&number)),
         }
     }
 
@@ -62,7 +73,7 @@ impl Requests {
         let first = |older: &BTreeMap<u64, Request>| older.first_key_value().map(|(&number, _)| number);
         match first(&self.of_clients).into_iter().chain(first(&self.of_nodes)).min() {
             Some(oldest) => drop(self.remove(oldest)),
-            None => self.newest = None,
+            None => drop(self.recent.pop_front()),
         }
     }
 
@@ -71,8 +82,8 @@ impl Requests {
         match self.of_clients.first_key_value() {
             Some((_, request)) => Some(request.arrived_ns),
             None => {
-                let newest = self.newest.as_ref().filter(|(_, request)| is_client(&request.src));
-                newest.map(|(_, request)| request.arrived_ns)
+                let oldest = self.recent.iter().find(|(_, request)| is_client(&request.src));
+                oldest.map(|(_, request)| request.arrived_ns)
             }
         }
     }
@@ -83,14 +94,15 @@ impl Requests {
             let is_due = oldest.get().arrived_ns <= until_ns;
             return is_due.then(|| oldest.remove_entry());
         }
-        self.newest.take_if(|(_, request)| request.is_from_client_until(until_ns))
+        let place = self.recent.iter().position(|(_, request)| is_client(&request.src));
+        self.recent.remove(place.filter(|place| self.recent[*place].1.arrived_ns <= until_ns)?)
     }
 
     /// All requests, oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &Request> {
         let mut all: Vec<_> = self.of_clients.iter().chain(&self.of_nodes).collect();
         all.sort_unstable_by_key(|(number, _)| **number);
-        all.into_iter().map(|(_, request)| request).chain(self.newest.iter().map(|(_, request)| request))
+        all.into_iter().map(|(_, request)| request).chain(self.recent.iter().map(|(_, request)| request))
     }
 }
 
