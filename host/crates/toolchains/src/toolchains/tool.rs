@@ -242,14 +242,17 @@ pub fn directory() -> PathBuf {
 /// Whether a program is in `PATH`, or at this path.
 pub fn has_program(name: impl AsRef<Path>) -> bool {
     let name = name.as_ref();
-    name.is_absolute() && name.is_file()
-        || std::env::split_paths(&search_path()).any(|dir| dir.join(name).is_file())
+    name.is_absolute() && name.is_file() || !programs(name).is_empty()
 }
 
 /// Every file of this name that may be the program, the best first.
-fn programs(name: &str) -> Vec<PathBuf> {
+fn programs(name: impl AsRef<Path>) -> Vec<PathBuf> {
+    let mut name = name.as_ref().to_owned();
+    if name.extension().is_none() {
+        name.set_extension(std::env::consts::EXE_EXTENSION);
+    }
     let path = search_path();
-    let found = std::env::split_paths(&path).map(|dir| dir.join(name));
+    let found = std::env::split_paths(&path).map(|dir| dir.join(&name));
     found.filter(|path| path.is_file()).collect()
 }
 
