@@ -17,7 +17,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use glomers_runtime::program::{Executable, ProcessModel};
 
-use super::{Inputs, from_here, inputs};
+use super::{Inputs, Language, Missing, from_here, inputs};
 use crate::guest::Cache;
 
 /// A program that is ready to simulate.
@@ -108,6 +108,13 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
     let executable = Executable::command(&Cache::for_user(), &wasm)
         .with_context(|| format!("cannot use {}", path.display()))?;
     Ok(Program { executable, hash: blake3::hash(&wasm).to_string(), native, notes })
+}
+
+/// The first tool that programs in this language need and that is not installed.
+pub fn missing_tool(language: &Language) -> Option<Missing> {
+    let tools = if language.name == "go" { &[&go::COMPILER] } else { language.tools };
+    let missing = tools.iter().find(|tool| tool.find().is_none())?;
+    Some(Missing::new(missing, language.name, format!("{} programs need", language.title)))
 }
 
 /// Whether `path` looks like a stdio program rather than a plugin.

@@ -21,7 +21,7 @@ use crate::toolchains::subprocess::run;
 use crate::toolchains::tool::{Found, Missing, Tool};
 
 /// The first version with `GOOS=wasip1`.
-const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::toolchains::go::COMPILER };
+pub(super) const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::toolchains::go::COMPILER };
 
 const APPENGINE_TAG: &str = "-tags=appengine";
 
