@@ -6,8 +6,11 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use comfy_table::{Cell, Color, Table, presets};
+use glomers_toolchains::toolchains::program::missing_tool;
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
+use super::bundled;
+use super::default_language::PROGRAM_LANGUAGES;
 use super::terminal::{fitted, say, while_saying};
 use crate::bench::processes;
 use crate::protocol::HOST;
@@ -38,7 +41,8 @@ type Finding = (State, &'static str, String);
 
 pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
     let findings = while_saying("checking the installation", || {
-        let mut findings = vec![engine(), store(), cache()];
+        let mut findings = vec![engine(), bundled_plugins(), store(), cache()];
+        findings.extend(programs());
         findings.extend(languages());
         findings.extend(cfg!(unix).then(servers));
         findings.push(browser());
@@ -57,6 +61,11 @@ pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
     }
     say(&fitted(table))?;
     let is_broken = findings.iter().any(|(state, ..)| *state == State::Broken);
+    if !is_broken {
+        say(
+            "Tests can run. Anything missing is optional: you need only the tools of the language that you write.",
+        )?;
+    }
     Ok(if is_broken { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
@@ -64,6 +73,18 @@ fn engine() -> Finding {
     match Sandbox::new() {
         Ok(_) => (State::Works, "plugins", "the WebAssembly engine runs".to_owned()),
         Err(error) => (State::Broken, "plugins", format!("the WebAssembly engine does not start: {error:#}")),
+    }
+}
+
+fn bundled_plugins() -> Finding {
+    let what = "examples";
+    match bundled::names().len() {
+        0 => (
+            State::Missing,
+            what,
+            format!("this build has no bundled plugins; in a checkout, run `{HOST} build`"),
+        ),
+        count => (State::Works, what, format!("{count} plugins are bundled")),
     }
 }
 
@@ -99,6 +120,15 @@ fn unwritable(dir: &Path) -> Option<std::io::Error> {
     tempfile::tempfile_in(there).err()
 }
 
+/// The languages whose ordinary programs can be simulated. Go programs work with an older Go than Go plugins.
+fn programs() -> Option<Finding> {
+    let languages = PROGRAM_LANGUAGES.par_iter().filter_map(|(name, _)| Language::named(name));
+    let ready = languages.filter(|language| missing_tool(language).is_none());
+    let titles: Vec<_> = ready.map(|language| language.title).collect();
+    let text = format!("{}; run `{HOST} challenges` in your repository", titles.join(", "));
+    (!titles.is_empty()).then_some((State::Works, "programs", text))
+}
+
 /// Which languages plugins can be written in, and which not.
 fn languages() -> Vec<Finding> {
     let is_here = |language: &&&Language| language.tools.iter().all(|tool| tool.find().is_some());
@@ -128,8 +158,8 @@ fn languages() -> Vec<Finding> {
         findings.push((State::Missing, "languages", text));
     }
     for other in others {
-        let steps: Vec<_> = other.tools.iter().map(|tool| tool.install_line()).collect();
-        findings.push((State::Missing, "languages", format!("{}: {}", other.title, steps.join("; "))));
+        let missing = other.tools.iter().filter_map(|tool| other.require(tool).err());
+        findings.extend(missing.map(|missing| (State::Missing, "languages", missing.to_string())));
     }
     findings
 }

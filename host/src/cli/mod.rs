@@ -16,6 +16,7 @@ mod command_name;
 mod completions;
 mod converse;
 mod debug;
+mod default_language;
 mod dev;
 mod divergence;
 mod doctor;

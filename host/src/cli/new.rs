@@ -6,9 +6,11 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use glomers_toolchains::toolchains::program::missing_tool;
 
 use super::challenges::list::{CHALLENGES, Challenge};
-use super::lessons::starter::{self, Surroundings};
+use super::default_language;
+use super::lessons::starter;
 use super::terminal::{note, say};
 use crate::protocol::{HOST, with_command_name};
 use crate::toolchains::{LANGUAGES, Language, project};
@@ -29,7 +31,8 @@ pub(super) struct Arguments {
 
     /// Language of the template
     ///
-    /// The default is Rust. With --challenge, it is the language of the surrounding project, or else Go.
+    /// The default is Rust, or without Rust the language of the surrounding project. With --challenge, it is the language of the
+    /// surrounding project, or else Go. If that default is not installed, an installed language replaces it.
     #[arg(long, value_name = "LANG", value_parser = languages())]
     lang: Option<String>,
 
@@ -75,7 +78,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 fn create_starter(arguments: &Arguments, challenge: &Challenge) -> Result<()> {
     let id = challenge.id;
     let path = arguments.path.clone().unwrap_or_else(|| starter::default_name(challenge).into());
-    let lang = arguments.lang.as_deref().or_else(|| Surroundings::of(&path).language()).unwrap_or("go");
+    let lang = arguments.lang.as_deref().unwrap_or_else(|| default_language::for_starter(&path));
     let language = Language::named(lang).context("clap knows the languages")?;
     let created = starter::create(&path, challenge, language, arguments.plugin)?;
     let kind = if created.is_plugin { "plugin" } else { "program" };
@@ -97,23 +100,32 @@ fn create_starter(arguments: &Arguments, challenge: &Challenge) -> Result<()> {
     ))?;
     if created.is_plugin {
         note_missing_tools(language);
+    } else if let Some(missing) = missing_tool(language) {
+        note(format_args!("{missing}"));
     }
     Ok(())
 }
 
 fn create_project(arguments: &Arguments) -> Result<()> {
-    let lang = arguments.lang.as_deref().unwrap_or("rust");
+    let path = arguments.path.as_deref().context("clap requires a name")?;
+    let lang = arguments.lang.as_deref().unwrap_or_else(|| match arguments.workload {
+        true => default_language::for_workload(),
+        false => default_language::for_plugin(path),
+    });
     let language = match arguments.workload {
         true => Language::for_workloads(lang)?,
         false => Language::named(lang).context("clap knows the languages")?,
     };
-    let dir = project::create(arguments.path.as_deref().context("clap requires a name")?, language)?;
+    let dir = project::create(path, language)?;
     let kind = if arguments.workload { "workload" } else { "plugin" };
     say(&format!("{}: created a {} {kind}", dir.display(), language.title))?;
     let own_test = with_command_name(language.own_test).replace("{{name}}", &name(&dir));
     say(&format!("Next: cd {}; {HOST} build .; {own_test}", quoted_path(&dir)))?;
     if !arguments.workload {
         say(&format!("To rebuild and test on every save: {HOST} dev"))?;
+    }
+    if arguments.lang.is_none() && lang != "rust" {
+        say("To choose another language, pass --lang.")?;
     }
     note_missing_tools(language);
     Ok(())

@@ -19,6 +19,7 @@ mod http;
 mod inspect;
 mod javascript;
 mod name;
+mod no_rust;
 mod numbers;
 mod packages;
 mod patient;

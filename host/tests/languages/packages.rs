@@ -1,7 +1,6 @@
 //! The Python wheel and the npm package: built by their command, and installed where nothing else is.
 
 use std::io::Write;
-use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
@@ -9,7 +8,7 @@ use super::process::output_within;
 use super::support::{PATIENCE, root};
 
 /// Runs a command that must succeed. Returns standard output.
-fn run(program: impl AsRef<Path>, words: &[&str], dir: &Path) -> String {
+pub fn run(program: impl AsRef<Path>, words: &[&str], dir: &Path) -> String {
     let program = program.as_ref();
     let output = output_within(Command::new(program).args(words).current_dir(dir), PATIENCE);
     let stderr = String::from_utf8_lossy(&output.stderr);
@@ -18,7 +17,7 @@ fn run(program: impl AsRef<Path>, words: &[&str], dir: &Path) -> String {
 }
 
 /// Whether a tool is here. On a machine of CI it has to be.
-fn has(program: &str, words: &[&str], how: &str) -> bool {
+pub fn has(program: &str, words: &[&str], how: &str) -> bool {
     let works = Command::new(program).args(words).output().is_ok_and(|output| output.status.success());
     let missing = format!("`{program} {}` does not work; {how}", words.join(" "));
     assert!(works || std::env::var_os("CI").is_none(), "{missing}");
@@ -27,6 +26,13 @@ fn has(program: &str, words: &[&str], how: &str) -> bool {
         writeln!(std::io::stderr(), "skipped: {missing}").expect("stderr is open");
     }
     works
+}
+
+/// Writes an executable shell script.
+pub fn write_script(path: &Path, body: &str) {
+    // Another thread's fork could inherit a descriptor that is open for writing, and the script would then be busy.
+    let write = r#"printf '#!/bin/sh\n%s\n' "$1" >"$0" && chmod +x "$0""#;
+    run("sh", &["-c", write, path.to_str().unwrap(), body], Path::new("/"));
 }
 
 #[test]
@@ -48,8 +54,7 @@ fn the_wheel_and_the_npm_package_bring_a_host_that_works_in_an_empty_directory()
     };
     // Compressing the real executable takes seconds, so the packages of `host` get a stand-in.
     let stand_in = place.path().join("stand-in");
-    std::fs::write(&stand_in, "#!/bin/sh\necho host 0.0.1\n").unwrap();
-    std::fs::set_permissions(&stand_in, PermissionsExt::from_mode(0o755)).unwrap();
+    write_script(&stand_in, "echo host 0.0.1");
     let (glomers, host) =
         (package("glomers", env!("CARGO_BIN_EXE_host").as_ref()), package("host", &stand_in));
 

@@ -200,9 +200,9 @@ fn a_script_runs_natively_as_maelstrom_starts_it() {
 }
 
 #[test]
-fn the_default_is_a_go_module_and_nothing_is_overwritten() {
+fn a_go_starter_is_a_module_and_nothing_is_overwritten() {
     let place = tempfile::tempdir().unwrap();
-    let printed = host_ok(place.path(), &["new", "--challenge", "3c"]);
+    let printed = host_ok(place.path(), &["new", "--challenge", "3c", "--lang", "go"]);
     for expected in
         ["a Go program", "  cd challenge-3c\n", "  host dev 3c ", "  host challenges --explain 3c "]
     {
@@ -228,7 +228,7 @@ fn the_language_is_that_of_the_surrounding_project() {
         (&["echo.py"], "Python"),
         (&[".git/HEAD", ".ci/a.py", ".ci/b.py", "echo/index.js"], "JavaScript"),
         (&["challenge-1/host.toml", "challenge-1/plugin.zig"], "Zig"),
-        (&["unrelated/main.py"], "Go"),
+        (&["unrelated/main.py"], if host::toolchains::has_program("go") { "Go" } else { "Rust" }),
     ] {
         let place = tempfile::tempdir().unwrap();
         files.iter().for_each(|file| write(place.path(), file, ""));

@@ -50,7 +50,7 @@ pub(super) const PAGES: &[Page] = &[
     Page::new("new", &[
         ("Start a Gossip Glomers challenge in Go", "host new --challenge 3c --lang go"),
         ("Start it as a Rust plugin", "host new --challenge 3c --lang rust --plugin"),
-        ("Create a Rust plugin", "host new my-node"),
+        ("Create a plugin, in Rust if it is installed", "host new my-node"),
         ("Create a Go plugin", "host new my-node --lang go"),
         ("Create a workload", "host new my-workload --workload"),
     ]),
