@@ -14,7 +14,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
     let components = match env::var("PROFILE")?.as_str() {
         "release" => compile(&out).unwrap_or_else(|error| {
-            // A host without them is better than none.
+            // `cargo install` must work without rustup. `package.py --release` refuses such an executable.
             println!("cargo::warning=this executable will have no bundled plugins: {error}");
             Vec::new()
         }),
@@ -27,7 +27,9 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 /// Compiles every plugin crate of the workspace. Returns their names and components.
 fn compile(out: &Path) -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
-    let root = fs::canonicalize("../..")?;
+    // On Windows, `canonicalize` would give a verbatim path, which Cargo does not fully support.
+    let manifest_dir = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
+    let root = manifest_dir.ancestors().nth(2).ok_or("this crate is not in its workspace")?;
     let mut names = Vec::new();
     for entry in fs::read_dir(root.join("plugins"))? {
         let entry = entry?;
@@ -41,10 +43,10 @@ fn compile(out: &Path) -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
         println!("cargo::rerun-if-changed={}", root.join(source).display());
     }
 
-    wasm32::ensure_target(&root)?;
+    wasm32::ensure_target(root)?;
     let target_dir = out.join("target");
     let mut cargo = Command::new(env::var("CARGO")?);
-    cargo.current_dir(&root).args(["build", "--profile", "plugin", "--target", wasm32::TARGET]);
+    cargo.current_dir(root).args(["build", "--profile", "plugin", "--target", wasm32::TARGET]);
     cargo.arg("--config").arg(format!("target.{}.rustflags={:?}", wasm32::TARGET, wasm32::FLAGS));
     cargo.arg("--target-dir").arg(&target_dir);
     cargo.args(names.iter().flat_map(|name| ["--package", name]));
