@@ -1,114 +1,81 @@
 #!/usr/bin/env python3
-"""Builds Python wheels and npm packages of the host for this platform.
+"""Packages the host for this platform: wheels, npm packages, an archive with its checksum, and the install script.
 
     host/packaging/package.py                    builds the host for release, and writes the packages to target/packages
     host/packaging/package.py --binary FILE      packages an existing executable
 
 Each package holds one executable. The package `glomers-host` installs it as `host`, and the package `glomers` as `glomers`; they
-can be installed side by side. To publish them, run this on each platform. The npm packages have the platform in their names.
+can be installed side by side. The release workflow runs this on each platform.
 """
 
 import argparse
-import base64
-import hashlib
-import io
 import json
-import platform
 import re
 import subprocess
-import sysconfig
-import tarfile
-import zipfile
+import sys
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
-PACKAGES = {"host": "glomers-host", "glomers": "glomers"}
-"""The name of the package that installs each command."""
-SUMMARY = "Runs, tests and debugs distributed-systems nodes as sandboxed WebAssembly plugins"
-LICENSE = "Apache-2.0 OR MIT"
-LICENSES = ["LICENSE-APACHE", "LICENSE-MIT"]
-PROGRAM = 0o755
+import formats
+from executable import Executable
 
 
-def main():
+def main() -> None:
+    arguments = parse_arguments()
+    binary = arguments.binary or build()
+    executable = Executable.read(binary)
+    problems = executable.release_problems()
+    for problem in problems:
+        print(f"{'error' if arguments.release else 'warning'}: {binary} cannot be released: {problem}", file=sys.stderr)
+    if problems and arguments.release:
+        sys.exit(1)
+    arguments.out.mkdir(parents=True, exist_ok=True)
+    for command in [arguments.command] if arguments.command else formats.PACKAGES:
+        package = formats.Package(executable, command, arguments.release)
+        writers = [formats.wheel, formats.npm, formats.npm_launcher]
+        if command == "glomers":
+            # One archive serves both names, because the executable takes its name from its file.
+            writers += [formats.archive, install_script]
+        for write in writers:
+            print(write(package, arguments.out))
+
+
+def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binary", type=Path, help="an existing executable to package")
-    parser.add_argument("--command", choices=PACKAGES, help="build only the packages that install this command")
-    parser.add_argument("--out", type=Path, default=ROOT / "target/packages", help="the output directory")
-    arguments = parser.parse_args()
-    binary = arguments.binary or build()
-    version = subprocess.check_output([binary, "--version"], text=True).split()[1]
-    arguments.out.mkdir(parents=True, exist_ok=True)
-    for command in [arguments.command] if arguments.command else PACKAGES:
-        for pack in [wheel, npm]:
-            print(pack(arguments.out, command, version, binary.read_bytes()))
+    parser.add_argument("--command", choices=formats.PACKAGES, help="build only the packages that install this command")
+    parser.add_argument("--out", type=Path, default=formats.ROOT / "target/packages", help="the output directory")
+    parser.add_argument(
+        "--release",
+        type=repository_url,
+        metavar="URL",
+        help="package for the releases of the repository at URL, and fail if the executable lacks the bundled plugins "
+        "or needs a glibc newer than 2.28",
+    )
+    return parser.parse_args()
 
 
-def build():
+def repository_url(text: str) -> str:
+    """The address goes into a shell script, so it may contain nothing that needs quoting."""
+    if not re.fullmatch(r"https?://[\w.:/-]+", text, re.ASCII):
+        raise argparse.ArgumentTypeError(f"{text!r} is not the http or https address of a repository")
+    return text.rstrip("/").removesuffix(".git")
+
+
+def build() -> Path:
     command = ["cargo", "build", "--release", "--locked", "--package", "host", "--message-format", "json-render-diagnostics"]
-    output = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+    output = subprocess.run(command, cwd=formats.ROOT, stdout=subprocess.PIPE, check=True).stdout
     executables = [json.loads(line).get("executable") for line in output.splitlines()]
     return Path([path for path in executables if path][-1])
 
 
-def wheel(out, command, version, binary):
-    """https://packaging.python.org/en/latest/specifications/binary-distribution-format/"""
-    package = PACKAGES[command]
-    stem = f"{package.replace('-', '_')}-{version}"
-    tag = f"py3-none-{wheel_platform(binary)}"
-    metadata = f"Metadata-Version: 2.4\nName: {package}\nVersion: {version}\nSummary: {SUMMARY}\nLicense-Expression: {LICENSE}\n"
-    files = {f"{stem}.data/scripts/{command}": binary}
-    for name in LICENSES:
-        files[f"{stem}.dist-info/licenses/{name}"] = (ROOT / name).read_bytes()
-        metadata += f"License-File: {name}\n"
-    files[f"{stem}.dist-info/METADATA"] = metadata.encode()
-    files[f"{stem}.dist-info/WHEEL"] = f"Wheel-Version: 1.0\nGenerator: {package}\nRoot-Is-Purelib: false\nTag: {tag}\n".encode()
-    record = f"{stem}.dist-info/RECORD"
-    files[record] = "".join(f"{name},{digest(text)},{len(text)}\n" for name, text in files.items()).encode()
-    files[record] += f"{record},,\n".encode()
-    path = out / f"{stem}-{tag}.whl"
-    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
-        for name, text in files.items():
-            # Without a time of its own the same host gives the same package.
-            entry = zipfile.ZipInfo(name)
-            entry.external_attr = (0o100000 | (PROGRAM if name.endswith(f"/scripts/{command}") else 0o644)) << 16
-            archive.writestr(entry, text, zipfile.ZIP_DEFLATED)
-    return path
-
-
-def digest(text):
-    return "sha256=" + base64.urlsafe_b64encode(hashlib.sha256(text).digest()).rstrip(b"=").decode()
-
-
-def wheel_platform(binary):
-    """The platform's tag. On Linux it names the oldest C library that has all that the binary asks for (PEP 600)."""
-    here = re.sub(r"[-.]", "_", sysconfig.get_platform())
-    versions = [int(minor) for minor in re.findall(rb"GLIBC_2\.(\d+)", binary)]
-    return here.replace("linux", f"manylinux_2_{max(versions)}") if versions and here.startswith("linux") else here
-
-
-def npm(out, command, version, binary):
-    """https://docs.npmjs.com/cli/configuring-npm/package-json"""
-    system = platform.system().lower()
-    processor = {"x86_64": "x64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
-    name = f"{PACKAGES[command]}-{system}-{processor}"
-    manifest = {
-        "name": name,
-        "version": version,
-        "description": SUMMARY,
-        "license": f"({LICENSE})",
-        "bin": {command: f"bin/{command}"},
-        "os": [system],
-        "cpu": [processor],
-    }
-    files = {"package.json": json.dumps(manifest, indent=2).encode(), f"bin/{command}": binary}
-    files |= {name: (ROOT / name).read_bytes() for name in LICENSES}
-    path = out / f"{name}-{version}.tgz"
-    with tarfile.open(path, "w:gz", compresslevel=6) as archive:
-        for name, text in files.items():
-            entry = tarfile.TarInfo(f"package/{name}")
-            entry.size, entry.mode = len(text), PROGRAM if name == f"bin/{command}" else 0o644
-            archive.addfile(entry, io.BytesIO(text))
+def install_script(package: formats.Package, out: Path) -> Path:
+    """Copies install.sh. The copy of a release downloads that release by default."""
+    text = (formats.HERE / "install.sh").read_text()
+    if package.repository:
+        text = text.replace("RELEASE_URL=\n", f"RELEASE_URL={package.repository}/releases/download/v{package.executable.version}\n")
+    path = out / "install.sh"
+    path.write_bytes(text.encode())
+    path.chmod(0o755)
     return path
 
 

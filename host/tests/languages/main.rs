@@ -28,6 +28,7 @@ mod process;
 mod programs;
 mod projects;
 mod python;
+mod releases;
 mod remembering;
 mod repository;
 mod script_programs;

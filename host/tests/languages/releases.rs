@@ -1,0 +1,210 @@
+//! The files of a release: the install script against a local server, the npm launcher, and the GitHub Action's scripts.
+//! A shell script stands in for the executable; `packages.rs` packages the real one.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use tempfile::TempDir;
+
+use super::packages::{has, run, write_script};
+use super::process::output;
+use super::support::root;
+
+/// Prints its version, or else each argument in brackets. `fail` exits with 1.
+const STAND_IN: &str =
+    r#"case $1 in --version) echo "${0##*/} 1.2.3" ;; fail) exit 1 ;; *) printf '[%s]' "$@" ;; esac"#;
+const DOWNLOADS: &str = "/owner/name/releases/download/v1.2.3/";
+
+/// A directory whose `packages` a local server offers as a release.
+struct Release {
+    place: TempDir,
+    server: String,
+}
+
+impl Release {
+    /// Packages the stand-in. None if a tool is missing.
+    fn new() -> Option<Release> {
+        let release = Release::empty()?;
+        succeeded(&release.package(STAND_IN));
+        Some(release)
+    }
+
+    fn empty() -> Option<Release> {
+        if !(has("python3", &["--version"], "install Python") && has("curl", &["--version"], "install curl"))
+        {
+            return None;
+        }
+        let place = tempfile::tempdir().unwrap();
+        let server = serve(place.path().join("packages"));
+        Some(Release { place, server })
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.place.path().join(name)
+    }
+
+    fn command(&self, program: PathBuf) -> Command {
+        let mut command = Command::new(program);
+        let path = std::env::var("PATH").unwrap();
+        command.current_dir(&self.place).env("no_proxy", "*");
+        command.env("PATH", format!("{}:{path}", self.place.path().display()));
+        command
+    }
+
+    fn package(&self, executable: &str) -> Output {
+        write_script(&self.path("stand-in"), executable);
+        let mut command = self.command(root().join("host/packaging/package.py"));
+        command.args(["--binary", "stand-in", "--out", "packages", "--release"]);
+        output(command.arg(format!("{}/owner/name", self.server)))
+    }
+
+    fn install(&self, words: &[&str]) -> Output {
+        output(
+            self.command("sh".into()).arg("packages/install.sh").args(words).env("HOME", self.path("home")),
+        )
+    }
+
+    /// The file in `packages` whose name ends with `suffix`.
+    fn file(&self, suffix: &str) -> PathBuf {
+        let mut files = fs::read_dir(self.path("packages")).unwrap().map(|entry| entry.unwrap().path());
+        files.find(|file| file.to_str().unwrap().ends_with(suffix)).unwrap()
+    }
+}
+
+/// Serves the files of a directory below [`DOWNLOADS`], and returns the server's URL.
+fn serve(directory: PathBuf) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let request: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+            let name = request.first().and_then(|line| line.split(' ').nth(1)?.strip_prefix(DOWNLOADS));
+            let body = name.and_then(|name| fs::read(directory.join(name)).ok());
+            let status = if body.is_some() { "200 OK" } else { "404 Not Found" };
+            let head = format!("HTTP/1.0 {status}\r\n\r\n");
+            let _ = stream.write_all(&[head.into_bytes(), body.unwrap_or_default()].concat());
+        }
+    });
+    url
+}
+
+#[track_caller]
+fn succeeded(output: &Output) -> String {
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+#[track_caller]
+fn assert_fails(output: &Output, expected: &str) {
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && error.contains(expected), "{}: {error}", output.status);
+}
+
+fn names_in(directory: &Path) -> Vec<String> {
+    let entries = fs::read_dir(directory).unwrap();
+    entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+}
+
+#[test]
+fn the_script_installs_its_own_release_under_either_name() {
+    let Some(release) = Release::new() else { return };
+    let printed = succeeded(&release.install(&[]));
+    assert!(printed.contains("installed glomers 1.2.3") && printed.contains("to your PATH"), "{printed}");
+    assert_eq!(names_in(&release.path("home/.local/bin")), ["glomers"]);
+
+    succeeded(&release.install(&["--name", "host", "--to", "my $tools"]));
+    assert_eq!(run(release.path("my $tools/host"), &["--version"], root()), "host 1.2.3\n");
+    assert_fails(&release.install(&["--to"]), "--to needs a value");
+}
+
+#[test]
+fn a_download_that_cannot_be_verified_replaces_nothing() {
+    let Some(release) = Release::new() else { return };
+    let bin = release.path("home/.local/bin");
+    fs::create_dir_all(&bin).unwrap();
+    fs::write(bin.join("glomers"), "old").unwrap();
+    let checksum = release.file(".sha256");
+    for wrong in ["0".repeat(64), String::new()] {
+        fs::write(&checksum, wrong).unwrap();
+        assert_fails(&release.install(&[]), "does not match");
+    }
+    fs::remove_file(checksum).unwrap();
+    assert_fails(&release.install(&[]), ".sha256; check the connection");
+    assert_eq!(names_in(&bin), ["glomers"]);
+    assert_eq!(fs::read_to_string(bin.join("glomers")).unwrap(), "old");
+}
+
+#[test]
+fn a_platform_without_an_archive_is_named() {
+    let Some(release) = Release::new() else { return };
+    for (system, machine, expected) in [
+        ("FreeBSD", "amd64", "no archive for FreeBSD on amd64"),
+        ("Linux", "riscv64", "no archive for Linux on riscv64"),
+        ("MINGW64_NT-10.0", "x86_64", "has an archive for x86_64-pc-windows-msvc"),
+    ] {
+        write_script(&release.path("uname"), &format!("[ $1 = -s ] && echo {system} || echo {machine}"));
+        assert_fails(&release.install(&[]), expected);
+    }
+}
+
+#[test]
+fn an_executable_without_bundled_plugins_or_for_a_new_glibc_is_not_released() {
+    let Some(release) = Release::empty() else { return };
+    let without_plugins =
+        r#"[ $1 = --version ] && echo host 1.2.3 || { echo no plugin echo >&2; exit 254; }"#;
+    assert_fails(&release.package(without_plugins), "cannot run its bundled plugins");
+    assert_fails(&release.package(&format!("{STAND_IN} # GLIBC_2.3 GLIBC_2.29")), "needs glibc 2.29");
+    assert!(!release.path("packages").exists());
+    succeeded(&release.package(&format!("{STAND_IN} # GLIBC_2.3 GLIBC_2.28")));
+}
+
+#[test]
+fn the_npm_launcher_runs_the_package_of_this_platform() {
+    if !has("npm", &["--version"], "install Node.js with npm") {
+        return;
+    }
+    let Some(release) = Release::new() else { return };
+    let mut npm = release.command("npm".into());
+    npm.args(["install", "--offline", "--no-audit", "--no-fund", "--prefix", "node"]);
+    let packages = names_in(&release.path("packages"));
+    let platform = packages.iter().find(|name| name.starts_with("glomers-host-") && name.ends_with(".tgz"));
+    npm.arg(release.file(platform.unwrap()));
+    npm.args(["host-1.2.3", "1.2.3"].map(|name| format!("./packages/launchers/glomers-{name}.tgz")));
+    succeeded(&output(&mut npm));
+
+    let call = |name: &str, words: &[&str]| {
+        output(release.command(release.path("node/node_modules/.bin").join(name)).args(words))
+    };
+    assert!(release.path("node/node_modules/.bin/host").read_link().unwrap().ends_with("launcher.cjs"));
+    assert_eq!(succeeded(&call("host", &["a b", "$c"])), "[a b][$c]");
+    assert_eq!(call("host", &["fail"]).status.code(), Some(1));
+    assert_fails(&call("glomers", &[]), "reinstall glomers with its optional dependencies");
+}
+
+#[test]
+fn the_action_installs_and_keeps_its_inputs_as_text() {
+    let Some(release) = Release::new() else { return };
+    let action = root().join(".github/actions/glomers");
+    let mut setup = release.command(action.join("setup.sh"));
+    setup.env("GITHUB_ACTION_PATH", &action).env("RUNNER_TEMP", release.place.path());
+    setup.env("DOWNLOAD_URL", format!("{}{DOWNLOADS}", release.server)).env("TOOLCHAINS", "js\n$(id) *");
+    setup.envs(["GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT"].map(|name| (name, release.path(name))));
+    let printed = succeeded(&output(setup.env("RUNNER_OS", "Linux").env("RUNNER_ARCH", "X64")));
+    assert!(printed.ends_with("[toolchains][--install][--][js][$(id)][*]"), "{printed}");
+    let read = |name: &str| fs::read_to_string(release.path(name)).unwrap();
+    assert!(read("GITHUB_OUTPUT").ends_with("/glomers/cache\nkey=glomers-1.2.3-Linux-X64\n"));
+
+    let path = format!("{}:{}", read("GITHUB_PATH").trim_end(), std::env::var("PATH").unwrap());
+    let step = |args: &str| {
+        let mut step = release.command(action.join("run.sh"));
+        output(step.env("PATH", &path).env("RUNNER_TEMP", release.place.path()).env("ARGS", args))
+    };
+    let printed = succeeded(&step("hunt --invariant 'a < \"b\"'\n* $HOME `id`; \"$(id) x\""));
+    assert_eq!(printed, "[hunt][--invariant][a < \"b\"][*][$HOME][`id`;][$(id) x]");
+    assert_eq!(step("fail").status.code(), Some(1));
+    assert_fails(&step("hunt 'open"), "close each quote");
+}
