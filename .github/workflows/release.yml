@@ -37,14 +37,16 @@ jobs:
         include:
           - { target: x86_64-unknown-linux-gnu, os: ubuntu-24.04 }
           - { target: aarch64-unknown-linux-gnu, os: ubuntu-24.04-arm }
-          - { target: x86_64-apple-darwin, os: macos-15-intel }
-          - { target: aarch64-apple-darwin, os: macos-15 }
+          - { target: x86_64-apple-darwin, os: macos-15-intel, oldest-macos: "10.12" }
+          - { target: aarch64-apple-darwin, os: macos-15, oldest-macos: "11.0" }
           - { target: x86_64-pc-windows-msvc, os: windows-2025, suffix: .exe }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 120
     env:
       TARGET: ${{ matrix.target }}
       SUFFIX: ${{ matrix.suffix }}
+      # The wheels' tags promise these versions. C code would otherwise target the runner's.
+      MACOSX_DEPLOYMENT_TARGET: ${{ matrix.oldest-macos }}
       # Users then need no Visual C++ runtime.
       CARGO_TARGET_X86_64_PC_WINDOWS_MSVC_RUSTFLAGS: -Ctarget-feature=+crt-static
     steps:

@@ -30,7 +30,7 @@ class Platform:
         return f"{command}.exe" if self.is_windows else command
 
 
-# The release workflow and install.sh list the same targets. The macOS versions are Rust's default deployment targets.
+# The release workflow and install.sh list the same targets. The macOS versions are Rust's defaults, which the workflow also sets.
 PLATFORMS = [
     Platform("x86_64-unknown-linux-gnu", "linux", "x64", "linux_x86_64"),
     Platform("aarch64-unknown-linux-gnu", "linux", "arm64", "linux_aarch64"),

@@ -1,22 +1,20 @@
 #!/usr/bin/env bash
-# Whether the host compiles for macOS, and whether a seed means the same everywhere: runs every workload here, on 64-bit ARM and on
-# Windows, both emulated, and compares all that is kept. On Debian it needs:
-# apt-get install gcc-aarch64-linux-gnu qemu-user gcc-mingw-w64-x86-64 wine wine64
+# Links the host for macOS, and checks that a seed means the same everywhere: runs every workload here, on 64-bit ARM and on
+# Windows, both emulated, and compares the stored runs. On Debian it needs:
+# apt-get install gcc-aarch64-linux-gnu qemu-user gcc-mingw-w64-x86-64 wine wine64 llvm
+# pip install --requirement host/packaging/requirements.txt
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-# Nothing is linked for this, so what is written in C may stay as it is.
-rustup target add aarch64-apple-darwin
-CC_aarch64_apple_darwin=true AR_aarch64_apple_darwin=true SDKROOT=/ \
-    cargo check --package host --target aarch64-apple-darwin
+# The executables run for a minute at most, so they are not worth much optimisation.
+unoptimised=(--config profile.dev.opt-level=0 --config 'profile.dev.package."*".opt-level=0')
+host/tests/link-macos.sh aarch64-apple-darwin "${unoptimised[@]}"
 
 arm=aarch64-unknown-linux-gnu
 windows=x86_64-pc-windows-gnu
 rustup target add "$arm" "$windows"
 export CARGO_TARGET_AARCH64_UNKNOWN_LINUX_GNU_LINKER=aarch64-linux-gnu-gcc
 export CARGO_TARGET_X86_64_PC_WINDOWS_GNU_LINKER=x86_64-w64-mingw32-gcc
-# It runs for a minute, so it is not worth much optimisation.
-unoptimised=(--config profile.dev.opt-level=0 --config 'profile.dev.package."*".opt-level=0')
 cargo build --package host --target "$arm" --target "$windows" "${unoptimised[@]}"
 cargo run --package host -- build
 cargo run --package host -- toolchains --install python
