@@ -9,6 +9,9 @@ use std::{env, fs};
 #[path = "../crates/toolchains/src/toolchains/wasm32.rs"]
 mod wasm32;
 
+/// Shrinks the plugins to 31%. Level 15 takes several times as long, and saves another 1%.
+const COMPRESSION_LEVEL: i32 = 9;
+
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=build.rs");
     let out = PathBuf::from(env::var("OUT_DIR")?);
@@ -20,8 +23,13 @@ fn main() -> Result<(), Box<dyn Error>> {
         }),
         _ => Vec::new(),
     };
-    let entries = components.iter().map(|(name, path)| format!("({name:?}, include_bytes!({path:?})), "));
-    fs::write(out.join("plugins.rs"), format!("&[{}]", entries.collect::<String>()))?;
+    let mut entries = String::new();
+    for (name, component) in components {
+        let path = out.join(format!("{name}.wasm.zst"));
+        fs::write(&path, zstd::bulk::compress(&fs::read(component)?, COMPRESSION_LEVEL)?)?;
+        entries += &format!("({name:?}, include_bytes!({path:?})), ");
+    }
+    fs::write(out.join("plugins.rs"), format!("&[{entries}]"))?;
     Ok(())
 }
 

@@ -6,18 +6,18 @@ use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
 use anyhow::{Context, Result};
-use bundled_plugins::PLUGINS;
 
 use crate::sandbox::Cache;
 
 /// Their names.
 pub(super) fn names() -> Vec<String> {
-    PLUGINS.iter().map(|(name, _)| (*name).to_owned()).collect()
+    bundled_plugins::names().map(str::to_owned).collect()
 }
 
 /// The plugin of this name as a file, if this host carries it.
 pub(super) fn find(name: &str) -> Result<Option<PathBuf>> {
-    let Some((_, wasm)) = PLUGINS.iter().find(|(known, _)| *known == name) else { return Ok(None) };
+    let wasm = bundled_plugins::component(name).context("this executable is damaged; reinstall it")?;
+    let Some(wasm) = &wasm else { return Ok(None) };
     let cache = Cache::for_user().directory().map(Path::to_owned);
     let unpacked = cache.and_then(|cache| unpack(&cache, name, wasm).ok());
     let unpacked = unpacked.map_or_else(|| unpack(&env::temp_dir(), name, wasm), Ok);
