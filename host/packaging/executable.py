@@ -1,5 +1,7 @@
 """What packages need to know about a built executable: its version, its platform, and whether it is fit for a release."""
 
+from __future__ import annotations
+
 import os
 import platform
 import re
@@ -60,7 +62,7 @@ class Executable:
     """The minor version of the oldest glibc that can run it, if it uses glibc."""
 
     @staticmethod
-    def read(path: Path) -> "Executable":
+    def read(path: Path) -> Executable:
         try:
             output = subprocess.check_output([path.absolute(), "--version"], text=True)
         except (OSError, subprocess.CalledProcessError) as error:

@@ -1,5 +1,7 @@
 """Writes an executable as a wheel, an npm package or an archive. No file has a timestamp, so the output is reproducible."""
 
+from __future__ import annotations
+
 import base64
 import gzip
 import hashlib
