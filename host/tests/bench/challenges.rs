@@ -115,10 +115,10 @@ fn each_row_is_announced_and_the_table_keeps_its_order() {
 #[test]
 fn the_rows_do_not_depend_on_the_number_of_cores() {
     // The first passes all further runs. The second fails 3c in its main run, while further runs may be in progress.
-    for (plugin, verdict) in [("broadcast", "pass"), ("broadcast-flood", "invalid")] {
+    for (plugin, verdict) in [("broadcast", "pass"), ("saboteur --set fault=lose", "invalid")] {
         let [one, many] = ["1", "8"].map(|cores| {
             let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
-            host.args(["challenges", "3b", "3c", "--json", "--plugin", plugin]);
+            host.args(["challenges", "3b", "3c", "--json", "--plugin"]).args(plugin.split(' '));
             let output =
                 host.env("GLOMERS_PLUGINS", plugins()).env("RAYON_NUM_THREADS", cores).output().unwrap();
             let mut rows: Vec<Value> = serde_json::from_slice(&output.stdout).expect("JSON and nothing else");
