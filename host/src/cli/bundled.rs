@@ -7,7 +7,9 @@ use std::{env, fs, io};
 
 use anyhow::{Context, Result};
 
+use super::terminal::note;
 use crate::sandbox::Cache;
+use crate::toolchains;
 
 /// Their names.
 pub(super) fn names() -> Vec<String> {
@@ -24,6 +26,22 @@ pub(super) fn find(name: &str) -> Result<Option<PathBuf>> {
     unpacked.map(Some).with_context(|| {
         format!("cannot unpack the bundled plugin {name}; set GLOMERS_CACHE to a writable directory")
     })
+}
+
+/// The component of the plugin in `source`, if that is a bundled plugin in the checkout that this executable was built from.
+/// `cargo demo` builds only a few of them, and a debug build carries none, so the others are built on first use.
+pub(super) fn from_checkout(source: &Path) -> Result<Option<PathBuf>> {
+    let plugins = dunce::canonicalize(Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins"));
+    let (Ok(plugins), Ok(source)) = (plugins, dunce::canonicalize(source)) else { return Ok(None) };
+    if source.parent() != Some(&plugins) || !source.join("Cargo.toml").is_file() {
+        return Ok(None);
+    }
+    let name = source.file_name().unwrap_or_default().to_string_lossy();
+    if let Some(carried) = find(&name)? {
+        return Ok(Some(carried));
+    }
+    note(format_args!("building the plugin {name} for its first use"));
+    Ok(Some(toolchains::draft(&source)?.wasm))
 }
 
 /// Writes a component below a directory, unless it is there.

@@ -28,6 +28,7 @@ use std::sync::atomic::AtomicBool;
 use anyhow::{Context, Result};
 use clap::builder::PossibleValuesParser;
 use clap::{ArgAction, ArgGroup, Args};
+use glomers_toolchains::toolchains::part_of_workspace;
 
 pub(super) use self::discovery::foreign_extensions;
 use self::list::{CHALLENGES, Challenge};
@@ -132,7 +133,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
 
-    /// Build the bundled plugins from this checkout, and test them.
+    /// Build the bundled solutions from this checkout, and test them.
     #[arg(long, conflicts_with_all = ["solution", "save"])]
     build: bool,
 }
@@ -191,7 +192,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         return Ok(status::failed(BAD_ARGUMENTS, &error));
     }
     if arguments.build {
-        toolchains::workspace_with(Path::new("."), toolchains::Profile::Test)?;
+        let is_needed = |dir: &Path| CHALLENGES.iter().any(|challenge| dir.ends_with(challenge.plugin));
+        part_of_workspace(Path::new("."), toolchains::Profile::Draft, &is_needed)?;
     }
     let summary = match grade(arguments) {
         Ok(summary) => summary,

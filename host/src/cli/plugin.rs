@@ -106,7 +106,8 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
             return Ok(found.clone());
         }
         if let Some(source) = group.iter().find_map(|path| toolchains::source_of(path)) {
-            bail!(NotBuilt { plugin: plugin.to_owned(), source });
+            let built = bundled::from_checkout(&source)?;
+            return built.ok_or_else(|| NotBuilt { plugin: plugin.to_owned(), source }.into());
         }
     }
     let tried = groups.concat();

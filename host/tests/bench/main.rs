@@ -33,6 +33,8 @@ mod offences;
 mod operations;
 mod options;
 mod planners;
+#[path = "../support/plugin_profile.rs"]
+mod plugin_profile;
 #[path = "../support/process.rs"]
 mod process;
 mod programs;

@@ -7,6 +7,8 @@ mod fixtures;
 #[cfg(unix)]
 mod flags;
 mod library;
+#[path = "../support/plugin_profile.rs"]
+mod plugin_profile;
 #[cfg(unix)]
 #[path = "../support/process.rs"]
 mod process;

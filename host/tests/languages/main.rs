@@ -24,6 +24,8 @@ mod no_rust;
 mod numbers;
 mod packages;
 mod patient;
+#[path = "../support/plugin_profile.rs"]
+mod plugin_profile;
 #[path = "../support/process.rs"]
 mod process;
 mod programs;

@@ -16,6 +16,8 @@ mod lifecycle;
 mod nats_access;
 #[path = "../support/nats_client.rs"]
 mod nats_client;
+#[path = "../support/plugin_profile.rs"]
+mod plugin_profile;
 mod plugins;
 #[path = "../support/process.rs"]
 mod process;

@@ -7,6 +7,8 @@ mod desk;
 mod files;
 mod imported;
 mod inside;
+#[path = "../support/plugin_profile.rs"]
+mod plugin_profile;
 #[path = "../support/process.rs"]
 mod process;
 mod prospects;

@@ -91,12 +91,21 @@ pub fn workspace(dir: &Path) -> Result<Vec<Built>> {
 
 /// Like [`workspace`], with a choice of profile.
 pub fn workspace_with(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
+    part_of_workspace(dir, profile, &|_| true)
+}
+
+/// Like [`workspace_with`], for the crates whose directories are wanted.
+pub fn part_of_workspace(
+    dir: &Path,
+    profile: Profile,
+    is_wanted: &dyn Fn(&Path) -> bool,
+) -> Result<Vec<Built>> {
     let around = std::path::absolute(dir).context("cannot read the working directory")?;
     if !around.ancestors().any(|dir| dir.join("Cargo.toml").is_file()) {
         // Cargo could only say that it is none of its own.
         language_of(dir)?;
     }
-    rust::workspace(dir, profile)
+    rust::workspace(dir, profile, is_wanted)
 }
 
 /// Builds the plugin in a directory, whatever its language. The component goes to `place`, or else to where its language

@@ -51,8 +51,12 @@ const RUSTC: Tool = Tool {
     version_arguments: &["--version"],
 };
 
-/// Builds every plugin crate of the workspace that `dir` lies in: all members below its `plugins` directory.
-pub(super) fn workspace(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
+/// Builds the wanted plugin crates of the workspace that `dir` lies in, among the members below its `plugins` directory.
+pub(super) fn workspace(
+    dir: &Path,
+    profile: Profile,
+    is_wanted: &dyn Fn(&Path) -> bool,
+) -> Result<Vec<Built>> {
     let root = workspace_root(dir)?;
     let plugins = root.join("plugins");
     let mut crates = crates_below(&root)?;
@@ -62,6 +66,7 @@ pub(super) fn workspace(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
         "there is no plugin crate in {}; create one with `{HOST} new NAME`",
         plugins.display()
     );
+    crates.retain(|dir| is_wanted(dir));
     let (sandbox, mut built) = (install::sandbox()?, Vec::new());
     while let Some(first) = crates.first() {
         let settings = profile.for_crate(&root, first);
