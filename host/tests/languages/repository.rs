@@ -95,7 +95,8 @@ fn each_program_gets_the_challenges_of_its_name_or_of_its_requests() {
             Repository::with(&[("first.js", ECHO), ("ch3b.js", &flood()), ("plot.js", "console.log(1)")]);
         assert_eq!(repository.rows("", 0), ["1 first.js pass", "3a ch3b.js pass", "3b ch3b.js pass"]);
         let (table, notes) = repository.run_in(".", "--junit report.xml", 0);
-        assert_eq!((table.matches("| not started |").count(), &*notes), (11, ""), "{table}");
+        assert_eq!(table.matches("| not started |").count(), 11, "{table}");
+        assert_eq!((notes.lines().count(), notes.matches("): pass").count()), (3, 3), "{notes}");
         assert!(
             fs::read_to_string(repository.path().join("report.xml"))
                 .unwrap()
