@@ -88,10 +88,9 @@ fn parse(
     arg: Option<&Arg>,
     value: &OsStr,
 ) -> Result<String, clap::Error> {
-    match value.to_str() {
-        // A path that leads nowhere is told with all places that were tried.
-        Some(name) if !plugin::is_bare_name(name) || is_there(&find(name)) => Ok(name.to_owned()),
-        _ => PossibleValuesParser::new(known.into_iter().map(PossibleValue::new))
-            .parse_ref(command, arg, value),
-    }
+    // A path that leads nowhere is told with all places that were tried.
+    let is_component = |name: &&str| !plugin::is_bare_name(name) || is_there(&find(name));
+    let parser = PossibleValuesParser::new(known.into_iter().map(PossibleValue::new));
+    let built_in = parser.parse_ref(command, arg, value);
+    built_in.or_else(|error| value.to_str().filter(is_component).map(str::to_owned).ok_or(error))
 }
