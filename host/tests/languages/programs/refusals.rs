@@ -78,7 +78,7 @@ fn options_for_plugins_are_refused() {
 #[test]
 fn a_directory_with_several_programs_lists_them() {
     let text = Session::new().expect(254, "test --program {}", &source("rust"));
-    assert_eq!(text.matches("\n  --program ").count(), 3, "{text}");
+    assert_eq!(text.matches("\n  --program ").count(), 4, "{text}");
 }
 
 #[test]
