@@ -45,8 +45,8 @@ impl<M: StateMachine> Raft<M> {
     /// When a leader next has to send a batch or a heartbeat, repeat itself, or check its quorum.
     fn next_duty(&self, leadership: &Leadership) -> Millis {
         let is_waiting = self.commit < self.log.last().index || !leadership.reads.is_empty();
-        // A leader that is a majority by itself commits a change of members at its next step.
-        let is_busy = is_waiting && self.log.members().quorum() <= 1
+        // A change of members alters the majority, so the next step may commit it without another message.
+        let is_busy = self.commit < self.log.members_since()
             || leadership.followers.iter().any(|follower| follower.upload.is_some())
             || self.quorum_rtt(leadership).is_some_and(|rtt_ms| Some(rtt_ms) != self.timing.measured_rtt());
         if is_busy {
