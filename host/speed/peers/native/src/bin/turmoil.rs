@@ -33,7 +33,10 @@ fn main() {
             }
         });
     }
-    sim.client("clock", async { Ok(tokio::time::sleep(Duration::from_secs(peers::seconds())).await) });
+    sim.client("clock", async {
+        tokio::time::sleep(Duration::from_secs(peers::seconds())).await;
+        Ok(())
+    });
     sim.run().unwrap();
     println!("{:?}", peers::RECEIVED);
 }
