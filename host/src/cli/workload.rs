@@ -88,7 +88,7 @@ fn parse(
     arg: Option<&Arg>,
     value: &OsStr,
 ) -> Result<String, clap::Error> {
-    // A path that leads nowhere is told with all places that were tried.
+    // A wrong path is reported later, with all the places that were tried.
     let is_component = |name: &&str| !plugin::is_bare_name(name) || is_there(&find(name));
     let parser = PossibleValuesParser::new(known.into_iter().map(PossibleValue::new));
     let built_in = parser.parse_ref(command, arg, value);
