@@ -50,7 +50,7 @@ fn is_minimal(told: &str, scenario: &Value, anomaly: &str, most: usize) {
 fn a_register_that_forgets_is_a_few_operations_and_a_fault() {
     let (told, scenario) = shrunk(
         "-w lin-kv --plugin lin-kv --set storage=memory --node-count 5 --nemesis kill,partition --nemesis-interval 2 --rate 100 \
-         --concurrency 4n --latency 10 --time-limit 20 --seed 10",
+         --concurrency 4n --latency 10 --time-limit 20 --seed 5",
     );
     is_minimal(&told, &scenario, "not-linearizable", 7);
 }
