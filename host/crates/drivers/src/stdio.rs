@@ -117,7 +117,6 @@ fn handle_lines(node: &mut Node<Process>, input: &mut Input) -> Result<(), Fatal
             continue;
         }
         receive_gathered(node, std::mem::take(&mut gathered))?;
-        let now_ns = node.environment().now_ns();
         node.receive(now_ns, &message).map_err(|trap| (on_line(number, &message.src), trap))?;
     }
     receive_gathered(node, gathered)
