@@ -61,8 +61,8 @@ pub struct Producer {
 }
 
 impl Anatomy {
-    /// Takes a component apart, as far as it can be read: from a damaged file, what stands before the damage. A core module
-    /// that is a plugin is shown as the component that it becomes.
+    /// Describes a component. For a damaged file, it describes the part before the damage. A core module is converted to a
+    /// component first, if it is a plugin.
     pub fn of(wasm: &[u8]) -> Anatomy {
         let mut anatomy = Anatomy { bytes: wasm.len() as u64, ..Anatomy::default() };
         let _damage = anatomy.read(&super::module::to_component(wasm).unwrap_or(wasm.into()));

@@ -1,4 +1,4 @@
-//! Rewrites the control flow of modules that Go's compiler wrote, so that they compile and run faster.
+//! Rewrites the control flow of modules that Go's compiler wrote, so that they run faster.
 //!
 //! The rewritten module makes the same calls and leaves the same bytes in its memory, so runs and stored schedules do not change.
 //! A function of an unknown form stays as it is.
