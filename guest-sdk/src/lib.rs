@@ -150,6 +150,7 @@ pub mod assert;
 #[cfg(target_arch = "wasm32")]
 pub mod bindings;
 mod call;
+mod declarations;
 pub mod disk;
 mod error;
 mod executor;

@@ -3,8 +3,9 @@
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
-use super::operator::{Action, OPERATOR};
+use super::operator::Action;
 use super::payload::Payload;
+use crate::declarations::OPERATOR;
 use crate::error::Result;
 use crate::message::{from_body, from_peer_body};
 use crate::node::Node;

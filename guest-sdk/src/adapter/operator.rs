@@ -4,10 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::declarations::OPERATOR;
 use crate::node::Node;
-
-/// The name that the operator has in messages.
-pub(super) const OPERATOR: &str = "operator";
 
 /// An operator action. Every running node receives it and decides whether it is concerned: usually the leader proposes
 /// a membership change, and the named node compacts.

@@ -331,7 +331,7 @@ impl<S: Handler> Cluster<S> {
         for effect in self.member(name).host.take_effects() {
             match effect {
                 // A declaration is for the host, and never reaches the network.
-                Effect::Send { dest, .. } if dest == "operator" => {}
+                Effect::Send { dest, .. } if dest == crate::declarations::OPERATOR => {}
                 Effect::Send { dest, body } => self.post(name, &dest, None, body),
                 Effect::Answer { to, outcome } => self.post_answer(name, to, outcome),
                 Effect::Call { id: call, operation, timeout } => {
