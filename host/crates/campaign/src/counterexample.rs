@@ -73,6 +73,7 @@ impl Replay {
         (test.script, test.given_up) = (original.script, original.given_up);
         test.inspection.remembers |= original.inspection.remembers;
         // A replay loads these along with its subject.
+        test.inspection.invariants = original.inspection.invariants;
         test.variation.versions = original.variation.versions;
         test.variation.settings = original.variation.settings;
         test.variation.environment = original.variation.environment;

@@ -9,6 +9,7 @@ use anyhow::Result;
 use crate::bench::programs::SimulatedProgram;
 use crate::bench::random::Seed;
 use crate::bench::simulated::Setup;
+use crate::bench::strategies::Branch;
 use crate::bench::{Progress, Test};
 use crate::campaign::hunt_defaults;
 use crate::checker::Problem;
@@ -149,6 +150,14 @@ impl Runner for Trial {
 
     fn test_of(&self, seed: Seed) -> Test {
         Trial::test_of(self, seed)
+    }
+
+    fn continuation_of(&self, seed: Seed, branches: &[Branch]) -> Test {
+        self.current().continuation_of(seed, branches)
+    }
+
+    fn high_volume_seed(&self, seed: Seed) -> Option<Seed> {
+        self.current().high_volume_seed(seed)
     }
 
     fn outcome_of(&self, test: &Test) -> Outcome {

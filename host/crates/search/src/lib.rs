@@ -4,6 +4,6 @@
 pub mod search;
 
 use glomers_checker::checker;
-use glomers_protocol::protocol;
+use glomers_protocol::{interface, protocol};
 use glomers_report::report;
 use glomers_simulator::{bench, workload};

@@ -1,5 +1,5 @@
 //! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies, the usual faults,
-//! and the operator actions, settings and faults that the plugin declares.
+//! and the operator actions, settings, faults and invariants that the nodes declare.
 
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use crate::bench::random::Seed;
 use crate::bench::strategies::Strategies;
 use crate::bench::{Strict, Test};
 use crate::trial::Trial;
+use crate::trial::declared::{DECLARED, declared_settings};
 use crate::trial::spec::{LivenessMode, TestSpec};
 use crate::trial::swarm::Parts;
 
@@ -37,19 +38,23 @@ pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result
     if trial.subject.capabilities().node_state {
         (spec.start_timers, trial.test.variation.starts_timers) = (true, true);
     }
-    if spec.swarm == Some(Parts::NONE) && spec.strategies.is_none() {
+    let declaration = trial.declaration().unwrap_or_default();
+    if !declaration.invariants.is_empty() && spec.invariant.is_empty() && spec.invariants.is_none() {
+        spec.invariant.push(DECLARED.to_owned());
+    }
+    let is_varied = spec.swarm != Some(Parts::NONE) || spec.strategies.is_some();
+    if is_varied && !spec.free_settings(&declaration).is_empty() && !spec.vary.contains(&declared_settings())
+    {
+        spec.vary.push(declared_settings());
+    }
+    let mut trial = spec.trial_on(trial.test, trial.subject)?;
+    if !is_varied {
         return Ok(trial);
     }
-    let Declaration { actions, settings, faults, .. } = declaration(&trial);
+    let Declaration { actions, faults, .. } = declaration;
     if spec.actions.is_empty() {
         (spec.actions, trial.test.variation.actions) = (actions.clone(), actions);
     }
-    for (key, values) in settings {
-        if !spec.has_value_for(&key) && spec.vary.iter().all(|(other, _)| *other != key) {
-            spec.vary.push((key, values.join(",")));
-        }
-    }
-    trial.test.strategies = spec.strategies_for(&*trial.subject)?;
     if spec.nemesis.is_none() {
         let with_disk = remembers(&trial).then_some(USUAL_WITH_DISK).into_iter().flatten();
         let is_possible = |fault: Fault| fault != Fault::Duplicate || spec.links == LinkMode::Unordered;
@@ -57,12 +62,6 @@ pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result
         spec.nemesis = Some(trial.test.faults.clone());
     }
     Ok(trial)
-}
-
-/// What nodes declare when they start.
-fn declaration(trial: &Trial) -> Declaration {
-    let test = Test { time_limit_ns: 1, seed: Seed(1), liveness: Default::default(), ..trial.test.clone() };
-    trial.run_as(&test, &mut |_| {}).run.declaration
 }
 
 /// Whether nodes write to their disk, as a short run without faults shows.

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 
 use super::{Loader, checks, hunt_defaults};
 use crate::bench::random::Seed;
@@ -92,6 +92,13 @@ impl Plan {
                 trial
             }
         };
+        // A scenario also replays on code that has no such declaration.
+        ensure!(
+            matches!(goal, Goal::Replay(_))
+                || !request.spec.has_declared_invariants()
+                || trial.declaration().is_none_or(|declaration| !declaration.invariants.is_empty()),
+            "--invariant declared: the nodes declare no invariant when they start; pass an expression instead"
+        );
         let keeping = Keeping { has_report: request.has_report, ..trial.subject.keeping(&request, &spec) };
         Ok(Plan { keeping, spec, trial, request })
     }

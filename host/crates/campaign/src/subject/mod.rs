@@ -14,7 +14,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use glomers_runtime::sandbox::shortage::Watch;
 
 pub use self::capabilities::{Capabilities, Transport};
@@ -64,9 +64,12 @@ pub trait Subject: Any + Send + Sync {
         None
     }
 
-    /// Rejects a test that needs something which this particular code lacks.
-    fn check(&self, _test: &Test) -> Result<()> {
-        Ok(())
+    /// Fails unless the simulator can ask its nodes for their state.
+    fn check_inspection(&self) -> Result<()> {
+        bail!(
+            "--inspect, invariants and workloads that watch node state need a plugin, or a program that sends its \
+             state to `operator` in a `declare` message after `init`"
+        )
     }
 
     /// Whether its nodes expose their state.

@@ -95,9 +95,9 @@ impl Subject for PluginSubject {
         Some(&self.name)
     }
 
-    fn check(&self, test: &Test) -> Result<()> {
+    fn check_inspection(&self) -> Result<()> {
         ensure!(
-            self.can_inspect() || !test.inspection.looks() && test.liveness.invariants.is_empty(),
+            self.can_inspect(),
             "cannot inspect the state of {}: it does not export `inspect`; in Rust, use `export!(…, inspect)`",
             self.name.name
         );

@@ -1,6 +1,7 @@
 //! A trial: a test of something, run and judged. Every command that runs anything comes through here: one test, a sweep
 //! of seeds, the challenges. What was said on the command line is settled before.
 
+pub(crate) mod declared;
 mod keep;
 pub mod load;
 pub mod rerun;
@@ -14,7 +15,7 @@ use anyhow::{Result, anyhow};
 
 use crate::bench::random::Seed;
 use crate::bench::schedule::Scripted;
-use crate::bench::strategies::MessageLoops;
+use crate::bench::strategies::{Branch, MessageLoops};
 use crate::bench::{Progress, Test};
 use crate::search::Runner;
 use crate::subject::Subject;
@@ -79,6 +80,19 @@ impl Runner for Trial {
 
     fn test_of(&self, seed: Seed) -> Test {
         Trial::test_of(self, seed)
+    }
+
+    fn continuation_of(&self, seed: Seed, branches: &[Branch]) -> Test {
+        let mut base = self.test.clone();
+        base.variation.branches = branches.to_vec();
+        match &self.swarm {
+            Some(swarm) => swarm.test(&base, seed),
+            None => Test { seed, ..base },
+        }
+    }
+
+    fn high_volume_seed(&self, seed: Seed) -> Option<Seed> {
+        self.swarm.as_ref()?.high_volume_seed(&self.test, seed)
     }
 
     fn outcome_of(&self, test: &Test) -> Outcome {

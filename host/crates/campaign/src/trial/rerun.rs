@@ -35,7 +35,7 @@ impl Trial {
     /// Adds the nodes' events and states to a run that is not valid, by running it again with inspection. Adds a warning
     /// instead if inspection changes the run. A run that was inspected on request is checked the other way round.
     pub fn look_inside(&self, test: &Test, outcome: &mut Outcome) {
-        if !self.subject.can_inspect() {
+        if !self.subject.can_inspect() && !outcome.run.declaration.has_state {
             return;
         }
         let run_with = |inspection| self.run_as(&Test { inspection, ..test.clone() }, &mut |_| {}).run;

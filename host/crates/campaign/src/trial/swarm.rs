@@ -3,6 +3,7 @@
 
 mod fixed;
 mod strategies;
+mod volume;
 
 use std::fmt;
 use std::str::FromStr;
@@ -78,7 +79,9 @@ impl Swarm {
     pub fn test(&self, base: &Test, seed: Seed) -> Test {
         let mut test = Test { seed, ..base.clone() };
         let rng = &mut seed.stream("swarm", 0);
-        if self.has_rounds(&test) {
+        if self.has_high_volume(base, seed) {
+            self.choose_high_volume(&mut test, rng);
+        } else if self.has_rounds(&test) {
             self.choose_rounds(&mut test, rng);
         } else {
             self.choose_steady_load(&mut test, base, rng);

@@ -18,7 +18,7 @@ use crate::bench::nemesis::Span;
 use crate::history::{History, Recorded, read_histories};
 
 use super::counted::Counted;
-use super::spans::{Exchanges, Spans};
+use super::spans::{Exchanges, SpansFile};
 use super::store;
 use super::why::Why;
 
@@ -115,9 +115,10 @@ impl Recording {
         }
         let results = read_json(folder, store::RESULTS)?;
         let counted = Counted::of(&results).with_context(|| damaged(folder, store::RESULTS))?;
-        let (history, messages) = (read_history(folder)?, read_journal(folder)?);
+        let (history, mut messages) = (read_history(folder)?, read_journal(folder)?);
         counted.compare(history.completed().count(), messages.len())?;
-        let Spans { faults, exchanges } = read_spans(folder, &history, &messages)?;
+        let SpansFile { faults, exchanges, notes } = read_spans(folder, &history, &messages)?;
+        messages.notes = notes.into_owned();
         let logs = about.nodes.iter().map(|node| read_log(folder, node));
         let (faults, logs) = (faults.into_owned(), logs.collect::<Result<_>>()?);
         let turns = read_turns(folder, about.nodes.len(), messages.len())?;
@@ -132,12 +133,12 @@ impl Recording {
 }
 
 /// Runs of older versions have no such file, and are shown without it.
-fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<Spans<'static>> {
+fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<SpansFile<'static>> {
     let name = store::SPANS;
     if !store::file::find(&folder.join(name)).exists() {
-        return Ok(Spans::default());
+        return Ok(SpansFile::default());
     }
-    let spans: Spans =
+    let spans: SpansFile =
         serde_json::from_str(&read_json(folder, name)?).with_context(|| damaged(folder, name))?;
     let is_invocation = |index: usize| history.outline(index).is_some_and(|op| op.is_request());
     for (message, operation) in spans.exchanges.iter() {
@@ -145,6 +146,13 @@ fn read_spans(folder: &Path, history: &History, messages: &Journal) -> Result<Sp
         ensure!(
             is_there,
             "{}: message {message} or operation {operation} does not exist",
+            damaged(folder, name)
+        );
+    }
+    for message in spans.notes.iter().filter_map(|note| note.message) {
+        ensure!(
+            (message as usize) < messages.len(),
+            "{}: message {message} does not exist",
             damaged(folder, name)
         );
     }

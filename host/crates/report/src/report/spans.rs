@@ -9,16 +9,32 @@ use serde::ser::SerializeStruct;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::bench::Run;
-use crate::bench::journal::MessageId;
+use crate::bench::journal::{MessageId, Note};
 use crate::bench::nemesis::Span;
 
-/// The file.
+/// The faults and exchanges in the file.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Spans<'r> {
     /// What the nemesis did, in the order in which it began.
     pub faults: Cow<'r, [Span]>,
     /// The messages of operations.
     pub exchanges: Exchanges,
+}
+
+/// The file with its notes, which the released [`Spans`] cannot hold.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct SpansFile<'r> {
+    pub faults: Cow<'r, [Span]>,
+    pub exchanges: Exchanges,
+    #[serde(default, skip_serializing_if = "<[Note]>::is_empty")]
+    pub notes: Cow<'r, [Note]>,
+}
+
+impl<'r> From<&'r Run> for SpansFile<'r> {
+    fn from(run: &'r Run) -> SpansFile<'r> {
+        let Spans { faults, exchanges } = run.into();
+        SpansFile { faults, exchanges, notes: Cow::Borrowed(&run.journal.notes) }
+    }
 }
 
 /// Messages with the operations that they belong to, in order of the messages. An operation is given by the index of

@@ -16,7 +16,7 @@ use crate::history::History;
 use crate::protocol::file_name;
 
 use self::file::Writer;
-use super::spans::Spans;
+use super::spans::SpansFile;
 
 /// What was tested; the other files make sense with it.
 pub const TEST: &str = "test.json";
@@ -88,7 +88,7 @@ pub fn write_serialized(folder: &Path, nodes: &[String], run: &Run, results: &st
         },
         || {
             write_file(folder, JOURNAL, |out| run.journal.write(out))?;
-            write_file(folder, SPANS, |out| write_line(out, &Spans::from(run)))
+            write_file(folder, SPANS, |out| write_line(out, &SpansFile::from(run)))
         },
     );
     history.and(journal)?;

@@ -13,6 +13,7 @@ use crate::bench::network::{DropReason, NETWORK};
 use crate::bench::operator::OPERATOR;
 use crate::checker::verdict::seconds;
 use crate::history::{Kind, Op, Process, Value, notation};
+use crate::protocol::json::{Member, scan_object};
 use crate::protocol::{excerpt, quote};
 use crate::report::participants::is_client;
 
@@ -25,8 +26,8 @@ const MAX_LATE: usize = 20;
 /// The sentences of a timeline. The end of a longer one is kept, because the anomaly shows there.
 const MAX_TIMELINE: usize = 100;
 
-/// Characters of a binary payload's decoded form that are shown.
-const MAX_PAYLOAD: usize = 100;
+/// Characters of a message that are shown.
+const MAX_EXCERPT: usize = 120;
 
 /// One line of a timeline.
 #[derive(Clone, Debug, Serialize)]
@@ -52,6 +53,18 @@ impl Event {
             message: None,
         }
     }
+
+    /// An event in which `what` happens to a message.
+    fn of_message(recording: &Recording, message: MessageId, time_ns: u64, what: &str) -> Event {
+        let (kind, (src, dest)) = (
+            recording.messages.kind(message),
+            (recording.messages.src(message), recording.messages.dest(message)),
+        );
+        Event {
+            message: Some(message),
+            ..Event::new(time_ns, &format!("`{kind}` from {src} to {dest} {what}"))
+        }
+    }
 }
 
 /// The timeline of a short run, one line for each event. Empty if it would be too long.
@@ -61,14 +74,25 @@ pub fn of(recording: &Recording) -> Vec<String> {
     is_short.then(|| timeline(recording)).filter(|story| story.len() <= MAX_SENTENCES).unwrap_or_default()
 }
 
-/// The timeline of a run of any length: its [`events`], with the decoded form of binary payloads.
+/// The timeline of a run of any length: its [`events`], with an excerpt of each message.
 pub fn timeline(recording: &Recording) -> Vec<String> {
-    let line =
-        |event: Event| match event.message.and_then(|id| payload::content(&recording.messages.body(id))) {
-            Some(content) => format!("{}: {}", event.text, excerpt(&content, MAX_PAYLOAD)),
-            None => event.text,
-        };
+    let line = |event: Event| match event.message.and_then(|id| content(&recording.messages.body(id))) {
+        Some(content) => format!("{}: {}", event.text, excerpt(&content, MAX_EXCERPT)),
+        None => event.text,
+    };
     events(recording).into_iter().map(line).collect()
+}
+
+/// What a message says besides its type and IDs, if anything. A binary payload is shown in its decoded form.
+fn content(body: &str) -> Option<String> {
+    payload::content(body).or_else(|| {
+        let mut members = Vec::new();
+        let is_routing =
+            |member: &Member<'_>| ["type", "msg_id", "in_reply_to"].iter().any(|key| member.key.is(key));
+        scan_object(body, |member| members.extend((!is_routing(&member)).then(|| &body[member.span])))
+            .ok()?;
+        (!members.is_empty()).then(|| format!("{{{}}}", members.join(",")))
+    })
 }
 
 /// The operations and faults of a run, in order of time. If there are very many, the first event says how many are left out.
@@ -79,7 +103,13 @@ pub fn events(recording: &Recording) -> Vec<Event> {
         faults.chain(without_retries(recording).into_iter().map(operation)).collect();
     let results: serde_json::Value = serde_json::from_str(&recording.results).unwrap_or_default();
     events.extend(healed_ns(&results).map(|time_ns| Event::new(time_ns, "the liveness check begins")));
-    events.extend(oddities(recording, &blamed_messages(&results)));
+    events.extend(recording.messages.notes.iter().map(|note| match note.message {
+        Some(message) => Event::of_message(recording, message, note.time_ns, &note.text),
+        None => Event::new(note.time_ns, &note.text),
+    }));
+    let noted: BTreeSet<_> = events.iter().filter_map(|event| event.message).collect();
+    let oddities = oddities(recording, &blamed_messages(&results));
+    events.extend(oddities.into_iter().filter(|event| event.message.is_none_or(|id| !noted.contains(&id))));
     events.extend(node_failures(&results));
     events.sort_by_key(|event| event.time_ns);
     if events.len() > MAX_TIMELINE {
@@ -260,11 +290,7 @@ fn oddities(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Event> {
             [late_ns] => format!("is delayed until {}", seconds(*late_ns)),
             [] => "is still in flight at the end".to_owned(),
         };
-        let (kind, src, dest) = (messages.kind(*message), messages.src(*message), messages.dest(*message));
-        Some(Event {
-            message: Some(*message),
-            ..Event::new(letter.sent_ns, &format!("`{kind}` from {src} to {dest} {what}"))
-        })
+        Some(Event::of_message(recording, *message, letter.sent_ns, &what))
     });
     told.collect()
 }

@@ -1,7 +1,9 @@
 //! A search for runs that go wrong: one seed after the other, each with a configuration of its own, until something new is
 //! wrong. Runs are learnt from in the order of their seeds, so that the same seeds find the same on any number of processors.
 
+mod frontier;
 mod shard;
+mod volume;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,17 +13,24 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
+use self::frontier::{Frontier, knob};
 pub use self::shard::Shard;
+use self::volume::Volume;
 use super::shrink::{Candidate, Size};
 use super::{MAX_EVENTS, Outcome, Runner};
 use crate::bench::Test;
 use crate::bench::inspection::assertions::Assertions;
+use crate::bench::inspection::visits::Visit;
 use crate::bench::random::Seed;
+use crate::bench::strategies::Branch;
 use crate::checker::verdict::Finding;
 use crate::checker::{Anomaly, Problem, Valid};
 
 /// Runs that are tried before anything is learnt from them.
 const ROUND: u64 = 16;
+
+/// A hunt only continues runs once it has seen this many, and so knows what is rare.
+const FRESH_RUNS: u64 = 64;
 
 /// Runs that are kept because they may become smaller than the first: which of them does, only trying tells.
 const MAX_OTHERS: usize = 4;
@@ -40,6 +49,15 @@ pub struct Hunt<'a> {
     pub tally: Tally,
     /// Of what a smaller run would be welcome.
     pub wanted: Vec<Wanted>,
+    frontier: Frontier,
+    volume: Volume,
+}
+
+/// What determines a run of a hunt.
+#[derive(Clone)]
+struct Attempt {
+    seed: Seed,
+    branches: Vec<Branch>,
 }
 
 /// Something that is known to be wrong, and runs that have shown it since.
@@ -117,7 +135,9 @@ pub struct Found {
 struct Lesson {
     events: u64,
     operations: u64,
-    /// Whether the workload's checker has come to a verdict.
+    /// The situations from which it can be continued.
+    visits: Vec<Visit>,
+    /// Whether the workload's checker and the invariants have come to a verdict.
     is_judged: bool,
     faults: BTreeSet<String>,
     features: FxHashSet<u64>,
@@ -135,7 +155,8 @@ impl<'a> Hunt<'a> {
     /// A hunt that goes on from there.
     pub fn new(runner: &'a dyn Runner, tally: Tally) -> Hunt<'a> {
         let cancelled = runner.test().given_up.clone();
-        Hunt { runner, observer: &|_, _| {}, shard: Shard::WHOLE, cancelled, tally, wanted: Vec::new() }
+        let (wanted, frontier, volume) = Default::default();
+        Hunt { runner, observer: &|_, _| {}, shard: Shard::WHOLE, cancelled, tally, wanted, frontier, volume }
     }
 
     /// The same hunt on the seeds of one shard.
@@ -159,6 +180,7 @@ impl<'a> Hunt<'a> {
         is_over: &(dyn Fn() -> bool + Sync),
         mut each: impl FnMut(Seed, &Assertions, &[Finding]),
     ) -> Vec<Found> {
+        let attempts: Vec<Attempt> = (0..ROUND.min(most)).map(|place| self.plan(place)).collect();
         let (runner, known, wanted) = (self.runner, &self.tally.known, &self.wanted);
         let is_welcome = |problem: &Problem| {
             !known.contains_key(&problem.to_string())
@@ -169,8 +191,8 @@ impl<'a> Hunt<'a> {
             if is_over() || place > last_needed.load(Relaxed) {
                 return None;
             }
-            let seed = Seed(self.tally.next.wrapping_add(place * self.shard.count()));
-            let lesson = Lesson::of(runner, seed, self.observer, &self.cancelled, &is_welcome)?;
+            let lesson =
+                Lesson::of(runner, &attempts[place as usize], self.observer, &self.cancelled, &is_welcome)?;
             let is_new = |problem: &Problem| !known.contains_key(&problem.to_string());
             if is_first_enough && lesson.events < MAX_EVENTS && lesson.wrong.iter().any(is_new) {
                 last_needed.fetch_min(place, Relaxed);
@@ -180,9 +202,11 @@ impl<'a> Hunt<'a> {
         let lessons: Vec<_> = (0..ROUND.min(most)).into_par_iter().map(attempt).collect();
         let mut found = Vec::new();
         // What comes after a run that was not done is done again another time.
-        for lesson in lessons.into_iter().map_while(|lesson| lesson) {
-            each(Seed(self.tally.next), &lesson.assertions, &lesson.warnings);
-            found.extend(self.learn(lesson));
+        for (lesson, attempt) in lessons.into_iter().map_while(|lesson| lesson).zip(&attempts) {
+            // A warning names a seed, which does not repeat a continuation.
+            let warnings = if attempt.branches.is_empty() { &lesson.warnings[..] } else { &[] };
+            each(attempt.seed, &lesson.assertions, warnings);
+            found.extend(self.learn(attempt, lesson));
             if is_first_enough && !found.is_empty() {
                 break;
             }
@@ -190,9 +214,25 @@ impl<'a> Hunt<'a> {
         found
     }
 
-    fn learn(&mut self, lesson: Lesson) -> Option<Found> {
+    /// Chooses the run at this place of the next batch. Every kind of run uses up one seed.
+    fn plan(&mut self, place: u64) -> Attempt {
+        let seed = Seed(self.tally.next.wrapping_add(place * self.shard.count()));
+        let fresh = |seed| Attempt { seed, branches: Vec::new() };
+        if place == 0 && self.volume.is_due() && knob("X_VOLUME", 1) == 1 {
+            return fresh(self.runner.high_volume_seed(seed).unwrap_or(seed));
+        }
+        let continues = self.tally.runs >= FRESH_RUNS && place % 4 >= 4 - knob("X_QUARTERS", 2);
+        continues.then(|| self.frontier.continuation(seed)).flatten().unwrap_or_else(|| fresh(seed))
+    }
+
+    fn learn(&mut self, attempt: &Attempt, lesson: Lesson) -> Option<Found> {
         let tally = &mut self.tally;
-        let seed = tally.next;
+        let is_fresh = attempt.branches.is_empty();
+        let seed = is_fresh.then_some(attempt.seed.0);
+        self.volume.add(is_fresh && attempt.seed.0 != tally.next, &lesson.assertions, lesson.events);
+        if lesson.wrong.is_empty() && lesson.is_judged && lesson.events < MAX_EVENTS {
+            self.frontier.add(attempt, &lesson.visits);
+        }
         (tally.next, tally.runs) = (tally.next.wrapping_add(self.shard.count()), tally.runs + 1);
         tally.events += lesson.events;
         tally.operations += lesson.operations;
@@ -204,7 +244,7 @@ impl<'a> Hunt<'a> {
         }
         if lesson.events >= MAX_EVENTS {
             (tally.endless, tally.futile) = (tally.endless + 1, tally.futile + 1);
-            tally.example_endless.get_or_insert(seed);
+            tally.example_endless = tally.example_endless.or(seed);
             tally.why_futile.get_or_insert_with(|| "nodes never stop sending messages".to_owned());
             return None;
         }
@@ -212,7 +252,7 @@ impl<'a> Hunt<'a> {
         if lesson.wrong.is_empty() && !lesson.is_judged {
             tally.undecided += 1;
             let reason = lesson.futile.clone().unwrap_or_default();
-            tally.example_undecided.get_or_insert((seed, reason));
+            tally.example_undecided = tally.example_undecided.take().or(seed.map(|seed| (seed, reason)));
         }
         if let Some(reason) = lesson.futile {
             tally.futile += 1;
@@ -241,12 +281,13 @@ impl<'a> Hunt<'a> {
 impl Lesson {
     fn of(
         runner: &dyn Runner,
-        seed: Seed,
+        Attempt { seed, branches }: &Attempt,
         observer: Observer<'_>,
         cancelled: &Arc<AtomicBool>,
         is_welcome: &(dyn Fn(&Problem) -> bool + Sync),
     ) -> Option<Lesson> {
-        let mut test = runner.test_of(seed);
+        let original = runner.continuation_of(*seed, branches);
+        let mut test = original.clone();
         (test.inspection.covers, test.max_events, test.given_up) = (true, MAX_EVENTS, cancelled.clone());
         let outcome = runner.outcome_of(&test);
         if cancelled.load(Relaxed) {
@@ -254,7 +295,7 @@ impl Lesson {
         }
         observer(&test, &outcome);
         let wrong = wrong(&outcome);
-        let candidate = wrong.iter().any(is_welcome).then(|| Candidate::of(&runner.test_of(seed), &outcome));
+        let candidate = wrong.iter().any(is_welcome).then(|| Candidate::of(&original, &outcome));
         let Outcome { run, results, .. } = outcome;
         // Some of so many runs are too short for faults, and what was cut off is not over.
         let is_news = |doubt: &&Finding| doubt.kind != Anomaly::NothingJudged && run.events < MAX_EVENTS;
@@ -262,11 +303,16 @@ impl Lesson {
         let is_sparse =
             |doubt: &&Finding| test.variation.rounds.is_some() && doubt.kind.is_mere_unavailability();
         let doubts = results.doubts().filter(is_news).filter(|doubt| !is_sparse(doubt));
-        let futile = (wrong.is_empty() && !results.is_telling()).then(|| results.reason());
+        let has_invariants_judged = run.breaches.iter().all(|breach| breach.undecided.is_none());
+        let futile =
+            (wrong.is_empty() && !(results.is_telling() && has_invariants_judged)).then(|| results.reason());
         Some(Lesson {
             events: run.events,
             operations: run.history.requests().count() as u64,
-            is_judged: results.aborted.is_none() && results.workload.valid != Valid::Unknown,
+            visits: if test.variation.rounds.is_some() { run.journal.visits } else { Vec::new() },
+            is_judged: results.aborted.is_none()
+                && results.workload.valid != Valid::Unknown
+                && has_invariants_judged,
             faults: run.faults.into_iter().map(|fault| fault.family).collect(),
             features: run.coverage.features,
             assertions: run.assertions,

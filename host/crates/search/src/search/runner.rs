@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::bench::random::Seed;
 use crate::bench::results::Results;
+use crate::bench::strategies::Branch;
 use crate::bench::{Run, Test};
 
 /// Runs variants of one test on one subject, from any thread.
@@ -13,6 +14,12 @@ pub trait Runner: Sync {
 
     /// The test of a seed.
     fn test_of(&self, seed: Seed) -> Test;
+
+    /// The test of a seed, continued by other seeds.
+    fn continuation_of(&self, seed: Seed, branches: &[Branch]) -> Test;
+
+    /// A seed that stands for `seed` and gives a test with a high volume of operations, if the load is free to vary.
+    fn high_volume_seed(&self, seed: Seed) -> Option<Seed>;
 
     /// Runs a variant of the test and checks it.
     fn outcome_of(&self, test: &Test) -> Outcome;

@@ -201,10 +201,22 @@ impl<'a> Shrinker<'a> {
 
     /// Shrinks until nothing can be taken out, or until the search is ended.
     pub fn shrink(mut self) -> Shrunk {
+        let first = self.best.clone();
+        // Invariants slow every run down.
+        let skips_invariants =
+            first.test.variation.samples_states && self.problem.kind != Anomaly::BrokenInvariant;
+        if skips_invariants {
+            self.best.test.inspection.invariants = Arc::default();
+        }
         if matches!(self.problem.kind, Anomaly::NoProgress | Anomaly::NotConverged) {
             self.reduce_impatiently();
         }
-        let is_minimal = self.reduce();
+        let mut is_minimal = self.reduce();
+        self.best.test.inspection = first.test.inspection.clone();
+        // `inspect` may have a side effect.
+        if skips_invariants && !self.is_shown_by_best() {
+            (self.best, is_minimal) = (first, false);
+        }
         Shrunk { candidate: self.best, runs: self.runs.into_inner(), is_minimal }
     }
 
@@ -218,12 +230,16 @@ impl<'a> Shrinker<'a> {
         self.best.test.liveness.recovery_time_ns = SHORT_RECOVERY_NS;
         self.reduce();
         self.best.test.liveness.recovery_time_ns = recovery_time_ns;
-        // This run is not cancelled, because the result so far depends on it.
-        let mut patient = self.best.clone();
-        patient.test.given_up = Arc::default();
-        if patient.is(&first) || !self.run(&patient).results.problems().contains(&self.problem) {
+        if self.best.is(&first) || !self.is_shown_by_best() {
             self.best = first;
         }
+    }
+
+    /// Runs the best candidate once more. That run is not cancelled, because the result so far depends on it.
+    fn is_shown_by_best(&self) -> bool {
+        let mut best = self.best.clone();
+        best.test.given_up = Arc::default();
+        self.run(&best).results.problems().contains(&self.problem)
     }
 
     /// Applies every reduction until none helps. Returns whether no single entry can be taken out.

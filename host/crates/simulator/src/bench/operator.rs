@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use super::nemesis::{Fault, Faults};
@@ -31,11 +32,15 @@ pub struct Declaration {
     pub settings: BTreeMap<String, Vec<String>>,
     /// The faults that it survives in addition to a hunt's usual ones.
     pub faults: Faults,
+    /// The invariants that a hunt checks, as expressions by name.
+    pub invariants: BTreeMap<String, String>,
+    /// Whether a node has declared its state, as a program does in place of `inspect`.
+    pub has_state: bool,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct DeclareBody {
+struct DeclareBody<'b> {
     #[serde(rename = "type")]
     _kind: String,
     #[serde(default)]
@@ -44,11 +49,15 @@ struct DeclareBody {
     settings: BTreeMap<String, Vec<Value>>,
     #[serde(default)]
     faults: Vec<String>,
+    #[serde(default)]
+    invariants: BTreeMap<String, String>,
+    #[serde(default, borrow)]
+    state: Option<&'b RawValue>,
 }
 
 impl Declaration {
-    /// Adds the contents of a `declare` message. An invalid message adds nothing.
-    pub(in crate::bench) fn add(&mut self, body: &str) -> Result<(), String> {
+    /// Adds the contents of a `declare` message, and returns the state in it. An invalid message adds nothing.
+    pub(in crate::bench) fn add<'b>(&mut self, body: &'b str) -> Result<Option<&'b str>, String> {
         let body: DeclareBody =
             serde_json::from_str(body).map_err(|error| super::schedule::complaint(&error))?;
         let mut actions = self.actions.clone();
@@ -63,7 +72,9 @@ impl Declaration {
             body.settings.into_iter().map(|(key, values)| Ok((key.clone(), choices(&key, values)?)));
         self.settings.extend(settings.collect::<Result<Vec<_>, String>>()?);
         (self.actions, self.faults) = (actions, self.faults.and(&faults));
-        Ok(())
+        self.invariants.extend(body.invariants);
+        self.has_state |= body.state.is_some();
+        Ok(body.state.map(RawValue::get))
     }
 }
 

@@ -47,6 +47,16 @@ pub fn uniform(rng: &mut Stream, mean: u64) -> u64 {
     if mean == 0 { 0 } else { rng.random_range(0..mean.saturating_mul(2)) }
 }
 
+/// A factor for a limit that has no natural bound: mostly 1, and each doubling up to `most` is a sixth as likely as the last.
+#[doc(hidden)]
+pub fn heavy_tail(rng: &mut Stream, most: u32) -> u32 {
+    let mut factor = 1;
+    while factor < most && rng.random_ratio(1, 6) {
+        factor *= 2;
+    }
+    factor
+}
+
 /// Exponential with this mean, rounded down, in the unit of the mean. By von Neumann's method ("Various
 /// techniques used in connection with random digits", 1951), which compares uniform numbers and needs no
 /// logarithm, whose last digits differ from one mathematical library to the next.

@@ -3,6 +3,7 @@
 
 mod causes;
 mod doubt;
+mod fault_coverage;
 mod inside;
 mod nodes;
 mod replication;
@@ -16,7 +17,6 @@ use serde::Serialize;
 use super::Strict;
 use super::journal::NetStats;
 use super::liveness::LivenessResult;
-use super::nemesis::{Faults, Span};
 use super::{Aborted, Run, Test};
 use crate::checker::availability::{self, AvailabilityResult};
 use crate::checker::quantiles::{USUAL, quantile};
@@ -28,6 +28,7 @@ use crate::protocol::{ErrorCode, without_numbers};
 use crate::workload::monitor::Watched;
 use crate::workload::{self, Errors, Workload};
 
+pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 use self::nodes::offence_findings;
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
@@ -169,7 +170,8 @@ impl Results {
         let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
         let is_relevant = |finding: &&Finding| !finding.which.as_deref().is_some_and(is_incidental);
         violations.extend(stats.violations().iter().filter(is_relevant).cloned());
-        let offences = offence_findings(&oddities).chain(nodes.refusals()).chain(harmless(test, run));
+        let offences =
+            offence_findings(&oddities).chain(nodes.refusals()).chain(fault_coverage::warning(test, run));
         let exceptions = Exceptions::of(history);
         let mut warnings: Vec<Finding> =
             offences.chain(exceptions.findings(history)).chain(checked.warnings.iter().cloned()).collect();
@@ -315,27 +317,6 @@ fn rarely_tried(history: &History, stats: &StatsResult) -> Vec<String> {
         of_load.take(MIN_TRIES).count() < MIN_TRIES
     };
     stats.violations().iter().filter_map(|finding| finding.which.clone()).filter(is_rare).collect()
-}
-
-/// Whether faults were wanted, and there was none that a node could have noticed: then the run says nothing of them.
-pub fn is_harmless(test: &Test, run: &Run) -> bool {
-    let is_wanted = test.faults != Faults::default() && test.script.is_none() && run.aborted.is_none();
-    is_wanted && run.faults.iter().all(Span::hits_nobody)
-}
-
-/// The same as a warning.
-fn harmless(test: &Test, run: &Run) -> Option<Finding> {
-    is_harmless(test, run).then(|| {
-        let why = match test.options.nodes.len() {
-            1 => "a single node has no links to cut, and a random choice of targets can be empty",
-            _ => {
-                "a random choice of targets can be empty, as in Maelstrom; try another --seed or a longer \
-             --time-limit"
-            }
-        };
-        let text = format!("no fault affected any node, although --nemesis is set: {why}");
-        Finding::overall(Anomaly::NothingJudged, text)
-    })
 }
 
 impl Perf {

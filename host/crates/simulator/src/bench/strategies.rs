@@ -5,6 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::network::LinkMode;
+use super::random::Seed;
 #[cfg(feature = "wasm")]
 use super::versions::Versions;
 
@@ -121,6 +122,16 @@ impl Budget {
     }
 }
 
+/// A moment from which the rounds of a run draw their choices from another seed. Up to that moment the run is unchanged.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Branch {
+    /// Nanoseconds since the load began.
+    pub at_ns: u64,
+    /// The seed that takes over.
+    pub seed: Seed,
+}
+
 /// What strategies or flags have chosen for one run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -146,6 +157,12 @@ pub struct Variation {
     /// Ends a long run that has sent too many messages.
     #[doc(hidden)]
     pub budget: Option<Budget>,
+    /// Whether a run that measures coverage checks invariants only every few events.
+    #[doc(hidden)]
+    pub samples_states: bool,
+    /// Where other seeds take over, in order of time.
+    #[doc(hidden)]
+    pub branches: Vec<Branch>,
     /// The plugins besides the main one.
     #[cfg(feature = "wasm")]
     pub versions: Versions,

@@ -1,15 +1,14 @@
 //! Builds a runnable test from a spec: reads the files it names and converts its units.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use bytesize::ByteSize;
 
-use super::{Concurrency, LivenessMode, TestSpec, toml_file};
+use super::invariants::invariant;
+use super::{Concurrency, LivenessMode, TestSpec};
 use crate::bench::Test;
-use crate::bench::inspection::condition::Condition;
-use crate::bench::inspection::{Inspection, Invariant};
+use crate::bench::inspection::Inspection;
 use crate::bench::liveness::{Liveness, Scope};
 use crate::bench::network::{self, Latency, LinkMode};
 use crate::bench::operator::{self, NO_ACTIONS};
@@ -21,20 +20,15 @@ use crate::node::disk::DiskLimits;
 use crate::node::{Otherwise, Timeouts};
 use crate::subject::Subject;
 use crate::trial::Trial;
+use crate::trial::declared::declared_settings;
 use crate::trial::swarm::{Parts, Swarm};
 use crate::{services, workload};
 
 const NS_PER_MS: u64 = 1_000_000;
 
-fn invariant(name: &str, expression: &str) -> Result<Invariant> {
-    let condition = Condition::parse(expression).map_err(|error| anyhow!("invalid invariant: {error}"))?;
-    Ok(Invariant { name: name.to_owned(), condition })
-}
-
 impl TestSpec {
     /// Combines a [test](Self::test) of this spec with its subject. Swarm testing varies only unset options.
     pub(crate) fn trial_on(&self, mut test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
-        subject.check(&test)?;
         ensure!(
             !self.mixes_versions() || test.variation.versions != Default::default(),
             "--node-plugin and --nemesis upgrade=FILE need --plugin and virtual time"
@@ -42,8 +36,10 @@ impl TestSpec {
         test.strategies = self.strategies_for(&*subject)?;
         let is_varied = self.strategies.is_some() || !self.vary.is_empty();
         let parts = self.swarm.or(is_varied.then_some(Parts::NONE));
-        let swarm = parts.map(|parts| Swarm::of(parts, self, &test));
-        Ok(Trial { swarm, ..Trial::new(test, subject)? })
+        let mut trial = Trial::new(test, subject)?;
+        trial.apply_declaration(self)?;
+        trial.swarm = parts.map(|parts| Swarm::of(parts, self, &trial.test));
+        Ok(trial)
     }
 
     /// The test for one seed. The caller loads `workload` from the name in the spec.
@@ -140,7 +136,7 @@ impl TestSpec {
     }
 
     /// The strategies for a subject. `--vary` chooses a plugin's settings, or a program's environment variables.
-    pub(crate) fn strategies_for(&self, subject: &dyn Subject) -> Result<Strategies> {
+    fn strategies_for(&self, subject: &dyn Subject) -> Result<Strategies> {
         let mut strategies = self.strategies()?;
         if subject.capabilities().environment {
             strategies.environment = std::mem::take(&mut strategies.settings);
@@ -155,7 +151,7 @@ impl TestSpec {
 
     fn strategies(&self) -> Result<Strategies> {
         let mut strategies = self.strategies.clone().unwrap_or_default();
-        for (key, values) in &self.vary {
+        for (key, values) in self.vary.iter().filter(|varied| **varied != declared_settings()) {
             ensure!(
                 !self.has_value_for(key),
                 "`{key}` is both set and varied; remove it from --vary, or from --set or --env"
@@ -187,22 +183,6 @@ impl TestSpec {
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)
-    }
-
-    /// What must hold over the states of all nodes.
-    fn invariants(&self) -> Result<Vec<Invariant>> {
-        let mut invariants: Vec<_> = self
-            .invariant
-            .iter()
-            .map(|expression| invariant(expression, expression))
-            .collect::<Result<_>>()?;
-        let Some(file) = &self.invariants else { return Ok(invariants) };
-        let named: BTreeMap<String, String> = toml_file::read(file)?;
-        for (name, expression) in &named {
-            invariants
-                .push(invariant(name, expression).with_context(|| format!("{}: {name}", file.display()))?);
-        }
-        Ok(invariants)
     }
 
     fn node_names(&self) -> Result<Vec<String>> {

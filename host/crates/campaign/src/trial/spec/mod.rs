@@ -5,6 +5,7 @@
 
 mod build;
 mod ignored;
+pub(super) mod invariants;
 pub mod notation;
 mod option_set;
 mod options;

@@ -274,7 +274,8 @@ pub struct TestOptions {
     /// Choose the value of a setting at random for each seed.
     ///
     /// For example, `batch-size=1,4,1000` gives each run one of three values. KEY is a plugin setting, or an
-    /// environment variable with --program. Can be repeated.
+    /// environment variable with --program. `settings=declared` varies all that the nodes declare, as a hunt
+    /// does. Can be repeated.
     #[arg(long, value_name = "KEY=V1,V2", value_parser = choices, help_heading = "Cluster")]
     pub vary: Vec<(String, String)>,
 
@@ -325,7 +326,8 @@ pub struct TestOptions {
     /// Check an invariant over all node states after every event.
     ///
     /// EXPRESSION is written in the Common Expression Language (cel.dev). It can use `nodes`, a list of
-    /// objects with `id` and `state`, and `time`, in seconds. The plugin must export `inspect`. Can be
+    /// objects with `id` and `state`, and `time`, in seconds. The plugin must export `inspect`. The word
+    /// `declared` stands for the invariants that the nodes declare, which a hunt checks by default. Can be
     /// repeated.
     ///
     /// Example: `nodes.filter(n, n.state.role == "leader").size() <= 1`

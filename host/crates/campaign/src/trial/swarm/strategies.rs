@@ -9,8 +9,8 @@ use crate::bench::Test;
 use crate::bench::nemesis::Fault;
 use crate::bench::network::{Distribution, LinkMode};
 use crate::bench::operator::{ADD_NODE, REMOVE_NODE};
-use crate::bench::random::Stream;
-use crate::bench::strategies::Strategy;
+use crate::bench::random::{Stream, heavy_tail};
+use crate::bench::strategies::{Branch, Strategy};
 
 /// The lengths of a long round, in milliseconds. A round should outlast the system's timeouts, which are unknown.
 const SCALES_MS: [u64; 16] =
@@ -37,7 +37,13 @@ impl Swarm {
             test.workload.begin(&test.options).is_ok_and(|workload| workload.has_final_phase());
         self.resize(test, one_of(&[3, 3, 3, 3, 3, 3, 3, 3, 4, 5], rng), if has_final_phase { 2 } else { 8 });
         self.vary(Dimension::TimeLimit, test, |test| {
-            test.time_limit_ns = rng.random_range(3 * scale_ms..6 * scale_ms) * NS_PER_MS;
+            let first = (0, test.seed, rng.random_range(3 * scale_ms..6 * scale_ms));
+            let (from_ns, seed, length_ms) =
+                test.variation.branches.last().map_or(first, |&Branch { at_ns, seed }| {
+                    (at_ns, seed, seed.stream("swarm-length", 0).random_range(scale_ms..4 * scale_ms))
+                });
+            let factor = heavy_tail(&mut seed.stream("swarm-tail", 0), 16);
+            test.time_limit_ns = from_ns + length_ms * u64::from(factor) * NS_PER_MS;
         });
         self.vary(Dimension::Latency, test, |test| {
             test.network.latency.mean_ms = one_of(&[0, 1, 2, 5, 5, 10, 10, 25], rng);

@@ -99,6 +99,12 @@ impl Drawn {
         Drawn { nemesis, rounds: None, adversary, streams: Streams::of(seed, nodes) }
     }
 
+    /// Continues the rounds in progress with the choices of `seed`.
+    pub fn branch(&mut self, test: &Test, seed: Seed) {
+        self.streams = Streams::of(seed, self.streams.turns.len());
+        self.rounds.iter_mut().for_each(|rounds| rounds.reseed(test, seed));
+    }
+
     /// Whether it draws from this seed.
     pub fn is_of(&self, seed: Seed) -> bool {
         seed == self.streams.seed

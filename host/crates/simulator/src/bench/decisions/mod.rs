@@ -187,6 +187,11 @@ impl Decisions {
         self.drawn.rounds_load()
     }
 
+    /// Draws all further choices of rounds from `seed`.
+    pub(in crate::bench) fn branch(&mut self, test: &Test, seed: Seed) {
+        self.drawn.branch(test, seed);
+    }
+
     pub(in crate::bench) fn end_rounds(&mut self) {
         self.drawn.rounds = None;
     }

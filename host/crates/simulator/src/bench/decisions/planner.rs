@@ -33,6 +33,8 @@ pub(in crate::bench) enum Observation {
     Acknowledgement { node: usize },
     /// A node reaches a state that its code marks with a `sometimes` or `reachable` assertion.
     Assertion { node: usize },
+    /// Another seed has taken over the rounds, right after an event of this node.
+    Branch { node: usize },
 }
 
 /// Something for the run loop to do.

@@ -19,7 +19,7 @@ use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Shapes, Traffic};
 use crate::bench::Test;
 use crate::bench::nemesis::{Action, Operator, Targets};
-use crate::bench::random::Stream;
+use crate::bench::random::{Seed, Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -59,6 +59,8 @@ impl Round {
 #[derive(Debug)]
 pub(super) struct Rounds {
     rng: Stream,
+    /// Decides which limits are exceeded.
+    tails: Stream,
     nodes: usize,
     style: Style,
     shapes: Shapes,
@@ -80,6 +82,7 @@ impl Planner for Rounds {
         match observation {
             Observation::Start => self.start(now_ns),
             Observation::Timer(round) => self.finish(now_ns, round),
+            Observation::Branch { node } => self.react(now_ns, node),
             _ if self.has_started => self.notice(now_ns, observation),
             _ => {}
         }
@@ -88,7 +91,7 @@ impl Planner for Rounds {
 
     /// Keeps the run's style. The faults in progress become those of the first round, and end with it.
     fn fork(&mut self, fork: &Fork) {
-        self.rng = fork.seed.stream("rounds", 0);
+        (self.rng, self.tails) = (fork.seed.stream("rounds", 0), fork.seed.stream("rounds/tails", 0));
         self.round.faults = fork.lasting.to_vec();
     }
 }
@@ -100,6 +103,7 @@ impl Rounds {
         let style = Style::draw(test, scale_ms, &mut rng);
         Rounds {
             rng,
+            tails: test.seed.stream("rounds/tails", 0),
             nodes,
             shapes: Shapes::new(style.scale_ns / 2),
             style,
@@ -108,6 +112,29 @@ impl Rounds {
             has_started: false,
             steps: Vec::new(),
             cursor_ns: 0,
+        }
+    }
+
+    /// Draws all further choices from `seed`. Half of the seeds also choose another style.
+    pub fn reseed(&mut self, test: &Test, seed: Seed) {
+        (self.rng, self.tails) = (seed.stream("rounds", 0), seed.stream("rounds/tails", 0));
+        if self.percent(50) {
+            let style = Style::draw(test, self.style.scale_ns / NS_PER_MS, &mut self.rng);
+            self.style = Style { slow_disk: self.style.slow_disk, ..style };
+        }
+    }
+
+    /// Often disturbs the node that has just reached a rare situation, at once or within a few hops.
+    fn react(&mut self, now_ns: u64, node: usize) {
+        self.cursor_ns = self.cursor_ns.max(now_ns);
+        if self.style.can_restart && self.percent(20) {
+            let is_all = self.percent(25);
+            self.restart((0..self.nodes).filter(|other| is_all || *other == node).collect());
+        }
+        if self.percent(65) {
+            (self.round.trigger, self.round.actor) = (None, Some(node));
+            let late_ns = if self.percent(60) { 0 } else { self.rng.random_range(0..4 * self.style.hop_ns) };
+            self.after(late_ns, Step::Timer(self.round.number));
         }
     }
 
@@ -221,7 +248,8 @@ impl Rounds {
                 (0..self.nodes).filter(|node| is_all || !self.round.victims.contains(node)).collect(),
             );
         }
-        if last.disruption == Disruption::Hold || self.percent(60) {
+        let is_due = last.disruption == Disruption::Hold || self.percent(60);
+        if is_due && self.tails.random_ratio(1, self.style.patience) {
             let late_ns =
                 if self.percent(50) { 0 } else { self.rng.random_range(0..self.style.scale_ns / 2) };
             self.after(late_ns, Step::Release);
@@ -229,7 +257,7 @@ impl Rounds {
         if self.percent(self.style.repeats) {
             let returning = last.victims.first().copied().filter(|_| self.percent(70));
             let node = returning.unwrap_or_else(|| self.rng.random_range(0..self.nodes));
-            let count = one_of(&[2, 8, 32], &mut self.rng);
+            let count = one_of(&[2, 8, 32], &mut self.rng) * heavy_tail(&mut self.tails, 64) as usize;
             self.at_once(Step::Repeat { node, before_ns: last.began_ns, count });
         }
     }
@@ -255,6 +283,7 @@ impl Rounds {
             if trigger.cue == Cue::Assertion {
                 trigger.nth = one_of(&[1, 1, 2, 2, 3], &mut self.rng);
             }
+            trigger.nth *= heavy_tail(&mut self.tails, 8);
             let mut armed_ns = 0;
             if trigger.needs_writes() {
                 let others: Vec<usize> =
@@ -293,8 +322,8 @@ impl Rounds {
     /// A few operator actions, which often overlap with each other or with a change of faults.
     fn plan_operator(&mut self, busiest: usize, length_ns: u64) {
         let Some(mut operator) = self.operator.take() else { return };
-        let mut moments: Vec<u64> =
-            (0..one_of(&[0, 1, 1, 2, 3], &mut self.rng)).map(|_| self.moment_in(length_ns)).collect();
+        let count = one_of(&[0, 1, 1, 2, 3], &mut self.rng) * heavy_tail(&mut self.tails, 8);
+        let mut moments: Vec<u64> = (0..count).map(|_| self.moment_in(length_ns)).collect();
         moments.sort_unstable();
         for after_ns in moments {
             let action = operator.next(Some(busiest), &mut self.rng);
@@ -324,7 +353,8 @@ impl Rounds {
 
     /// A burst of at least `least` writes, which overlap.
     fn write(&mut self, node: usize, after_ns: u64, least: u32) {
-        let count = one_of(&[1, 1, 2, 3, 6, 8], &mut self.rng).max(least);
+        let count = one_of(&[1, 1, 2, 3, 6, 8], &mut self.rng) * heavy_tail(&mut self.tails, 16);
+        let count = count.max(least);
         let gap_ns = self.style.hop_ns / one_of(&[1, 2, 8], &mut self.rng);
         for nth in 0..u64::from(count) {
             self.after(after_ns + nth * gap_ns, Step::Operation { node, is_write: true });

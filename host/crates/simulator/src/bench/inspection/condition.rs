@@ -1,15 +1,17 @@
 //! Conditions over the states of all nodes, in the Common Expression Language (<https://cel.dev>): `nodes` is the list of
 //! those that are up and show something, each with its `id` and `state`; `time` is in seconds since the load began.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fmt;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, PoisonError, RwLock};
 use std::thread;
 
 use cel::common::ast::{EntryExpr, Expr, IdedExpr};
 use cel::{Context, Env, ExecutionError, Program, Value};
+use rustc_hash::FxHashSet;
 use serde_json::Value as Json;
 
+use super::reads;
 use crate::protocol::excerpt;
 
 /// What an expression can name.
@@ -27,6 +29,9 @@ const PARSER_STACK_BYTES: usize = 256 << 20;
 /// How much of an expression an error quotes, in characters.
 const QUOTED: usize = 400;
 
+/// The inputs that a condition remembers.
+const MAX_REMEMBERED: usize = 100_000;
+
 /// The standard functions and macros.
 static STANDARD: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
 
@@ -34,6 +39,9 @@ static STANDARD: LazyLock<Arc<Env>> = LazyLock::new(|| Arc::new(Env::stdlib()));
 pub struct Condition {
     text: String,
     program: Program,
+    fields: Option<BTreeSet<String>>,
+    /// The hashes of inputs for which it holds. The runs of a search mostly repeat the same few.
+    satisfied: RwLock<FxHashSet<blake3::Hash>>,
 }
 
 /// A node's state, in the form in which conditions read it.
@@ -103,7 +111,34 @@ impl Condition {
             let (start, _) = program.source_info().offset_for(expression).unwrap_or_default();
             return Err(at(start as usize + 1, &what));
         }
-        Ok(Condition { text: text.to_owned(), program })
+        let fields = reads::fields(program.expression());
+        Ok(Condition { text: text.to_owned(), program, fields, satisfied: RwLock::default() })
+    }
+
+    /// The top-level state fields that decide its value. `None` if any change may matter.
+    pub(in crate::bench) fn fields(&self) -> Option<&BTreeSet<String>> {
+        self.fields.as_ref()
+    }
+
+    /// Calls `evaluate`, unless the condition is known to hold for the input with this hash.
+    pub(in crate::bench) fn memoized(
+        &self,
+        input: Option<blake3::Hash>,
+        evaluate: impl FnOnce() -> Result<bool, String>,
+    ) -> Result<bool, String> {
+        let Some(input) = input else { return evaluate() };
+        if self.satisfied.read().unwrap_or_else(PoisonError::into_inner).contains(&input) {
+            return Ok(true);
+        }
+        let holds = evaluate()?;
+        if holds {
+            let mut satisfied = self.satisfied.write().unwrap_or_else(PoisonError::into_inner);
+            if satisfied.len() == MAX_REMEMBERED {
+                satisfied.clear();
+            }
+            satisfied.insert(input);
+        }
+        Ok(holds)
     }
 
     /// Whether it holds. Fails, in words, where it cannot be said: a field that a state does not have, for instance.

@@ -17,7 +17,7 @@ pub struct Coverage {
     pub features: FxHashSet<u64>,
 }
 
-fn feature(what: impl Hash) -> u64 {
+pub(super) fn feature(what: impl Hash) -> u64 {
     let mut hasher = FxHasher::default();
     what.hash(&mut hasher);
     hasher.finish()
@@ -25,13 +25,20 @@ fn feature(what: impl Hash) -> u64 {
 
 impl Coverage {
     /// Adds what a node did for this cause: each kind of message that it sent since there was a message `first`. `shapes` are
-    /// those of all messages.
-    pub(in crate::bench) fn add_turn(&mut self, cause: Cause, first: MessageId, shapes: &[u64]) {
+    /// those of all messages. `each` receives the number of each exchange.
+    pub(in crate::bench) fn add_turn(
+        &mut self,
+        cause: Cause,
+        first: MessageId,
+        shapes: &[u64],
+        mut each: impl FnMut(u64),
+    ) {
         let cause = match cause {
             Cause::Message(message) | Cause::Sync(Some(message)) => Some(shapes[message as usize]),
             _ => None,
         };
-        self.features.extend(shapes[first as usize..].iter().map(|sent| feature((cause, sent))));
+        let exchanges = shapes[first as usize..].iter().map(|sent| feature((cause, sent)));
+        self.features.extend(exchanges.inspect(|exchange| each(*exchange)));
     }
 
     /// Adds what came of an operation.

@@ -5,7 +5,10 @@ pub mod assertions;
 pub mod condition;
 pub mod coverage;
 pub mod difference;
+pub(super) mod invariants;
+mod reads;
 pub mod turns;
+pub mod visits;
 
 use std::sync::Arc;
 

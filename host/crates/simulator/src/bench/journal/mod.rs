@@ -1,6 +1,7 @@
 //! Every message that was sent, and what became of it (spec §5.5), from the run to the report. A journal is kept in [pages](Pages).
 
 mod counts;
+mod note;
 mod page;
 
 use std::collections::HashMap;
@@ -9,6 +10,7 @@ use std::ops::{Deref, Range};
 
 use smol_str::SmolStr;
 
+use crate::bench::inspection::visits::Visit;
 use crate::bench::network::DropReason;
 use crate::history::pages::{Opened, Pages};
 use crate::history::write_natural;
@@ -16,6 +18,7 @@ use crate::interface::TrapCause;
 use crate::protocol::{Names, is_client, json, kind};
 
 pub use counts::{Counts, NetStats};
+pub use note::Note;
 pub use page::{Happening, Message, Moment, Page};
 
 /// The number of a message in a [`Journal`].
@@ -38,8 +41,15 @@ pub struct Journal {
     bytes: u64,
     clients: Counts,
     servers: Counts,
-    /// The cause of each of the run's crashes. It is here because [`Run`](super::Run) cannot gain a field compatibly.
+    // The fields below are here because `Run` cannot gain a field compatibly.
+    /// The cause of each of the run's crashes.
     pub(super) crash_causes: Vec<Option<TrapCause>>,
+    /// The situations that the run reached during its load, if it measured coverage.
+    #[doc(hidden)]
+    pub visits: Vec<Visit>,
+    /// What its timeline shows besides operations, faults and messages.
+    #[doc(hidden)]
+    pub notes: Vec<Note>,
 }
 
 /// One of [`Journal::reasons`] as a phrase, such as `dropped by a partition`.

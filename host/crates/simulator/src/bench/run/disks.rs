@@ -15,6 +15,12 @@ impl Loop<'_> {
         let state = &self.nodes.all[node];
         let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
         let after_ms = self.world.decisions.sync_after_ms(node, self.test.sync_latency, slowness);
+        let usual_ms = self.test.sync_latency.mean_ms * slowness;
+        if after_ms != usual_ms {
+            self.note(node, |name| {
+                format!("a disk sync of {name} takes {after_ms} ms instead of {usual_ms} ms")
+            });
+        }
         let after_ns = after_ms.saturating_mul(NS_PER_MS);
         let message = match cause {
             Cause::Message(message) => Some(message),
@@ -58,6 +64,13 @@ impl Loop<'_> {
         let unsynced_ns = disk.unsynced_ns();
         // Also if nothing can be lost: the next life counts its syncs from 1 again, and must not hear of these.
         let loss = disk.crash(&kept);
+        if kept != Kept::default() {
+            let (count, all) = (kept.writes.len(), unsynced_ns.len());
+            let tear = if kept.torn_after.is_some() { ", the last one only in part" } else { "" };
+            self.note(node, |name| {
+                format!("the disk of {name} keeps {count} of {all} unsynced writes{tear}")
+            });
+        }
         let crash = DiskCrash { unsynced_ns, loss };
         self.incidents.disks.insert((self.world.since_load_ns(), node), crash);
     }

@@ -92,10 +92,12 @@ impl Loop<'_> {
         if !self.nodes.all[node].is_alive() {
             return;
         }
+        self.sample_states();
         self.name_if_unready(node);
         self.world.network.take_down(node);
         self.nodes.cluster.kill(node);
         self.crash_disk(node);
+        self.nodes.all[node].declared_state = None;
         self.look(node, Cause::End, self.world.journal.messages().end);
         for message in self.nodes.all[node].held.drain(..) {
             self.world.lose(message, DropReason::Down);

@@ -1,14 +1,19 @@
 //! What the run loop sees of nodes' insides, if anybody wants to know.
 
 use serde_json::Value;
+use smallvec::SmallVec;
 
 use super::{Loop, World};
+use crate::bench::Test;
 use crate::bench::cluster::Cluster;
 use crate::bench::inspection::condition::Seen;
 use crate::bench::inspection::coverage::Coverage;
+use crate::bench::inspection::invariants::{Checker, State, parse};
 use crate::bench::inspection::turns::{Cause, Turn};
+use crate::bench::inspection::visits::Visits;
 use crate::bench::inspection::{Breach, Inspection, Invariant, difference};
 use crate::bench::journal::MessageId;
+use crate::protocol::json;
 
 /// Bytes of all states that are looked at to remember how they change: some seconds of work.
 const MAX_READ: usize = 4 << 30;
@@ -16,84 +21,103 @@ const MAX_READ: usize = 4 << 30;
 /// Bytes of all changes that are remembered.
 const MAX_REMEMBERED: usize = 512 << 20;
 
+/// Events between two samples. `inspect` costs about as much as an event, and a bad state usually lasts.
+const SAMPLE_EVENTS: usize = 24;
+
 /// What a node shows from then on.
 const TOO_MUCH: &str = r#""omitted: the node states of this run exceed the size limit""#;
 
 /// What has been seen so far.
 pub(super) struct Inside<'t> {
     inspection: &'t Inspection,
-    /// What each node shows, as text and as a value; none if it is down or shows nothing.
-    states: Vec<Option<State>>,
+    names: &'t [String],
+    /// What each node shows; none if it is down or shows nothing.
+    texts: Vec<Option<String>>,
+    /// The same as values, if turns are remembered.
+    values: Vec<Option<Value>>,
+    invariants: Checker<'t>,
+    /// If states are sampled, the nodes of the events since the last sample.
+    unsampled: Option<Vec<usize>>,
     /// Bytes of states and of changes, as far as turns are remembered.
     read: usize,
     remembered: usize,
     pub turns: Vec<Turn>,
     pub breaches: Vec<Breach>,
     pub coverage: Coverage,
-}
-
-struct State {
-    text: String,
-    value: Value,
-    /// The same for conditions, if there are any.
-    seen: Option<Seen>,
+    /// Present during the load of a run that measures coverage.
+    pub visits: Option<Visits<'t>>,
+    /// The node of the latest event.
+    pub last_node: usize,
 }
 
 impl<'t> Inside<'t> {
-    pub fn new(inspection: &'t Inspection, nodes: usize) -> Inside<'t> {
-        let states = (0..nodes).map(|_| None).collect();
+    pub fn new(test: &'t Test) -> Inside<'t> {
+        let (inspection, names) = (&test.inspection, &test.options.nodes);
+        let nodes = names.len();
+        let is_sampled = test.variation.samples_states && inspection.covers && !inspection.remembers;
         Inside {
             inspection,
-            states,
+            names,
+            unsampled: is_sampled.then(Vec::new),
+            texts: vec![None; nodes],
+            values: vec![None; nodes],
+            invariants: Checker::new(&inspection.invariants, names),
             read: 0,
             remembered: 0,
             turns: Vec::new(),
             breaches: Vec::new(),
             coverage: Coverage::default(),
+            visits: None,
+            last_node: 0,
         }
     }
 
-    /// Takes a node's new state. Returns how it differs from the one before.
-    fn change(&mut self, name: &str, node: usize, text: Option<String>) -> Option<Value> {
-        let state = &mut self.states[node];
-        if text.as_ref() == state.as_ref().map(|state| &state.text) {
-            return None;
-        }
-        let Some(text) = text else {
-            *state = None;
+    pub fn begin_load(&mut self) {
+        let Inspection { covers, invariants, .. } = self.inspection;
+        self.visits = covers.then(|| Visits::new(invariants, self.texts.len()));
+    }
+
+    /// How a node's state differs from the one that was remembered last.
+    fn change(&mut self, node: usize) -> Option<Value> {
+        let Some(value) = self.texts[node].as_deref().map(parse) else {
+            self.values[node] = None;
             return Some(serde_json::json!([]));
         };
-        // What serde_json cannot read, too deep for instance, is shown as its text.
-        let value = serde_json::from_str(&text).unwrap_or_else(|_| Value::from(text.clone()));
-        let change = match state {
-            Some(before) => difference::between(&before.value, &value),
+        let change = match &self.values[node] {
+            Some(before) => difference::between(before, &value),
             None => Some(serde_json::json!([value])),
         };
-        if self.inspection.remembers {
-            self.read += size(&value);
-            self.remembered += change.as_ref().map_or(0, size);
-        }
-        let seen = (!self.inspection.invariants.is_empty()).then(|| Seen::new(name, &value));
-        *state = Some(State { text, seen, value });
+        self.read += size(&value);
+        self.remembered += change.as_ref().map_or(0, size);
+        self.values[node] = Some(value);
         change
     }
 
-    /// Asks of every invariant whether it holds now. One that does not is not asked of again.
-    fn check(&mut self, names: &[String], seconds: f64, turn: &Turn) {
-        for invariant in &*self.inspection.invariants {
-            if self.breaches.iter().any(|breach| breach.name == invariant.name) {
-                continue;
-            }
-            let seen = self.states.iter().flatten().filter_map(|state| state.seen.as_ref());
-            let undecided = match invariant.condition.holds(seen, seconds) {
-                Ok(true) => continue,
-                Ok(false) => None,
-                Err(reason) => Some(reason),
-            };
-            let named = names.iter().zip(&self.states);
-            let states: Vec<_> = named
-                .filter_map(|(name, state)| Some((name.clone(), state.as_ref()?.value.clone())))
-                .collect();
+    /// Takes a node's state. Returns whether it has changed.
+    fn update(&mut self, node: usize, text: Option<String>) -> bool {
+        if text == self.texts[node] {
+            return false;
+        }
+        if !self.inspection.invariants.is_empty() {
+            let (text, mut members) = (text.as_deref(), SmallVec::<[_; 16]>::new());
+            let is_object =
+                text.is_some_and(|text| json::scan_object(text, |member| members.push(member)).is_ok());
+            let state = text.map(|text| State { text, members: is_object.then_some(&members) });
+            self.visits.iter_mut().for_each(|visits| visits.update_state(node, state));
+            self.invariants.update(node, state);
+        }
+        self.texts[node] = text;
+        true
+    }
+
+    /// Checks the invariants after an event of `node`. All states must be up to date.
+    fn check(&mut self, node: usize, cause: Cause, world: &World) {
+        let names = self.names;
+        self.visits.iter_mut().for_each(|visits| visits.add_states(world.since_load_ns()));
+        for (invariant, undecided) in self.invariants.check(world.since_load_ns() as f64 / 1e9) {
+            let named = names.iter().zip(&self.texts);
+            let states: Vec<_> =
+                named.filter_map(|(name, text)| Some((name.clone(), parse(text.as_ref()?)))).collect();
             // A state that cannot be shown is words.
             let in_words = states.iter().find_map(|(name, state)| Some((name, state.as_str()?)));
             let undecided = undecided.map(|reason| match in_words {
@@ -102,9 +126,9 @@ impl<'t> Inside<'t> {
             });
             self.breaches.push(Breach {
                 name: invariant.name.clone(),
-                node: names[turn.node].clone(),
-                time_ns: turn.time_ns,
-                cause: turn.cause,
+                node: names[node].clone(),
+                time_ns: world.now_ns,
+                cause,
                 states,
                 undecided,
             });
@@ -132,19 +156,21 @@ impl Loop<'_> {
         self.plan_alarm(node);
         self.collect_outputs(cause);
         if self.test.inspection.covers {
-            self.inside.coverage.add_turn(cause, first, &self.world.shapes);
+            let (Inside { coverage, visits, .. }, time_ns) = (&mut self.inside, self.world.since_load_ns());
+            coverage.add_turn(cause, first, &self.world.shapes, |exchange| {
+                visits.iter_mut().for_each(|visits| visits.add_exchange(node, exchange, time_ns));
+            });
         }
+        self.inside.last_node = node;
         self.look(node, cause, first);
     }
 
     /// The first of these invariants that does not hold now.
     pub(super) fn first_breach(&mut self, invariants: &[Invariant]) -> Option<Breach> {
-        let now_ns = self.world.now_ns;
-        let shown = |(node, name): (usize, &String)| {
-            let text = self.nodes.cluster.inspect(node, now_ns)?;
-            Some((name.clone(), serde_json::from_str(&text).unwrap_or(Value::String(text))))
-        };
-        let states: Vec<(String, Value)> = self.nodes.names.iter().enumerate().filter_map(shown).collect();
+        let (now_ns, names) = (self.world.now_ns, self.nodes.names);
+        let shown =
+            |(node, name): (usize, &String)| Some((name.clone(), parse(&self.nodes.state(node, now_ns)?)));
+        let states: Vec<(String, Value)> = names.iter().enumerate().filter_map(shown).collect();
         self.collect_outputs(Cause::End);
         let seen: Vec<Seen> = states.iter().map(|(name, state)| Seen::new(name, state)).collect();
         let seconds = self.world.since_load_ns() as f64 / 1e9;
@@ -157,28 +183,49 @@ impl Loop<'_> {
         Some(Breach { name, node: String::new(), time_ns: now_ns, cause: Cause::End, states, undecided })
     }
 
+    /// Checks the invariants now, if the run only samples states. The replay of a finding locates the event that broke one.
+    pub(super) fn sample_states(&mut self) {
+        let Some(mut nodes) = self.inside.unsampled.take() else { return };
+        nodes.sort_unstable();
+        nodes.dedup();
+        for node in nodes.drain(..) {
+            let text = self.nodes.state(node, self.world.now_ns);
+            self.inside.update(node, text);
+        }
+        self.inside.unsampled = Some(nodes);
+        self.collect_outputs(Cause::Timer);
+        self.inside.check(self.inside.last_node, Cause::Timer, &self.world);
+    }
+
     /// Notes what a node has done since there was a message `first`, and what it holds now.
     pub(super) fn look(&mut self, node: usize, cause: Cause, first: MessageId) {
         if !self.test.inspection.looks() {
             return;
         }
+        if let Some(unsampled) = &mut self.inside.unsampled {
+            unsampled.push(node);
+            if unsampled.len() >= SAMPLE_EVENTS {
+                self.sample_states();
+            }
+            return;
+        }
         let text = match self.inside.read > MAX_READ || self.inside.remembered > MAX_REMEMBERED {
             _ if self.test.inspection.omits_states => None,
             true => self.nodes.all[node].is_up().then(|| TOO_MUCH.to_owned()),
-            false => self.nodes.cluster.inspect(node, self.world.now_ns),
+            false => self.nodes.state(node, self.world.now_ns),
         };
         // A plugin may die of being looked at.
         self.collect_outputs(cause);
-        let change = self.inside.change(&self.nodes.names[node], node, text);
         let sent = [first, self.world.journal.messages().end];
-        let is_changed = change.is_some();
-        let turn = Turn { time_ns: self.world.now_ns, node, cause, sent, change };
-        if is_changed {
-            self.inside.check(self.nodes.names, self.world.since_load_ns() as f64 / 1e9, &turn);
+        let mut turn = Turn { time_ns: self.world.now_ns, node, cause, sent, change: None };
+        let remembers = self.test.inspection.remembers;
+        if self.inside.update(node, text) {
+            turn.change = remembers.then(|| self.inside.change(node)).flatten();
+            self.inside.check(node, cause, &self.world);
         }
         // Most timers find nothing to do.
-        let is_idle = cause == Cause::Timer && !is_changed && turn.messages().is_empty();
-        if self.test.inspection.remembers && !is_idle {
+        let is_idle = cause == Cause::Timer && turn.change.is_none() && turn.messages().is_empty();
+        if remembers && !is_idle {
             self.inside.turns.push(turn);
         }
     }

@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase};
+use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase, notes};
 use crate::bench::clients::{self, Owner};
 use crate::bench::cluster::{Death, Written};
 use crate::bench::inspection::turns::Cause;
@@ -18,6 +18,7 @@ impl Loop<'_> {
     pub(super) fn start_node(&mut self, node: usize) {
         self.nodes.all[node].enter(Life::Up, self.world.now_ns);
         self.world.network.bring_up(node);
+        self.inside.visits.iter_mut().for_each(|visits| visits.add_restart(node));
         self.turn(node, Cause::Start, |cluster, world| cluster.start(node, world.now_ns));
         let client = self.clients.open(Owner::Init(node));
         let name = serde_json::to_string(&self.nodes.names[node]).expect("strings can be written");
@@ -84,7 +85,11 @@ impl Loop<'_> {
             return;
         }
         let mean_ns = self.test.scheduling_jitter_ns / 2;
-        let turn_ns = self.world.now_ns + self.world.decisions.turn_after_ns(node, mean_ns);
+        let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
+        if wait_ns > 0 {
+            self.note(node, |name| format!("{name} waits {} for a processor", notes::duration(wait_ns)));
+        }
+        let turn_ns = self.world.now_ns + wait_ns;
         self.nodes.all[node].turn_ns = Some(turn_ns);
         self.world.plan(turn_ns, Event::Turn { node });
     }
@@ -116,7 +121,7 @@ impl Loop<'_> {
 
     pub(super) fn bury(&mut self, node: usize, death: Death) {
         let state = &mut self.nodes.all[node];
-        state.life = Life::Dead;
+        (state.life, state.declared_state) = (Life::Dead, None);
         for message in state.held.drain(..) {
             self.world.lose(message, DropReason::Down);
         }

@@ -28,7 +28,7 @@ impl Loop<'_> {
     }
 
     fn drain_outputs(&mut self, cause: Cause) {
-        let Loop { world, clients, incidents, nodes: Nodes { names, all, cluster, .. }, .. } = self;
+        let Loop { world, clients, incidents, inside, nodes: Nodes { names, all, cluster, .. }, .. } = self;
         let (mut deaths, mut said, mut syncs) = (Vec::new(), Vec::new(), Vec::new());
         let is_strict = cluster.carrier().is_none();
         cluster.drain(&mut |node, output| match output {
@@ -51,6 +51,9 @@ impl Loop<'_> {
         for (node, assertion) in said {
             if assertion.outcome == Outcome::Seen && assertion.name.0 != Claim::Always {
                 world.notice(Observation::Assertion { node });
+                if let Some(visits) = &mut inside.visits {
+                    visits.add_assertion(&assertion.name.1, world.since_load_ns());
+                }
             }
             let state = || cluster.inspect(node, world.now_ns);
             incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
@@ -131,9 +134,13 @@ impl Outgoing<'_> {
     fn post(self, src: &str, dest: &str, body: &str) {
         let (name, message) = (&self.names[self.node], self.world.journal.messages().end);
         if is_declaration(dest, body) {
-            if let Err(reason) = self.incidents.declaration.add(body) {
-                let text = || format!("its `declare` message is invalid and was ignored: {reason}");
-                self.incidents.offences.note(name, self.world.now_ns, Offending::BadRequest, text);
+            match self.incidents.declaration.add(body) {
+                Ok(None) => {}
+                Ok(Some(state)) => self.nodes[self.node].declared_state = Some(state.to_owned()),
+                Err(reason) => {
+                    let text = || format!("its `declare` message is invalid and was ignored: {reason}");
+                    self.incidents.offences.note(name, self.world.now_ns, Offending::BadRequest, text);
+                }
             }
             return;
         }

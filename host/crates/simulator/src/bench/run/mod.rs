@@ -11,6 +11,7 @@ mod lives;
 mod loops;
 mod messages;
 mod nodes;
+mod notes;
 mod operations;
 mod operator;
 mod recovery;
@@ -33,11 +34,14 @@ use crate::bench::clients::{self, Clients, Owner};
 use crate::bench::cluster::Cluster;
 use crate::bench::decisions::planner::Step;
 use crate::bench::inspection::turns::Cause;
+use crate::bench::inspection::visits::Visits;
 use crate::bench::journal::MessageId;
 use crate::bench::offence::Kind as Offending;
 use crate::bench::operator::ADD_NODE;
+use crate::bench::random::Seed;
 use crate::bench::readiness::{self, Asked, Failure, Request};
 use crate::bench::schedule::Entry;
+use crate::bench::strategies::Branch;
 use crate::bench::{Aborted, Progress, Run, Test};
 use crate::history::{Contacts, History};
 use crate::workload::Workload;
@@ -83,6 +87,8 @@ enum Event {
     Readmit { node: usize },
     /// A seed takes over from the schedule.
     Fork,
+    /// The run continues with the choices of another seed.
+    Branch { seed: Seed },
     /// A worker looks for its next final operation.
     Final { worker: usize },
     /// A worker begins the final operation it has chosen.
@@ -155,7 +161,7 @@ impl<'t> Loop<'t> {
             prober: None,
             checked: None,
             incidents: Incidents::default(),
-            inside: Inside::new(&test.inspection, test.options.nodes.len()),
+            inside: Inside::new(test),
             told_ns: 0,
             loops: Watch::new(test.options.nodes.len(), test.endless_messages()),
         }
@@ -177,13 +183,15 @@ impl<'t> Loop<'t> {
             }
             recovery = self.check_recovery(&lasting);
         }
+        self.sample_states();
         (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
         self.name_mute_nodes();
-        let Loop { test, world, nodes, operations, incidents, inside, .. } = self;
+        let Loop { test, mut world, nodes, operations, incidents, inside, .. } = self;
         let has_written =
             (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
         let events = world.planned();
         let (mut decided, idle) = world.decisions.into_noted();
+        notes::add_decisions(test, &decided, world.load_began_ns, &mut world.journal);
         let mut exchanges = operations.exchanges;
         exchanges.sort_unstable();
         let contacts = Contacts { nodes: nodes.names.to_vec(), workers: test.options.concurrency };
@@ -277,6 +285,7 @@ impl<'t> Loop<'t> {
     fn load(&mut self) {
         self.phase = Phase::Load;
         self.world.begin_load(self.test);
+        self.inside.begin_load();
         self.update_connections();
         for node in (0..self.nodes.len()).filter(|_| self.test.variation.starts_timers) {
             self.turn(node, Cause::Timer, |cluster, world| cluster.start_timers(node, world.now_ns));
@@ -284,12 +293,16 @@ impl<'t> Loop<'t> {
         if let Some(after_ns) = self.world.decisions.fork_ns() {
             self.world.plan_first(0, after_ns, Event::Fork);
         }
+        for &Branch { at_ns, seed } in &self.test.variation.branches {
+            self.world.plan_first(0, at_ns, Event::Branch { seed });
+        }
         if !self.world.decisions.has_rounds() && (self.test.rate > 0.0 || self.test.script.is_some()) {
             self.plan_operation(0);
         }
         self.world.start_planners();
         self.advance(self.world.now_ns + self.test.time_limit_ns, |_| false);
         self.world.end_rounds();
+        self.world.journal.visits = self.inside.visits.take().map(Visits::into_list).unwrap_or_default();
         self.phase = Phase::Quiet;
         self.advance(u64::MAX, |this| this.operations.are_done());
     }
@@ -380,6 +393,7 @@ impl<'t> Loop<'t> {
             Event::Reconnect { one, other } => self.reconnect(one, other),
             Event::Readmit { node } => self.announce_action(ADD_NODE, node),
             Event::Fork => self.fork(),
+            Event::Branch { seed } => self.world.branch(self.test, seed, self.inside.last_node),
             Event::Final { worker } => self.next_final(worker),
             Event::BeginFinal { worker } => {
                 if let Some(invocation) = self.operations.workers[worker].next_final.take() {

@@ -26,6 +26,11 @@ impl<'t> Nodes<'t> {
     pub fn len(&self) -> usize {
         self.names.len()
     }
+
+    /// A node's state as JSON: what `inspect` returns, or else what the node has last declared.
+    pub fn state(&mut self, node: usize, now_ns: u64) -> Option<String> {
+        self.cluster.inspect(node, now_ns).or_else(|| self.all[node].declared_state.clone())
+    }
 }
 
 /// Where a node is in its life.
@@ -72,6 +77,8 @@ pub(super) struct Node {
     /// When the system lets it run again, if it waits for that (`--scheduling-jitter`).
     pub turn_ns: Option<u64>,
     pub answers: Answers,
+    /// The state that it has last declared in this life.
+    pub declared_state: Option<String>,
 }
 
 impl Node {

@@ -277,6 +277,7 @@ impl Loop<'_> {
         let is_served = !mem::take(&mut self.operations.is_unserved[worker]);
         let Some(in_hand) = self.operations.let_go(worker) else { return };
         let (is_final, is_planned) = (in_hand.is_final, matches!(outcome, Outcome::Crash));
+        let invocation = in_hand.index;
         let op = self.operations.complete(worker, self.world.since_load_ns(), in_hand, outcome);
         if self.test.inspection.covers {
             self.inside.coverage.add_outcome(&op);
@@ -288,7 +289,7 @@ impl Loop<'_> {
             self.world.notice(Observation::Acknowledgement { node: self.node_of(worker) });
         }
         if let Some(probed) = &mut self.operations.probed {
-            probed.push(Probed { worker, op, is_served });
+            probed.push(Probed { worker, invocation, op, is_served });
         } else if is_final {
             self.world.plan_after(0, Event::Final { worker });
         } else if mem::take(&mut self.operations.is_behind) {

@@ -11,12 +11,13 @@ use rand::seq::SliceRandom;
 
 use super::operations::Operations;
 use super::{Loop, NS_PER_MS, QUIET_NS};
+use crate::bench::journal::Note;
 use crate::bench::liveness::{Failure, Recovery, Scope, StuckProbe};
 use crate::bench::nemesis::{Action, Targets};
 use crate::bench::network::{Links, majority};
 use crate::bench::random::Stream;
 use crate::history::{Kind, Op, Value, notation};
-use crate::protocol::ErrorCode;
+use crate::protocol::{ErrorCode, quote};
 use crate::workload::probes::{Data, latest, touch};
 use crate::workload::{Definition, Invocation};
 
@@ -44,6 +45,8 @@ const REFUSALS: [ErrorCode; 6] = [
 /// How an attempt ended.
 pub(super) struct Probed {
     pub worker: usize,
+    /// The index of its invocation.
+    pub invocation: usize,
     pub op: Op,
     /// Whether the node served the last request: it replied in time, and not with a refusal.
     pub is_served: bool,
@@ -87,6 +90,8 @@ struct Check {
     healed_ns: u64,
     /// The keys that were written, the latest last.
     keys: Vec<Value>,
+    /// The first and the last attempt of each write.
+    writes: Vec<Note>,
 }
 
 /// When a stage gives up.
@@ -110,8 +115,8 @@ impl Loop<'_> {
             return None;
         }
         let data = Data::of(&self.test.workload);
-        let mut check =
-            Check { data, rng: self.test.seed.stream("liveness", 0), healed_ns: 0, keys: Vec::new() };
+        let rng = self.test.seed.stream("liveness", 0);
+        let mut check = Check { data, rng, healed_ns: 0, keys: Vec::new(), writes: Vec::new() };
         if data.has_keys() {
             let records = &self.operations.records;
             for op in
@@ -120,7 +125,11 @@ impl Loop<'_> {
                 data.written_keys(&op.f, &op.value).into_iter().for_each(|key| touch(&mut check.keys, key));
             }
         }
+        let breaches = self.inside.breaches.len();
         let failure = self.recover(&mut check, lasting).err();
+        if failure.is_some() || self.is_cut_short() || self.inside.breaches.len() > breaches {
+            self.world.journal.notes.append(&mut check.writes);
+        }
         if let Some(checked) = self.checked.take() {
             self.operations = checked;
         }
@@ -321,6 +330,10 @@ impl Loop<'_> {
 
     fn conclude(&mut self, check: &mut Check, probe: &mut Probe, probed: Probed, deadline: Deadline) {
         let now_ns = self.world.now_ns;
+        let is_write = self.checked.is_some() && check.data.is_write(&probed.op.f, &probed.op.value);
+        if is_write && (probed.is_served || probe.attempts == 1) {
+            check.writes.extend(self.describe_probe(probe.node, &probed));
+        }
         if probed.is_served {
             probe.requests.pop();
             probe.results.push((probed.op.kind == Kind::Ok).then_some(probed.op.value));
@@ -332,6 +345,13 @@ impl Loop<'_> {
         let pause_ns = check.rng.random_range(pause_ns(probe.attempts) / 2..=pause_ns(probe.attempts));
         probe.due_ns = (!self.has_passed(deadline)).then(|| deadline.at_ns.min(now_ns + pause_ns));
         probe.last_failure = Some(probed.op);
+    }
+
+    fn describe_probe(&self, node: usize, probed: &Probed) -> Option<Note> {
+        let invocation = self.operations.records.op(probed.invocation)?;
+        let operation = quote(&notation::operation(&invocation, Some(&probed.op)));
+        let text = format!("{}: {operation} (liveness check)", self.nodes.names[node]);
+        Some(Note { time_ns: invocation.time_ns, text, message: None })
     }
 
     fn stuck(&self, probes: &[Probe]) -> Vec<StuckProbe> {

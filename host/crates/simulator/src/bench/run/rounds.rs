@@ -5,9 +5,12 @@ use std::mem;
 use rand::seq::SliceRandom;
 
 use super::{Event, Loop, NS_PER_MS, World};
+use crate::bench::Test;
 use crate::bench::decisions::Deferral;
+use crate::bench::decisions::planner::Observation;
 use crate::bench::journal::MessageId;
 use crate::bench::network::Transit;
+use crate::bench::random::Seed;
 use crate::history::Op;
 use crate::workload::Draws;
 use crate::workload::probes::{Data, SparseLoad};
@@ -48,6 +51,14 @@ impl World {
         self.release();
         self.director = None;
         self.decisions.end_rounds();
+    }
+
+    /// Lets the rounds continue with another seed. `node` has just acted.
+    pub(super) fn branch(&mut self, test: &Test, seed: Seed, node: usize) {
+        let Some(director) = &mut self.director else { return };
+        self.decisions.branch(test, seed);
+        director.draws = self.decisions.rounds_load();
+        self.notice(Observation::Branch { node });
     }
 
     pub(super) fn has_rounds(&self) -> bool {

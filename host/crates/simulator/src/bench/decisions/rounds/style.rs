@@ -9,10 +9,10 @@ use super::{NS_PER_MS, one_of};
 use crate::bench::Test;
 use crate::bench::nemesis::Fault;
 use crate::bench::network::LinkMode;
-use crate::bench::random::Stream;
+use crate::bench::random::{Stream, heavy_tail};
 use crate::bench::strategies::Strategy;
 
-/// The choices of one run. Fields that are `u32` are percentages.
+/// The choices of one run. Fields that are `u32` are percentages, except `patience`.
 #[derive(Debug)]
 pub(super) struct Style {
     /// The length of a long round.
@@ -35,6 +35,9 @@ pub(super) struct Style {
     pub holds: u32,
     /// Of rounds after which old messages are repeated.
     pub repeats: u32,
+    /// The factor by which held messages wait for more rounds.
+    pub patience: u32,
+    pub can_restart: bool,
     /// A node that often restarts right after a rare message.
     pub flaky: Option<usize>,
     pub slow_disk: Option<usize>,
@@ -55,6 +58,8 @@ impl Style {
             scale_ns: scale_ms * NS_PER_MS,
             hop_ns: (test.network.latency.mean_ms + test.sync_latency.mean_ms).max(1) * NS_PER_MS,
             focus: 60,
+            patience: heavy_tail(&mut test.seed.stream("rounds/patience", 0), 8),
+            can_restart,
             writes: percent(true, &[5, 15, 40]),
             victim_writes: percent(true, &[0, 30, 80]),
             restarts: percent(can_restart, &[0, 0, 20, 60]),

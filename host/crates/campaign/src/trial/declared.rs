@@ -1,0 +1,75 @@
+//! Applies what the nodes of a trial declare: invariants, settings to vary, and state.
+
+use anyhow::{Context, Result};
+
+use super::Trial;
+use super::spec::TestSpec;
+use super::spec::invariants::invariant;
+use crate::bench::Test;
+use crate::bench::inspection::Inspection;
+use crate::bench::operator::Declaration;
+use crate::bench::random::Seed;
+use crate::protocol::quote;
+
+/// The value of `--invariant` that stands for the invariants which the nodes declare.
+pub(crate) const DECLARED: &str = "declared";
+
+/// The value of `--vary` that stands for the settings which the nodes declare.
+pub(crate) fn declared_settings() -> (String, String) {
+    ("settings".to_owned(), DECLARED.to_owned())
+}
+
+impl TestSpec {
+    pub(crate) fn has_declared_invariants(&self) -> bool {
+        self.invariant.iter().any(|expression| expression == DECLARED)
+    }
+
+    fn has_declared_settings(&self) -> bool {
+        self.vary.contains(&declared_settings())
+    }
+
+    /// The declared settings that no flag sets or varies.
+    pub(crate) fn free_settings(&self, declaration: &Declaration) -> Vec<(String, Vec<String>)> {
+        let is_free = |key: &str| !self.has_value_for(key) && self.vary.iter().all(|(other, _)| other != key);
+        declaration.settings.clone().into_iter().filter(|(key, _)| is_free(key)).collect()
+    }
+}
+
+impl Trial {
+    /// What the nodes declare when they start. `None` if they do not start, which every run will report.
+    pub(crate) fn declaration(&self) -> Option<Declaration> {
+        let (liveness, inspection) = (Default::default(), Inspection::default());
+        let test = Test { time_limit_ns: 1, seed: Seed(1), liveness, inspection, ..self.test.clone() };
+        let run = self.run_as(&test, &mut |_| {}).run;
+        run.aborted.is_none().then_some(run.declaration)
+    }
+
+    /// Adds the declarations that `spec` asks for. Fails if the test reads node state, and the nodes expose none.
+    pub(super) fn apply_declaration(&mut self, spec: &TestSpec) -> Result<()> {
+        let is_wanted = spec.has_declared_invariants() || spec.has_declared_settings() || self.lacks_state();
+        let declaration = (is_wanted && self.subject.is_deterministic()).then(|| self.declaration());
+        let declaration = declaration.flatten().unwrap_or_default();
+        if spec.has_declared_invariants() {
+            let mut invariants = spec.invariants()?;
+            // A user's own invariants are checked after every event.
+            self.test.variation.samples_states = invariants.is_empty();
+            for (name, expression) in &declaration.invariants {
+                let declared = invariant(name, expression);
+                invariants.push(declared.with_context(|| format!("the declaration of `{}`", quote(name)))?);
+            }
+            self.test.inspection.invariants = invariants.into();
+        }
+        if spec.has_declared_settings() {
+            let strategies = &mut self.test.strategies;
+            let is_environment = self.subject.capabilities().environment;
+            let varied = if is_environment { &mut strategies.environment } else { &mut strategies.settings };
+            varied.extend(spec.free_settings(&declaration));
+        }
+        if self.lacks_state() && !declaration.has_state { self.subject.check_inspection() } else { Ok(()) }
+    }
+
+    fn lacks_state(&self) -> bool {
+        let reads_state = self.test.inspection.looks() || !self.test.liveness.invariants.is_empty();
+        reads_state && !self.subject.can_inspect()
+    }
+}

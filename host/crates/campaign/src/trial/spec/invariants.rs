@@ -1,0 +1,35 @@
+//! Collects a test's invariants from its flags and its file.
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, Result, anyhow, ensure};
+
+use super::{TestSpec, toml_file};
+use crate::bench::inspection::Invariant;
+use crate::bench::inspection::condition::Condition;
+use crate::trial::declared::DECLARED;
+
+pub(in crate::trial) fn invariant(name: &str, expression: &str) -> Result<Invariant> {
+    let condition = Condition::parse(expression).map_err(|error| anyhow!("invalid invariant: {error}"))?;
+    Ok(Invariant { name: name.to_owned(), condition })
+}
+
+impl TestSpec {
+    /// The invariants of the flags and the file.
+    pub(in crate::trial) fn invariants(&self) -> Result<Vec<Invariant>> {
+        let expressions = self.invariant.iter().filter(|expression| *expression != DECLARED);
+        let mut invariants: Vec<_> = expressions.map(|text| invariant(text, text)).collect::<Result<_>>()?;
+        let Some(file) = &self.invariants else { return Ok(invariants) };
+        let named: BTreeMap<String, String> = toml_file::read(file)?;
+        ensure!(
+            !named.is_empty(),
+            "{} holds no invariant; add lines of the form \"name\" = 'expression'",
+            file.display()
+        );
+        for (name, expression) in &named {
+            invariants
+                .push(invariant(name, expression).with_context(|| format!("{}: {name}", file.display()))?);
+        }
+        Ok(invariants)
+    }
+}

@@ -1,0 +1,50 @@
+//! Runs with a high volume of operations. Their seeds end in 999999, so that `--seed` repeats them like any other run.
+
+use super::fixed::Dimension;
+use super::{NS_PER_MS, Swarm, one_of};
+use crate::bench::Test;
+use crate::bench::nemesis::Fault;
+use crate::bench::random::{Seed, Stream, heavy_tail};
+
+const PERIOD: u64 = 1_000_000;
+
+/// Keeps the seeds below 2^53, which every JSON parser reads exactly.
+const MAX_PREFIX: u64 = 1 << 33;
+
+impl Swarm {
+    /// A seed with a high volume that stands for `seed`, unless the flags rule that out.
+    pub(in crate::trial) fn high_volume_seed(&self, test: &Test, seed: Seed) -> Option<Seed> {
+        let high = Seed(seed.0 % MAX_PREFIX * PERIOD + PERIOD - 1);
+        self.has_high_volume(test, high).then_some(high)
+    }
+
+    pub(super) fn has_high_volume(&self, test: &Test, seed: Seed) -> bool {
+        seed.0 % PERIOD == PERIOD - 1
+            && test.is_search()
+            && self.parts.configurations
+            && self.is_free(Dimension::Rate)
+    }
+
+    /// Many clients on a fast network. Faults last long enough for a node to fall far behind.
+    pub(super) fn choose_high_volume(&self, test: &mut Test, rng: &mut Stream) {
+        let factor = heavy_tail(rng, 8);
+        self.resize(test, one_of(&[3, 3, 5], rng), 10 * factor as usize);
+        test.rate = 400.0 * f64::from(factor);
+        self.vary(Dimension::TimeLimit, test, |test| test.time_limit_ns = 10_000 * NS_PER_MS);
+        self.vary(Dimension::Latency, test, |test| {
+            test.network.latency.mean_ms = one_of(&[0, 1, 5], rng);
+            test.options.latency_ms = test.network.latency.mean_ms;
+        });
+        self.vary(Dimension::NemesisInterval, test, |test| {
+            test.nemesis_interval_ns = one_of(&[1_000, 2_000, 3_000], rng) * NS_PER_MS;
+        });
+        // Several faults at once would stop the load most of the time.
+        let outages =
+            test.faults.only(|fault| matches!(fault, Fault::Partition | Fault::Kill | Fault::Pause));
+        let kinds = if outages.kinds().is_empty() { test.faults.kinds() } else { outages.kinds() };
+        if !kinds.is_empty() {
+            let kind = one_of(kinds, rng);
+            test.faults = test.faults.only(|fault| fault == kind);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+//! Remembers how to reach each situation that a hunt has seen, and chooses rare ones to continue from (Ecoffet et al., "First
+//! return, then explore", 2021). A run is reached again by its seed and its branches, so no state is stored.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+use rustc_hash::FxHashMap;
+
+use super::Attempt;
+use crate::bench::inspection::visits::{Class, Visit};
+use crate::bench::random::Seed;
+use crate::bench::strategies::Branch;
+
+/// The situations that are remembered of each class. A plugin whose messages have random keys would fill the memory.
+const MAX_SITUATIONS: usize = 50_000;
+
+/// The branches of one run. Each makes it longer.
+const MAX_BRANCHES: usize = 6;
+
+pub fn knob(name: &str, default: u64) -> u64 {
+    std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
+}
+
+/// The situations that runs have reached.
+#[derive(Default)]
+pub(super) struct Frontier {
+    classes: BTreeMap<Class, Situations>,
+}
+
+#[derive(Default)]
+struct Situations {
+    all: Vec<Situation>,
+    places: FxHashMap<u64, usize>,
+}
+
+struct Situation {
+    /// The runs that have reached it, or were continued from it.
+    runs: u32,
+    /// A run that reaches it, and when.
+    example: (Arc<Attempt>, u64),
+}
+
+impl Frontier {
+    /// Adds the situations that a run has reached after its last branch.
+    pub fn add(&mut self, attempt: &Attempt, visits: &[Visit]) {
+        if attempt.branches.len() >= MAX_BRANCHES {
+            return;
+        }
+        let from_ns = attempt.branches.last().map_or(0, |branch| branch.at_ns);
+        let attempt = Arc::new(attempt.clone());
+        let mask = knob("X_CLASSES", 7);
+        for visit in visits.iter().filter(|visit| visit.time_ns >= from_ns) {
+            if mask >> visit.class as u64 & 1 == 0 {
+                continue;
+            }
+            let Situations { all, places } = self.classes.entry(visit.class).or_default();
+            let example = (attempt.clone(), visit.time_ns);
+            if let Some(known) = places.get(&visit.situation).map(|place| &mut all[*place]) {
+                known.runs += 1;
+                // Newer examples vary the circumstances, unless they take much longer to repeat.
+                if visit.time_ns <= 2 * known.example.1 {
+                    known.example = example;
+                }
+            } else if all.len() < MAX_SITUATIONS {
+                places.insert(visit.situation, all.len());
+                all.push(Situation { runs: 1, example });
+            }
+        }
+    }
+
+    /// A run that `seed` continues from a situation. The rarer a situation is, the likelier it is chosen.
+    pub fn continuation(&mut self, seed: Seed) -> Option<Attempt> {
+        let rng = &mut seed.stream("continuation", 0);
+        let class = *self.classes.keys().copied().collect::<Vec<_>>().choose(rng)?;
+        let all = &mut self.classes.get_mut(&class)?.all;
+        let power = knob("X_POWER", 1) as u32;
+        let weight = |situation: &Situation| 1 + (1 << 40) / u64::from(situation.runs).pow(power);
+        let mut rest = rng.random_range(0..all.iter().map(weight).sum::<u64>());
+        let chosen = all
+            .iter_mut()
+            .find(|situation| rest.checked_sub(weight(situation)).map(|left| rest = left).is_none())?;
+        chosen.runs += 1;
+        let (attempt, time_ns) = &chosen.example;
+        let branch = Branch { at_ns: time_ns + 1, seed };
+        Some(Attempt { seed: attempt.seed, branches: [&attempt.branches[..], &[branch]].concat() })
+    }
+}
