@@ -31,17 +31,29 @@ pub fn check_request<T: Serialize + ?Sized>(data: &T) -> Result<()> {
 }
 
 /// Fills a batch up to [`MAX_BATCH_BYTES`]. The first item always fits, so a large one cannot block a queue.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub struct Budget {
     used_bytes: usize,
+    limit_bytes: usize,
+}
+
+impl Default for Budget {
+    fn default() -> Self {
+        Budget::new(MAX_BATCH_BYTES)
+    }
 }
 
 impl Budget {
+    /// An empty batch with another limit than the default.
+    pub fn new(limit_bytes: usize) -> Self {
+        Budget { used_bytes: 0, limit_bytes }
+    }
+
     /// Counts an item and returns whether it fits. Once one does not fit, no later one does.
     pub fn admit(&mut self, bytes: usize) -> bool {
         let is_first = self.used_bytes == 0;
         self.used_bytes = self.used_bytes.saturating_add(bytes).saturating_add(",".len());
-        is_first || self.used_bytes <= MAX_BATCH_BYTES
+        is_first || self.used_bytes <= self.limit_bytes
     }
 }
 
