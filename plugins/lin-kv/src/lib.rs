@@ -138,7 +138,7 @@ impl Handler for LinKv {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["storage", "deadline-ms", "max-store-mib"])?;
+        server::check_settings(context, &["deadline-ms", "max-store-mib"])?;
         let limits = Limits {
             deadline_ms: context.settings.get_or("deadline-ms", Limits::default().deadline_ms)?,
             store_mib: context.settings.get_or("max-store-mib", Limits::default().store_mib)?,

@@ -117,7 +117,7 @@ impl Handler for Plugin {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["storage"])?;
+        server::check_settings(context, &[])?;
         Ok(Plugin { server: Server::new(context)? })
     }
 

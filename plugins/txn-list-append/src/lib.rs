@@ -132,7 +132,7 @@ impl Handler for TxnListAppend {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["storage"])?;
+        server::check_settings(context, &[])?;
         Ok(TxnListAppend { server: Server::new(context)? })
     }
 

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use guest_sdk::size::Budget;
+
 use crate::core::{Raft, Role};
 use crate::interface::{Output, Refusal, Ticket};
 use crate::leader::Reads;
@@ -14,13 +16,13 @@ use crate::message::{Body, Forward, Grant};
 // The side of the server whose clients they are.
 impl<M: StateMachine> Raft<M> {
     pub(crate) fn propose(&mut self, ticket: Ticket, command: M::Command) {
-        if let Err(refusal) = self.requests.add_command(ticket, command, self.now) {
+        if let Err(refusal) = self.requests.add_command(ticket, command, self.now, &self.limits) {
             self.outputs.push(Output::Refuse(ticket, refusal));
         }
     }
 
     pub(crate) fn query(&mut self, ticket: Ticket, query: M::Query) {
-        if let Err(refusal) = self.requests.add_read(ticket, query, self.now) {
+        if let Err(refusal) = self.requests.add_read(ticket, query, self.now, &self.limits) {
             self.outputs.push(Output::Refuse(ticket, refusal));
         }
     }
@@ -37,7 +39,8 @@ impl<M: StateMachine> Raft<M> {
             return;
         }
         let next_due_at = self.now + self.timing.resend();
-        let forward = self.requests.due(self.now, next_due_at, self.is_member());
+        let budget = Budget::new(self.limits.batch_bytes);
+        let forward = self.requests.due(self.now, next_due_at, self.is_member(), budget);
         if forward.commands.is_empty() && forward.reads.is_none() {
             return;
         }

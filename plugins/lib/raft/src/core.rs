@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::ballot::Ballot;
 use crate::interface::Output;
 use crate::leader::Leadership;
+use crate::limits::Limits;
 use crate::log::{Index, Log, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::{Incarnation, Members, Slot};
@@ -55,6 +56,8 @@ pub struct Raft<M: StateMachine> {
     /// What was saved last.
     #[serde(default)]
     pub(crate) saved: Option<Record>,
+    #[serde(skip)]
+    pub(crate) limits: Limits,
     /// The size of the state when it was last compacted, installed or loaded.
     #[serde(skip)]
     pub(crate) state_bytes: Option<usize>,
@@ -89,6 +92,7 @@ impl<M: StateMachine> Raft<M> {
             leader_heard_at: None,
             requests: Requests::default(),
             saved: None,
+            limits: Limits::default(),
             state_bytes: None,
             download: Download::default(),
             outputs: Vec::new(),
@@ -168,6 +172,11 @@ impl<M: StateMachine> Raft<M> {
     /// The position of the last applied entry.
     pub(crate) fn applied(&self) -> Position {
         Position { term: self.log.term(self.commit).unwrap_or(0), index: self.commit }
+    }
+
+    /// The silence after which a leader holds nothing for a follower. It is never so short that heartbeats could exceed it.
+    pub(crate) fn absent_ms(&self) -> Millis {
+        (self.limits.absent_ms as Millis).max(self.timing.election())
     }
 
     pub(crate) fn slots(&self) -> usize {

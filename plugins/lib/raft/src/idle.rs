@@ -6,13 +6,10 @@ use crate::leader::Leadership;
 use crate::machine::StateMachine;
 use crate::timing::Millis;
 
-/// A server with more waiting requests takes every tick. That is cheaper than finding their next deadline after each input.
-pub(crate) const MAX_IDLE_REQUESTS: usize = 16;
-
 impl<M: StateMachine> Raft<M> {
     /// The time until a tick has something to do, unless another input comes first. 0 if the next one may.
     pub(crate) fn idle_ms(&self) -> Millis {
-        if self.requests.waiting() > MAX_IDLE_REQUESTS {
+        if self.requests.waiting() > self.limits.idle_requests {
             return 0;
         }
         let (due, forward_from) = match &self.role {

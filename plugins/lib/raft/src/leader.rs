@@ -10,9 +10,6 @@ use crate::message::Grant;
 use crate::timing::Millis;
 use crate::transfer::Upload;
 
-/// After this much silence, the leader stops holding a snapshot or extra entries for a follower.
-const ABSENT_AFTER_MS: Millis = 10_000;
-
 /// The state of a term of office.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Leadership {
@@ -54,7 +51,7 @@ pub(crate) struct Follower {
     /// Whether it waits for news: a commit index or a grant.
     pub(crate) wants_news: bool,
     pub(crate) grant: Option<Grant>,
-    /// Whether a byte limit has held entries back. They follow as acknowledgements arrive.
+    /// Whether a limit has held entries back. They follow as acknowledgements arrive.
     #[serde(skip)]
     pub(crate) has_backlog: bool,
     #[serde(skip)]
@@ -113,8 +110,8 @@ impl Follower {
         self.upload = None;
     }
 
-    pub(crate) fn is_absent(&self, now: Millis) -> bool {
-        now - self.heard_at > ABSENT_AFTER_MS
+    pub(crate) fn is_absent(&self, now: Millis, absent_ms: Millis) -> bool {
+        now - self.heard_at > absent_ms
     }
 
     /// Records that the follower's log agrees up to an index, which may complete a snapshot transfer.

@@ -62,7 +62,7 @@
 #![deny(missing_docs)]
 
 // A module imports only those in lines above its own:
-//   machine, members, timing
+//   limits, machine, members, timing
 //   log, replicated, message, interface, saved
 //   deadlines, ticker, transfer
 //   ballot, leader, requests: what a candidate, a leader and every server remember
@@ -79,6 +79,7 @@ mod election;
 mod idle;
 mod interface;
 mod leader;
+mod limits;
 mod log;
 mod machine;
 mod members;
@@ -105,7 +106,7 @@ mod tests;
 
 pub use crate::core::Raft;
 pub use crate::interface::{Input, Output, Refusal, Ticket};
-pub use crate::log::KEPT_ENTRIES;
+pub use crate::limits::KEPT_ENTRIES;
 pub use crate::machine::StateMachine;
 pub use crate::members::{Incarnation, Members, Slot};
 pub use crate::message::Message;

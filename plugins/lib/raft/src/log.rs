@@ -5,10 +5,11 @@ use std::collections::VecDeque;
 use guest_sdk::size::{Budget, json_bytes};
 use serde::{Deserialize, Serialize};
 
+use crate::limits::Limits;
 use crate::members::{Incarnation, Members, Slot};
 
-/// How many applied entries are kept for followers that lag; who needs more gets the state.
-pub const KEPT_ENTRIES: u64 = 256;
+/// How many ends of terms a log remembers.
+const KEPT_TERM_ENDS: usize = 4;
 
 /// A leader's term of office.
 pub type Term = u64;
@@ -100,6 +101,9 @@ pub struct Log<C> {
     /// Running totals of the entries' sizes: one for the base, then one for each entry.
     #[serde(skip)]
     offsets: VecDeque<u64>,
+    /// The latest entries that are followed by one of a later term, oldest first. Compaction does not remove them.
+    #[serde(skip)]
+    term_ends: Vec<Position>,
 }
 
 impl<C: Serialize> Log<C> {
@@ -112,6 +116,7 @@ impl<C: Serialize> Log<C> {
             memberships,
             unsaved: base.index + 1,
             offsets: VecDeque::from([0]),
+            term_ends: Vec::new(),
         }
     }
 
@@ -156,13 +161,13 @@ impl<C: Serialize> Log<C> {
         self.entries.iter().skip(usize::try_from(skipped).unwrap_or(usize::MAX)).take(limit)
     }
 
-    /// Copies as many of those entries as fit one batch.
-    pub fn batch_after(&self, index: Index, limit: usize) -> Vec<Entry<C>>
+    /// Copies as many entries after an index as fit one batch.
+    pub(crate) fn batch_after(&self, index: Index, limits: &Limits) -> Vec<Entry<C>>
     where
         C: Clone,
     {
-        let mut budget = Budget::default();
-        let entries = self.after(index, limit).zip(index..);
+        let mut budget = Budget::new(limits.batch_bytes);
+        let entries = self.after(index, limits.batch_entries).zip(index..);
         let fitting = entries.take_while(|(_, prev)| budget.admit(self.bytes_between(*prev, prev + 1)));
         fitting.map(|(entry, _)| entry.clone()).collect()
     }
@@ -177,9 +182,20 @@ impl<C: Serialize> Log<C> {
         self.memberships.back().expect("the base has one").0
     }
 
+    /// Where the latest terms before that of the last entry end, oldest first and without gaps. The list starts empty after a
+    /// snapshot or a hot swap.
+    pub fn term_ends(&self) -> &[Position] {
+        &self.term_ends
+    }
+
     /// Adds an entry.
     pub fn push(&mut self, entry: Entry<C>) {
-        let index = self.last().index + 1;
+        let last = self.last();
+        if entry.term > last.term {
+            self.term_ends.drain(..self.term_ends.len().saturating_sub(KEPT_TERM_ENDS - 1));
+            self.term_ends.push(last);
+        }
+        let index = last.index + 1;
         if let Payload::Members(members) = &entry.payload {
             self.memberships.push_back((index, members.clone()));
         }
@@ -214,6 +230,7 @@ impl<C: Serialize> Log<C> {
             self.memberships.pop_back();
         }
         self.offsets.truncate(self.entries.len() + 1);
+        self.term_ends.retain(|end| end.index + 1 < index);
     }
 
     /// The first entry that has changed since the last call; the one after the last if none has.

@@ -2,7 +2,6 @@
 //! (§5.4.2). Memberships change here too (dissertation, chapter 4).
 
 use guest_sdk::assert;
-use guest_sdk::size::MAX_BATCH_BYTES;
 
 use crate::core::{Raft, Role};
 use crate::leader::{Follower, Leadership};
@@ -11,14 +10,6 @@ use crate::machine::StateMachine;
 use crate::members::{Incarnation, Slot};
 use crate::message::{Ack, Append, Body, Grant, Lead, Outcome, Snapshot};
 use crate::timing::smoothed;
-
-/// The most unacknowledged bytes per follower.
-const WINDOW_BYTES: usize = 4 * MAX_BATCH_BYTES;
-/// More than this is a bulk transfer: it is driven by acknowledgements, and resent only when the follower reports a gap.
-const BULK_BYTES: usize = 96 << 10;
-
-/// The most entries in one message.
-const MAX_ENTRIES: usize = 1024;
 
 // The leader's side.
 impl<M: StateMachine> Raft<M> {
@@ -39,7 +30,7 @@ impl<M: StateMachine> Raft<M> {
     pub(crate) fn check_on_followers(&mut self) {
         let (now, me, election) = (self.now, self.me, self.timing.election());
         let (last, commit, overdue) = (self.log.last().index, self.commit, self.timing.overdue());
-        let quorum = self.log.members().quorum();
+        let (quorum, absent_ms) = (self.log.members().quorum(), self.absent_ms());
         let Role::Leader(leadership) = &mut self.role else { return };
         let is_heard = |(slot, follower): (Slot, &Follower)| {
             slot == me || now - follower.heard_at < self.timing.resignation()
@@ -50,7 +41,9 @@ impl<M: StateMachine> Raft<M> {
             self.follow(None);
             return;
         }
-        for follower in leadership.followers.iter_mut().filter(|follower| follower.is_absent(now)) {
+        for follower in leadership.followers.iter_mut().filter(|follower| follower.is_absent(now, absent_ms))
+        {
+            assert::sometimes!(follower.upload.is_some(), "a snapshot for a silent follower is abandoned");
             follower.upload = None;
         }
         if commit == last && leadership.reads.is_empty() {
@@ -89,9 +82,10 @@ impl<M: StateMachine> Raft<M> {
         assert::reachable!("a leader sends again what was not confirmed");
         let Role::Leader(leadership) = &mut self.role else { return };
         for follower in &mut leadership.followers {
-            if follower.upload.is_some()
-                || self.log.bytes_between(follower.matched, follower.next - 1) > BULK_BYTES
-            {
+            let is_bulk =
+                self.log.bytes_between(follower.matched, follower.next - 1) > self.limits.bulk_bytes;
+            assert::sometimes!(is_bulk, "too much is in flight to send it all again");
+            if follower.upload.is_some() || is_bulk {
                 continue;
             }
             follower.next = follower.matched + 1;
@@ -170,11 +164,14 @@ impl<M: StateMachine> Raft<M> {
         }
         let prev = follower.next - 1;
         let Some(term) = self.log.term(prev) else { return self.send_snapshot(slot, ack) };
-        let is_window_full = self.log.bytes_between(follower.matched, prev) >= WINDOW_BYTES;
-        let entries = if is_window_full { Vec::new() } else { self.log.batch_after(prev, MAX_ENTRIES) };
+        let is_window_full = self.log.bytes_between(follower.matched, prev) >= self.limits.window_bytes;
+        let entries = if is_window_full { Vec::new() } else { self.log.batch_after(prev, &self.limits) };
         follower.next += entries.len() as u64;
-        follower.has_backlog =
-            follower.next <= last && (is_window_full || self.log.bytes_between(prev, last) > BULK_BYTES);
+        follower.has_backlog = follower.next <= last;
+        if follower.has_backlog {
+            assert::sometimes!(is_window_full, "a full window holds entries back");
+            assert::sometimes!(!is_window_full, "a full batch holds entries back");
+        }
         let ack = ack || follower.has_backlog;
         let Some(lead) = self.next_round(slot, ack) else { return };
         self.send(slot, Body::Append(Append { lead, prev: Position { term, index: prev }, entries, ack }));
@@ -211,7 +208,7 @@ impl<M: StateMachine> Raft<M> {
     fn send_backlog(&mut self, slot: Slot) {
         while let Role::Leader(leadership) = &self.role {
             let Follower { has_backlog, matched, next, .. } = leadership.followers[slot];
-            if !has_backlog || self.log.bytes_between(matched, next - 1) >= WINDOW_BYTES {
+            if !has_backlog || self.log.bytes_between(matched, next - 1) >= self.limits.window_bytes {
                 return;
             }
             self.send_append(slot, true);

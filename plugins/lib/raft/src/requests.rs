@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use guest_sdk::assert;
 use guest_sdk::size::{Budget, json_bytes};
 use serde::{Deserialize, Serialize};
 
 use crate::interface::{Refusal, Ticket};
+use crate::limits::Limits;
 use crate::log::Index;
 use crate::machine::StateMachine;
 use crate::message::Forward;
@@ -15,10 +17,6 @@ use crate::timing::Millis;
 const PATIENCE_MS: Millis = 800;
 /// How long a request that was passed on waits for its outcome: as long as a client may be kept waiting.
 const GIVE_UP_MS: Millis = guest_sdk::PATIENCE.as_millis() as Millis;
-/// The most requests that may wait; more are refused at once.
-const MAX_WAITING: usize = 4096;
-/// The most bytes of commands that may wait.
-const MAX_WAITING_BYTES: usize = 56 << 20;
 /// Resending is delayed by a millisecond for this many waiting bytes, since large commands take longer to commit.
 const BYTES_PER_MS: usize = 8 << 10;
 
@@ -91,19 +89,27 @@ impl<M: StateMachine> Requests<M> {
         ticket: Ticket,
         command: M::Command,
         now: Millis,
+        limits: &Limits,
     ) -> Result<(), Refusal> {
         let bytes = json_bytes(&command);
-        if self.waiting_bytes() + bytes > MAX_WAITING_BYTES {
+        if !self.commands.is_empty() && self.waiting_bytes() + bytes > limits.waiting_bytes {
+            assert::reachable!("a command is refused because too many bytes wait");
             return Err(Refusal::Unavailable);
         }
-        let seq = self.next_seq()?;
+        let seq = self.next_seq(limits)?;
         self.commands.insert(seq, Waiting { bytes, ..Waiting::new(ticket, command, now) });
         Ok(())
     }
 
     /// Keeps a read, unless there are too many requests.
-    pub(crate) fn add_read(&mut self, ticket: Ticket, query: M::Query, now: Millis) -> Result<(), Refusal> {
-        let seq = self.next_seq()?;
+    pub(crate) fn add_read(
+        &mut self,
+        ticket: Ticket,
+        query: M::Query,
+        now: Millis,
+        limits: &Limits,
+    ) -> Result<(), Refusal> {
+        let seq = self.next_seq(limits)?;
         self.reads.insert(seq, Waiting::new(ticket, Read { query, index: None }, now));
         Ok(())
     }
@@ -128,8 +134,9 @@ impl<M: StateMachine> Requests<M> {
         if is_withdrawn || is_read { Refusal::Unavailable } else { Refusal::Unknown }
     }
 
-    fn next_seq(&mut self) -> Result<u64, Refusal> {
-        if self.waiting() >= MAX_WAITING {
+    fn next_seq(&mut self, limits: &Limits) -> Result<u64, Refusal> {
+        if self.waiting() >= limits.waiting_requests {
+            assert::reachable!("a request is refused because too many wait");
             return Err(Refusal::Unavailable);
         }
         self.next_seq += 1;
@@ -155,14 +162,17 @@ impl<M: StateMachine> Requests<M> {
         now: Millis,
         next_due_at: Millis,
         commands_too: bool,
+        mut budget: Budget,
     ) -> Forward<M::Command> {
         let low = self.commands.keys().next().copied().unwrap_or(self.next_seq + 1);
-        let (mut commands, mut budget, mut queued_bytes) = (Vec::new(), Budget::default(), 0);
+        let (mut commands, mut queued_bytes) = (Vec::new(), 0);
         for (&seq, waiting) in self.commands.iter_mut().filter(|_| commands_too) {
             queued_bytes += waiting.bytes;
             if now >= waiting.due_at && budget.admit(waiting.bytes) {
                 waiting.take_turn(now, next_due_at + (queued_bytes / BYTES_PER_MS) as Millis);
                 commands.push((seq, waiting.what.clone()));
+            } else if now >= waiting.due_at {
+                assert::reachable!("a command waits for the next batch");
             }
         }
         let ungranted = self.reads.iter_mut().filter(|(_, waiting)| waiting.what.index.is_none());

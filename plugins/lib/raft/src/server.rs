@@ -10,17 +10,19 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
-use guest_sdk::size::{self, MAX_BATCH_BYTES};
-use guest_sdk::{Context, Deferred, DiskError, Error, ErrorCode, Node, Origin, Result, warn};
+use guest_sdk::size;
+use guest_sdk::{Context, Deferred, DiskError, Error, ErrorCode, Node, Origin, Result, assert, warn};
 use serde::{Deserialize, Serialize};
+use thresholds::Table;
 
 use crate::core::Raft;
 use crate::deadlines::{Deadlines, MAX_DEADLINE_MS};
-use crate::idle::MAX_IDLE_REQUESTS;
 use crate::interface::{Input, Output, Refusal, Ticket};
+use crate::limits::Limits;
 use crate::machine::StateMachine;
 use crate::message::Message;
 use crate::saved::Changes;
+use crate::standing::INVARIANTS;
 use crate::storage::{self, Storage};
 use crate::ticker::{TICK_MS, Ticker};
 use crate::timing::Millis;
@@ -147,7 +149,8 @@ where
 
     /// The time until a tick has something to do.
     fn idle_ms(&self) -> Millis {
-        if self.clients.len() > MAX_IDLE_REQUESTS {
+        if self.clients.len() > self.raft.limits.idle_requests {
+            assert::reachable!("a busy server takes every tick");
             return 0;
         }
         self.raft.idle_ms().min(self.deadlines.remaining_ms())
@@ -176,12 +179,20 @@ fn error_of(refusal: Refusal) -> Error {
     }
 }
 
+/// Refuses settings that are neither those of a server nor among the plugin's `own`, and bad thresholds.
+pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
+    Limits::check(&context.settings, &[&["storage"], own].concat())
+}
+
+/// Declares the thresholds and the invariants, which need a flattened [`Standing`](crate::Standing) in the inspected state.
 /// Starts the server's clock. Before that, its life begins or goes on from what is on the disk, unless it lives already, because
 /// the node was swapped.
 ///
 /// # Panics
 /// If there is something else on the disk than such a server has saved.
 pub fn start<H: HasServer>(node: &Node<H>) {
+    node.state().server().raft.limits = Limits::declare(node);
+    node.declare_invariants(&INVARIANTS);
     if !node.state().server().raft.has_begun() {
         begin(node);
     }
@@ -268,7 +279,7 @@ pub fn propose<H: HasServer>(
     command: <H::Machine as StateMachine>::Command,
 ) {
     let waiting_bytes = node.state().server().raft.requests.waiting_bytes();
-    let is_large = waiting_bytes + size::json_bytes(&command) > MAX_BATCH_BYTES;
+    let is_large = waiting_bytes + size::json_bytes(&command) > node.state().server().raft.limits.batch_bytes;
     if is_large && let Err(error) = size::check_request(&command) {
         return client.answer(Err(error));
     }

@@ -4,9 +4,11 @@
 
 use std::sync::Arc;
 
-use guest_sdk::size::{MAX_BATCH_BYTES, json_bytes, json_chunks};
+use guest_sdk::assert;
+use guest_sdk::size::{json_bytes, json_chunks};
 
 use crate::core::{Raft, Role};
+use crate::limits::MAX_CHUNK_BYTES;
 use crate::log::{Position, Term};
 use crate::machine::StateMachine;
 use crate::members::Slot;
@@ -15,10 +17,8 @@ use crate::replicated::Replicated;
 use crate::timing::Millis;
 use crate::transfer::{Download, Image, Upload};
 
-/// A chunk travels as a JSON string, and escaping can double its length.
-const CHUNK_BYTES: usize = MAX_BATCH_BYTES / 2;
-/// The most unacknowledged chunks per follower.
-const WINDOW_CHUNKS: usize = 8;
+/// A small `chunk-bytes` is raised so that a state makes about this many chunks, and a transfer takes few round trips.
+const USUAL_CHUNKS: usize = 12;
 /// The pause between whole snapshots for a follower whose version does not accept chunks.
 const WHOLE_PAUSE_MS: Millis = 2000;
 /// The largest such snapshot: the host stops a node that sends more than 64 MiB in one event.
@@ -28,15 +28,18 @@ impl<M: StateMachine> Raft<M> {
     /// Starts a transfer, or resends the unacknowledged chunks of the current one.
     pub(crate) fn upload(&mut self, slot: Slot) {
         let last = self.applied();
+        let chunk_bytes =
+            (self.state_bytes.unwrap_or(0) / USUAL_CHUNKS).clamp(self.limits.chunk_bytes, MAX_CHUNK_BYTES);
         let Role::Leader(leadership) = &mut self.role else { return };
         if let Some(upload) = &mut leadership.followers[slot].upload {
+            assert::reachable!("chunks of a snapshot are sent again");
             upload.sent = upload.received;
         } else {
             let mut images =
                 leadership.followers.iter().flat_map(|follower| &follower.upload).map(|upload| &upload.image);
             let shared = images.find(|image| image.last.index >= self.log.base().index).cloned();
             let image = shared
-                .unwrap_or_else(|| Arc::new(Image { last, chunks: json_chunks(&self.state, CHUNK_BYTES) }));
+                .unwrap_or_else(|| Arc::new(Image { last, chunks: json_chunks(&self.state, chunk_bytes) }));
             leadership.followers[slot].upload =
                 Some(Upload { id: leadership.round, image, sent: 0, received: 0 });
         }
@@ -50,11 +53,12 @@ impl<M: StateMachine> Raft<M> {
         let Some(upload) = &mut follower.upload else { return };
         let (transfer, image) = (upload.id, upload.image.clone());
         let (last, count) = (image.last, image.chunks.len());
-        let numbers =
-            upload.sent.max(upload.received)..count.min(upload.received.saturating_add(WINDOW_CHUNKS));
+        let numbers = upload.sent.max(upload.received)
+            ..count.min(upload.received.saturating_add(self.limits.window_chunks));
         if numbers.is_empty() {
             return;
         }
+        assert::sometimes!(numbers.end < count, "a full window holds chunks back");
         upload.sent = numbers.end;
         follower.rewound_in = leadership.round + 1;
         for number in numbers {
@@ -94,6 +98,7 @@ impl<M: StateMachine> Raft<M> {
         if chunks < count {
             return self.send(from, Body::Ack(Ack::new(&lead, Outcome::Received { transfer, chunks })));
         }
+        assert::sometimes!(count > 1, "a snapshot arrives in several chunks");
         let state = self.finish_download();
         self.install(from, term, Snapshot { lead, last, state });
     }

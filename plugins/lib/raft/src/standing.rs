@@ -3,9 +3,33 @@
 use serde::Serialize;
 
 use crate::core::{Raft, Role};
-use crate::log::{Index, Term};
+use crate::log::{Index, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::Slot;
+
+/// The safety properties of figure 3 of the paper, over the [`Standing`] of all nodes.
+///
+/// They read only fields that change a few times per term, so a hunt seldom evaluates them. A server's commits are therefore
+/// compared once it has entered a later term. Positions stand for entries, because a term and an index name one entry.
+pub(crate) const INVARIANTS: [(&str, &str); 3] = [
+    (
+        "at most one leader per term",
+        "nodes.all(a, a.state.role != 'leader' || nodes.all(b, \
+            b.state.role != 'leader' || a.id == b.id || a.state.term != b.state.term))",
+    ),
+    (
+        "committed prefixes agree",
+        "nodes.all(a, a.state.term_ends.all(end, end.term >= a.state.commit_term || nodes.all(b, \
+            (b.state.earlier_commit.term <= end.term) == (b.state.earlier_commit.index <= end.index))))",
+    ),
+    (
+        "a leader has every committed entry",
+        "nodes.all(a, a.state.role != 'leader' || a.state.term_ends.size() == 0 || nodes.all(b, \
+            b.state.term > a.state.term || b.state.earlier_commit.term < a.state.term_ends[0].term || \
+            a.state.term_ends.exists(end, \
+            end.term == b.state.earlier_commit.term && end.index >= b.state.earlier_commit.index)))",
+    ),
+];
 
 /// Where a server stands, in the paper's terms.
 #[derive(Debug, Serialize)]
@@ -20,6 +44,12 @@ pub struct Standing<'n> {
     pub leader: Option<&'n str>,
     /// How far the log is committed, and applied.
     pub commit: Index,
+    /// The term of the last committed entry.
+    pub commit_term: Term,
+    /// The last committed entry of a term before its own, or zeros if that is not known.
+    pub earlier_commit: Position,
+    /// The last entries of the latest terms before `last_term`, oldest first.
+    pub term_ends: Vec<Position>,
     /// Where the log ends.
     pub last_index: Index,
     /// The term of the last entry.
@@ -42,13 +72,20 @@ impl<M: StateMachine> Raft<M> {
             Role::Candidate(_) => "candidate",
             Role::Leader(_) => "leader",
         };
-        let last = self.log.last();
+        let (last, applied, term_ends) = (self.log.last(), self.applied(), self.log.term_ends());
+        let earlier_commit = match applied.term < self.term {
+            true => applied,
+            false => term_ends.last().copied().unwrap_or_default(),
+        };
         Standing {
             role,
             term: self.term,
             voted_for: self.voted_for.and_then(|(slot, _)| name(slot)),
             leader: self.leader().and_then(name),
             commit: self.commit,
+            commit_term: applied.term,
+            earlier_commit,
+            term_ends: term_ends.to_vec(),
             last_index: last.index,
             last_term: last.term,
             snapshot_index: self.log.base().index,
