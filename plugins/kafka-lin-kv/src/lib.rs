@@ -21,17 +21,27 @@
 
 use std::collections::BTreeMap;
 
-use guest_sdk::size::{self, Budget};
+use guest_sdk::size::{self, Budget, MAX_BATCH_BYTES};
 use guest_sdk::{
-    Backoff, Context, ErrorCode, Handler, Inspect, Json, Kv, Migrate, Node, Origin, PATIENCE, Result,
+    Backoff, Context, ErrorCode, Handler, Inspect, Json, Kv, Migrate, Node, Origin, PATIENCE, Result, assert,
     try_join_all,
 };
 use serde::{Deserialize, Serialize};
+use thresholds::{Table, piece_size};
+
+thresholds::define! {
+    struct Limits {
+        /// The most bytes in the reply to a poll. A lower limit still lets it return seven eighths of what it has read.
+        poll_bytes: "poll-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 16];
+    }
+}
 
 #[derive(Default, Serialize, Deserialize)]
 struct KafkaLinKv {
     /// For each key an offset below which no entry is free.
     taken: BTreeMap<String, u64>,
+    #[serde(skip)]
+    limits: Limits,
 }
 
 #[derive(Deserialize)]
@@ -60,8 +70,12 @@ impl Handler for KafkaLinKv {
     type Response = Response;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&[])?;
+        Limits::check(&context.settings, &[])?;
         Ok(KafkaLinKv::default())
+    }
+
+    fn start(node: &Node<Self>) {
+        node.state().limits = Limits::declare(node);
     }
 
     async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
@@ -127,9 +141,12 @@ async fn send(node: &Node<KafkaLinKv>, key: String, message: Json) -> Result<Res
 
 async fn poll(node: &Node<KafkaLinKv>, offsets: BTreeMap<String, u64>) -> Result<Response> {
     let mut logs = try_join_all(offsets.into_iter().map(|(key, from)| read_log(node, key, from))).await?;
-    let mut budget = Budget::default();
+    let most_read = || logs.iter().map(|(_, messages)| size::json_bytes(messages)).sum::<usize>() / 8 * 7;
+    let mut budget = Budget::new(piece_size(node.state().limits.poll_bytes, MAX_BATCH_BYTES, most_read));
     for (_, messages) in &mut logs {
+        let read = messages.len();
         messages.retain(|entry| budget.admit(size::json_bytes(entry)));
+        assert::sometimes!(messages.len() < read, "a poll leaves messages out for their bytes");
     }
     let msgs = logs.into_iter().filter(|(_, messages)| !messages.is_empty()).collect();
     Ok(Response::PollOk { msgs })

@@ -7,12 +7,23 @@ use std::time::Duration;
 
 use anti_entropy::mesh::{Audience, Exchange};
 use guest_sdk::disk::Disk;
-use guest_sdk::size::{Budget, json_bytes};
+use guest_sdk::size::{Budget, MAX_BATCH_BYTES, json_bytes};
 use guest_sdk::{Context, DiskError, Json, JsonKey, assert};
 use serde::{Deserialize, Serialize};
+use thresholds::piece_size;
 
 /// The most messages that a poll returns from one log; the next poll returns more.
 const MOST_POLLED: usize = 1000;
+
+thresholds::define! {
+    /// The thresholds of a poll. Lower ones still let it return half of the messages and three quarters of their bytes.
+    pub struct Limits {
+        /// The most messages from one log.
+        poll_messages: "poll-messages" = MOST_POLLED, hunt [DEFAULT, DEFAULT, 1];
+        /// The most bytes from all logs.
+        poll_bytes: "poll-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 16];
+    }
+}
 
 /// Where messages, committed offsets and tickets are on the disk.
 const LOGS: &str = "log/";
@@ -72,6 +83,8 @@ pub struct Broker {
     /// For each node the lowest ticket that it has not used.
     unused_tickets: Vec<Ticket>,
     pub exchange: Exchange<Item>,
+    #[serde(skip)]
+    pub limits: Limits,
 }
 
 /// What a node has of the logs, for people and invariants.
@@ -99,6 +112,7 @@ impl Broker {
             next_ticket: 0,
             unused_tickets: vec![0; context.node_ids.len()],
             exchange: Exchange::new(context, interval),
+            limits: Limits::default(),
         }
     }
 
@@ -138,22 +152,31 @@ impl Broker {
     /// For each key the messages from an offset on, as far as this node has them. Keys without any are left out.
     /// The reply holds at most one batch; the next poll returns more.
     pub fn poll(&self, offsets: BTreeMap<String, u64>) -> BTreeMap<String, Vec<(u64, Json)>> {
-        let mut budget = Budget::default();
+        let mut budget = Budget::new(piece_size(self.limits.poll_bytes, MAX_BATCH_BYTES, || {
+            let entries = offsets.iter().flat_map(|(key, from)| self.pollable(key, *from));
+            entries.map(|entry| json_bytes(&entry)).sum::<usize>() / 4 * 3
+        }));
+        let mut fits = |entry: &(u64, &Json)| {
+            let fits = budget.admit(json_bytes(entry));
+            assert::sometimes!(!fits, "a poll leaves messages out for their bytes");
+            fits
+        };
         let polled = offsets.into_iter().map(|(key, from)| {
-            let log = self.logs.get(&*key).map_or(&[][..], Vec::as_slice);
-            let known = (0..).zip(log);
-            let skipped = usize::try_from(from).unwrap_or(usize::MAX);
-            (
-                key,
-                known
-                    .skip(skipped)
-                    .take(MOST_POLLED)
-                    .take_while(|entry| budget.admit(json_bytes(entry)))
-                    .map(|(offset, message)| (offset, message.clone()))
-                    .collect::<Vec<_>>(),
-            )
+            let entries = self.pollable(&key, from).take_while(&mut fits);
+            let messages: Vec<_> = entries.map(|(offset, message)| (offset, message.clone())).collect();
+            (key, messages)
         });
         polled.filter(|(_, messages)| !messages.is_empty()).collect()
+    }
+
+    /// The messages of a log from an offset on, as many as one poll may return.
+    fn pollable(&self, key: &str, from: u64) -> impl Iterator<Item = (u64, &Json)> + use<'_> {
+        let log = self.logs.get(key).map_or(&[][..], Vec::as_slice);
+        let skipped = usize::try_from(from).unwrap_or(usize::MAX);
+        let remaining = log.len().saturating_sub(skipped);
+        let most = piece_size(self.limits.poll_messages, MOST_POLLED, || remaining.div_ceil(2));
+        assert::sometimes!(remaining > most, "a poll leaves messages out for their number");
+        (0..).zip(log).skip(skipped).take(most)
     }
 
     /// Takes note of offsets that a client commits.

@@ -46,8 +46,9 @@ use guest_sdk::{
     Origin, RequestId, Result, size,
 };
 use serde::{Deserialize, Serialize};
+use thresholds::Table;
 
-use broker::{Broker, Change, Item, Placement, Ticket};
+use broker::{Broker, Change, Item, Limits, Placement, Ticket};
 use patience::Patience;
 
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(50).unwrap();
@@ -94,7 +95,8 @@ impl Handler for Kafka {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["interval-ms", "owners"])?;
+        mesh::check_settings(context, &[&["interval-ms", "owners"], Limits::KEYS].concat())?;
+        Limits::read(&context.settings)?;
         let interval_ms = context.settings.get_or("interval-ms", DEFAULT_INTERVAL_MS)?;
         let interval = Duration::from_millis(interval_ms.get().into());
         let owners = context.settings.get_or("owners", NonZeroU32::MAX)?;
@@ -103,6 +105,7 @@ impl Handler for Kafka {
     }
 
     fn start(node: &Node<Self>) {
+        node.state().broker.limits = Limits::declare(node);
         let interval = node.state().interval;
         mesh::start(node, interval);
         node.spawn(answer_in_time(node.clone()));

@@ -41,7 +41,7 @@ use anti_entropy::mesh::{self, Exchange, Header, Replicated};
 use guest_sdk::disk::Disk;
 use guest_sdk::{
     Context, DiskError, Error, ErrorCode, Handler, Inspect, Json, JsonKey, Migrate, Node, Origin, Result,
-    size,
+    assert, size,
 };
 use serde::{Deserialize, Serialize};
 
@@ -104,6 +104,7 @@ impl TxnRwRegister {
             return self.staging.add(peer, batch.registers, &mut exchange.storage);
         }
         let mut registers = self.staging.take(peer, &mut exchange.storage);
+        assert::sometimes!(!registers.is_empty(), "staged registers become visible");
         registers.extend(batch.registers);
         self.registers.join(registers, peer);
     }
@@ -114,7 +115,7 @@ impl Handler for TxnRwRegister {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["interval-ms"])?;
+        mesh::check_settings(context, &["interval-ms"])?;
         let interval_ms = context.settings.get_or("interval-ms", DEFAULT_INTERVAL_MS)?;
         let interval = Duration::from_millis(interval_ms.get().into());
         Ok(TxnRwRegister {

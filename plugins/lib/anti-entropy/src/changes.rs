@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use guest_sdk::size::Budget;
+use guest_sdk::assert;
+use guest_sdk::size::{Budget, MAX_BATCH_BYTES};
 use serde::{Deserialize, Serialize};
+use thresholds::piece_size;
 
 use crate::progress::Progress;
 
@@ -99,10 +101,25 @@ impl<C: Change> Changes<C> {
     }
 
     /// The position of the first change that does not fit a batch starting at `position`. `None` if all fit.
-    pub fn cut(&self, position: u64, peer: usize, bytes: impl Fn(&C) -> usize) -> Option<u64> {
-        let mut budget = Budget::default();
+    /// A lowered `limit_bytes` still lets a third of the list into a batch, so that any backlog takes few round trips.
+    pub fn cut(
+        &self,
+        position: u64,
+        peer: usize,
+        limit_bytes: usize,
+        bytes: impl Fn(&C) -> usize,
+    ) -> Option<u64> {
+        let third = || {
+            self.since(position, peer)
+                .take(self.entries.len().div_ceil(3))
+                .map(|change| bytes(change) + 1)
+                .sum()
+        };
+        let mut budget = Budget::new(piece_size(limit_bytes, MAX_BATCH_BYTES, third));
         let mut entries = self.entries.range(position..).filter(|(_, change)| change.concerns(peer));
-        entries.find(|(_, change)| !budget.admit(bytes(change))).map(|(position, _)| *position)
+        let cut = entries.find(|(_, change)| !budget.admit(bytes(change))).map(|(position, _)| *position);
+        assert::sometimes!(cut.is_some(), "a backlog exceeds one batch");
+        cut
     }
 
     /// For each of these peers how much it has not confirmed, by the peers' names.

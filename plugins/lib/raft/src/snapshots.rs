@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use guest_sdk::assert;
 use guest_sdk::size::{json_bytes, json_chunks};
+use thresholds::piece_size;
 
 use crate::core::{Raft, Role};
 use crate::limits::MAX_CHUNK_BYTES;
@@ -28,8 +29,9 @@ impl<M: StateMachine> Raft<M> {
     /// Starts a transfer, or resends the unacknowledged chunks of the current one.
     pub(crate) fn upload(&mut self, slot: Slot) {
         let last = self.applied();
-        let chunk_bytes =
-            (self.state_bytes.unwrap_or(0) / USUAL_CHUNKS).clamp(self.limits.chunk_bytes, MAX_CHUNK_BYTES);
+        let chunk_bytes = piece_size(self.limits.chunk_bytes, MAX_CHUNK_BYTES, || {
+            self.state_bytes.unwrap_or(0) / USUAL_CHUNKS
+        });
         let Role::Leader(leadership) = &mut self.role else { return };
         if let Some(upload) = &mut leadership.followers[slot].upload {
             assert::reachable!("chunks of a snapshot are sent again");

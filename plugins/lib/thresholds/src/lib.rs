@@ -85,6 +85,14 @@ pub fn read_one(settings: &Settings, key: &str, default: usize) -> Result<usize>
     })
 }
 
+/// The size limit for one piece of a transfer: the `setting`, raised to `least` but not beyond the `default`.
+///
+/// A run gives nodes a fixed time to catch up before its final reads. If `least` is a fraction of the data, a small setting
+/// splits it into a few pieces, however much there is.
+pub fn piece_size(setting: usize, default: usize, least: impl FnOnce() -> usize) -> usize {
+    if setting < default { least().clamp(setting, default) } else { default }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -104,6 +112,12 @@ mod tests {
         assert_eq!(Example::read(&Settings::default()).map(|example| example.batch), Ok(64));
         assert_eq!(Example::read(&settings("batch", "1")).map(|example| example.batch), Ok(1));
         assert_eq!(Example::HUNTED, [[64, 1]]);
+    }
+
+    #[test]
+    fn a_piece_grows_with_the_data_up_to_the_default() {
+        assert_eq!([0, 10, 99].map(|least| piece_size(2, 64, || least)), [2, 10, 64]);
+        assert_eq!(piece_size(64, 64, || 10), 64);
     }
 
     #[test]

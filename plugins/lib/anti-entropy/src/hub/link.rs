@@ -3,16 +3,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::limits::Limits;
 use crate::progress::{Ack, Progress};
 
 /// How long a sender waits for an acknowledgement to come with the next batch before it asks for one.
 const PATIENCE_MS: u64 = 1000;
-
-/// How old the oldest unacknowledged part may get while there are always newer ones to send.
-const OLDEST_UNACKED_MS: u64 = 4000;
-
-/// A parent that has been silent for this long is asked whether it is still alive.
-const KEEPALIVE_MS: u64 = 5000;
 
 /// The pause before a question for confirmation is repeated grows up to this, or to one and a half round trips.
 const LONGEST_RETRY_MS: u64 = 800;
@@ -26,9 +21,6 @@ const UNKNOWN_RTT_MS: u64 = 250;
 /// The longest round trip that is believed. A clock that is set forward between a question and its answer would make it
 /// hours, and for hours nothing would be asked again.
 const LONGEST_RTT_MS: u64 = 2000;
-
-/// A peer that has not answered a question for this long, and for four round trips, is suspected to be dead or cut off.
-const SUSPECT_AFTER_MS: u64 = 4000;
 
 /// A part of the sender's log, and the sender's knowledge of the receiver's.
 ///
@@ -103,26 +95,28 @@ pub(crate) struct Question {
 
 impl Link {
     /// Whether the peer has left a question unanswered for too long to be relied on, as of the last time it was asked.
-    pub fn is_suspect(&self) -> bool {
-        let patience = SUSPECT_AFTER_MS.max(4 * self.rtt().unwrap_or(0));
+    pub fn is_suspect(&self, limits: &Limits) -> bool {
+        let patience = (limits.suspect_ms as u64).max(4 * self.rtt().unwrap_or(0));
         self.question.is_some_and(|question| self.last_sent.saturating_sub(question.since) >= patience)
     }
 
     /// From when on to ask what has become of what was sent.
-    fn unconfirmed_from(&self) -> u64 {
+    fn unconfirmed_from(&self, limits: &Limits) -> u64 {
         let since = self.progress.unacked_since;
-        since.map_or(u64::MAX, |since| (since + OLDEST_UNACKED_MS).min(self.last_sent + PATIENCE_MS))
+        since.map_or(u64::MAX, |since| {
+            (since + limits.unconfirmed_ms as u64).min(self.last_sent + PATIENCE_MS)
+        })
     }
 
     /// From when on to ask a parent for a sign of life, or to tell it that it is one.
-    fn silent_from(&self) -> u64 {
-        if self.told_child { self.last_heard + KEEPALIVE_MS } else { 0 }
+    fn silent_from(&self, limits: &Limits) -> u64 {
+        if self.told_child { self.last_heard + limits.keepalive_ms as u64 } else { 0 }
     }
 
     /// From when on there is something to ask the peer, if no question is open.
-    pub fn curious_from(&self, is_upstream: bool) -> u64 {
-        let silent_from = if is_upstream { self.silent_from() } else { u64::MAX };
-        self.unconfirmed_from().min(silent_from)
+    pub fn curious_from(&self, is_upstream: bool, limits: &Limits) -> u64 {
+        let silent_from = if is_upstream { self.silent_from(limits) } else { u64::MAX };
+        self.unconfirmed_from(limits).min(silent_from)
     }
 
     /// Takes note that the log up to a position goes to the peer now.

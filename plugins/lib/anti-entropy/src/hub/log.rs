@@ -54,8 +54,8 @@ impl<P: Part> Log<P> {
 
     /// The parts that changed from a position on, without those that came from `peer`.
     /// If they exceed one batch, also returns the position of the first part that was left out.
-    pub fn unknown_to(&self, peer: usize, position: u64) -> (Vec<P>, Option<u64>) {
-        let cut = self.cut(position, peer, |entry| json_bytes(&entry.part));
+    pub fn unknown_to(&self, peer: usize, position: u64, limit_bytes: usize) -> (Vec<P>, Option<u64>) {
+        let cut = self.cut(position, peer, limit_bytes, |entry| json_bytes(&entry.part));
         (self.batch(position, cut, peer).map(|entry| entry.part.clone()).collect(), cut)
     }
 
@@ -90,8 +90,8 @@ mod tests {
         log.join(('a', 1, 0), None);
         log.join(('b', 1, 0), None);
         log.join(('a', 2, 0), None);
-        assert_eq!(log.unknown_to(7, 0).0, [('b', 1, 0), ('a', 2, 0)]);
-        assert_eq!((log.unknown_to(7, 2).0, log.end()), (vec![('a', 2, 0)], 3));
+        assert_eq!(log.unknown_to(7, 0, usize::MAX).0, [('b', 1, 0), ('a', 2, 0)]);
+        assert_eq!((log.unknown_to(7, 2, usize::MAX).0, log.end()), (vec![('a', 2, 0)], 3));
     }
 
     #[test]
@@ -99,7 +99,7 @@ mod tests {
         let mut log = Log::default();
         log.join(('a', 2, 2), None);
         log.join(('a', 1, 2), Some(7));
-        assert_eq!((log.unknown_to(7, 0).0, log.end()), (vec![('a', 2, 2)], 1));
+        assert_eq!((log.unknown_to(7, 0, usize::MAX).0, log.end()), (vec![('a', 2, 2)], 1));
     }
 
     #[test]
@@ -107,10 +107,10 @@ mod tests {
         let mut log = Log::default();
         log.join(('a', 1, 0), None);
         log.join(('a', 2, 0), Some(7));
-        assert_eq!((log.unknown_to(7, 0).0, log.next_for(7, 0)), (vec![], log.end()));
-        assert_eq!(log.unknown_to(8, 0).0, [('a', 2, 0)]);
+        assert_eq!((log.unknown_to(7, 0, usize::MAX).0, log.next_for(7, 0)), (vec![], log.end()));
+        assert_eq!(log.unknown_to(8, 0, usize::MAX).0, [('a', 2, 0)]);
         log.join(('a', 1, 1), Some(7));
-        assert_eq!(log.unknown_to(7, 0).0, [('a', 2, 1)]);
+        assert_eq!(log.unknown_to(7, 0, usize::MAX).0, [('a', 2, 1)]);
     }
 
     #[test]
@@ -118,6 +118,6 @@ mod tests {
         let mut log = Log::default();
         log.join(5, Some(7));
         log.forget_source(7);
-        assert_eq!((log.unknown_to(7, 0).0, log.next_for(7, 0)), (vec![5], 0));
+        assert_eq!((log.unknown_to(7, 0, usize::MAX).0, log.next_for(7, 0)), (vec![5], 0));
     }
 }

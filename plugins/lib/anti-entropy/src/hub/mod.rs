@@ -21,6 +21,7 @@
 //! T from every leaf that has something new. At rest, a question and its answer for each leaf every five seconds, and a look at
 //! the clock every second.
 
+mod limits;
 mod link;
 mod links;
 mod log;
@@ -32,11 +33,13 @@ pub mod testing;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use guest_sdk::{Context, Error, ErrorCode, Handler, JsonList, Node, Notify, Origin, Result, size};
+use guest_sdk::{Context, Error, ErrorCode, Handler, JsonList, Node, Notify, Origin, Result, assert, size};
 use serde::{Deserialize, Serialize};
+use thresholds::Table;
 
 use crate::peers;
 use crate::storage::{self, Storage};
+use limits::Limits;
 use replica::Replica;
 
 pub use link::Batch;
@@ -51,9 +54,6 @@ const PARTS: &str = "part/";
 
 /// A read returns the whole set, which takes several copies of it in a guest's 256 MiB.
 const MAX_SET_BYTES: usize = 24 << 20;
-
-/// Longer keys are hashed on disk, because the search for an unreadable record takes a step for each byte of its key.
-const MAX_KEY_BYTES: usize = 64;
 
 /// A node's copy of the replicated state.
 #[derive(Serialize, Deserialize)]
@@ -89,7 +89,7 @@ pub trait Replicated: Handler {
 impl<P: Part> Replication<P> {
     /// An empty copy. It has the setting `interval-ms`: how often what is new is sent on.
     pub fn new(context: &Context, default_interval_ms: NonZeroU32) -> Result<Self> {
-        context.settings.expect_only(&["interval-ms"])?;
+        Limits::check(&context.settings, &["interval-ms"])?;
         let interval_ms = context.settings.get_or("interval-ms", default_interval_ms)?;
         let replica = Replica::new(context.index(), interval_ms.get().into());
         Ok(Replication {
@@ -103,7 +103,7 @@ impl<P: Part> Replication<P> {
 
     /// Joins a part that a predecessor of this plugin had: it lasts already, or soon after [`start`].
     pub fn inherit(&mut self, part: P) {
-        save(&mut self.storage, &part);
+        self.save(&part);
         self.replica.join(part);
     }
 
@@ -119,10 +119,14 @@ impl<P: Part> Replication<P> {
         changed
     }
 
+    fn save(&mut self, part: &P) {
+        save(&mut self.storage, part, &self.replica.limits);
+    }
+
     /// Saves the parts that have changed since a mark.
     fn save_since(&mut self, end: u64) {
         let Replication { replica, storage, .. } = self;
-        replica.changed_since(end).for_each(|part| save(storage, part));
+        replica.changed_since(end).for_each(|part| save(storage, part, &replica.limits));
     }
 
     /// All parts of the state, those that changed last at the end.
@@ -169,6 +173,7 @@ impl<P: Element> Replication<P> {
 /// # Panics
 /// If there is something else on the disk.
 pub fn start<S: Replicated>(node: &Node<S>) {
+    node.state().replication().replica.limits = Limits::declare(node);
     let incarnation = node.random_id();
     if node.state().replication().incarnation() == 0 {
         let parts = storage::read_all(node, PARTS);
@@ -188,15 +193,16 @@ pub fn start<S: Replicated>(node: &Node<S>) {
 ///
 /// The part must include what was joined under its key before, and no other node may know more of it.
 pub async fn join<S: Replicated>(node: &Node<S>, part: S::Part) {
-    save(&mut node.state().replication().storage, &part);
+    node.state().replication().save(&part);
     storage::settle(node, storage_of).await;
     let reading_ms = reading_ms(node);
     node.state().replication().change(reading_ms, |replica, now| replica.add(part, now));
 }
 
-fn save<P: Part>(storage: &mut Storage, part: &P) {
+fn save<P: Part>(storage: &mut Storage, part: &P, limits: &Limits) {
     let key = serde_json::to_string(&part.key()).unwrap_or_else(|error| panic!("a part has no key: {error}"));
-    let key = if key.len() > MAX_KEY_BYTES { format!("#{:032x}", fnv1a_128(&key)) } else { key };
+    assert::sometimes!(key.len() > limits.key_bytes, "a long key is hashed");
+    let key = if key.len() > limits.key_bytes { format!("#{:032x}", fnv1a_128(&key)) } else { key };
     storage.write(format!("{PARTS}{key}"), part);
 }
 

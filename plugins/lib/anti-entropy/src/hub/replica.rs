@@ -1,16 +1,15 @@
 //! One node's part of the algorithm, as a state machine: time and batches go in, batches come out.
 
+use guest_sdk::assert;
 use serde::{Deserialize, Serialize};
 
+use super::limits::Limits;
 use super::link::{Batch, Link};
 use super::links::Links;
 use super::log::Log;
 use super::part::Part;
 use crate::changes::Unconfirmed;
 use crate::progress::Ack;
-
-/// A child that has been silent for this long is forgotten; it will call again.
-const LEASE_MS: u64 = 12_000;
 
 /// How long before its parent's flush a batch should arrive at least, so that the flush takes it along.
 const LEAST_MARGIN_MS: u64 = 10;
@@ -36,6 +35,8 @@ pub(crate) struct Replica<P: Part> {
     /// Which life of which parent that is the phase of.
     #[serde(default)]
     in_step_with: Option<(usize, u64)>,
+    #[serde(skip)]
+    pub limits: Limits,
 }
 
 /// Where a node stands in the exchange.
@@ -59,6 +60,7 @@ impl<P: Part> Replica<P> {
             next_flush: 0,
             phase: None,
             in_step_with: None,
+            limits: Limits::default(),
         }
     }
 
@@ -128,6 +130,7 @@ impl<P: Part> Replica<P> {
         let upto = if gap { position } else { position.max(batch.upto) };
         link.heard = Some(Ack { incarnation: batch.incarnation, upto });
         link.is_child = batch.child;
+        assert::sometimes!(batch.child && self.me > 0, "a leaf turns to another hub");
         link.note_clocks(batch, now);
         let acked = batch.ack.filter(|ack| ack.incarnation == self.incarnation).map_or(0, |ack| ack.upto);
         link.progress.note_ack(acked.min(self.log.end()), now);
@@ -153,7 +156,9 @@ impl<P: Part> Replica<P> {
         let mut next = 0;
         while let Some(peer) = self.partner_from(next) {
             if !self.is_active(peer, now) {
-                self.links.with(peer).question = None;
+                let link = self.links.with(peer);
+                assert::sometimes!(link.is_child, "a hub stops sending to a silent leaf");
+                link.question = None;
             } else if self.is_due(peer, flush, now) {
                 due.push((peer, self.batch(peer, now)));
             }
@@ -208,7 +213,7 @@ impl<P: Part> Replica<P> {
             Some(link) if self.log.next_for(peer, link.progress.sent) < self.log.end() => 0,
             Some(link) => match link.question {
                 Some(question) => question.retry_at,
-                None => link.curious_from(is_upstream),
+                None => link.curious_from(is_upstream, &self.limits),
             },
         }
     }
@@ -221,9 +226,11 @@ impl<P: Part> Replica<P> {
         let fresh = flush && link.progress.sent < self.log.end();
         let ask = match link.question {
             Some(question) => now >= question.retry_at,
-            None => flush && now >= link.curious_from(upstream),
+            None => flush && now >= link.curious_from(upstream, &self.limits),
         };
         if ask {
+            assert::sometimes!(link.progress.unacked_since.is_some(), "a node asks for a confirmation");
+            assert::sometimes!(link.progress.unacked_since.is_none(), "a node asks for a sign of life");
             link.ask(now);
         }
         fresh || ask
@@ -234,7 +241,7 @@ impl<P: Part> Replica<P> {
         let child = self.is_upstream(peer);
         let upto = self.log.end();
         let link = self.links.with(peer);
-        let (parts, cut) = self.log.unknown_to(peer, link.progress.acked);
+        let (parts, cut) = self.log.unknown_to(peer, link.progress.acked, self.limits.batch_bytes);
         // Only the first copy of a partial batch asks for a reply, or two nodes with backlogs would multiply their traffic.
         let is_new_partial = cut.is_some() && link.partial_from != Some(link.progress.acked);
         link.partial_from = cut.map(|_| link.progress.acked);
@@ -256,7 +263,7 @@ impl<P: Part> Replica<P> {
     /// The node that passes parts on to this one: the first in the cluster's order that answers, if it comes before
     /// this one.
     fn parent(&self) -> Option<usize> {
-        (0..self.me).find(|&peer| self.links.get(peer).is_none_or(|link| !link.is_suspect()))
+        (0..self.me).find(|&peer| self.links.get(peer).is_none_or(|link| !link.is_suspect(&self.limits)))
     }
 
     /// Whether a peer is the parent, or one that would be if it answered: those are asked again and again.
@@ -265,7 +272,8 @@ impl<P: Part> Replica<P> {
     }
 
     fn is_active(&self, peer: usize, now: u64) -> bool {
-        let is_child = |link: &Link| link.is_child && now.saturating_sub(link.last_heard) < LEASE_MS;
+        let is_child =
+            |link: &Link| link.is_child && now.saturating_sub(link.last_heard) < self.limits.lease_ms();
         self.is_upstream(peer) || self.links.get(peer).is_some_and(is_child)
     }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use guest_sdk::{Context, Notify};
 use serde::{Deserialize, Serialize};
 
+use super::limits::Limits;
 use super::link::{Header, Link, Patience};
 use super::news::{Audience, Item, News};
 use super::saved;
@@ -21,6 +22,8 @@ pub struct Exchange<T: Ord + Clone> {
     /// One for each node, this one included.
     pub(super) links: Vec<Link>,
     patience: Patience,
+    #[serde(skip)]
+    limits: Limits,
     /// How many intervals have passed; the rests do not count.
     now: u64,
     #[serde(skip)]
@@ -46,17 +49,21 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
     }
 
     fn of(me: usize, nodes: usize, interval: Duration) -> Self {
-        let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX);
         Exchange {
             me,
             incarnation: 0,
             changes: News::default(),
             links: (0..nodes).map(|_| Link::default()).collect(),
-            patience: Patience::of(interval_ms.max(1)),
+            patience: Patience::of(interval, &Limits::default()),
+            limits: Limits::default(),
             now: 0,
             news: Notify::default(),
             storage: Storage::default(),
         }
+    }
+
+    pub(super) fn set_limits(&mut self, limits: Limits, interval: Duration) {
+        (self.patience, self.limits) = (Patience::of(interval, &limits), limits);
     }
 
     /// Begins a new life of the node.
@@ -116,7 +123,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
 
     /// Where a batch to a peer must end to stay within the byte limit, given each item's size. `None` if all items fit.
     pub fn cut(&self, peer: usize, bytes: impl Fn(&T) -> usize) -> Option<u64> {
-        self.changes.cut(self.batch_start(peer), peer, |Item(item, _)| bytes(item))
+        self.changes.cut(self.batch_start(peer), peer, self.limits.batch_bytes, |Item(item, _)| bytes(item))
     }
 
     /// Where the next batch to a peer starts. A batch cut there is empty, and only asks for a reply.

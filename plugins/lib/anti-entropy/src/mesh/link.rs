@@ -1,8 +1,12 @@
 //! What a node knows about one peer: how far the peer has this node's changes, how far this node has the peer's, and
 //! when the next batch is due. All times are counts of intervals.
 
+use std::time::Duration;
+
+use guest_sdk::assert;
 use serde::{Deserialize, Serialize};
 
+use super::limits::Limits;
 use crate::progress::{Ack, Progress};
 
 /// Which changes of its sender a batch covers, and what the sender has of the receiver's.
@@ -32,9 +36,14 @@ pub(crate) struct Patience {
 }
 
 impl Patience {
-    pub fn of(interval_ms: u64) -> Self {
+    pub fn of(interval: Duration, limits: &Limits) -> Self {
+        let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
         let at_least = |ms: u64, intervals: u64| ms.div_ceil(interval_ms).max(intervals);
-        Patience { repeat: at_least(200, 2), suspect: at_least(2000, 4), probe: at_least(1000, 1) }
+        Patience {
+            repeat: at_least(200, 2),
+            suspect: at_least(limits.suspect_ms as u64, 4),
+            probe: at_least(1000, 1),
+        }
     }
 }
 
@@ -59,6 +68,7 @@ impl Link {
         let Progress { settled, sent, unacked_since, .. } = self.progress;
         let paused = |intervals| self.last_sent.is_none_or(|last| now - last >= intervals);
         let is_suspect = unacked_since.is_some_and(|since| now - since >= patience.suspect);
+        assert::sometimes!(is_suspect, "a silent peer gets fewer batches");
         let pause = match sent < end {
             _ if is_suspect => patience.probe,
             true => 1,

@@ -13,6 +13,7 @@
 //! * Time is counted in intervals that passed, not read from a clock: clocks that jump do no harm.
 
 mod exchange;
+mod limits;
 mod link;
 mod news;
 mod saved;
@@ -20,12 +21,14 @@ mod saved;
 use std::time::Duration;
 
 use guest_sdk::disk::Disk;
-use guest_sdk::{DiskError, Handler, Node, Origin, Result};
+use guest_sdk::{Context, DiskError, Handler, Node, Origin, Result};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use thresholds::Table;
 
 use crate::peers;
 use crate::storage;
+use limits::Limits;
 
 pub use exchange::Exchange;
 pub use link::Header;
@@ -60,12 +63,18 @@ pub trait Replicated: Handler {
     }
 }
 
+/// Refuses settings that are neither those of a mesh nor among the plugin's `own`, and bad thresholds.
+pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
+    Limits::check(&context.settings, own)
+}
+
 /// Begins to send batches, at most one an interval to each peer: in a new life, or in the one that the node has begun before
 /// it crashed or was swapped.
 ///
 /// # Panics
 /// If the disk has lost something, or has something else on it: a node that takes back what it has told its peers does harm.
 pub fn start<S: Replicated>(node: &Node<S>, interval: Duration) {
+    node.state().exchange().set_limits(Limits::declare(node), interval);
     let incarnation = node.random_id();
     if node.state().exchange().incarnation() == 0 {
         let is_known = restore(node).unwrap_or_else(|error| {
