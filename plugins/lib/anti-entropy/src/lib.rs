@@ -27,6 +27,7 @@
 //! starts again begins a new life with all its parts. In [`mesh`] nothing leaves a node before what it rests on lasts, and a node
 //! that starts again goes on in the same life, because its peers count on the order of its changes.
 
+// A plugin declares the assertions of both `hub` and `mesh`, so each name that one of them uses must occur in the other.
 mod changes;
 pub mod hub;
 pub mod mesh;

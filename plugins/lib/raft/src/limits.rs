@@ -12,15 +12,15 @@ thresholds::define! {
     /// An entry of the bundled workloads has about 150 bytes.
     pub(crate) struct Limits {
         /// How many applied entries a compaction keeps. It starts at twice as many.
-        kept_entries: "kept-entries" = KEPT_ENTRIES as usize, hunt [DEFAULT, DEFAULT, 1, 8];
+        kept_entries: "kept-entries" = KEPT_ENTRIES as usize, hunt [DEFAULT, DEFAULT, 1, 4, 4];
         /// Applied entries of this total size are compacted even if they are few.
-        log_bytes: "log-bytes" = 8 << 20, hunt [DEFAULT, DEFAULT, DEFAULT, 512];
+        log_bytes: "log-bytes" = 8 << 20, hunt [DEFAULT, DEFAULT, DEFAULT, 2048];
         /// How much further the log may grow while a follower catches up, so that it does not need another snapshot.
         catch_up_bytes: "catch-up-bytes" = 16 << 20, hunt [DEFAULT, 1];
         /// The most entries in one message.
         batch_entries: "batch-entries" = 1024, hunt [DEFAULT, 1, 4];
         /// The most bytes of entries or commands in one message. A larger state is sent in chunks.
-        batch_bytes: "batch-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, 256];
+        batch_bytes: "batch-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 32, 256];
         /// The most unacknowledged bytes per follower.
         window_bytes: "window-bytes" = 4 * MAX_BATCH_BYTES, hunt [DEFAULT, 512];
         /// More unacknowledged bytes than this are resent only when the follower reports a gap.

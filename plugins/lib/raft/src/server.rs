@@ -10,7 +10,7 @@ use std::pin::pin;
 use std::task::Poll;
 use std::time::Duration;
 
-use guest_sdk::size;
+use guest_sdk::size::{self, MAX_BATCH_BYTES};
 use guest_sdk::{Context, Deferred, DiskError, Error, ErrorCode, Node, Origin, Result, assert, warn};
 use serde::{Deserialize, Serialize};
 use thresholds::Table;
@@ -279,7 +279,7 @@ pub fn propose<H: HasServer>(
     command: <H::Machine as StateMachine>::Command,
 ) {
     let waiting_bytes = node.state().server().raft.requests.waiting_bytes();
-    let is_large = waiting_bytes + size::json_bytes(&command) > node.state().server().raft.limits.batch_bytes;
+    let is_large = waiting_bytes + size::json_bytes(&command) > MAX_BATCH_BYTES;
     if is_large && let Err(error) = size::check_request(&command) {
         return client.answer(Err(error));
     }

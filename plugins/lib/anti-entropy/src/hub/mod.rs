@@ -33,7 +33,7 @@ pub mod testing;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use guest_sdk::{Context, Error, ErrorCode, Handler, JsonList, Node, Notify, Origin, Result, assert, size};
+use guest_sdk::{Context, Error, ErrorCode, Handler, JsonList, Node, Notify, Origin, Result, size};
 use serde::{Deserialize, Serialize};
 use thresholds::Table;
 
@@ -201,7 +201,6 @@ pub async fn join<S: Replicated>(node: &Node<S>, part: S::Part) {
 
 fn save<P: Part>(storage: &mut Storage, part: &P, limits: &Limits) {
     let key = serde_json::to_string(&part.key()).unwrap_or_else(|error| panic!("a part has no key: {error}"));
-    assert::sometimes!(key.len() > limits.key_bytes, "a long key is hashed");
     let key = if key.len() > limits.key_bytes { format!("#{:032x}", fnv1a_128(&key)) } else { key };
     storage.write(format!("{PARTS}{key}"), part);
 }

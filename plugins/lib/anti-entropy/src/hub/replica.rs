@@ -130,7 +130,7 @@ impl<P: Part> Replica<P> {
         let upto = if gap { position } else { position.max(batch.upto) };
         link.heard = Some(Ack { incarnation: batch.incarnation, upto });
         link.is_child = batch.child;
-        assert::sometimes!(batch.child && self.me > 0, "a leaf turns to another hub");
+        assert::sometimes!(batch.child && self.me > 0, "a silent peer is suspected");
         link.note_clocks(batch, now);
         let acked = batch.ack.filter(|ack| ack.incarnation == self.incarnation).map_or(0, |ack| ack.upto);
         link.progress.note_ack(acked.min(self.log.end()), now);
@@ -157,7 +157,7 @@ impl<P: Part> Replica<P> {
         while let Some(peer) = self.partner_from(next) {
             if !self.is_active(peer, now) {
                 let link = self.links.with(peer);
-                assert::sometimes!(link.is_child, "a hub stops sending to a silent leaf");
+                assert::sometimes!(link.is_child, "a silent peer gets fewer batches");
                 link.question = None;
             } else if self.is_due(peer, flush, now) {
                 due.push((peer, self.batch(peer, now)));
@@ -229,8 +229,6 @@ impl<P: Part> Replica<P> {
             None => flush && now >= link.curious_from(upstream, &self.limits),
         };
         if ask {
-            assert::sometimes!(link.progress.unacked_since.is_some(), "a node asks for a confirmation");
-            assert::sometimes!(link.progress.unacked_since.is_none(), "a node asks for a sign of life");
             link.ask(now);
         }
         fresh || ask

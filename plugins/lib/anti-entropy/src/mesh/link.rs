@@ -68,7 +68,8 @@ impl Link {
         let Progress { settled, sent, unacked_since, .. } = self.progress;
         let paused = |intervals| self.last_sent.is_none_or(|last| now - last >= intervals);
         let is_suspect = unacked_since.is_some_and(|since| now - since >= patience.suspect);
-        assert::sometimes!(is_suspect, "a silent peer gets fewer batches");
+        assert::sometimes!(is_suspect, "a silent peer is suspected");
+        assert::sometimes!(is_suspect && sent < end, "a silent peer gets fewer batches");
         let pause = match sent < end {
             _ if is_suspect => patience.probe,
             true => 1,
