@@ -13,7 +13,7 @@
 //! most 100 ms. T = 1000 ms makes it 0.55, and 1300 ms. Nodes that are scheduled up to 50 ms late add 200 ms at most
 //! where the margin is enough, and T where it is not. The tests measure these figures.
 //!
-//! Setting: `interval-ms`, the T above (default 100).
+//! Settings: `interval-ms`, the T above (default 100); the thresholds in `plugins/README.md`.
 
 use std::num::NonZeroU32;
 

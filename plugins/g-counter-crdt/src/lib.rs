@@ -12,7 +12,7 @@
 //! something new. An addition is counted everywhere after T + 2 latencies. In Gossip Glomers 4 this is 0.09
 //! messages per operation, where `g-counter` needs 0.72.
 //!
-//! Setting: `interval-ms`, the T above (default 500).
+//! Settings: `interval-ms`, the T above (default 500); the thresholds in `plugins/README.md`.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;

@@ -12,7 +12,7 @@
 //! something new. An element is everywhere after T + 2 latencies. For five nodes this is 1.9 messages per operation
 //! at 5 operations a second, 0.26 at 100.
 //!
-//! Setting: `interval-ms`, the T above (default 320).
+//! Settings: `interval-ms`, the T above (default 320); the thresholds in `plugins/README.md`.
 
 use std::num::NonZeroU32;
 

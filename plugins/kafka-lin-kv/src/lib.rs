@@ -18,6 +18,8 @@
 //! about 12 messages per operation, where `kafka` needs 0.1. Keys are handled side by side, but of each log one entry
 //! after the other: a poll takes two network latencies for each message of the longest log. A node that restarts tries
 //! a log's entries from the first.
+//!
+//! Setting: the threshold `poll-bytes`, see `plugins/README.md`.
 
 use std::collections::BTreeMap;
 

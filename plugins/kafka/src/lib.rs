@@ -29,7 +29,7 @@
 //! clients never wait, it is 0.04.
 //!
 //! Settings: `interval-ms`, the T above (default 50); `owners`, how many nodes own logs, counted from the first
-//! (default all).
+//! (default all); the thresholds in `plugins/README.md`.
 
 mod broker;
 mod patience;

@@ -15,7 +15,8 @@
 //! three syncs of disks. `--set storage=memory` saves these; then a node that is killed has forgotten everything.
 //!
 //! Settings: `storage`; `deadline-ms`, after which a waiting client gets an error (default 850, at most 4400); `max-store-mib`,
-//! beyond which writes that add data are refused with error 14 (default 64; raise `--max-memory` to four times as much).
+//! beyond which writes that add data are refused with error 14 (default 64; raise `--max-memory` to four times as much);
+//! the thresholds in `plugins/README.md`.
 
 mod store;
 

@@ -7,6 +7,8 @@
 //! **How**: the Raft of the crate `raft`. The three are one replicated state; what each does is in a file of its own.
 //!
 //! **Costs** what `lin-kv` costs.
+//!
+//! Settings: `storage`; the thresholds in `plugins/README.md`.
 
 mod bank;
 mod lock;

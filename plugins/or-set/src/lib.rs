@@ -10,7 +10,7 @@
 //!
 //! **Costs** what `g-set` costs. Marked entries are kept for good, because a late copy of one could bring its element back.
 //!
-//! Setting: `interval-ms`, how often nodes tell each other what is new (default 320).
+//! Settings: `interval-ms`, how often nodes tell each other what is new (default 320); the thresholds in `plugins/README.md`.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;

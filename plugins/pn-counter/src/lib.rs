@@ -15,7 +15,7 @@
 //! something new. An addition is counted everywhere after T + 2 latencies. For five nodes this is 1.8 messages per
 //! operation at 5 operations a second, 0.17 at 100. Each restart of a node leaves one pair behind for good.
 //!
-//! Setting: `interval-ms`, the T above (default 500).
+//! Settings: `interval-ms`, the T above (default 500); the thresholds in `plugins/README.md`.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;

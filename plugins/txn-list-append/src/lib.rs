@@ -11,6 +11,8 @@
 //! **Costs**, with n nodes: 2⌊n/2⌋ + 2 messages a transaction, two fewer at the leader; fewer under load, when messages
 //! are shared. A heartbeat and its answer each 100 ms for each follower that has nothing else to hear. A transaction that appends
 //! waits for two or three syncs of disks. `--set storage=memory` saves these; then a node that is killed has forgotten everything.
+//!
+//! Settings: `storage`; the thresholds in `plugins/README.md`.
 
 use std::collections::BTreeMap;
 

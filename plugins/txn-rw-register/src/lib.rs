@@ -27,7 +27,7 @@
 //!
 //! **Costs** at most n−1 messages from each of n nodes each interval, none when there is nothing new, and two syncs of the disk at most.
 //!
-//! Setting: `interval-ms`, how often changes are passed on (default 50).
+//! Settings: `interval-ms`, how often changes are passed on (default 50); the thresholds in `plugins/README.md`.
 
 mod registers;
 mod staging;

@@ -9,7 +9,7 @@ pub const KEPT_ENTRIES: u64 = 256;
 pub(crate) const MAX_CHUNK_BYTES: usize = MAX_BATCH_BYTES / 2;
 
 thresholds::define! {
-    /// An entry of the bundled workloads has about 150 bytes.
+    /// The small values assume entries of about 150 bytes, as the bundled workloads make them.
     pub(crate) struct Limits {
         /// How many applied entries a compaction keeps. It starts at twice as many.
         kept_entries: "kept-entries" = KEPT_ENTRIES as usize, hunt [DEFAULT, DEFAULT, 1, 4, 4];

@@ -297,6 +297,19 @@ mod tests {
     }
 
     #[test]
+    fn the_latest_ends_of_terms_outlast_compaction_but_not_truncation() {
+        let ends =
+            |log: &Log<u8>| log.term_ends().iter().map(|end| (end.term, end.index)).collect::<Vec<_>>();
+        let mut log = log(&[1, 2, 2, 3, 5, 5, 6, 6]);
+        log.compact_to(4);
+        assert_eq!(ends(&log), [(1, 1), (2, 3), (3, 4), (5, 6)]);
+        log.truncate_from(8);
+        assert_eq!(ends(&log), [(1, 1), (2, 3), (3, 4), (5, 6)]);
+        log.truncate_from(7);
+        assert_eq!(ends(&log), [(1, 1), (2, 3), (3, 4)]);
+    }
+
+    #[test]
     fn the_members_are_those_of_the_last_entry_that_is_left() {
         let mut log = log(&[1]);
         for incarnation in [7, 8] {

@@ -262,6 +262,22 @@ fn memory_is_bounded_and_laggards_catch_up() {
 }
 
 #[test]
+fn a_backlog_of_small_batches_does_not_wait_for_heartbeats() {
+    let mut cluster = founded(3, FAST);
+    cluster.servers.iter_mut().for_each(|server| server.limits.batch_entries = 1);
+    let leader = cluster.leader().expect("a leader");
+    let laggard = (leader + 1) % 3;
+    cluster.partition(&[laggard]);
+    for command in 0..100 {
+        cluster.propose(leader, command);
+        cluster.advance(2);
+    }
+    cluster.cut.clear();
+    cluster.advance(3 * cluster.servers[leader].timing.heartbeat());
+    assert_eq!(cluster.servers[laggard].machine().0.len(), 100);
+}
+
+#[test]
 fn a_log_that_went_astray_is_corrected_in_one_step() {
     let mut cluster = founded(5, FAST);
     let astray = cluster.leader().expect("a leader");
