@@ -15,7 +15,8 @@
 //! three syncs of disks. `--set storage=memory` saves these; then a node that is killed has forgotten everything.
 //!
 //! Settings: `storage`; `deadline-ms`, after which a waiting client gets an error (default 850, at most 4400); `max-store-mib`,
-//! beyond which writes that add data are refused with error 14 (default 64; raise `--max-memory` to four times as much).
+//! beyond which writes that add data are refused with error 14 (default 64; raise `--max-memory` to four times as much);
+//! the thresholds in `plugins/README.md`.
 
 mod store;
 
@@ -138,7 +139,7 @@ impl Handler for LinKv {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["storage", "deadline-ms", "max-store-mib"])?;
+        server::check_settings(context, &["deadline-ms", "max-store-mib"])?;
         let limits = Limits {
             deadline_ms: context.settings.get_or("deadline-ms", Limits::default().deadline_ms)?,
             store_mib: context.settings.get_or("max-store-mib", Limits::default().store_mib)?,

@@ -7,6 +7,8 @@
 //! **How**: the Raft of the crate `raft`. The three are one replicated state; what each does is in a file of its own.
 //!
 //! **Costs** what `lin-kv` costs.
+//!
+//! Settings: `storage`; the thresholds in `plugins/README.md`.
 
 mod bank;
 mod lock;
@@ -117,7 +119,7 @@ impl Handler for Plugin {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["storage"])?;
+        server::check_settings(context, &[])?;
         Ok(Plugin { server: Server::new(context)? })
     }
 

@@ -27,7 +27,7 @@
 //!
 //! **Costs** at most n−1 messages from each of n nodes each interval, none when there is nothing new, and two syncs of the disk at most.
 //!
-//! Setting: `interval-ms`, how often changes are passed on (default 50).
+//! Settings: `interval-ms`, how often changes are passed on (default 50); the thresholds in `plugins/README.md`.
 
 mod registers;
 mod staging;
@@ -41,7 +41,7 @@ use anti_entropy::mesh::{self, Exchange, Header, Replicated};
 use guest_sdk::disk::Disk;
 use guest_sdk::{
     Context, DiskError, Error, ErrorCode, Handler, Inspect, Json, JsonKey, Migrate, Node, Origin, Result,
-    size,
+    assert, size,
 };
 use serde::{Deserialize, Serialize};
 
@@ -104,6 +104,7 @@ impl TxnRwRegister {
             return self.staging.add(peer, batch.registers, &mut exchange.storage);
         }
         let mut registers = self.staging.take(peer, &mut exchange.storage);
+        assert::sometimes!(!registers.is_empty(), "staged registers become visible");
         registers.extend(batch.registers);
         self.registers.join(registers, peer);
     }
@@ -114,7 +115,7 @@ impl Handler for TxnRwRegister {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["interval-ms"])?;
+        mesh::check_settings(context, &["interval-ms"])?;
         let interval_ms = context.settings.get_or("interval-ms", DEFAULT_INTERVAL_MS)?;
         let interval = Duration::from_millis(interval_ms.get().into());
         Ok(TxnRwRegister {
