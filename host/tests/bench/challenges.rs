@@ -35,6 +35,12 @@ fn a_plugin_that_refuses_most_of_what_it_is_asked_does_not_pass() {
 }
 
 #[test]
+fn an_unanswered_echo_fails_the_first_challenge() {
+    fails("1 --plugin saboteur --set fault=late", &["| INVALID", "timed out", "--strict=answers"]);
+    assert_eq!(challenges("1 --plugin saboteur").status.code(), Some(0));
+}
+
+#[test]
 fn a_target_that_only_a_busy_machine_misses_is_told_and_not_held_against_anybody() {
     let output = challenges("3d --plugin broadcast --set interval-ms=270");
     let said = String::from_utf8_lossy(&output.stdout);
@@ -92,7 +98,10 @@ fn who_asks_for_more_than_challenges_do_is_told_the_command() {
             "3a --bin ./node --rate 5",
             "host test --bin ./node -w broadcast --node-count 1 --rate 10 --time-limit 20\n",
         ),
-        ("--node-count 3 --plugin mine", "host test --plugin mine -w echo --node-count 1 --time-limit 10\n"),
+        (
+            "--node-count 3 --plugin mine",
+            "host test --plugin mine -w echo --node-count 1 --time-limit 10 --strict=answers\n",
+        ),
     ] {
         let output = challenges(words);
         let said = String::from_utf8_lossy(&output.stderr);

@@ -15,6 +15,8 @@ pub(in crate::cli) struct Challenge {
     pub settings: &'static [&'static str],
     /// fly.io's flags, which `host test` and Maelstrom both accept.
     pub flags: &'static str,
+    /// Whether it fails results that Maelstrom only tolerates, with `--strict=answers`.
+    is_strict: bool,
     /// fly.io's targets. No other limit may fail a solution.
     pub targets: &'static [Target],
     /// Metrics that are shown and have no target.
@@ -89,7 +91,8 @@ impl Challenge {
     }
 
     fn spec_with(&self, more: &str) -> TestSpec {
-        format!("{} {more}", self.flags).parse().expect("the flags of a challenge are valid")
+        let strict = if self.is_strict { "--strict=answers" } else { "" };
+        format!("{} {strict} {more}", self.flags).parse().expect("the flags of a challenge are valid")
     }
 
     /// The number that all parts of a workload share: 3 for `3c`.
@@ -132,6 +135,7 @@ const PLAIN: Challenge = Challenge {
     plugin: "",
     settings: &[],
     flags: "",
+    is_strict: false,
     targets: &[],
     metrics: &[],
     pattern: Pattern::None,
@@ -144,6 +148,8 @@ pub(in crate::cli) const CHALLENGES: &[Challenge] = &[
         title: "Echo",
         plugin: "echo",
         flags: "-w echo --node-count 1 --time-limit 10",
+        // Maelstrom accepts a node that leaves requests unanswered.
+        is_strict: true,
         ..PLAIN
     },
     Challenge {

@@ -1,10 +1,13 @@
-//! Whether every echo request came back as it was sent (spec §9.1).
+//! Whether every echo request came back as it was sent (spec §9.1). Like Maelstrom, this accepts requests with an
+//! unknown outcome, such as timeouts. They become warnings, which `--strict` counts unless a fault may explain them.
+
+use std::collections::BTreeSet;
 
 use serde::{Serialize, Serializer};
 
 use super::verdict::{Finding, at_time, explained_by_fields, note_others};
 use super::{Anomaly, Valid};
-use crate::history::{History, Kind, Op, Value};
+use crate::history::{History, Kind, Op, Outline, Process, Value};
 
 /// The verdict on an echo history.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -12,10 +15,12 @@ pub struct EchoResult {
     /// True if there is no error.
     #[serde(rename = "valid?")]
     pub valid: Valid,
-    /// Every invocation that was not echoed, in order.
+    /// Every invocation that got a wrong payload or a definite error, in order.
     pub errors: Vec<EchoError>,
     #[serde(skip)]
     violations: Vec<Finding>,
+    #[serde(skip)]
+    warnings: Vec<Finding>,
 }
 
 /// A request that was not echoed; written as Maelstrom's list of four.
@@ -23,7 +28,7 @@ pub struct EchoResult {
 pub struct EchoError {
     /// What was sent.
     pub sent: Value,
-    /// The value of the completion: the body of the reply if there was one, else what was sent; `null` without any completion.
+    /// The value of the completion: the body of the reply if there was one, else what was sent.
     pub received: Value,
 }
 
@@ -33,38 +38,111 @@ impl Serialize for EchoError {
     }
 }
 
-/// How many errors become findings.
+/// How many requests become findings of each sort.
 const EXPLAINED: usize = 1000;
 
+/// How long a client waits for a reply.
+const TIMEOUT_NS: u64 = 5_000_000_000;
+
+/// How long after its end a fault may still explain a missing reply, as connections are restored.
+const RECOVERY_NS: u64 = 5_000_000_000;
+
 /// Compares the value of each invocation with `echo` in the value of its completion, which for an ok one is the body
-/// of the reply. Timeouts, errors and unanswered requests are errors too.
+/// of the reply. A definite error is a violation too; a request with an unknown outcome is a warning.
 pub fn check(history: &History) -> EchoResult {
+    let faults = fault_periods(history);
+    let end_ns = history.outlines().map(|op| op.time_ns).max().unwrap_or_default();
     let mut errors = Vec::new();
-    let mut violations = Vec::new();
+    let [mut violations, mut unanswered, mut excused] = [(); 3].map(|()| Findings::default());
     for request in history.requests() {
         let Some(invocation) = history.op(request.index) else { continue };
         let completion = history.partner(request.index).and_then(|index| history.op(index));
         let completion = completion.as_deref();
-        let received = completion.map_or(&Value::Null, |completion| &completion.value);
-        if received.get("echo").unwrap_or(&Value::Null) == &invocation.value {
-            continue;
-        }
-        if violations.len() < EXPLAINED {
-            let (kind, mut outcome) = outcome(completion);
-            if completion.is_some_and(|end| end.kind == Kind::Ok) && *received == invocation.value {
-                outcome +=
-                    "; the value of a completion must be the whole reply body, with the payload under `echo`";
+        let finding = |remark: &str| finding(history, &invocation, completion, remark);
+        match completion {
+            Some(Op { kind: Kind::Ok | Kind::Fail, value, .. }) => {
+                if value.get("echo").unwrap_or(&Value::Null) != &invocation.value {
+                    errors.push(EchoError { sent: invocation.value.clone(), received: value.clone() });
+                    violations.add(|| finding(""));
+                }
             }
-            let (process, time) = (invocation.process, at_time(history, invocation.time_ns));
-            let sent = invocation.value.told();
-            let text = format!("the echo of {sent} by process {process}{time} {outcome}");
-            violations.push(Finding::at(kind, &invocation, text));
+            // No fault explains a malformed reply.
+            Some(Op { exception: Some(_), .. }) => unanswered.add(|| finding("").strictly()),
+            None if end_ns.saturating_sub(request.time_ns) < TIMEOUT_NS => {
+                excused.add(|| finding(" before the history ended"));
+            }
+            _ if faults.iter().any(|fault| fault.overlaps(request, completion)) => {
+                excused.add(|| finding(", which a fault may explain"));
+            }
+            _ => unanswered.add(|| finding("").strictly()),
         }
-        errors.push(EchoError { sent: invocation.value.clone(), received: received.clone() });
     }
-    let others = errors.len() - violations.len();
-    note_others(&mut violations, others);
-    EchoResult { valid: Valid::from(errors.is_empty()), errors, violations }
+    let warnings = [unanswered.finish(), excused.finish()].concat();
+    EchoResult { valid: Valid::from(errors.is_empty()), errors, violations: violations.finish(), warnings }
+}
+
+/// The first findings of one sort, and a count of the rest.
+#[derive(Default)]
+struct Findings {
+    first: Vec<Finding>,
+    others: usize,
+}
+
+impl Findings {
+    fn add(&mut self, finding: impl FnOnce() -> Finding) {
+        match self.first.len() < EXPLAINED {
+            true => self.first.push(finding()),
+            false => self.others += 1,
+        }
+    }
+
+    fn finish(mut self) -> Vec<Finding> {
+        note_others(&mut self.first, self.others);
+        self.first
+    }
+}
+
+/// A period in which a fault was in effect.
+struct FaultPeriod {
+    /// The index of the record that began it.
+    start: usize,
+    /// When its effects were over.
+    until_ns: u64,
+}
+
+impl FaultPeriod {
+    fn overlaps(&self, request: Outline<'_>, completion: Option<&Op>) -> bool {
+        completion.is_none_or(|end| self.start < end.index) && request.time_ns <= self.until_ns
+    }
+}
+
+/// `stop-x` ends `start-x`. Any other nemesis operation, such as `kill`, may affect the rest of the history.
+fn fault_periods(history: &History) -> Vec<FaultPeriod> {
+    let (mut periods, mut active) = (Vec::<FaultPeriod>::new(), BTreeSet::new());
+    for op in history.outlines().filter(|op| op.process == Process::Nemesis) {
+        let Some(name) = op.f.strip_prefix("stop-") else {
+            periods.extend(active.is_empty().then_some(FaultPeriod { start: op.index, until_ns: u64::MAX }));
+            active.insert(op.f.strip_prefix("start-").unwrap_or(op.f));
+            continue;
+        };
+        if active.remove(name)
+            && active.is_empty()
+            && let Some(period) = periods.last_mut()
+        {
+            period.until_ns = op.time_ns.saturating_add(RECOVERY_NS);
+        }
+    }
+    periods
+}
+
+fn finding(history: &History, invocation: &Op, completion: Option<&Op>, remark: &str) -> Finding {
+    let (kind, mut outcome) = outcome(completion);
+    if completion.is_some_and(|end| end.kind == Kind::Ok && end.value == invocation.value) {
+        outcome += "; the value of a completion must be the whole reply body, with the payload under `echo`";
+    }
+    let (process, time) = (invocation.process, at_time(history, invocation.time_ns));
+    let sent = invocation.value.told();
+    Finding::at(kind, invocation, format!("the echo of {sent} by process {process}{time} {outcome}{remark}"))
 }
 
 /// What came back instead of the echo, and the same in words.
@@ -85,7 +163,7 @@ fn outcome(completion: Option<&Op>) -> (Anomaly, String) {
     }
 }
 
-explained_by_fields!(EchoResult: violations);
+explained_by_fields!(EchoResult: violations, warnings);
 
 #[cfg(test)]
 mod tests {
@@ -115,18 +193,38 @@ mod tests {
         );
     }
 
+    const TIMEOUT: [&str; 2] = [r#"0 invoke echo "a""#, r#"0 info echo "a""#];
+
+    /// Whether `--strict` counts each warning, in a valid history with a record every 4 s.
+    fn strictness(lines: &[&str]) -> Vec<bool> {
+        let result = check(&written(lines).with_times(|op| op.time_ns * 4_000));
+        assert_eq!((result.valid, result.errors.len()), (Valid::True, 0));
+        result.warnings().iter().map(|warning| warning.is_strict).collect()
+    }
+
     #[test]
-    fn timeouts_errors_and_unanswered_requests_are_errors() {
-        let history = written(&[
-            r#"0 invoke echo "a""#,
-            r#"0 info echo "a""#,
-            r#"1 invoke echo "b""#,
-            r#"1 fail echo "b""#,
-            r#"2 invoke echo "c""#,
-        ]);
-        let result = check(&history);
-        assert_eq!((result.valid, result.errors.len()), (Valid::False, 3));
-        assert!(result.violations().iter().all(|finding| finding.kind.is_mere_unavailability()));
-        assert_eq!(result.violations()[2].text, r#"the echo of "c" by process 2 at 0.004 s got no reply"#);
+    fn a_definite_error_is_a_violation_and_a_timeout_is_a_strict_warning() {
+        assert_eq!(strictness(&TIMEOUT), [true]);
+        let result = check(&written(&[TIMEOUT[0], TIMEOUT[1], r#"1 invoke echo "b""#, r#"1 fail echo "b""#]));
+        assert_eq!((result.valid, result.errors.len(), result.warnings.len()), (Valid::False, 1, 1));
+    }
+
+    #[test]
+    fn a_request_without_a_completion_counts_once_the_history_outlasts_its_timeout() {
+        let answered = [r#"1 invoke echo "b""#, r#"1 ok echo {"echo":"b"}"#];
+        assert_eq!(strictness(&[answered[0], TIMEOUT[0], answered[1]]), [false]);
+        assert_eq!(strictness(&[TIMEOUT[0], answered[0], answered[1]]), [true]);
+    }
+
+    #[test]
+    fn a_fault_excuses_only_the_timeouts_that_it_can_have_caused() {
+        let [begin, end] = TIMEOUT;
+        let (kill, start) = ("nemesis info kill null", "nemesis info start-partition null");
+        let stop = "nemesis info stop-partition null";
+        assert_eq!(strictness(&[begin, kill, end]), [false]);
+        assert_eq!(strictness(&[begin, end, kill]), [true]);
+        assert_eq!(strictness(&[start, stop, begin, end, begin, end]), [true, false]);
+        assert_eq!(strictness(&[start, kill, stop, begin, end, begin, end]), [false, false]);
+        assert_eq!(strictness(&[stop, begin, end]), [true]);
     }
 }

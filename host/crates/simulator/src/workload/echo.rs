@@ -103,7 +103,10 @@ mod tests {
     }
 
     #[test]
-    fn a_timeout_is_an_error() {
-        assert_eq!(Simulation::of("echo").run(1, |_, _| Answer::Silence).check().valid, Valid::False);
+    fn a_timeout_counts_only_when_strict() {
+        let mut checked = Simulation::of("echo").run(1, |_, _| Answer::Silence).check();
+        assert_eq!((checked.valid, checked.warnings.len()), (Valid::True, 1));
+        checked.hold_strictly();
+        assert_eq!(checked.valid, Valid::False);
     }
 }
