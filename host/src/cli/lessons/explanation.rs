@@ -114,7 +114,7 @@ fn faults(challenge: &Challenge) -> &'static str {
 
 fn requirements(challenge: &Challenge) -> String {
     let mut lines = vec!["The checker finds no violation, and most operations succeed.".to_owned()];
-    if challenge.spec().availability == Some(Availability::Total) {
+    if challenge.spec().availability == Some(Availability::Total) || challenge.spec().workload == "echo" {
         lines[0] = "The checker finds no violation, and every operation succeeds.".to_owned();
     }
     lines.extend(challenge.targets.iter().map(|goal| target(goal.figure, goal.below)));

@@ -306,8 +306,8 @@ pub struct TestOptions {
     /// Treat suspicious behaviour as a violation, not a warning.
     ///
     /// `--strict=answers` rejects results that no correct system returns: a value that no client wrote, a
-    /// missing value after an acknowledged write, a counter without a final read, or an element that is in
-    /// only some of the final reads.
+    /// missing value after an acknowledged write, a counter without a final read, an element that is in only
+    /// some of the final reads, or an echo that timed out without a fault.
     ///
     /// `--strict` or `--strict=all` also rejects output that makes Maelstrom stop reading from a node: a line
     /// that is not a message, a wrong `src`, or a message to an unknown destination, to a node that has not
