@@ -21,6 +21,8 @@
 //! One correction follows Elle 0.2.7 rather than the version that labelled the vectors: a transaction that reads `null`
 //! and then a value from one key has the anomaly `internal`.
 //!
+//! `set` and `total-queue` give no verdict, where the originals report a loss, if nothing looked for the value afterwards.
+//!
 //! Two more differences do not affect the verdict:
 //!
 //! | Checker | Difference |

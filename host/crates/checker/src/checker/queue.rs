@@ -1,5 +1,6 @@
-//! Whether all that was put into a queue came out of it, and nothing else (Jepsen's `total-queue`). The history must end
-//! with the queue drained. Messages may come out in any order and more than once: that is a warning.
+//! Whether all that was put into a queue came out of it, and nothing else (Jepsen's `total-queue`). Messages may come
+//! out in any order. Duplicates, and messages that came out although no enqueue can have succeeded yet, are warnings that
+//! `--strict` counts. Unlike in Jepsen, a message is lost only if a client found the queue empty after its acknowledgement.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ const TOLD: usize = 1000;
 #[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct QueueResult {
-    /// False if a message is lost or unexpected; else unknown if a drain crashed.
+    /// False if a message is lost or unexpected; else unknown if a drain crashed or messages may still be queued.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// Messages that somebody tried to enqueue.
@@ -26,7 +27,7 @@ pub struct QueueResult {
     pub acknowledged_count: usize,
     /// Those that came out, as often as they had been put in.
     pub ok_count: usize,
-    /// Those that were acknowledged and never came out.
+    /// Those that were acknowledged before a client found the queue empty, and never came out.
     pub lost: Vec<Value>,
     /// Those that came out although nobody was told that they were in.
     pub recovered: Vec<Value>,
@@ -46,8 +47,19 @@ pub struct QueueResult {
 #[derive(Default)]
 struct Message<'h> {
     attempts: usize,
+    /// The invocations of the attempts that did not definitely fail.
+    possible: Vec<&'h Op>,
     acknowledged: Vec<&'h Op>,
     dequeued: Vec<&'h Op>,
+}
+
+/// What the history shows about the end of the queue.
+#[derive(Clone, Copy)]
+struct Ending {
+    /// The invocation of the last operation that found the queue empty.
+    emptied: Option<usize>,
+    /// Whether a drain may have taken messages without reporting them.
+    has_unknown_drain: bool,
 }
 
 /// Judges a history of `enqueue`s and `dequeue`s of single messages, and of `drain`s, which return lists of them.
@@ -55,7 +67,13 @@ pub fn check(history: &History) -> QueueResult {
     let (mut messages, mut unjudged) = (BTreeMap::<&Value, Message>::new(), Vec::new());
     for op in history.client_ops() {
         match (&*op.f, op.kind) {
-            ("enqueue", Kind::Invoke) => messages.entry(&op.value).or_default().attempts += 1,
+            ("enqueue", Kind::Invoke) => {
+                let message = messages.entry(&op.value).or_default();
+                message.attempts += 1;
+                if history.completion_of(op.index).is_none_or(|end| end.kind != Kind::Fail) {
+                    message.possible.push(op);
+                }
+            }
             ("enqueue", Kind::Ok) => {
                 messages.entry(history.result_of(op)).or_default().acknowledged.push(op);
             }
@@ -78,9 +96,12 @@ pub fn check(history: &History) -> QueueResult {
             _ => {}
         }
     }
+    let emptied =
+        history.completions().filter(|op| finds_empty(op)).filter_map(|op| history.partner(op.index));
+    let ending = Ending { emptied: emptied.max(), has_unknown_drain: !unjudged.is_empty() };
     let mut result = QueueResult { unjudged, ..QueueResult::default() };
     for (message, of_message) in messages {
-        result.add(history, message, &of_message);
+        result.add(history, message, &of_message, ending);
     }
     for findings in [&mut result.violations, &mut result.unjudged, &mut result.warnings] {
         findings.sort_by_key(|finding| finding.op_index);
@@ -90,37 +111,73 @@ pub fn check(history: &History) -> QueueResult {
     result
 }
 
+/// Whether a completion shows an empty queue. Jepsen's clients fail such a `dequeue`, without an error or with one such
+/// as `:empty`.
+fn finds_empty(op: &Op) -> bool {
+    let means_empty = |error: &Value| {
+        let name = error.as_list().and_then(<[_]>::first).unwrap_or(error).as_str().unwrap_or_default();
+        ["empty", "exhausted"].iter().any(|word| name.to_lowercase().contains(word))
+    };
+    match (&*op.f, op.kind) {
+        ("drain", Kind::Ok) => true,
+        ("dequeue", Kind::Fail) => op.error.as_deref().is_none_or(means_empty),
+        _ => false,
+    }
+}
+
 impl QueueResult {
-    fn add(&mut self, history: &History, message: &Value, of_message: &Message) {
-        let Message { attempts, acknowledged, dequeued } = of_message;
-        let (told, repeated) = (message.told(), |count: usize| std::iter::repeat_n(message.clone(), count));
+    fn add(&mut self, history: &History, message: &Value, of_message: &Message, ending: Ending) {
+        let Message { attempts, acknowledged, dequeued, .. } = of_message;
+        let repeated = |count: usize| std::iter::repeat_n(message.clone(), count);
         let ok = dequeued.len().min(*attempts);
         self.attempt_count += attempts;
         self.acknowledged_count += acknowledged.len();
         self.ok_count += ok;
         self.recovered.extend(repeated(ok.saturating_sub(acknowledged.len())));
-        if let Some(lost) = acknowledged.get(dequeued.len()) {
-            self.lost.extend(repeated(acknowledged.len() - dequeued.len()));
-            let text =
-                format!("message {told}, acknowledged in {}, was never dequeued", named(history, lost.index));
-            let finding = Finding::at(Anomaly::LostWrite, lost, text);
-            // What a crashed drain took out is not lost.
-            match self.unjudged.is_empty() {
-                true => self.violations.push(finding),
-                false => self.unjudged.push(finding),
-            }
-        }
-        let Some(surplus) = dequeued.get(*attempts) else { return };
-        let surplus_name = named(history, surplus.index);
-        if *attempts == 0 {
+        self.add_missing(history, message, acknowledged.get(dequeued.len()..).unwrap_or_default(), ending);
+        if let Some(surplus) = dequeued.first().filter(|_| *attempts == 0) {
             self.unexpected.extend(repeated(dequeued.len()));
-            let text = format!("{surplus_name} dequeued message {told}, which no client enqueued");
+            let (name, told) = (named(history, surplus.index), message.told());
+            let text = format!("{name} dequeued message {told}, which no client enqueued");
             self.violations.push(Finding::at(Anomaly::UnwrittenRead, surplus, text));
         } else {
-            self.duplicated.extend(repeated(dequeued.len() - attempts));
-            let text = format!("{surplus_name} dequeued message {told} more often than it was enqueued");
-            self.warnings.push(Finding::at(Anomaly::Duplicate, surplus, text));
+            self.duplicated.extend(repeated(dequeued.len() - ok));
+            self.warnings.extend(of_message.unexplained_dequeue(history, message));
         }
+    }
+
+    /// `missing` has the acknowledgements that no dequeue matches, in order.
+    fn add_missing(&mut self, history: &History, message: &Value, missing: &[&Op], ending: Ending) {
+        let Some(first) = missing.first() else { return };
+        let lost = missing.iter().filter(|enqueue| Some(enqueue.index) < ending.emptied).count();
+        self.lost.extend(std::iter::repeat_n(message.clone(), lost));
+        let (told, name) = (message.told(), named(history, first.index));
+        let text = format!("message {told}, acknowledged in {name}, was never dequeued");
+        if lost == 0 {
+            let text = text + ", but it may still be queued: no later drain or dequeue found the queue empty";
+            self.unjudged.push(Finding::at(Anomaly::NothingJudged, first, text));
+            return;
+        }
+        // What a crashed drain took out is not lost.
+        let findings = if ending.has_unknown_drain { &mut self.unjudged } else { &mut self.violations };
+        findings.push(Finding::at(Anomaly::LostWrite, first, text));
+    }
+}
+
+impl Message<'_> {
+    /// A strict warning about the first dequeue that no enqueue accounts for.
+    fn unexplained_dequeue(&self, history: &History, message: &Value) -> Option<Finding> {
+        let is_unexplained = |(nth, dequeue): &(usize, &&Op)| {
+            self.possible.get(*nth).is_none_or(|enqueue| enqueue.index > dequeue.index)
+        };
+        let (nth, dequeue) = self.dequeued.iter().enumerate().find(is_unexplained)?;
+        let (kind, what) = match (self.possible.len(), nth) {
+            (0, _) => (Anomaly::G1a, ", although every attempt to enqueue it failed"),
+            (possible, _) if nth < possible => (Anomaly::PrematureRead, " before it was enqueued"),
+            _ => (Anomaly::Duplicate, " more often than it was enqueued"),
+        };
+        let text = format!("{} dequeued message {}{what}", named(history, dequeue.index), message.told());
+        Some(Finding::at(kind, dequeue, text).strictly())
     }
 }
 
@@ -170,6 +227,36 @@ mod tests {
             (twice.valid, twice.duplicated, twice.warnings.len()),
             (Valid::True, vec![Value::Int(1)], 1)
         );
+    }
+
+    #[test]
+    fn strict_checks_count_dequeues_that_no_enqueue_accounts_for() {
+        let strict = |enqueues: &[&str], drained: &str, later: &[&str]| {
+            let drain = ["9 invoke drain null", &format!("9 ok drain {drained}")];
+            let result = judged(&[enqueues, &drain, later].concat());
+            assert_eq!(result.valid, Valid::True);
+            Vec::from_iter(result.warnings.iter().filter(|it| it.is_strict).map(|it| it.kind))
+        };
+        let retry = ["1 invoke enqueue 3", "1 ok enqueue 3"];
+        assert_eq!(strict(&[], "[1,2]", &[]), []);
+        assert_eq!(strict(&[], "[1,2,2]", &[]), [Anomaly::Duplicate]);
+        assert_eq!(strict(&[], "[1,3]", &[]), [Anomaly::G1a]);
+        assert_eq!(strict(&retry, "[1,3]", &[]), []);
+        assert_eq!(strict(&retry, "[1,3,3]", &[]), [Anomaly::Duplicate]);
+        assert_eq!(strict(&[retry, retry].concat(), "[1,3,3]", &[]), []);
+        assert_eq!(strict(&[], "[1,3]", &retry), [Anomaly::PrematureRead]);
+    }
+
+    #[test]
+    fn a_message_is_lost_only_if_the_queue_was_empty_afterwards() {
+        assert_eq!(judged(&["9 invoke dequeue null", "9 ok dequeue 2"]).valid, Valid::Unknown);
+        assert_eq!(judged(&["9 invoke drain null", "9 fail drain null"]).valid, Valid::Unknown);
+        let overlap = ["9 invoke drain null", "1 invoke enqueue 4", "1 ok enqueue 4", "9 ok drain [1]"];
+        assert_eq!((judged(&overlap).valid, judged(&overlap).lost), (Valid::Unknown, vec![]));
+        for (error, expected) in [("empty", Valid::False), ("connection-refused", Valid::Unknown)] {
+            let failed = format!(r#"9 fail dequeue null,"error":"{error}""#);
+            assert_eq!(judged(&["9 invoke dequeue null", &failed]).valid, expected);
+        }
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Whether the last read of a set shows all that was added and nothing else (Jepsen's `set`). It takes one read at the
-//! end; where there are reads all along, [`set_full`](super::set_full) says more.
+//! end; where there are reads all along, [`set_full`](super::set_full) says more. Unlike in Jepsen, an element is lost
+//! only if a read that began after its acknowledgement missed it.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde::Serialize;
 
@@ -17,7 +18,7 @@ const TOLD: usize = 1000;
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct SetResult {
-    /// False if an element is lost or unexpected; unknown if nobody read the set.
+    /// False if an element is lost or unexpected; unknown if no read began after an addition that is missing.
     #[serde(rename = "valid?")]
     pub valid: Valid,
     /// Different elements that somebody tried to add.
@@ -26,13 +27,13 @@ pub struct SetResult {
     pub acknowledged_count: usize,
     /// Those that the last read shows.
     pub ok_count: usize,
-    /// How many were acknowledged and are missing.
+    /// How many are lost.
     pub lost_count: usize,
     /// How many are there although nobody was told so.
     pub recovered_count: usize,
     /// How many are there that nobody tried to add.
     pub unexpected_count: usize,
-    /// The elements that were acknowledged and are missing.
+    /// The elements that were acknowledged before the last read began, and are missing.
     pub lost: Vec<Value>,
     /// Those that are there although nobody was told so.
     pub recovered: Vec<Value>,
@@ -65,13 +66,15 @@ pub fn check(history: &History) -> SetResult {
         acknowledged.entry(history.result_of(add)).or_insert(add);
     }
     let ok: Vec<&Value> = shown.intersection(&attempted).copied().collect();
-    let lost = sorted(acknowledged.keys().copied().filter(|element| !shown.contains(element)));
+    let missing = acknowledged.iter().filter(|(element, _)| !shown.contains(*element));
+    let Missing { lost, unread } = Missing::of(history, read, missing.map(|(element, add)| (*element, *add)));
     let recovered = sorted(ok.iter().copied().filter(|element| !acknowledged.contains_key(element)));
     let unexpected = sorted(shown.difference(&attempted).copied());
     let reader = named(history, read.index);
-    let losses = lost.iter().map(|element| {
+    let losses = lost.iter().map(|(element, read)| {
         let add = acknowledged[element];
-        let (element, add_name) = (element.told(), named(history, add.index));
+        let (element, add_name, reader) =
+            (element.told(), named(history, add.index), named(history, read.index));
         let text =
             format!("element {element}, acknowledged in {add_name}, is missing from the last read, {reader}");
         let parts = [(add.index, "acknowledged"), (read.index, "missing")];
@@ -90,8 +93,10 @@ pub fn check(history: &History) -> SetResult {
         );
         Finding::at(Anomaly::G1a, read, text).strictly()
     });
+    let violations: Vec<Finding> = losses.chain(additions).take(TOLD).collect();
+    let unjudged = Vec::from_iter(unread_finding(history, &unread));
     SetResult {
-        valid: Valid::from(lost.is_empty() && unexpected.is_empty()),
+        valid: Valid::of(&violations, &unjudged),
         warnings: warnings.take(TOLD).collect(),
         attempt_count: attempted.len(),
         acknowledged_count: acknowledged.len(),
@@ -99,12 +104,57 @@ pub fn check(history: &History) -> SetResult {
         lost_count: lost.len(),
         recovered_count: recovered.len(),
         unexpected_count: unexpected.len(),
-        violations: losses.chain(additions).take(TOLD).collect(),
-        unjudged: Vec::new(),
-        lost,
+        violations,
+        unjudged,
+        lost: lost.into_keys().cloned().collect(),
         recovered,
         unexpected,
     }
+}
+
+/// The acknowledged elements that the last read lacks.
+#[derive(Default)]
+struct Missing<'h> {
+    /// Those that a later read missed, with that read.
+    lost: BTreeMap<&'h Value, &'h Op>,
+    /// The acknowledgements after which no successful read began.
+    unread: Vec<&'h Op>,
+}
+
+impl<'h> Missing<'h> {
+    /// `last` is the last read to complete. If it began too early, the last read to begin decides.
+    fn of(
+        history: &'h History,
+        last: &'h Op,
+        adds: impl Iterator<Item = (&'h Value, &'h Op)>,
+    ) -> Missing<'h> {
+        let began = |read: &Op| history.partner(read.index);
+        let reads = history.oks("read").filter(|read| read.value.elements().is_some());
+        let latest = reads.max_by_key(|read| began(read)).unwrap_or(last);
+        let in_latest: HashSet<&Value> = latest.value.elements().into_iter().flatten().collect();
+        let mut missing = Missing::default();
+        for (element, add) in adds {
+            if began(last) > Some(add.index) {
+                missing.lost.insert(element, last);
+            } else if !in_latest.contains(element) {
+                match began(latest) > Some(add.index) {
+                    true => _ = missing.lost.insert(element, latest),
+                    false => missing.unread.push(add),
+                }
+            }
+        }
+        missing
+    }
+}
+
+fn unread_finding(history: &History, adds: &[&Op]) -> Option<Finding> {
+    let first = adds.iter().min_by_key(|add| add.index)?;
+    let text = format!(
+        "no successful read began after element {} was acknowledged in {}, so it could not be checked",
+        history.result_of(first).told(),
+        named(history, first.index)
+    );
+    Some(Finding { others: adds.len() - 1, ..Finding::at(Anomaly::NothingJudged, first, text) })
 }
 
 /// The elements that some attempt to add them may have added.
@@ -170,6 +220,22 @@ mod tests {
     fn what_was_added_is_what_the_completion_says() {
         let lines = ["0 invoke add 1", "0 ok add 2", "0 invoke read null", "0 ok read [1]"];
         assert_eq!(check(&written(&lines)).lost, vec![Value::Int(2)]);
+    }
+
+    #[test]
+    fn only_a_read_that_began_after_the_acknowledgement_shows_a_loss() {
+        let (add, added) = ("0 invoke add 1", "0 ok add 1");
+        let (read, empty, failed) = ("1 invoke read null", "1 ok read []", "1 fail read null");
+        let verdict = |lines: &[&str]| {
+            let result = check(&written(lines));
+            (result.valid, result.lost_count)
+        };
+        assert_eq!(verdict(&[read, empty, add, added, read, failed]), (Valid::Unknown, 0));
+        assert_eq!(verdict(&[add, read, added, empty]), (Valid::Unknown, 0));
+        assert_eq!(verdict(&[add, added, read, empty, read, failed]), (Valid::False, 1));
+        let other = "2 invoke read null";
+        assert_eq!(verdict(&[read, add, added, other, "2 ok read []", empty]), (Valid::False, 1));
+        assert_eq!(verdict(&[read, add, added, other, "2 ok read [1]", empty]), (Valid::True, 0));
     }
 
     #[test]

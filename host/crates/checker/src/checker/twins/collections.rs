@@ -39,9 +39,20 @@ proptest! {
             return Ok(());
         };
         let shown = read.value.as_list().unwrap();
-        let (added, tried) = (arguments(&history, "add", Some(Kind::Ok)), arguments(&history, "add", None));
-        let is_right = added.iter().all(|it| shown.contains(it)) && shown.iter().all(|it| tried.contains(it));
-        prop_assert_eq!(result.valid, Valid::from(is_right));
+        let tried = arguments(&history, "add", None);
+        let began = |read: &Op| history.invocation_of(read.index).unwrap().index;
+        let latest = history.oks("read").max_by_key(|read| began(read)).unwrap();
+        let of_add = |add: &Op| {
+            let first = history.oks("add").find(|other| other.value == add.value).unwrap();
+            let is_in_latest = latest.value.as_list().unwrap().contains(&add.value);
+            match (shown.contains(&add.value), began(read) > first.index, is_in_latest) {
+                (true, ..) | (_, false, true) => Valid::True,
+                _ if began(latest) > first.index => Valid::False,
+                _ => Valid::Unknown,
+            }
+        };
+        let are_tried = Valid::from(shown.iter().all(|it| tried.contains(it)));
+        prop_assert_eq!(result.valid, Valid::worst(history.oks("add").map(of_add).chain([are_tried])));
     }
 
     #[test]
@@ -63,13 +74,16 @@ proptest! {
         let mut out: Vec<Value> = history.oks("dequeue").map(|op| op.value.clone()).collect();
         out.extend(history.oks("drain").flat_map(|op| op.value.as_list().unwrap().to_vec()));
         let result = queue::check(&history);
-        let (lost, surplus) = (without(added, &out), without(out, &tried));
+        let finds_empty = |op: &&Op| matches!((&*op.f, op.kind), ("drain", Kind::Ok) | ("dequeue", Kind::Fail));
+        let is_swept = |add: &&Op| history.completions().filter(finds_empty).any(|op| history.partner(op.index) > Some(add.index));
+        let swept = history.oks("enqueue").filter(is_swept).map(|op| op.value.clone()).collect();
+        let (missing, lost, surplus) = (without(added, &out), without(swept, &out), without(out, &tried));
         let (unexpected, duplicated): (Vec<_>, Vec<_>) = surplus.into_iter().partition(|it| !tried.contains(it));
         let is_open = !arguments(&history, "drain", Some(Kind::Info)).is_empty();
         prop_assert_eq!((&result.lost, &result.unexpected, &result.duplicated), (&lost, &unexpected, &duplicated));
         let valid = match (unexpected.is_empty(), lost.is_empty(), is_open) {
-            (true, true, false) => Valid::True,
-            (true, _, true) => Valid::Unknown,
+            (true, true, false) if missing.is_empty() => Valid::True,
+            (true, true, _) | (true, _, true) => Valid::Unknown,
             _ => Valid::False,
         };
         prop_assert_eq!(result.valid, valid);
