@@ -40,9 +40,10 @@ proptest! {
         let balances = |read: &Op| read.value.as_map().unwrap().iter().map(|(_, it)| it.as_i64()).collect::<Vec<_>>();
         let sum = |read: &Op| balances(read).into_iter().flatten().sum::<i64>();
         let is_right = |read: &&&Op| {
-            names(read).iter().all(|name| names(reads[0]).contains(name))
+            let first = reads.iter().find(|read| !balances(read).contains(&None)).unwrap_or(&reads[0]);
+            names(read).iter().zip(balances(read)).all(|(name, balance)| balance == Some(0) || names(first).contains(name))
                 && balances(read).iter().all(|balance| balance.is_some_and(|balance| balance >= 0))
-                && sum(read) == sum(reads[0])
+                && sum(read) == sum(first)
         };
         prop_assert_eq!(found(&result), reads.iter().filter(|read| !is_right(read)).map(|read| read.index).collect());
     }
