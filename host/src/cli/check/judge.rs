@@ -68,7 +68,9 @@ pub(super) struct CheckerFlags {
     #[arg(long)]
     negative_balances: bool,
 
-    /// Initial value for register and cas-register, in EDN.
+    /// Initial value for register, cas-register and multi-register, in EDN.
+    ///
+    /// multi-register also takes a map from keys to values, such as `{:x 0 :y 1}`.
     #[arg(long, value_name = "VALUE", default_value = "nil", value_parser = Value::from_edn)]
     initial: Value,
 }
@@ -294,7 +296,7 @@ impl CheckOptions {
     fn require(&self, name: &str, checker: Option<&Checker>) -> Result<()> {
         let flags = &self.checker;
         let transactions = &["closed-predicate", "list-append", "rw-register"][..];
-        let registers = &["cas-register", "register"][..];
+        let registers = &["cas-register", "multi-register", "register"][..];
         let modelled =
             &["closed-predicate", "list-append", "rw-register", "txn-list-append", "txn-rw-register"][..];
         let known_by = [

@@ -25,7 +25,7 @@ pub struct Options {
     pub txn: txn::Options,
     /// Banks: what they promise.
     pub bank: bank::Options,
-    /// Registers: what they hold at first.
+    /// Registers: what they hold at first. `multi-register` also takes a map from keys to values.
     pub initial: Value,
     /// `set-full`: whether the set must be linearizable.
     pub is_linearizable: bool,
@@ -59,6 +59,9 @@ checkers! {
     "kv" ["put" "append": "get"] |history, _| linear::kv::check(history, &Budget::default());
     "list-append" [: "txn"] |history, options| txn::list_append::check(history, &options.txn);
     "long-fork" ["write": "txn" "read"] |history, _| txn::long_fork::check(history);
+    "multi-register" [: "txn" "read" "write"] |history, options| {
+        linear::multi_register::check(history, &options.initial, &Budget::default())
+    };
     "mutex" [: "acquire" "release"] |history, _| linear::check_one(history, &Object::Mutex, &Budget::default());
     "register" [: "read" "write"] register;
     "rw-register" [: "txn"] |history, options| txn::rw_register::check_as_elle(history, &options.txn);

@@ -79,7 +79,12 @@ pub fn error(error: &Value) -> String {
 
 /// A list of micro-operations, as transactions and kafka have them. `is_done` says that they hold results.
 fn steps(f: &str, list: &Value, is_done: bool) -> Option<String> {
-    let list = list.elements().filter(|_| matches!(f, "txn" | "send" | "poll"))?;
+    let has_steps = match f {
+        // Tests of several registers name their transactions so.
+        "read" | "write" => matches!(list, Value::List(steps) if !steps.is_empty()),
+        _ => matches!(f, "txn" | "send" | "poll"),
+    };
+    let list = list.elements().filter(|_| has_steps)?;
     let steps: Option<Vec<String>> = list.take(MAX_BYTES).map(|one| step(one, is_done)).collect();
     match &steps?[..] {
         [only] if f != "txn" => Some(only.clone()),
@@ -90,9 +95,9 @@ fn steps(f: &str, list: &Value, is_done: bool) -> Option<String> {
 fn step(step: &Value, is_done: bool) -> Option<String> {
     let (f, arguments) = step.as_list()?.split_first()?;
     Some(match (f.as_str()?.trim_start_matches(':'), arguments) {
-        ("r", [name, found]) if is_done => format!("read {} → {}", key(name), value(found)),
-        ("r", [name, _]) => format!("read {}", key(name)),
-        ("w", [name, new]) => format!("write {} = {}", key(name), value(new)),
+        ("r" | "read", [name, found]) if is_done => format!("read {} → {}", key(name), value(found)),
+        ("r" | "read", [name, _]) => format!("read {}", key(name)),
+        ("w" | "write", [name, new]) => format!("write {} = {}", key(name), value(new)),
         ("append", [name, new]) => format!("append {} to {}", value(new), key(name)),
         ("send", [name, sent]) => match sent.as_list().filter(|_| is_done) {
             Some([offset, sent]) => {

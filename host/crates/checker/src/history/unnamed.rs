@@ -178,7 +178,7 @@ pub fn is_transaction(value: &Value) -> bool {
         let step = step.as_list().unwrap_or_default();
         matches!(
             (step.first().and_then(Value::as_str), step.len()),
-            (Some("r"), 2 | 3) | (Some("w" | "append"), 3)
+            (Some("r"), 2 | 3) | (Some("w" | "append" | "read" | "write"), 3)
         )
     };
     value.as_list().is_some_and(|steps| steps.iter().all(is_micro_op))
@@ -189,7 +189,9 @@ fn is_answer(asked: &Value, done: &Value) -> bool {
     match (asked, done) {
         (Value::List(asked), Value::List(done)) if asked.len() == done.len() => {
             asked.iter().zip(done).all(|(asked, done)| match (asked.as_list(), done.as_list()) {
-                (Some([f, key, ..]), Some([other_f, other_key, ..])) if f.as_str() == Some("r") => {
+                (Some([f, key, ..]), Some([other_f, other_key, ..]))
+                    if matches!(f.as_str(), Some("r" | "read")) =>
+                {
                     f == other_f && key == other_key
                 }
                 _ => asked == done,

@@ -3,7 +3,8 @@
 //! is a local property (Herlihy & Wing 1990). So can a single register or mutex, as Knossos' models are.
 //!
 //! `calls` prepares one key's operations, `distinct` decides where every value is written once, `search` elsewhere; `report`
-//! says what was found in Maelstrom's terms. `kv` adds appends. `object` judges whatever has a model.
+//! says what was found in Maelstrom's terms. `kv` adds appends. `object` judges whatever has a model, such as
+//! `multi_register`.
 
 mod calls;
 mod conflict;
@@ -12,6 +13,7 @@ mod distinct;
 mod forgotten;
 mod frontier;
 pub mod kv;
+pub(super) mod multi_register;
 pub mod object;
 mod prefixes;
 mod report;

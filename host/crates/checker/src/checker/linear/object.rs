@@ -33,6 +33,12 @@ pub trait Model {
 
     /// Whether operations of this name change nothing.
     fn is_read(&self, f: &str) -> bool;
+
+    /// Whether this operation changes nothing, for models in which that depends on more than its name.
+    #[doc(hidden)]
+    fn only_reads(&self, invocation: &Op) -> bool {
+        self.is_read(&invocation.f)
+    }
 }
 
 /// An operation as a model sees it.

@@ -56,7 +56,7 @@ impl Calls {
         let mut place_of: HashMap<Value, usize> = HashMap::new();
         for invocation in history.invocations() {
             let completion = history.completion_of(invocation.index).filter(|op| op.kind != Kind::Info);
-            let is_read = model.is_read(&invocation.f);
+            let is_read = model.only_reads(invocation);
             // A read that nobody saw succeed has no bearing on anything.
             if completion.map_or(is_read, |op| op.kind == Kind::Fail) {
                 continue;
