@@ -4,7 +4,9 @@
 mod doubts;
 mod input;
 mod judge;
+mod log;
 mod maelstrom;
+mod order;
 pub(super) mod page;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,7 +39,8 @@ use super::workload::Judges;
 /// history. Files can be compressed with gzip, LZ4 or zstd. Operations can omit `index`, `time` and
 /// `process`, and transactions can omit `f`.
 ///
-/// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 damaged or empty input.
+/// Exit status: 0 valid, 1 invalid, 2 unknown, 254 bad arguments, 255 damaged or empty input, or a run that
+/// did not start.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// History file or run directory; `-` reads standard input.
@@ -87,8 +90,8 @@ pub(super) struct CheckOptions {
     /// Also fail on anomalies that the original checkers accept.
     ///
     /// These are a read of a value that no client wrote, an empty read after an acknowledged write, set
-    /// elements that no client added or that only some final reads contain, and a counter without a final
-    /// read.
+    /// elements that no client added or that only some final reads contain, a counter without a final
+    /// read, a duplicate or phantom dequeue, and an echo that timed out without a fault.
     #[arg(long)]
     strict: bool,
 

@@ -1,9 +1,11 @@
 //! `host check`: histories made elsewhere.
 
+mod aborted;
 mod doubts;
 mod files;
 mod limits;
 mod misread;
+mod order;
 mod others;
 mod stores;
 

@@ -1,13 +1,10 @@
-//! What keeps a history from showing what its judge would take it for: another workload's operations, keys that it does not know, an
-//! order that the history itself contradicts.
-
-use rustc_hash::FxHashMap;
+//! What keeps a history from showing what its judge would take it for: another workload's operations, or keys that it does not know.
 
 use super::judge::Judge;
 use crate::checker::skipped::Vocabulary;
 use crate::checker::verdict::{Finding, NO_CLIENTS, NO_RESULTS};
 use crate::checker::{Anomaly, Checked, Valid};
-use crate::history::{History, Kind, Op, Recorded, Value};
+use crate::history::{History, Op, Recorded, Value, is_transaction};
 use crate::protocol::quote;
 
 /// How many names of unknown operations a warning lists.
@@ -16,7 +13,8 @@ const MAX_NAMES: usize = 16;
 /// Why the judge can say nothing of the history, if it cannot.
 pub(super) fn unfit(recorded: &Recorded, judge: &Judge) -> Option<String> {
     let no_results = || recorded.history.file_notes().lacks_results.then(|| NO_RESULTS.to_owned());
-    foreign(&recorded.history, &judge.operations())
+    on_several_registers(&recorded.history, judge)
+        .or_else(|| foreign(&recorded.history, &judge.operations()))
         .or_else(|| on_many_objects(recorded, judge))
         .or_else(no_results)
 }
@@ -32,23 +30,15 @@ pub(super) fn warnings(recorded: &Recorded, judge: &Judge, verdict: Valid) -> Ve
         silence.map(|text| Finding::nothing_judged(&text)),
         passed_over(history, &judge.understood_operations()),
         ignored_keys(recorded, judge),
-        disorder(history),
         unreadable_time(history),
     ];
     others.into_iter().flatten().collect()
 }
 
-/// Leaves open the violations that may only be due to skipped operations, or to the order of the file.
-pub(super) fn withdraw_unproven(checked: &mut Checked, history: &History, judge: &Judge) {
+/// Leaves open the violations that may only be due to skipped operations.
+pub(super) fn allow_for_skipped(checked: &mut Checked, history: &History, judge: &Judge) {
     let operations = judge.understood_operations();
     checked.allow_for_skipped(history, Vocabulary { operations: &operations, has_keys: judge.has_keys() });
-    if checked.warnings.iter().any(|warning| warning.kind == Anomaly::DisorderedHistory) {
-        checked.withdraw(|Finding { kind, .. }| {
-            let needs_order =
-                kind.needs_real_time() || kind.needs_all_writes() || *kind == Anomaly::PrematureRead;
-            needs_order.then(|| "the file may not list the operations in their real order".to_owned())
-        });
-    }
 }
 
 /// Makes a named checker's verdict unknown if it had nothing to check. A workload keeps Maelstrom's verdict.
@@ -80,6 +70,26 @@ fn foreign(history: &History, operations: &[&str]) -> Option<String> {
     }
     let (wanted, found) = (operations.join("`, `"), quote(&first.f));
     Some(format!("the history has `{found}`, but none of this workload's operations (`{wanted}`); check -w"))
+}
+
+/// That a checker of other register models was given the transactions of Knossos's multi-register model.
+fn on_several_registers(history: &History, judge: &Judge) -> Option<String> {
+    let names: &[&str] = match &*judge.name {
+        "register" | "cas-register" => &["read", "write", "r", "w"],
+        "rw-register" | "txn-rw-register" => &["read", "write"],
+        _ => return None,
+    };
+    let is_step = |step: &Value| {
+        step.as_list().and_then(|step| step.first()?.as_str()).is_some_and(|f| names.contains(&f))
+    };
+    let has_steps = |op: &Op| {
+        is_transaction(&op.value)
+            && op.value.as_list().is_some_and(|steps| !steps.is_empty() && steps.iter().all(is_step))
+    };
+    let mut ops = history.invocations().filter(|op| !op.value.is_null()).peekable();
+    (ops.peek().is_some() && ops.all(has_steps)).then(|| {
+        format!("{} cannot check these transactions on several registers; pass -w multi-register", judge.name)
+    })
 }
 
 /// That a judge of one object was given the operations on several: these would contradict each other.
@@ -125,41 +135,4 @@ fn passed_over(history: &History, operations: &[&str]) -> Option<Finding> {
     let names: Vec<String> = strange.iter().map(|op| quote(&op.f)).collect();
     let text = format!("skipped an unknown operation: {}", names.join(", "));
     strange.first().map(|first| Finding::at(Anomaly::MalformedOperation, first, text))
-}
-
-/// Where the order of the file, which counts, is not that of indices or times: several logs or runs stand one after the other.
-fn disorder(history: &History) -> Option<Finding> {
-    let index = |op: &Op| history.original_index(op.index).unwrap_or(op.index);
-    let times = || history.client_ops().map(|op| op.time_ns);
-    // Jepsen's times may be a little out of order, because each client looks at the clock for itself.
-    let slack_ns = (times().max()? - times().min()?) / 100;
-    let mut last_of = FxHashMap::default();
-    let mut ended: Option<&Op> = None;
-    for op in history.client_ops() {
-        if last_of.insert(op.process, index(op)).is_some_and(|before| index(op) < before) {
-            let text = format!(
-                "the indices restart at operation {}, but the file was checked as one run; check each \
-                 run separately",
-                op.index
-            );
-            return Some(Finding::at(Anomaly::DisorderedHistory, op, text));
-        }
-        match op.kind {
-            Kind::Invoke => {
-                let Some(later) = ended.filter(|ended| ended.time_ns > op.time_ns.saturating_add(slack_ns))
-                else {
-                    continue;
-                };
-                let text = format!(
-                    "time goes backwards from operation {} to operation {}, so the order in the file \
-                     was used; sort the operations of a run by time, and check each run separately",
-                    later.index, op.index
-                );
-                return Some(Finding::at(Anomaly::DisorderedHistory, op, text));
-            }
-            Kind::Ok if ended.is_none_or(|ended| ended.time_ns < op.time_ns) => ended = Some(op),
-            _ => {}
-        }
-    }
-    None
 }

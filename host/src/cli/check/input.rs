@@ -6,15 +6,16 @@ use std::io::{self, Read};
 use std::mem;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
 
 use super::judge::{Judge, Tested};
+use super::log::RunLog;
 use super::maelstrom::{self, MaelstromRun};
-use super::{CheckOptions, doubts};
+use super::{CheckOptions, doubts, order};
 use crate::checker::verdict::Finding;
 use crate::checker::{Checked, Valid};
 use crate::cli::terminal::{note, while_saying};
-use crate::history::{Contacts, Recorded, read_histories};
+use crate::history::{Contacts, History, Recorded, read_histories};
 use crate::report::store::{self, edn};
 
 /// A file of histories, and the run that wrote it.
@@ -23,6 +24,8 @@ pub(in crate::cli) struct Input<'o> {
     options: &'o CheckOptions,
     tested: Option<Tested>,
     pub maelstrom: Option<MaelstromRun>,
+    /// The run's `jepsen.log`, and what it says.
+    log: Option<(PathBuf, RunLog)>,
 }
 
 impl<'o> Input<'o> {
@@ -33,7 +36,8 @@ impl<'o> Input<'o> {
         let is_meant =
             |run: &MaelstromRun| options.workload.as_ref().is_none_or(|name| *name == run.workload);
         let maelstrom = tested.is_none().then(|| MaelstromRun::beside(&file)).flatten().filter(is_meant);
-        Ok(Input { file, options, tested, maelstrom })
+        let log = maelstrom::log_of(&file).and_then(|path| RunLog::read(&path).map(|log| (path, log)));
+        Ok(Input { file, options, tested, maelstrom, log })
     }
 
     /// Which process talked to which node, if that is known.
@@ -66,13 +70,42 @@ impl<'o> Input<'o> {
             let judge =
                 judge.as_ref().with_context(|| format!("{name} does not name its workload; pass -w"))?;
             self.complete(&mut recorded, judge)?;
-            let checked = self.check(&mut recorded, judge);
+            let mut checked = self.check(&mut recorded, judge);
+            self.add_ending(&mut checked, &recorded.history);
             worst = worst.max(Some(checked.valid));
             visit(recorded, judge, checked)?;
         }
-        match damage {
-            Some(damage) => Err(damage),
-            None => worst.with_context(|| format!("{name} contains no operations")),
+        match (worst, damage) {
+            (Some(worst), None) => Ok(worst),
+            (Some(_), Some(damage)) => Err(damage),
+            (None, damage) => Err(self.why_no_history(damage)),
+        }
+    }
+
+    /// The error for a file without a readable history. The log may know the cause.
+    fn why_no_history(&self, damage: Option<anyhow::Error>) -> anyhow::Error {
+        let is_empty = damage.is_none();
+        let error = damage.unwrap_or_else(|| anyhow!("{} contains no operations", self.file.display()));
+        let Some((path, log)) = &self.log else { return error };
+        let has_not_started = !log.has_operations && (is_empty || *path == self.file);
+        match (&log.abort, has_not_started) {
+            (Some(abort), true) => anyhow!("the run ended before its first operation: {}", abort.describe()),
+            (Some(abort), false) => anyhow!("{error:#}; the run was aborted: {}", abort.describe()),
+            (None, true) if self.maelstrom.is_some() => anyhow!(
+                "the run has no history, and {} has neither an operation nor an error; the run may have been \
+                 interrupted",
+                path.display()
+            ),
+            (None, _) => error,
+        }
+    }
+
+    /// Adds what the other files say about the end of the run.
+    fn add_ending(&self, checked: &mut Checked, history: &History) {
+        let unfinished = self.maelstrom.as_ref().and_then(MaelstromRun::unfinished);
+        match self.log.as_ref().and_then(|(_, log)| log.abort.as_ref()) {
+            Some(abort) => abort.apply(checked, history, unfinished.is_some()),
+            None => checked.warnings.extend(unfinished),
         }
     }
 
@@ -128,12 +161,36 @@ impl<'o> Input<'o> {
         if judge.has_keys() {
             recorded.history = mem::take(&mut recorded.history).keyed(&recorded.keys);
         }
+        let mut checked = self.check_in_order(recorded, judge);
+        let Some(disorder) = order::disorder(&recorded.history) else { return checked };
+        checked.warnings.push(disorder);
+        if self.is_own_run(judge) || !order::withdraw_dependent(&mut checked, judge) {
+            return checked;
+        }
+        // The violations that remain when the misplaced operations are widened hold in either order.
+        let Some(widened) = recorded.history.widened() else { return checked };
+        let in_file_order = mem::replace(&mut recorded.history, widened);
+        let mut confirmed = self.check_in_order(recorded, judge);
+        if confirmed.violations.len() > checked.violations.len() {
+            confirmed.warnings.push(order::widened());
+            return confirmed;
+        }
+        recorded.history = in_file_order;
+        checked
+    }
+
+    /// Nothing in a run of `host test` was misunderstood, and its verdict must stay what it was.
+    fn is_own_run(&self, judge: &Judge) -> bool {
+        self.tested.as_ref().is_some_and(|run| run.is_meant_by(Some(&judge.name)))
+    }
+
+    /// Checks a history as if its order were certain.
+    fn check_in_order(&self, recorded: &Recorded, judge: &Judge) -> Checked {
         let mut checked = while_saying("judging", || judge.check(&recorded.history));
         checked.warnings.extend(doubts::warnings(recorded, judge, checked.valid));
         checked.heed(recorded.lacks);
-        // Nothing in a run of `host test` was misunderstood, and its verdict must stay what it was.
-        if self.tested.as_ref().is_none_or(|run| !run.is_meant_by(Some(&judge.name))) {
-            doubts::withdraw_unproven(&mut checked, &recorded.history, judge);
+        if !self.is_own_run(judge) {
+            doubts::allow_for_skipped(&mut checked, &recorded.history, judge);
         }
         if let Some(run) = &self.maelstrom {
             run.qualify(&mut checked, self.options.consistency_models.is_some());
@@ -149,8 +206,7 @@ impl<'o> Input<'o> {
 /// The history in the folder of a run, of `host test` or of Jepsen or Maelstrom.
 fn history_in(folder: &Path) -> Result<PathBuf> {
     let names = [store::HISTORY, edn::HISTORY, maelstrom::HISTORY_TEXT, maelstrom::LOG];
-    let mut files = names.iter().map(|name| store::file::find(&folder.join(name)));
-    files.find(|file| file.is_file()).with_context(|| {
+    names.iter().find_map(|name| maelstrom::find(folder, name)).with_context(|| {
         let (names, folder) = (names[..2].join(" or "), folder.display());
         format!(
             "there is no {names} in {folder}; pass a history file, or a run directory such as store/latest"

@@ -51,17 +51,15 @@ pub(in crate::cli) struct MaelstromRun {
 impl MaelstromRun {
     /// The run that a history belongs to, if Maelstrom wrote it.
     pub fn beside(history: &Path) -> Option<MaelstromRun> {
-        let name = history.file_name()?.to_string_lossy();
-        [edn::HISTORY, HISTORY_TEXT, LOG].iter().find(|known| name.starts_with(*known))?;
-        let folder = dunce::canonicalize(history).ok()?.parent()?.to_owned();
-        let options = logged_options(&folder.join(LOG));
+        let folder = folder_of(history)?;
+        let options = find(&folder, LOG).map(|log| logged_options(&log)).unwrap_or_default();
         let parent = folder.parent().and_then(Path::file_name).and_then(|name| name.to_str());
         let workload = match options.get("workload").and_then(Value::as_str) {
             // Other tests built on Jepsen have workloads of the same names, but no --bin.
             Some(workload) if options.contains_key("bin") || parent == Some(workload) => workload,
             Some(_) => return None,
             None if options.contains_key("bin") => "lin-kv",
-            None => parent.filter(|_| folder.join(edn::RESULTS).is_file())?,
+            None => parent.filter(|_| find(&folder, edn::RESULTS).is_some())?,
         };
         let workload = NAMES.contains(&workload).then(|| workload.to_owned())?;
         Some(MaelstromRun { results: results(&folder).unwrap_or_default(), folder, workload, options })
@@ -130,15 +128,38 @@ impl MaelstromRun {
                 format!("without {LOG} the run's consistency models are unknown; pass --consistency-models");
             checked.withdraw(|finding| (!finding.kind.is_mere_unavailability()).then(|| why.clone()));
         }
-        if !self.folder.join(edn::RESULTS).exists() {
-            let text = format!(
-                "Maelstrom wrote no {}, so its run did not finish. A node may have crashed, which a \
-                 history does not show; see {LOG}",
-                edn::RESULTS
-            );
-            checked.warnings.push(Finding::overall(Anomaly::CutHistory, text));
-        }
     }
+
+    /// A warning if Maelstrom gave no verdict.
+    pub fn unfinished(&self) -> Option<Finding> {
+        let text = format!(
+            "Maelstrom wrote no {}, so its run did not finish. A node may have crashed, which a history \
+             does not show; no {LOG} reports a crash",
+            edn::RESULTS
+        );
+        find(&self.folder, edn::RESULTS).is_none().then(|| Finding::overall(Anomaly::CutHistory, text))
+    }
+}
+
+/// The folder of a file that has the name of Jepsen's history or log.
+fn folder_of(history: &Path) -> Option<PathBuf> {
+    let name = history.file_name()?.to_string_lossy();
+    [edn::HISTORY, HISTORY_TEXT, LOG].iter().find(|known| name.starts_with(*known))?;
+    Some(dunce::canonicalize(history).ok()?.parent()?.to_owned())
+}
+
+/// The log of the run that a history belongs to, which may be that file itself.
+pub(super) fn log_of(history: &Path) -> Option<PathBuf> {
+    if history.file_name()?.to_string_lossy().contains(".log") {
+        return history.is_file().then(|| history.to_owned());
+    }
+    find(&folder_of(history)?, LOG)
+}
+
+/// A file in a run's folder, plain or compressed.
+pub(super) fn find(folder: &Path, name: &str) -> Option<PathBuf> {
+    let files = [store::file::find(&folder.join(name)), folder.join(format!("{name}.gz"))];
+    files.into_iter().find(|file| file.is_file())
 }
 
 /// Maelstrom 0.2.3 writes kafka's final polls to `history.edn` without their results. This takes them from the
@@ -151,7 +172,7 @@ pub(super) fn with_final_polls(history: &History, file: &Path) -> Option<History
             && op.value.as_list().is_some_and(|steps| steps.iter().any(is_bare))
     };
     history.client_ops().find(|op| lacks_result(op))?;
-    let text = read_histories(File::open(file.with_file_name(HISTORY_TEXT)).ok()?).next()?.ok()?.history;
+    let text = read_histories(File::open(find(file.parent()?, HISTORY_TEXT)?).ok()?).next()?.ok()?.history;
     let pairs = || history.ops().iter().zip(text.ops());
     let is_same = |(op, line): (&Op, &Op)| (op.process, op.kind, &op.f) == (line.process, line.kind, &line.f);
     if history.len() != text.len() || !pairs().all(is_same) {
@@ -167,7 +188,7 @@ pub(super) fn with_final_polls(history: &History, file: &Path) -> Option<History
 }
 
 fn results(folder: &Path) -> Option<Value> {
-    let text = input::read_text(folder.join(edn::RESULTS)).ok()?;
+    let text = input::read_text(find(folder, edn::RESULTS)?).ok()?;
     memory::ensure_room(text.len().saturating_mul(PARSED_SIZE_FACTOR)).ok()?;
     Value::from_edn(&text).ok()
 }

@@ -87,6 +87,7 @@ fn a_history_of_another_workload_is_unknown() {
         "lin-kv",
         "list-append",
         "long-fork",
+        "multi-register",
         "mutex",
         "pn-counter",
         "register",

@@ -1,5 +1,6 @@
 //! Histories of tests that the bench does not run: each checker refuses what it must, and accepts the same without it.
 
+use super::super::support::test;
 use super::{check, judged, pair, told};
 
 /// Operations one after the other, each with its value when it was asked for and when it was done.
@@ -61,6 +62,13 @@ fn every_checker_refuses_what_breaks_its_promise() {
             ("read", &both, &both),
             "the opposite",
         ),
+        (
+            "multi-register",
+            ("txn", "[[:write :x 1] [:write :y 1]]", "[[:write :x 1] [:write :y 1]]"),
+            ("read", "nil", "[[:r :x 1] [:r :y 2]]"),
+            ("read", "nil", "[[:r :x 1] [:r :y 1]]"),
+            "read [read x → 1, read y → 2]",
+        ),
         ("mutex", acquire, acquire, ("release", "nil", "nil"), "the mutex could only be held"),
         (
             "register",
@@ -113,8 +121,18 @@ fn what_is_promised_can_be_told() {
     ]);
     let circular = history(&[("txn", "[[:r 1 nil]]", "[[:r 1 1]]"), ("txn", "[[:w 1 1]]", "[[:w 1 1]]")]);
     let keyed = history(&[("acquire", "[1 nil]", "[1 nil]"), ("acquire", "[2 nil]", "[2 nil]")]);
+    let twice = history(&[("enqueue", "1", "1"), ("dequeue", "nil", "1"), ("dequeue", "nil", "1")]);
+    let preset = history(&[("txn", "[[:read :x nil]]", "[[:read :x 0]]")]);
+    let tables = history(&[
+        ("write", "[1 [[:w 0 1]]]", "[1 [[:w 0 1]]]"),
+        ("write", "[2 [[:w 0 2]]]", "[2 [[:w 0 2]]]"),
+        ("read", "[1 [[:r 0 nil]]]", "[1 [[:r 0 1]]]"),
+    ]);
     for (checker, input, flags, without, with) in [
-        ("bank", &overdrawn, &["--negative-balances"][..], 1, 0),
+        ("total-queue", &twice, &["--strict"][..], 0, 1),
+        ("multi-register", &preset, &["--initial", "{:x 0}"], 1, 0),
+        ("multi-register", &tables, &["--independent"], 2, 0),
+        ("bank", &overdrawn, &["--negative-balances"], 1, 0),
         ("bank", &overdrawn, &["--negative-balances", "--total-amount", "11"], 1, 1),
         ("set-full", &flickering, &["--linearizable"], 0, 1),
         ("register", &begun, &["--initial", "0"], 1, 0),
@@ -132,13 +150,40 @@ fn what_is_promised_can_be_told() {
 }
 
 #[test]
+fn other_register_checkers_point_to_multi_register() {
+    let write = "[[:write :x 1] [:write :y 1]]";
+    for (checker, f) in [("rw-register", "txn"), ("register", "txn"), ("cas-register", "write")] {
+        let (status, stdout) = judged(&["-", "-w", checker], &pair(f, write, write));
+        assert!(status == 2 && stdout.contains("pass -w multi-register"), "{stdout}");
+    }
+}
+
+#[test]
+fn an_echo_without_a_reply_fails_only_strict_checks_without_faults() {
+    let flags = "-w echo --plugin saboteur --node-count 1 --time-limit 10 --seed 1 --no-report --no-shrink";
+    for (more, expected) in [
+        ("--set fault=late", 0),
+        ("--set fault=late --strict=answers", 1),
+        ("--nemesis kill --nemesis-interval 1 --rate 50 --strict", 0),
+    ] {
+        let run = test(&format!("{flags} {more}"));
+        assert!(run.status() == expected && run.stdout().contains(" timed out"), "{more}: {}", run.stdout());
+        let (status, stdout, _) = told(&check(&[run.store.path().join("latest").to_str().unwrap()], b""));
+        assert!(status == expected && stdout.contains("the echo of "), "{more}: {stdout}");
+    }
+}
+
+#[test]
 fn a_flag_that_the_checker_does_not_know_is_refused() {
     for (words, message) in [
         (
             &["-w", "txn-rw-register", "--linearizable-keys"][..],
             "--linearizable-keys is for -w rw-register, not for txn-rw-register",
         ),
-        (&["-w", "mutex", "--initial", "1"], "--initial is for -w cas-register, register, not for mutex"),
+        (
+            &["-w", "mutex", "--initial", "1"],
+            "--initial is for -w cas-register, multi-register, register, not for mutex",
+        ),
         (
             &["-w", "lin-kv", "--independent"],
             "--independent does not apply to simulator workloads such as lin-kv",

@@ -10,7 +10,7 @@ use super::super::support::test;
 use super::{check, judged, pair, told};
 
 /// A store with one run of a workload that has these files. Returns the run's folder too.
-fn store(workload: &str, files: &[(&str, &str)]) -> (TempDir, String) {
+pub(super) fn store(workload: &str, files: &[(&str, &str)]) -> (TempDir, String) {
     let store = tempfile::tempdir().unwrap();
     let folder = store.path().join(workload).join("20260101T000000.000Z");
     fs::create_dir_all(&folder).unwrap();

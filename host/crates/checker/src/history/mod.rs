@@ -15,6 +15,7 @@ mod source;
 mod times;
 mod unnamed;
 pub mod value;
+mod widening;
 
 use std::borrow::Cow;
 use std::fmt;

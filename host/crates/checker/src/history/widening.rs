@@ -1,0 +1,132 @@
+//! Reconciles a file's order with its timestamps when some records are misplaced. An invocation that was logged late
+//! moves up to its time, and a completion that was logged early moves down to its time. Operations only get longer, so
+//! one precedes another only if the file and the times both say so.
+
+use rustc_hash::FxHashMap;
+
+use super::{History, Kind, Op, Process};
+
+/// If more than one record in this many cannot be widened, the file holds separate logs, whose clocks may differ.
+const CONFLICT_SHARE: usize = 10;
+
+impl History {
+    /// This history with its misplaced operations widened. [`History::original_index`] leads back to the file. `None` if
+    /// the file is not one run with some misplaced records.
+    #[doc(hidden)]
+    pub fn widened(&self) -> Option<History> {
+        let mut ranks = self.ranks();
+        self.keep_process_order(&mut ranks)?;
+        let mut order: Vec<usize> = (0..self.len()).collect();
+        order.sort_by_key(|place| ranks[*place]);
+        let moved = |place: usize| Op { index: self.file_index(place), ..self.ops()[place].clone() };
+        let widened = self.derive(order.into_iter().map(moved).collect()).ok()?;
+        Some(History { contacts: self.contacts.clone(), notes: self.notes.clone(), ..widened })
+    }
+
+    fn file_index(&self, place: usize) -> usize {
+        self.original_index(place).unwrap_or(place)
+    }
+
+    /// The time by which to sort each record: its own or that of its place in the file, whichever widens the operation.
+    fn ranks(&self) -> Vec<u64> {
+        let mut anchors = longest_ordered(self.client_ops()).into_iter().peekable();
+        let mut place_ns = 0;
+        let rank = |op: &Op| {
+            if anchors.next_if_eq(&op.index).is_some() {
+                place_ns = op.time_ns;
+            }
+            match (op.process, op.kind) {
+                (Process::Nemesis, _) => place_ns,
+                (_, Kind::Invoke) => place_ns.min(op.time_ns),
+                _ => place_ns.max(op.time_ns),
+            }
+        };
+        self.ops().iter().map(rank).collect()
+    }
+
+    /// Keeps the operations of each process from overlapping. Where widening would make them, their times decide.
+    fn keep_process_order(&self, ranks: &mut [u64]) -> Option<()> {
+        let (mut conflicts, mut last_of) = (0, FxHashMap::default());
+        for op in self.client_ops() {
+            let Some(before) = last_of.insert(op.process, op) else { continue };
+            let end_ns = self.completion_of(op.index).unwrap_or(op).time_ns;
+            // Another run begins here.
+            if self.file_index(op.index) < self.file_index(before.index)
+                || op.kind == Kind::Invoke && end_ns < before.time_ns
+            {
+                return None;
+            }
+            if op.kind == Kind::Invoke
+                && ranks[op.index] < ranks[before.index]
+                && before.time_ns <= op.time_ns
+            {
+                conflicts += usize::from(before.kind == Kind::Ok);
+                ranks[before.index] = before.time_ns.max(ranks[self.partner(before.index)?]);
+            }
+            ranks[op.index] = ranks[op.index].max(ranks[before.index]);
+        }
+        (conflicts * CONFLICT_SHARE <= self.len()).then_some(())
+    }
+}
+
+/// The indices of a longest subsequence of records whose times never decrease.
+fn longest_ordered<'h>(ops: impl Iterator<Item = &'h Op>) -> Vec<usize> {
+    // For each length, the record with the earliest time that ends a subsequence of that length.
+    let mut ends: Vec<&Op> = Vec::new();
+    let mut previous = FxHashMap::default();
+    for op in ops {
+        let length = ends.partition_point(|end| end.time_ns <= op.time_ns);
+        previous.extend(ends[..length].last().map(|end| (op.index, end.index)));
+        match ends.get_mut(length) {
+            Some(end) => *end = op,
+            None => ends.push(op),
+        }
+    }
+    let last = ends.last().map(|end| end.index);
+    let mut indices: Vec<usize> = std::iter::successors(last, |index| previous.get(index).copied()).collect();
+    indices.reverse();
+    indices
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::history::written;
+
+    /// The widened order of records that are given by process and time. Those of a process alternate between
+    /// invocation and completion.
+    fn order(records: &[(u8, u64)]) -> Option<Vec<usize>> {
+        let line = |(place, (process, _)): (usize, &(u8, u64))| {
+            let earlier = records[..place].iter().filter(|(other, _)| other == process).count();
+            format!("{process} {} read null", ["invoke", "ok"][earlier % 2])
+        };
+        let lines: Vec<String> = records.iter().enumerate().map(line).collect();
+        let history = written(&lines.iter().map(String::as_str).collect::<Vec<_>>());
+        let widened = history.with_times(|op| records[op.index].1).widened()?;
+        Some((0..records.len()).map(|place| widened.file_index(place)).collect())
+    }
+
+    #[test]
+    fn a_late_invocation_moves_up_and_an_early_completion_moves_down() {
+        assert_eq!(order(&[(0, 1), (0, 2), (0, 4), (0, 5), (1, 3), (1, 6)]), Some(vec![0, 1, 4, 2, 3, 5]));
+        assert_eq!(order(&[(1, 1), (1, 5), (0, 2), (0, 3), (0, 6), (0, 7)]), Some(vec![0, 2, 3, 1, 4, 5]));
+    }
+
+    #[test]
+    fn a_late_completion_stays() {
+        assert_eq!(order(&[(1, 1), (0, 3), (0, 4), (0, 5), (0, 6), (1, 2)]), Some(vec![0, 1, 2, 3, 4, 5]));
+    }
+
+    #[test]
+    fn an_invocation_stays_behind_the_previous_operation_of_its_process() {
+        assert_eq!(order(&[(0, 2), (0, 3), (1, 4), (1, 5), (0, 1), (0, 6)]), Some(vec![0, 1, 4, 2, 3, 5]));
+    }
+
+    #[test]
+    fn separate_runs_and_separate_logs_are_not_merged() {
+        assert_eq!(order(&[(0, 1), (0, 2), (0, 3), (0, 4), (0, 1), (0, 2)]), None);
+        let log =
+            |process: u8, count: u64| (0..count).map(move |nth| (process, 2 * nth + u64::from(process)));
+        assert_eq!(order(&Vec::from_iter(log(0, 20).chain(log(1, 20)))), None);
+        assert!(order(&Vec::from_iter(log(0, 20).chain(log(1, 4)))).is_some());
+    }
+}
