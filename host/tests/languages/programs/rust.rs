@@ -44,7 +44,7 @@ fn tokio_timers_run_in_virtual_time() {
 fn tokio_loses_no_wake_up_in_any_interleaving() {
     for jitter in [0, 5] {
         let test = format!(
-            "test -w echo --concurrency 4n --rate 20 --time-limit 5 --scheduling-jitter {jitter} --seeds 40"
+            "test -w echo --concurrency 4n --rate 20 --time-limit 5 --scheduling-jitter {jitter} --seeds 40 --strict=answers"
         );
         Session::new().expect(
             0,
@@ -114,6 +114,6 @@ fn a_gap_of_wasi_gives_no_verdict_even_if_the_program_handles_it() {
 #[test]
 fn parking_lot_parks_wakes_and_times_out() {
     let session = Session::new();
-    let test = "test -w echo --node-count 1 --time-limit 2 --scheduling-jitter 1 --seeds 10 --program {}";
+    let test = "test -w echo --node-count 1 --time-limit 2 --scheduling-jitter 1 --seeds 10 --strict=answers --program {}";
     session.expect(0, test, &source("rust/parking"));
 }
