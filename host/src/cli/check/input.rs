@@ -161,22 +161,10 @@ impl<'o> Input<'o> {
         if judge.has_keys() {
             recorded.history = mem::take(&mut recorded.history).keyed(&recorded.keys);
         }
-        let mut checked = self.check_in_order(recorded, judge);
-        let Some(disorder) = order::disorder(&recorded.history) else { return checked };
-        checked.warnings.push(disorder);
-        if self.is_own_run(judge) || !order::withdraw_dependent(&mut checked, judge) {
-            return checked;
+        match self.is_own_run(judge) {
+            true => self.check_in_order(recorded, judge),
+            false => order::check(recorded, judge, |recorded| self.check_in_order(recorded, judge)),
         }
-        // The violations that remain when the misplaced operations are widened hold in either order.
-        let Some(widened) = recorded.history.widened() else { return checked };
-        let in_file_order = mem::replace(&mut recorded.history, widened);
-        let mut confirmed = self.check_in_order(recorded, judge);
-        if confirmed.violations.len() > checked.violations.len() {
-            confirmed.warnings.push(order::widened());
-            return confirmed;
-        }
-        recorded.history = in_file_order;
-        checked
     }
 
     /// Nothing in a run of `host test` was misunderstood, and its verdict must stay what it was.

@@ -1,18 +1,63 @@
 //! Histories whose indices or times contradict the order of the file, and the findings that depend on that order.
 
+use std::mem;
+
 use rustc_hash::FxHashMap;
 
 use super::judge::Judge;
 use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Checked};
-use crate::history::{History, Kind, Op};
+use crate::checker::{Anomaly, Checked, Valid};
+use crate::history::{History, Kind, Op, Recorded};
 
-/// A warning about the first place where indices or times contradict the order of the file.
-pub(super) fn disorder(history: &History) -> Option<Finding> {
-    let index = |op: &Op| history.original_index(op.index).unwrap_or(op.index);
+const WIDENED: &str = "time goes backwards in the file, so each misplaced operation was taken to span both its \
+                       position and its time, and operations are numbered in that order";
+
+/// Runs `check`, and keeps only the violations that misplaced records do not explain. If the findings are those of
+/// the [widened](History::widened) history, that replaces the recorded one.
+pub(super) fn check(recorded: &mut Recorded, judge: &Judge, check: impl Fn(&Recorded) -> Checked) -> Checked {
+    let mut checked = check(recorded);
+    let is_in_doubt = checked.violations.iter().any(|finding| needs_order(finding, judge));
+    let grave = disorder(&recorded.history, jitter_ns(&recorded.history));
+    let slight = (is_in_doubt && grave.is_none()).then(|| disorder(&recorded.history, 0)).flatten();
+    let is_grave = grave.is_some();
+    let Some(warning) = grave.or(slight) else { return checked };
+    let widened = is_in_doubt.then(|| recorded.history.widened()).flatten().map(|widened| {
+        let in_file_order = mem::replace(&mut recorded.history, widened);
+        (check(recorded), mem::replace(&mut recorded.history, in_file_order))
+    });
+    // Jitter is normal, so it matters only if it explains every violation.
+    if !is_grave && widened.as_ref().is_none_or(|(checked, _)| checked.valid != Valid::True) {
+        return checked;
+    }
+    let why = "the file may not list the operations in their real order";
+    checked.withdraw(|finding| needs_order(finding, judge).then(|| why.to_owned()));
+    checked.warnings.push(warning);
+    match widened {
+        Some((mut confirmed, history)) if confirmed.violations.len() > checked.violations.len() => {
+            recorded.history = history;
+            confirmed.warnings.push(Finding::overall(Anomaly::DisorderedHistory, WIDENED.to_owned()));
+            confirmed
+        }
+        _ => checked,
+    }
+}
+
+fn needs_order(Finding { kind, .. }: &Finding, judge: &Judge) -> bool {
+    kind.needs_real_time()
+        || kind.needs_all_writes()
+        || *kind == Anomaly::PrematureRead
+        || *kind == Anomaly::LostWrite && judge.name == "total-queue"
+}
+
+/// Jepsen's times may be a little out of order, because each client reads the clock for itself.
+fn jitter_ns(history: &History) -> u64 {
     let times = || history.client_ops().map(|op| op.time_ns);
-    // Jepsen's times may be a little out of order, because each client looks at the clock for itself.
-    let slack_ns = (times().max()? - times().min()?) / 100;
+    (times().max().unwrap_or_default() - times().min().unwrap_or_default()) / 100
+}
+
+/// A warning about the first place where indices contradict the order of the file, or times by more than `slack_ns`.
+fn disorder(history: &History, slack_ns: u64) -> Option<Finding> {
+    let index = |op: &Op| history.original_index(op.index).unwrap_or(op.index);
     let mut last_of = FxHashMap::default();
     let mut ended: Option<&Op> = None;
     for op in history.client_ops() {
@@ -42,24 +87,4 @@ pub(super) fn disorder(history: &History) -> Option<Finding> {
         }
     }
     None
-}
-
-/// Turns the violations that depend on the order into open questions. Returns whether there were any.
-pub(super) fn withdraw_dependent(checked: &mut Checked, judge: &Judge) -> bool {
-    let count = checked.violations.len();
-    checked.withdraw(|Finding { kind, .. }| {
-        let needs_order = kind.needs_real_time()
-            || kind.needs_all_writes()
-            || *kind == Anomaly::PrematureRead
-            || *kind == Anomaly::LostWrite && judge.name == "total-queue";
-        needs_order.then(|| "the file may not list the operations in their real order".to_owned())
-    });
-    checked.violations.len() < count
-}
-
-/// The warning for a result that comes from [`History::widened`].
-pub(super) fn widened() -> Finding {
-    let text = "the times of some records contradict the order of the file, so their operations were taken to \
-                span both positions, and operations are numbered in that order";
-    Finding::overall(Anomaly::DisorderedHistory, text.to_owned())
 }

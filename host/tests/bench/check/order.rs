@@ -34,6 +34,14 @@ fn a_misplaced_record_hides_only_the_violations_that_depend_on_it() {
 }
 
 #[test]
+fn a_record_that_is_slightly_late_in_a_long_run_proves_nothing() {
+    let start = op(0, (1, 2), "ok", "write", 1) + &op(0, (4, 5), "ok", "write", 2);
+    let late = op(1, (3, 8), "ok", "read", 1);
+    assert_eq!(check(&[&start, &late, &op(0, (900, 901), "ok", "read", 2)]).0, 2);
+    assert_eq!(check(&[&start, &late, &op(0, (900, 901), "ok", "read", 1)]).0, 1);
+}
+
+#[test]
 fn a_second_run_in_the_file_is_not_a_misplaced_record() {
     let first =
         op(0, (1, 2), "ok", "write", 1) + &op(0, (3, 4), "ok", "write", 2) + &op(0, (8, 9), "ok", "read", 2);

@@ -160,7 +160,7 @@ fn other_register_checkers_point_to_multi_register() {
 
 #[test]
 fn an_echo_without_a_reply_fails_only_strict_checks_without_faults() {
-    let flags = "-w echo --plugin saboteur --node-count 1 --time-limit 10 --seed 1 --no-report --no-shrink";
+    let flags = "-w echo --plugin saboteur --node-count 1 --time-limit 10 --seed 1 --no-report";
     for (more, expected) in [
         ("--set fault=late", 0),
         ("--set fault=late --strict=answers", 1),
