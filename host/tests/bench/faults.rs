@@ -38,10 +38,10 @@ fn survives_on(workload: &str, plugin: &str, more: &str, faults: &str) {
     assert_eq!(run.status(), 0, "{plugin}: {}{}", run.stdout(), run.stderr());
 }
 
-/// Maelstrom's echo forgives no time-out, and clients of a stopped node give up.
+/// Clients of a stopped node time out, which even strict checks must accept.
 #[test]
-fn echo_survives_everything_but_pause() {
-    keeps_its_promise("echo", "");
+fn echo_survives_everything() {
+    keeps_its_promise("echo", "--strict=answers");
 }
 
 #[test]
