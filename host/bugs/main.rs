@@ -12,7 +12,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use host::bench::strategies::Strategy;
+use glomers_simulator::bench::strategies::Strategy;
 use host::trial::swarm::Parts;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
@@ -88,10 +88,11 @@ fn cells(efforts: &[Option<Effort>]) -> String {
 fn searches(arguments: &Arguments) -> Vec<Search> {
     let mut searches = vec![(String::new(), Vec::new())];
     let is_left_out = |name: &&str| arguments.parts || arguments.without.as_deref() == Some(name);
-    let strategies = Strategy::ALL.map(Strategy::as_str);
-    for without in strategies.into_iter().chain(Parts::NAMES).filter(is_left_out) {
-        let needs_it =
-            |name: &str| name == without || without == "rounds" && matches!(name, "triggers" | "holds");
+    let strategies: Vec<&str> = Strategy::all().map(Strategy::as_str).collect();
+    for without in strategies.iter().copied().chain(Parts::NAMES).filter(is_left_out) {
+        let needs_it = |name: &str| {
+            name == without || without == "rounds" && matches!(name, "triggers" | "holds" | "continuations")
+        };
         let rest = |names: &[&str]| {
             names.iter().copied().filter(|name| !needs_it(name)).collect::<Vec<_>>().join(",")
         };

@@ -21,6 +21,7 @@ use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::{self, note, say};
 use super::units::duration;
+use crate::bench::Test;
 use crate::bench::nemesis::Faults;
 use crate::bench::results::Results;
 use crate::checker::{Problem, Valid};
@@ -109,6 +110,7 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<
     let others = [
         ("--schedule", !test.schedule.is_empty()),
         ("--seeds", test.seeds.is_some()),
+        ("--branch", !test.spec.branch.is_empty()),
         ("--test-count", test.test_count != 1),
         ("--check-determinism", test.check_determinism),
     ];
@@ -195,7 +197,7 @@ impl Printer<'_> {
                 self.bar.set_message(format!("{runs} runs, {invalid} invalid, {findings} findings"));
             }
             Event::Found(Found { problem, others, candidate, .. }, outcome) => {
-                self.replay = format!("replay: {}", one_run(self.flags, candidate.test.seed));
+                self.replay = format!("replay: {}", replay(self.flags, &candidate.test));
                 for problem in others.iter().chain([problem]) {
                     self.details.insert(problem.to_string(), evidence("", outcome, problem) + &self.replay);
                 }
@@ -279,7 +281,7 @@ fn corpus_verdict(scenario: &Scenario, results: &Results) -> String {
 
 fn json(hunt: &HuntSummary) -> serde_json::Value {
     let Tally { runs, events, operations, invalid, undecided, endless, faults, .. } = &hunt.tally;
-    let finding = |Found { problem, candidate, run, events, .. }: &Found| serde_json::json!({"problem": problem.to_string(), "seed": candidate.test.seed.0, "runs": run, "events": events});
+    let finding = |Found { problem, candidate, run, events, .. }: &Found| serde_json::json!({"problem": problem.to_string(), "seed": candidate.test.seed.0, "branches": branches(&candidate.test), "runs": run, "events": events});
     let findings: Vec<_> = hunt.findings.iter().map(finding).collect();
     serde_json::json!({
         "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
@@ -333,6 +335,17 @@ fn why_inconclusive(hunt: &HuntSummary) -> Vec<String> {
 /// The command that does a run of the hunt by itself.
 fn one_run(flags: &host_test::Arguments, seed: impl std::fmt::Display) -> String {
     format!("{HOST} test {} --seed {seed}{}", flags.replay_flags(), flags.replay_arguments())
+}
+
+/// The command that repeats a test of the hunt, which other seeds may have continued.
+fn replay(flags: &host_test::Arguments, test: &Test) -> String {
+    let mut flags = flags.clone();
+    flags.spec.branch = branches(test);
+    one_run(&flags, test.seed)
+}
+
+fn branches(test: &Test) -> Vec<(u64, u64)> {
+    test.variation.branches.iter().map(|branch| (branch.at_ns, branch.seed.0)).collect()
 }
 
 /// What was done, and what it covered: what silence means. All but `runs` and `wall` is of earlier hunts too.

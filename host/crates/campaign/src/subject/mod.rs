@@ -72,6 +72,11 @@ pub trait Subject: Any + Send + Sync {
         )
     }
 
+    /// The other versions of the code that nodes may run in `test`, each as a subject of its own.
+    fn other_versions(&self, _test: &Test) -> Vec<Arc<dyn Subject>> {
+        Vec::new()
+    }
+
     /// Whether its nodes expose their state.
     fn can_inspect(&self) -> bool {
         false

@@ -104,6 +104,14 @@ impl Subject for PluginSubject {
         Ok(())
     }
 
+    fn other_versions(&self, test: &Test) -> Vec<Arc<dyn Subject>> {
+        let versions = &test.variation.versions;
+        let others = versions.initial.iter().map(|(_, version)| version).chain(&versions.upgrade);
+        let subject =
+            |plugin: &Plugin| Arc::new(PluginSubject { plugin: plugin.clone(), ..self.clone() }) as _;
+        others.map(|version| &version.plugin).chain(&self.successor).map(subject).collect()
+    }
+
     fn can_inspect(&self) -> bool {
         self.plugin.can_inspect()
     }

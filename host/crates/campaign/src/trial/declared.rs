@@ -41,7 +41,18 @@ impl Trial {
         let (liveness, inspection) = (Default::default(), Inspection::default());
         let test = Test { time_limit_ns: 1, seed: Seed(1), liveness, inspection, ..self.test.clone() };
         let run = self.run_as(&test, &mut |_| {}).run;
-        run.aborted.is_none().then_some(run.declaration)
+        let mut declaration = run.aborted.is_none().then_some(run.declaration)?;
+        // One version may refuse the settings of another, or lack the fields that its invariants read.
+        let mut alone = test.clone();
+        alone.variation.versions = Default::default();
+        let mut versions = self.subject.other_versions(&test);
+        versions.extend((!versions.is_empty()).then(|| self.subject.clone()));
+        for version in versions {
+            let own = version.run(&alone, &mut |_| {}).run.declaration;
+            declaration.settings.retain(|key, _| own.settings.contains_key(key));
+            declaration.invariants.retain(|name, expression| own.invariants.get(name) == Some(expression));
+        }
+        Some(declaration)
     }
 
     /// Adds the declarations that `spec` asks for. Fails if the test reads node state, and the nodes expose none.

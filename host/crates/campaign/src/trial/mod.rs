@@ -84,7 +84,7 @@ impl Runner for Trial {
 
     fn continuation_of(&self, seed: Seed, branches: &[Branch]) -> Test {
         let mut base = self.test.clone();
-        base.variation.branches = branches.to_vec();
+        base.variation.branches.extend(branches);
         match &self.swarm {
             Some(swarm) => swarm.test(&base, seed),
             None => Test { seed, ..base },

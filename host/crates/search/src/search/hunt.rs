@@ -22,7 +22,7 @@ use crate::bench::Test;
 use crate::bench::inspection::assertions::Assertions;
 use crate::bench::inspection::visits::Visit;
 use crate::bench::random::Seed;
-use crate::bench::strategies::Branch;
+use crate::bench::strategies::{Branch, Strategy};
 use crate::checker::verdict::Finding;
 use crate::checker::{Anomaly, Problem, Valid};
 
@@ -218,10 +218,12 @@ impl<'a> Hunt<'a> {
     fn plan(&mut self, place: u64) -> Attempt {
         let seed = Seed(self.tally.next.wrapping_add(place * self.shard.count()));
         let fresh = |seed| Attempt { seed, branches: Vec::new() };
-        if place == 0 && self.volume.is_due() && knob("X_VOLUME", 1) == 1 {
+        if place == 0 && self.volume.is_due() {
             return fresh(self.runner.high_volume_seed(seed).unwrap_or(seed));
         }
-        let continues = self.tally.runs >= FRESH_RUNS && place % 4 >= 4 - knob("X_QUARTERS", 2);
+        let continues = self.runner.test().strategies.contain(Strategy::Continuations)
+            && self.tally.runs >= FRESH_RUNS
+            && place % 4 >= 4 - knob("X_QUARTERS", 2);
         continues.then(|| self.frontier.continuation(seed)).flatten().unwrap_or_else(|| fresh(seed))
     }
 
@@ -309,7 +311,7 @@ impl Lesson {
         Some(Lesson {
             events: run.events,
             operations: run.history.requests().count() as u64,
-            visits: if test.variation.rounds.is_some() { run.journal.visits } else { Vec::new() },
+            visits: run.journal.visits,
             is_judged: results.aborted.is_none()
                 && results.workload.valid != Valid::Unknown
                 && has_invariants_judged,

@@ -23,12 +23,20 @@ pub enum Strategy {
     Holds,
     /// The timers of some nodes are slow.
     Timers,
+    /// A hunt continues runs from their rare situations with other seeds.
+    Continuations,
 }
 
 impl Strategy {
-    /// Every strategy.
+    /// The strategies that shape a single run.
     pub const ALL: [Strategy; 5] =
         [Strategy::Rounds, Strategy::Triggers, Strategy::Restarts, Strategy::Holds, Strategy::Timers];
+
+    /// Every strategy, including those of a whole hunt.
+    #[doc(hidden)]
+    pub fn all() -> impl Iterator<Item = Strategy> {
+        Strategy::ALL.into_iter().chain([Strategy::Continuations])
+    }
 
     /// Its name on the command line.
     pub fn as_str(self) -> &'static str {
@@ -38,6 +46,7 @@ impl Strategy {
             Strategy::Restarts => "restarts",
             Strategy::Holds => "holds",
             Strategy::Timers => "timers",
+            Strategy::Continuations => "continuations",
         }
     }
 }
@@ -56,7 +65,7 @@ pub struct Strategies {
 impl Strategies {
     /// Every strategy.
     pub fn all() -> Strategies {
-        Strategies { enabled: Strategy::ALL.into(), ..Strategies::default() }
+        Strategies { enabled: Strategy::all().collect(), ..Strategies::default() }
     }
 
     /// Whether a strategy is enabled.
@@ -69,15 +78,16 @@ impl FromStr for Strategies {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Strategies, String> {
-        let known = Strategy::ALL.map(Strategy::as_str);
+        let known: Vec<&str> = Strategy::all().map(Strategy::as_str).collect();
         let names: Vec<&str> = text.split(',').filter(|name| *name != "none").collect();
         if let Some(unknown) = names.iter().find(|name| !known.contains(name)) {
             return Err(format!("`{unknown}` is not one of {}, none", known.join(", ")));
         }
-        let enabled =
-            Strategy::ALL.into_iter().filter(|strategy| names.contains(&strategy.as_str())).collect();
+        let enabled = Strategy::all().filter(|strategy| names.contains(&strategy.as_str())).collect();
         let strategies = Strategies { enabled, ..Strategies::default() };
-        match [Strategy::Triggers, Strategy::Holds].into_iter().find(|strategy| strategies.contain(*strategy))
+        match [Strategy::Triggers, Strategy::Holds, Strategy::Continuations]
+            .into_iter()
+            .find(|strategy| strategies.contain(*strategy))
         {
             Some(strategy) if !strategies.contain(Strategy::Rounds) => {
                 Err(format!("`{}` needs the strategy `rounds`; add it", strategy.as_str()))

@@ -14,7 +14,7 @@ use crate::bench::network::{self, Latency, LinkMode};
 use crate::bench::operator::{self, NO_ACTIONS};
 use crate::bench::random::Seed;
 use crate::bench::simulated::Setup;
-use crate::bench::strategies::{Strategies, Variation};
+use crate::bench::strategies::{Branch, Strategies, Variation};
 use crate::guest::{Level, Limits};
 use crate::node::disk::DiskLimits;
 use crate::node::{Otherwise, Timeouts};
@@ -180,6 +180,10 @@ impl TestSpec {
         }
         (variation.links, variation.starts_timers) = (self.links, self.start_timers);
         variation.message_loops = self.message_loops;
+        variation
+            .branches
+            .extend(self.branch.iter().map(|&(at_ns, seed)| Branch { at_ns, seed: Seed(seed) }));
+        variation.branches.sort_by_key(|branch| branch.at_ns);
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)

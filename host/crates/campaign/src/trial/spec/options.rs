@@ -266,10 +266,18 @@ pub struct TestOptions {
     /// `holds` delays messages and their duplicates until a round ends.
     ///
     /// `timers` slows down one node's timers.
+    ///
+    /// `continuations` lets a hunt continue runs from their rare situations with other seeds.
     #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
-        default_missing_value = "rounds,triggers,restarts,holds,timers", help_heading = "Faults")]
+        default_missing_value = "rounds,triggers,restarts,holds,timers,continuations", help_heading = "Faults")]
     #[serde(with = "notation")]
     pub strategies: Option<Strategies>,
+
+    /// Let another seed continue the rounds, this many nanoseconds into the load.
+    ///
+    /// A hunt prints this flag in the command that repeats a continued run. Can be repeated.
+    #[arg(long, value_name = "NANOSECONDS=SEED", value_parser = branch, requires = "strategies", help_heading = "Faults")]
+    pub branch: Vec<(u64, u64)>,
 
     /// Choose the value of a setting at random for each seed.
     ///
@@ -449,6 +457,12 @@ fn links() -> impl TypedValueParser<Value = LinkMode> {
         "connections" => LinkMode::Connections,
         _ => LinkMode::Unordered,
     })
+}
+
+fn branch(text: &str) -> Result<(u64, u64), String> {
+    let numbers = text.split_once('=').and_then(|(time, seed)| time.parse().ok().zip(seed.parse().ok()));
+    let numbers = numbers.filter(|(time_ns, _)| *time_ns <= 10_u64.pow(18));
+    numbers.ok_or_else(|| "expected two whole numbers, such as 1500000000=7".to_owned())
 }
 
 fn slow_timers(text: &str) -> Result<(String, u32), String> {

@@ -40,6 +40,7 @@ impl TestSpec {
             swarm: None,
             strategies: None,
             vary: Vec::new(),
+            branch: Vec::new(),
             settings: [&self.settings[..], &test.variation.settings].concat(),
             env: [&self.env[..], &test.variation.environment].concat(),
             keep_in_flight: test.variation.keeps_in_flight,

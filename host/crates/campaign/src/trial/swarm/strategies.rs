@@ -40,7 +40,7 @@ impl Swarm {
             let first = (0, test.seed, rng.random_range(3 * scale_ms..6 * scale_ms));
             let (from_ns, seed, length_ms) =
                 test.variation.branches.last().map_or(first, |&Branch { at_ns, seed }| {
-                    (at_ns, seed, seed.stream("swarm-length", 0).random_range(scale_ms..4 * scale_ms))
+                    (at_ns, seed, seed.stream("swarm-length", 0).random_range(scale_ms / 2..3 * scale_ms))
                 });
             let factor = heavy_tail(&mut seed.stream("swarm-tail", 0), 16);
             test.time_limit_ns = from_ns + length_ms * u64::from(factor) * NS_PER_MS;
@@ -73,8 +73,13 @@ impl Swarm {
     /// The choices that suit any run. They have a random stream of their own, so they change no other choice.
     pub(super) fn choose_variation(&self, test: &mut Test) {
         let rng = &mut test.seed.stream("swarm-variation", 0);
-        let mut choose =
-            |(key, values): &(String, Vec<String>)| Some((key.clone(), values.choose(rng)?.clone()));
+        // Some code is behind several thresholds, so some runs prefer small numbers for all of them.
+        let draws = one_of(&[1, 1, 3], &mut test.seed.stream("swarm-thresholds", 0));
+        let mut choose = |(key, values): &(String, Vec<String>)| {
+            let is_numeric = values.iter().all(|value| value.parse::<u64>().is_ok());
+            let drawn = (0..if is_numeric { draws } else { 1 }).filter_map(|_| values.choose(rng));
+            Some((key.clone(), drawn.min_by_key(|value| value.parse::<u64>().ok())?.clone()))
+        };
         test.variation.settings.extend(test.strategies.settings.iter().filter_map(&mut choose));
         test.variation.environment.extend(test.strategies.environment.iter().filter_map(&mut choose));
         let can_restart = test.strategies.contain(Strategy::Restarts)

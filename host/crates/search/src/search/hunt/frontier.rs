@@ -19,6 +19,9 @@ const MAX_SITUATIONS: usize = 50_000;
 /// The branches of one run. Each makes it longer.
 const MAX_BRANCHES: usize = 6;
 
+/// A delay that hardly adds to the cost of a run.
+const SLACK_NS: u64 = 1_000_000_000;
+
 pub fn knob(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
 }
@@ -40,6 +43,8 @@ struct Situation {
     runs: u32,
     /// A run that reaches it, and when.
     example: (Arc<Attempt>, u64),
+    /// The earliest time at which any run has reached it.
+    earliest_ns: u64,
 }
 
 impl Frontier {
@@ -60,12 +65,13 @@ impl Frontier {
             if let Some(known) = places.get(&visit.situation).map(|place| &mut all[*place]) {
                 known.runs += 1;
                 // Newer examples vary the circumstances, unless they take much longer to repeat.
-                if visit.time_ns <= 2 * known.example.1 {
+                known.earliest_ns = known.earliest_ns.min(visit.time_ns);
+                if visit.time_ns <= 2 * known.earliest_ns + SLACK_NS {
                     known.example = example;
                 }
             } else if all.len() < MAX_SITUATIONS {
                 places.insert(visit.situation, all.len());
-                all.push(Situation { runs: 1, example });
+                all.push(Situation { runs: 1, example, earliest_ns: visit.time_ns });
             }
         }
     }

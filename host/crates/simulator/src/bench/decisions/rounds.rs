@@ -3,7 +3,9 @@
 //!
 //! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and message fates.
 
+mod branch;
 mod faults;
+mod repeats;
 mod style;
 mod triggers;
 
@@ -13,13 +15,14 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use self::faults::Disruption;
+use self::repeats::Episodes;
 use self::style::Style;
 use self::triggers::{Cue, Trigger};
 use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Shapes, Traffic};
 use crate::bench::Test;
 use crate::bench::nemesis::{Action, Operator, Targets};
-use crate::bench::random::{Seed, Stream, heavy_tail};
+use crate::bench::random::{Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -59,11 +62,12 @@ impl Round {
 #[derive(Debug)]
 pub(super) struct Rounds {
     rng: Stream,
-    /// Decides which limits are exceeded.
+    /// The stream of the rarer choices, such as which limits are exceeded.
     tails: Stream,
     nodes: usize,
     style: Style,
     shapes: Shapes,
+    episodes: Episodes,
     operator: Option<Operator>,
     round: Round,
     has_started: bool,
@@ -82,7 +86,7 @@ impl Planner for Rounds {
         match observation {
             Observation::Start => self.start(now_ns),
             Observation::Timer(round) => self.finish(now_ns, round),
-            Observation::Branch { node } => self.react(now_ns, node),
+            Observation::Branch { node } => self.disturb(now_ns, node),
             _ if self.has_started => self.notice(now_ns, observation),
             _ => {}
         }
@@ -100,10 +104,12 @@ impl Rounds {
     /// The planner of a test whose long rounds last `scale_ms`.
     pub fn new(test: &Test, scale_ms: u64) -> Rounds {
         let (mut rng, nodes) = (test.seed.stream("rounds", 0), test.options.nodes.len());
-        let style = Style::draw(test, scale_ms, &mut rng);
+        let mut tails = test.seed.stream("rounds/tails", 0);
+        let style = Style::draw(test, scale_ms, &mut rng, &mut tails);
         Rounds {
             rng,
-            tails: test.seed.stream("rounds/tails", 0),
+            tails,
+            episodes: Episodes::default(),
             nodes,
             shapes: Shapes::new(style.scale_ns / 2),
             style,
@@ -112,29 +118,6 @@ impl Rounds {
             has_started: false,
             steps: Vec::new(),
             cursor_ns: 0,
-        }
-    }
-
-    /// Draws all further choices from `seed`. Half of the seeds also choose another style.
-    pub fn reseed(&mut self, test: &Test, seed: Seed) {
-        (self.rng, self.tails) = (seed.stream("rounds", 0), seed.stream("rounds/tails", 0));
-        if self.percent(50) {
-            let style = Style::draw(test, self.style.scale_ns / NS_PER_MS, &mut self.rng);
-            self.style = Style { slow_disk: self.style.slow_disk, ..style };
-        }
-    }
-
-    /// Often disturbs the node that has just reached a rare situation, at once or within a few hops.
-    fn react(&mut self, now_ns: u64, node: usize) {
-        self.cursor_ns = self.cursor_ns.max(now_ns);
-        if self.style.can_restart && self.percent(20) {
-            let is_all = self.percent(25);
-            self.restart((0..self.nodes).filter(|other| is_all || *other == node).collect());
-        }
-        if self.percent(65) {
-            (self.round.trigger, self.round.actor) = (None, Some(node));
-            let late_ns = if self.percent(60) { 0 } else { self.rng.random_range(0..4 * self.style.hop_ns) };
-            self.after(late_ns, Step::Timer(self.round.number));
         }
     }
 
@@ -150,12 +133,17 @@ impl Rounds {
         }
         (0..self.nodes).for_each(|node| self.at_once(Step::Operation { node, is_write: node == 0 }));
         let length_ns = self.rng.random_range(self.style.scale_ns / 10..self.style.scale_ns * 3 / 4);
-        self.after(length_ns, Step::Timer(0));
+        // Some clusters form under a fault.
+        let is_skipped = now_ns == 0 && self.tails.random_ratio(1, 10);
+        self.after(if is_skipped { 0 } else { length_ns }, Step::Timer(0));
     }
 
     /// Takes note of what a node does, which may end the round or restart the node.
     fn notice(&mut self, now_ns: u64, observation: Observation) {
         let Some((node, cue)) = Cue::of(observation, now_ns, &mut self.shapes) else { return };
+        if let (Observation::Message { shape, .. }, Some(Cue::RareMessage)) = (observation, cue) {
+            self.episodes.begin(node, shape, now_ns);
+        }
         if self.round.victims.contains(&node) && !self.round.disruption.lets_speak() {
             return;
         }
@@ -165,6 +153,10 @@ impl Rounds {
         let Some(cue) = cue else { return };
         self.cursor_ns = self.cursor_ns.max(now_ns);
         if cue == Cue::RareMessage && self.style.flaky == Some(node) && self.percent(60) {
+            self.restart(vec![node]);
+        } else if cue == Cue::RareMessage && self.tails.random_ratio(self.style.repeated_episodes, 100) {
+            self.repeat_episode(node);
+        } else if cue == Cue::Sync && self.tails.random_ratio(self.style.interrupted_syncs, 100) {
             self.restart(vec![node]);
         }
         let Some((trigger, armed_ns)) = &mut self.round.trigger else { return };
@@ -186,7 +178,7 @@ impl Rounds {
 
     /// Whether messages may be repeated later.
     pub fn repeats(&self) -> bool {
-        self.style.repeats > 0
+        self.style.can_repeat
     }
 
     /// Ends this round, if it is the current one, and plans the next.
@@ -257,8 +249,7 @@ impl Rounds {
         if self.percent(self.style.repeats) {
             let returning = last.victims.first().copied().filter(|_| self.percent(70));
             let node = returning.unwrap_or_else(|| self.rng.random_range(0..self.nodes));
-            let count = one_of(&[2, 8, 32], &mut self.rng) * heavy_tail(&mut self.tails, 64) as usize;
-            self.at_once(Step::Repeat { node, before_ns: last.began_ns, count });
+            self.repeat_past(node, last.began_ns);
         }
     }
 

@@ -23,22 +23,20 @@ pub(super) fn feature(what: impl Hash) -> u64 {
     hasher.finish()
 }
 
+/// The shape of the message behind a cause, if there is one.
+pub(in crate::bench) fn shape_of(cause: Cause, shapes: &[u64]) -> Option<u64> {
+    match cause {
+        Cause::Message(message) | Cause::Sync(Some(message)) => Some(shapes[message as usize]),
+        _ => None,
+    }
+}
+
 impl Coverage {
     /// Adds what a node did for this cause: each kind of message that it sent since there was a message `first`. `shapes` are
-    /// those of all messages. `each` receives the number of each exchange.
-    pub(in crate::bench) fn add_turn(
-        &mut self,
-        cause: Cause,
-        first: MessageId,
-        shapes: &[u64],
-        mut each: impl FnMut(u64),
-    ) {
-        let cause = match cause {
-            Cause::Message(message) | Cause::Sync(Some(message)) => Some(shapes[message as usize]),
-            _ => None,
-        };
-        let exchanges = shapes[first as usize..].iter().map(|sent| feature((cause, sent)));
-        self.features.extend(exchanges.inspect(|exchange| each(*exchange)));
+    /// those of all messages.
+    pub(in crate::bench) fn add_turn(&mut self, cause: Cause, first: MessageId, shapes: &[u64]) {
+        let cause = shape_of(cause, shapes);
+        self.features.extend(shapes[first as usize..].iter().map(|sent| feature((cause, sent))));
     }
 
     /// Adds what came of an operation.

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use smallvec::SmallVec;
 
 use super::Invariant;
 use super::condition::Seen;
-use crate::protocol::json::Member;
+use crate::protocol::json::{Member, scan_object};
 
 /// The invariants of a run that have held so far.
 pub(in crate::bench) struct Checker<'t> {
@@ -29,29 +30,19 @@ struct View {
     seen: Option<Seen>,
 }
 
-/// A state as JSON, with its members if it is an object.
-#[derive(Clone, Copy)]
-pub(in crate::bench) struct State<'s> {
-    pub text: &'s str,
-    pub members: Option<&'s [Member<'s>]>,
-}
-
 /// A state as a value. Text that serde_json rejects, for its depth for instance, becomes a string.
 pub(in crate::bench) fn parse(state: &str) -> Value {
     serde_json::from_str(state).unwrap_or_else(|_| Value::from(state))
 }
 
-impl State<'_> {
-    /// Writes the state with only these fields. `None` stands for all.
-    fn project(&self, fields: Option<&BTreeSet<String>>, out: &mut String) {
-        out.clear();
-        let Some((fields, members)) = fields.zip(self.members) else { return out.push_str(self.text) };
-        out.push('{');
-        for member in members.iter().filter(|member| fields.iter().any(|field| member.key.is(field))) {
-            out.extend([if out.len() > 1 { "," } else { "" }, &self.text[member.span.clone()]]);
-        }
-        out.push('}');
+/// Writes an object with only these fields.
+fn project(object: &str, members: &[Member<'_>], fields: &BTreeSet<String>, out: &mut String) {
+    out.clear();
+    out.push('{');
+    for member in members.iter().filter(|member| fields.iter().any(|field| member.key.is(field))) {
+        out.extend([if out.len() > 1 { "," } else { "" }, &object[member.span.clone()]]);
     }
+    out.push('}');
 }
 
 impl<'t> Checker<'t> {
@@ -62,12 +53,15 @@ impl<'t> Checker<'t> {
     }
 
     /// Takes a node's new state.
-    pub fn update(&mut self, node: usize, state: Option<State<'_>>) {
+    pub fn update(&mut self, node: usize, state: Option<&str>) {
+        let mut members = SmallVec::<[_; 16]>::new();
+        let object = state.filter(|text| scan_object(text, |member| members.push(member)).is_ok());
         for Watch { invariant, views, has_changed } in &mut self.watches {
-            let text = state.map(|state| {
-                state.project(invariant.condition.fields(), &mut self.buffer);
+            let projection = object.zip(invariant.condition.fields()).map(|(object, fields)| {
+                project(object, &members, fields, &mut self.buffer);
                 self.buffer.as_str()
             });
+            let text = projection.or(state);
             if text != views[node].as_ref().map(|view| view.text.as_str()) {
                 (views[node], *has_changed) =
                     (text.map(|text| View { text: text.to_owned(), seen: None }), true);

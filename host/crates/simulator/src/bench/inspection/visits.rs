@@ -1,27 +1,22 @@
-//! Records when a run first reaches each kind of situation during its load, so that a search can continue from the rare ones.
-
-use std::collections::BTreeSet;
+//! Records when a run first reaches each kind of situation during its rounds, so that a search can continue from the rare ones.
 
 use rustc_hash::FxHashMap;
-use smallvec::SmallVec;
 
-use super::Invariant;
 use super::coverage::feature;
-use super::invariants::State;
 
-/// A larger number in a state is taken for a hash or an ID, whose order means nothing.
-const MAX_COUNTER: u64 = 1 << 24;
+/// Larger counts are not told apart.
+const MAX_COUNT: u32 = 4;
 
-/// The kinds of situations.
+/// The kinds of situations. A search gives each kind the same share, however many situations it has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum Class {
-    /// A node reacts to one shape of message with another, or the nodes reach an assertion for the n-th time.
-    Event,
-    /// A node has two different exchanges in a row.
-    Sequence,
-    /// The nodes' states are in some relation to each other.
-    State,
+    /// The nodes reach a state that an assertion marks, for the n-th time.
+    Assertion,
+    /// A node sends a shape of message, or syncs some number of writes, after its n-th pause in doing so.
+    Episode,
+    /// A node reacts to one shape of message with another, or with a sync.
+    Exchange,
 }
 
 /// The first time that a run reached a situation.
@@ -36,110 +31,49 @@ pub struct Visit {
     pub time_ns: u64,
 }
 
-/// A state field without its details.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Summary {
-    /// A word, such as a role, or a boolean or null.
-    Word(u64),
-    /// Only its rank among the nodes counts.
-    Counter(u64),
-    Other,
-}
-
-impl Summary {
-    fn of(json: &str) -> Summary {
-        let is_in_word = |byte: u8| byte.is_ascii_alphabetic() || b"\"-_ ".contains(&byte);
-        match json.parse() {
-            Ok(number @ ..MAX_COUNTER) => Summary::Counter(number),
-            _ if json.bytes().all(is_in_word) => Summary::Word(feature(json)),
-            _ => Summary::Other,
-        }
-    }
-}
-
 /// The situations of one run.
-pub(in crate::bench) struct Visits<'t> {
+pub(in crate::bench) struct Visits {
     first_ns: FxHashMap<(Class, u64), u64>,
-    last_exchanges: Vec<u64>,
+    /// The pause after which an action begins a new episode.
+    pause_ns: u64,
+    /// For each node and action, the number of episodes and the time of the latest action.
+    episodes: FxHashMap<(usize, u64), (u32, u64)>,
     assertion_counts: FxHashMap<u64, u32>,
-    /// The fields that invariants read. The others tend to be deadlines and statistics.
-    fields: BTreeSet<&'t str>,
-    /// Those fields of each node. Empty while it shows no state.
-    summaries: Vec<SmallVec<[Summary; 8]>>,
-    has_changed: bool,
 }
 
-impl<'t> Visits<'t> {
-    pub fn new(invariants: &'t [Invariant], nodes: usize) -> Visits<'t> {
-        let fields = invariants.iter().filter_map(|invariant| invariant.condition.fields()).flatten();
-        Visits {
-            first_ns: FxHashMap::default(),
-            last_exchanges: vec![0; nodes],
-            assertion_counts: FxHashMap::default(),
-            fields: fields.map(String::as_str).collect(),
-            summaries: vec![SmallVec::new(); nodes],
-            has_changed: false,
-        }
+impl Visits {
+    pub fn new(pause_ns: u64) -> Visits {
+        let (first_ns, episodes, assertion_counts) = Default::default();
+        Visits { first_ns, pause_ns, episodes, assertion_counts }
     }
 
     fn add(&mut self, class: Class, situation: u64, time_ns: u64) {
         self.first_ns.entry((class, situation)).or_insert(time_ns);
     }
 
-    /// Adds an exchange of a node, as a number of [`Coverage`](super::coverage::Coverage).
-    pub fn add_exchange(&mut self, node: usize, exchange: u64, time_ns: u64) {
-        let last = std::mem::replace(&mut self.last_exchanges[node], exchange);
-        if last != exchange {
-            self.add(Class::Event, exchange, time_ns);
-            self.add(Class::Sequence, feature((last, exchange)), time_ns);
+    /// Adds a message of this `shape`. `cause` is the shape of the message that the node reacted to.
+    pub fn add_message(&mut self, node: usize, cause: Option<u64>, shape: u64, time_ns: u64) {
+        self.add(Class::Exchange, feature((cause, shape)), time_ns);
+        let (count, last_ns) = self.episodes.entry((node, shape)).or_default();
+        let is_new = *count == 0 || time_ns - *last_ns >= self.pause_ns;
+        (*count, *last_ns) = (*count + u32::from(is_new), time_ns);
+        if is_new && *count <= MAX_COUNT {
+            let episode = feature((shape, *count));
+            self.add(Class::Episode, episode, time_ns);
         }
     }
 
-    /// Notes that a node has started again, which makes its next exchange special.
-    pub fn add_restart(&mut self, node: usize) {
-        self.last_exchanges[node] = 1;
+    /// Adds a sync of so many writes.
+    pub fn add_sync(&mut self, node: usize, cause: Option<u64>, writes: u32, time_ns: u64) {
+        self.add_message(node, cause, feature(("sync", writes.min(MAX_COUNT))), time_ns);
     }
 
-    /// Adds an assertion that a node has reached. Counts are told apart up to 4, and then by their logarithm.
+    /// Adds an assertion that a node has reached.
     pub fn add_assertion(&mut self, name: &str, time_ns: u64) {
         let count = self.assertion_counts.entry(feature(name)).or_default();
-        *count += 1;
-        let bucket = (*count).min(2 + count.ilog2());
-        self.add(Class::Event, feature((name, bucket)), time_ns);
-    }
-
-    /// Takes a node's new state.
-    pub fn update_state(&mut self, node: usize, state: Option<State<'_>>) {
-        let summary = |state: &State<'_>, field: &str| {
-            let member = state.members.unwrap_or_default().iter().find(|member| member.key.is(field));
-            member.map_or(Summary::Other, |member| Summary::of(&state.text[member.value.clone()]))
-        };
-        let summaries = state.iter().flat_map(|state| self.fields.iter().map(|field| summary(state, field)));
-        let summaries = summaries.collect();
-        self.has_changed |= self.summaries[node] != summaries;
-        self.summaries[node] = summaries;
-    }
-
-    /// Adds the situation that the states of all nodes amount to. It does not depend on the order of the nodes.
-    pub fn add_states(&mut self, time_ns: u64) {
-        if !std::mem::take(&mut self.has_changed) {
-            return;
-        }
-        let class_of = |(field, summary): (usize, &Summary)| match *summary {
-            Summary::Word(word) => word,
-            Summary::Counter(ours) => {
-                let others = self.summaries.iter().filter_map(|other| other.get(field));
-                others.filter(|other| matches!(other, Summary::Counter(theirs) if *theirs < ours)).count()
-                    as u64
-            }
-            Summary::Other => 0,
-        };
-        let nodes = self.summaries.iter().map(|node| {
-            node.iter().enumerate().map(class_of).fold(0, |hash, class| feature((hash, class, 1)))
-        });
-        let mut nodes: SmallVec<[u64; 8]> = nodes.collect();
-        nodes.sort_unstable();
-        self.add(Class::State, feature(nodes), time_ns);
+        *count = MAX_COUNT.min(*count + 1);
+        let situation = feature((name, *count));
+        self.add(Class::Assertion, situation, time_ns);
     }
 
     /// All first visits, in order of time.

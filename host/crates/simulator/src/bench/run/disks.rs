@@ -4,6 +4,7 @@ use super::{Event, Life, Loop, NS_PER_MS, Sync};
 use crate::bench::DiskCrash;
 use crate::bench::decisions::planner::Observation;
 use crate::bench::disks::{Kept, SimulatedDisk};
+use crate::bench::inspection::coverage::shape_of;
 use crate::bench::inspection::turns::Cause;
 
 /// How many times as long as usual a slow disk takes to sync.
@@ -29,6 +30,10 @@ impl Loop<'_> {
         };
         let sync = Sync { call, message };
         self.world.notice(Observation::Sync { node });
+        if let Some(visits) = &mut self.inside.visits {
+            let writes = self.nodes.cluster.disk(node).map_or(0, |disk| disk.unsynced());
+            visits.add_sync(node, shape_of(cause, &self.world.shapes), writes, self.world.since_load_ns());
+        }
         self.world.plan_after(after_ns, Event::Synced { node, life_ns, sync });
     }
 

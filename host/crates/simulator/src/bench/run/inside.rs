@@ -1,19 +1,17 @@
 //! What the run loop sees of nodes' insides, if anybody wants to know.
 
 use serde_json::Value;
-use smallvec::SmallVec;
 
 use super::{Loop, World};
 use crate::bench::Test;
 use crate::bench::cluster::Cluster;
 use crate::bench::inspection::condition::Seen;
-use crate::bench::inspection::coverage::Coverage;
-use crate::bench::inspection::invariants::{Checker, State, parse};
+use crate::bench::inspection::coverage::{Coverage, shape_of};
+use crate::bench::inspection::invariants::{Checker, parse};
 use crate::bench::inspection::turns::{Cause, Turn};
 use crate::bench::inspection::visits::Visits;
 use crate::bench::inspection::{Breach, Inspection, Invariant, difference};
 use crate::bench::journal::MessageId;
-use crate::protocol::json;
 
 /// Bytes of all states that are looked at to remember how they change: some seconds of work.
 const MAX_READ: usize = 4 << 30;
@@ -22,7 +20,7 @@ const MAX_READ: usize = 4 << 30;
 const MAX_REMEMBERED: usize = 512 << 20;
 
 /// Events between two samples. `inspect` costs about as much as an event, and a bad state usually lasts.
-const SAMPLE_EVENTS: usize = 24;
+const SAMPLE_EVENTS: usize = 64;
 
 /// What a node shows from then on.
 const TOO_MUCH: &str = r#""omitted: the node states of this run exceed the size limit""#;
@@ -44,8 +42,8 @@ pub(super) struct Inside<'t> {
     pub turns: Vec<Turn>,
     pub breaches: Vec<Breach>,
     pub coverage: Coverage,
-    /// Present during the load of a run that measures coverage.
-    pub visits: Option<Visits<'t>>,
+    /// Present during the rounds of a run that measures coverage.
+    pub visits: Option<Visits>,
     /// The node of the latest event.
     pub last_node: usize,
 }
@@ -72,11 +70,6 @@ impl<'t> Inside<'t> {
         }
     }
 
-    pub fn begin_load(&mut self) {
-        let Inspection { covers, invariants, .. } = self.inspection;
-        self.visits = covers.then(|| Visits::new(invariants, self.texts.len()));
-    }
-
     /// How a node's state differs from the one that was remembered last.
     fn change(&mut self, node: usize) -> Option<Value> {
         let Some(value) = self.texts[node].as_deref().map(parse) else {
@@ -99,12 +92,7 @@ impl<'t> Inside<'t> {
             return false;
         }
         if !self.inspection.invariants.is_empty() {
-            let (text, mut members) = (text.as_deref(), SmallVec::<[_; 16]>::new());
-            let is_object =
-                text.is_some_and(|text| json::scan_object(text, |member| members.push(member)).is_ok());
-            let state = text.map(|text| State { text, members: is_object.then_some(&members) });
-            self.visits.iter_mut().for_each(|visits| visits.update_state(node, state));
-            self.invariants.update(node, state);
+            self.invariants.update(node, text.as_deref());
         }
         self.texts[node] = text;
         true
@@ -113,7 +101,6 @@ impl<'t> Inside<'t> {
     /// Checks the invariants after an event of `node`. All states must be up to date.
     fn check(&mut self, node: usize, cause: Cause, world: &World) {
         let names = self.names;
-        self.visits.iter_mut().for_each(|visits| visits.add_states(world.since_load_ns()));
         for (invariant, undecided) in self.invariants.check(world.since_load_ns() as f64 / 1e9) {
             let named = names.iter().zip(&self.texts);
             let states: Vec<_> =
@@ -156,10 +143,14 @@ impl Loop<'_> {
         self.plan_alarm(node);
         self.collect_outputs(cause);
         if self.test.inspection.covers {
-            let (Inside { coverage, visits, .. }, time_ns) = (&mut self.inside, self.world.since_load_ns());
-            coverage.add_turn(cause, first, &self.world.shapes, |exchange| {
-                visits.iter_mut().for_each(|visits| visits.add_exchange(node, exchange, time_ns));
-            });
+            self.inside.coverage.add_turn(cause, first, &self.world.shapes);
+        }
+        if let Some(visits) = &mut self.inside.visits {
+            let (shapes, time_ns) = (&self.world.shapes, self.world.since_load_ns());
+            let cause = shape_of(cause, shapes);
+            shapes[first as usize..]
+                .iter()
+                .for_each(|shape| visits.add_message(node, cause, *shape, time_ns));
         }
         self.inside.last_node = node;
         self.look(node, cause, first);

@@ -18,7 +18,6 @@ impl Loop<'_> {
     pub(super) fn start_node(&mut self, node: usize) {
         self.nodes.all[node].enter(Life::Up, self.world.now_ns);
         self.world.network.bring_up(node);
-        self.inside.visits.iter_mut().for_each(|visits| visits.add_restart(node));
         self.turn(node, Cause::Start, |cluster, world| cluster.start(node, world.now_ns));
         let client = self.clients.open(Owner::Init(node));
         let name = serde_json::to_string(&self.nodes.names[node]).expect("strings can be written");

@@ -285,7 +285,8 @@ impl<'t> Loop<'t> {
     fn load(&mut self) {
         self.phase = Phase::Load;
         self.world.begin_load(self.test);
-        self.inside.begin_load();
+        let scale_ms = self.test.variation.rounds.filter(|_| self.test.inspection.covers);
+        self.inside.visits = scale_ms.map(|scale_ms| Visits::new(scale_ms * NS_PER_MS / 2));
         self.update_connections();
         for node in (0..self.nodes.len()).filter(|_| self.test.variation.starts_timers) {
             self.turn(node, Cause::Timer, |cluster, world| cluster.start_timers(node, world.now_ns));

@@ -77,6 +77,8 @@ pub(super) struct Node {
     /// When the system lets it run again, if it waits for that (`--scheduling-jitter`).
     pub turn_ns: Option<u64>,
     pub answers: Answers,
+    /// How often the workload's set-up has been repeated.
+    pub repeated_setups: u32,
     /// The state that it has last declared in this life.
     pub declared_state: Option<String>,
 }

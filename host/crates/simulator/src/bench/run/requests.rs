@@ -1,6 +1,7 @@
 //! Clients' requests and what comes of them: the answer they wait for, something else, or nothing in time.
 
-use super::{Event, INIT_TIMEOUT_NS, Loop, Phase};
+use super::recovery::is_refusal;
+use super::{Event, INIT_TIMEOUT_NS, Loop, Phase, SETUP_TIMEOUT_NS};
 use crate::bench::clients::{self, Outcome, Owner, Stray};
 use crate::bench::journal::MessageId;
 use crate::bench::network::DropReason;
@@ -9,6 +10,8 @@ use crate::bench::readiness::{self, Asked, Failure, Request};
 use crate::checker::verdict::seconds;
 use crate::history::Value;
 use crate::protocol::quote;
+
+const MAX_REPEATED_SETUPS: u32 = 4;
 
 impl Loop<'_> {
     /// Sends a client's request to a node.
@@ -51,7 +54,7 @@ impl Loop<'_> {
         match state.take(&body) {
             Ok(()) => match state.owner {
                 Owner::Init(node) => self.initialised(client, node, &body),
-                Owner::Setup(node) => self.set_up(node, &body),
+                Owner::Setup(node) => self.set_up(client, node, &body),
                 Owner::Worker(worker) => {
                     let operation = self.operations.of(worker);
                     self.operations.exchange(message, operation);
@@ -108,7 +111,17 @@ impl Loop<'_> {
         self.fail_to_begin(node, Failure::not_init_ok(body), details);
     }
 
-    fn set_up(&mut self, node: usize, body: &Value) {
+    fn set_up(&mut self, client: usize, node: usize, body: &Value) {
+        // Maelstrom repeats no set-up, so only a workload component does. A cluster that is still forming may refuse it.
+        let may_repeat = self.test.workload.descriptor().is_none()
+            && self.nodes.all[node].repeated_setups < MAX_REPEATED_SETUPS;
+        if may_repeat
+            && is_refusal(body)
+            && let Some(request) = self.operations.workload.setup(&self.nodes.names[node])
+        {
+            self.nodes.all[node].repeated_setups += 1;
+            return self.request(client, node, &request, SETUP_TIMEOUT_NS);
+        }
         match self.operations.workload.set_up(&self.nodes.names[node], body) {
             Ok(()) => self.nodes.all[node].is_ready = true,
             Err(malformed) => {

@@ -89,9 +89,11 @@ impl World {
     pub(super) fn repeat(&mut self, node: usize, before_ns: u64, count: usize) {
         let Some(Director { repeatable, .. }) = &mut self.director else { return };
         let is_old = |sent: &Sent| sent.dest == node && sent.transit.due_ns < self.load_began_ns + before_ns;
-        let old: Vec<Sent> = repeatable.extract_if(.., |sent| is_old(sent)).collect();
-        for (place, sent) in old[old.len().saturating_sub(count)..].iter().enumerate() {
-            self.deliver_late(*sent, place);
+        let latest = repeatable.iter().enumerate().rev().filter(|(_, sent)| is_old(sent)).take(count);
+        let Some((first, _)) = latest.last() else { return };
+        let old: Vec<Sent> = repeatable.extract_if(first.., |sent| is_old(sent)).collect();
+        for (place, sent) in old.into_iter().enumerate() {
+            self.deliver_late(sent, place);
         }
     }
 

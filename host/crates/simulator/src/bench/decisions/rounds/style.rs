@@ -37,7 +37,12 @@ pub(super) struct Style {
     pub repeats: u32,
     /// The factor by which held messages wait for more rounds.
     pub patience: u32,
+    /// Of rare messages whose sender receives again what it got after the last such message.
+    pub repeated_episodes: u32,
+    /// Of syncs during which the node restarts.
+    pub interrupted_syncs: u32,
     pub can_restart: bool,
+    pub can_repeat: bool,
     /// A node that often restarts right after a rare message.
     pub flaky: Option<usize>,
     pub slow_disk: Option<usize>,
@@ -46,11 +51,12 @@ pub(super) struct Style {
 }
 
 impl Style {
-    pub fn draw(test: &Test, scale_ms: u64, rng: &mut Stream) -> Style {
+    pub fn draw(test: &Test, scale_ms: u64, rng: &mut Stream, tails: &mut Stream) -> Style {
         let (nodes, faults) = (test.options.nodes.len(), &test.faults);
         let can_reorder = test.variation.links == LinkMode::Unordered && !test.network.head_of_line;
         let can_hold = test.strategies.contain(Strategy::Holds) && can_reorder;
         let can_restart = test.strategies.contain(Strategy::Restarts) && faults.has(Fault::Kill);
+        let can_repeat = can_hold && faults.has(Fault::Duplicate);
         let can_cut = faults.has(Fault::Partition);
         let disruptions = Disruption::choose(faults, can_hold, rng);
         let mut percent = |is_possible: bool, choices: &[u32]| u32::from(is_possible) * one_of(choices, rng);
@@ -58,13 +64,16 @@ impl Style {
             scale_ns: scale_ms * NS_PER_MS,
             hop_ns: (test.network.latency.mean_ms + test.sync_latency.mean_ms).max(1) * NS_PER_MS,
             focus: 60,
-            patience: heavy_tail(&mut test.seed.stream("rounds/patience", 0), 8),
+            patience: heavy_tail(tails, 8),
+            repeated_episodes: u32::from(can_repeat) * one_of(&[0, 0, 30, 80], tails),
+            interrupted_syncs: u32::from(can_restart) * one_of(&[0, 0, 0, 0, 0, 3, 15], tails),
             can_restart,
+            can_repeat,
             writes: percent(true, &[5, 15, 40]),
             victim_writes: percent(true, &[0, 30, 80]),
             restarts: percent(can_restart, &[0, 0, 20, 60]),
             holds: percent(can_hold, &[0, 0, 0, 2, 8]),
-            repeats: percent(can_hold && faults.has(Fault::Duplicate), &[0, 70]),
+            repeats: percent(can_repeat, &[0, 70]),
             usual_disruption: one_of(&disruptions, rng),
             disruptions,
             has_triggers: test.strategies.contain(Strategy::Triggers),
@@ -97,7 +106,16 @@ impl Style {
     }
 
     fn focused(self) -> Style {
-        Style { focus: 95, writes: 5, restarts: 0, holds: 0, flaky: None, slow_disk: None, ..self }
+        Style {
+            focus: 95,
+            writes: 5,
+            restarts: 0,
+            interrupted_syncs: 0,
+            holds: 0,
+            flaky: None,
+            slow_disk: None,
+            ..self
+        }
     }
 
     /// Each node that takes the initiative is cut off, with writes that only it has.
