@@ -1,6 +1,7 @@
 //! Connects the key-value state machine to the clients that wait at this node.
 
 use std::collections::VecDeque;
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use super::io::Io;
@@ -17,6 +18,7 @@ pub struct KvService {
     /// The state machine. Serialize it to take a snapshot, and assign to it to restore one.
     pub store: KvStore,
     io: Io,
+    window: usize,
     /// Oldest first.
     pending: VecDeque<PendingRequest>,
 }
@@ -30,7 +32,18 @@ struct PendingRequest {
 impl KvService {
     /// A service with an empty store.
     pub fn new(io: &Io) -> KvService {
-        KvService { store: KvStore::default(), io: io.clone(), pending: VecDeque::new() }
+        KvService {
+            store: KvStore::default(),
+            io: io.clone(),
+            window: KvStore::WINDOW,
+            pending: VecDeque::new(),
+        }
+    }
+
+    /// Remembers this many command IDs, or [`KvStore::WINDOW`] for `None`. All nodes must use the same number.
+    #[must_use]
+    pub fn with_window(self, window: Option<NonZeroUsize>) -> KvService {
+        KvService { window: window.map_or(KvStore::WINDOW, NonZeroUsize::get), ..self }
     }
 
     /// Registers a client's request and returns the command to propose.
@@ -44,7 +57,7 @@ impl KvService {
 
     /// Applies a committed command, and replies if its client waits at this node.
     pub fn apply(&mut self, command: &KvCommand) {
-        if let Some(outcome) = self.store.apply(command) {
+        if let Some(outcome) = self.store.apply_within(command, self.window) {
             self.finish(command.id, outcome);
         }
     }

@@ -8,6 +8,13 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Error, ErrorCode, Result};
 use crate::json::{Json, JsonKey, nesting};
 
+/// The multiplier of the FNV-1a hash, and its inverse modulo 2^32.
+const FNV_PRIME: u32 = 0x0100_0193;
+const FNV_PRIME_INVERSE: u32 = 0x359c_449b;
+
+/// How many earlier digests [`KvStore::digests`] shows.
+const EARLIER_DIGESTS: usize = 7;
+
 /// A request of the `lin-kv` workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -114,18 +121,21 @@ impl KvStore {
     /// Applies a committed command and returns its result. Returns `None` for a duplicate, or for a command that is so
     /// old that it could be one.
     pub fn apply(&mut self, command: &KvCommand) -> Option<Result<KvResponse>> {
-        if self.applied.saturating_sub(command.after) > Self::WINDOW as u64
-            || self.recent_ids.contains(&command.id)
+        self.apply_within(command, Self::WINDOW)
+    }
+
+    /// Like [`apply`](Self::apply), but remembers `window` IDs.
+    pub(super) fn apply_within(&mut self, command: &KvCommand, window: usize) -> Option<Result<KvResponse>> {
+        if self.applied.saturating_sub(command.after) > window as u64 || self.recent_ids.contains(&command.id)
         {
             return None;
         }
-        if self.recent_ids.len() == Self::WINDOW {
+        if self.recent_ids.len() >= window {
             self.recent_ids.pop_front();
         }
         self.recent_ids.push_back(command.id);
         self.applied += 1;
-        // FNV-1a.
-        let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+        let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(FNV_PRIME);
         self.digest = command.id.to_le_bytes().into_iter().fold(self.digest, mix);
         Some(self.execute(&command.request))
     }
@@ -144,6 +154,26 @@ impl KvStore {
     /// have diverged.
     pub fn digest(&self) -> u32 {
         self.digest
+    }
+
+    /// The `count` of applied commands, their `digest`, and the last eight `digests` by count. Inspect it as the field
+    /// `commands`, for [`SAME_COMMANDS`](super::invariants::SAME_COMMANDS).
+    pub fn digests(&self) -> impl Serialize {
+        #[derive(Serialize)]
+        struct Digests {
+            count: u64,
+            digest: u32,
+            digests: BTreeMap<u64, u32>,
+        }
+        // The hash is reversible, so snapshots need not carry earlier digests.
+        let unmix = |hash: u32, byte: u8| hash.wrapping_mul(FNV_PRIME_INVERSE) ^ u32::from(byte);
+        let mut digest = self.digest;
+        let mut digests = BTreeMap::from([(self.applied, digest)]);
+        for (count, id) in (0..self.applied).rev().zip(self.recent_ids.iter().rev()).take(EARLIER_DIGESTS) {
+            digest = id.to_le_bytes().into_iter().rfold(digest, unmix);
+            digests.insert(count, digest);
+        }
+        Digests { count: self.applied, digest: self.digest, digests }
     }
 
     /// The fields `applied`, `digest` and `values`, for inspection.

@@ -8,6 +8,7 @@
 //! | synchronous storage | [`BufferedDisk`], and [`Io`] to hold output until the writes are durable |
 //! | a state machine for `lin-kv` | [`KvService`], or [`KvStore`] alone |
 //! | membership changes and other operator actions | [`declare`] and [`Action`] |
+//! | safety checks across nodes | [`invariants`] |
 //! | a logger | `capture_logs`, with the feature `log` or `tracing` |
 //!
 //! This adapter has a durable single-node "library": its log is the store itself.
@@ -56,6 +57,7 @@
 mod buffered_disk;
 mod driver;
 mod input;
+pub mod invariants;
 mod io;
 mod kv_service;
 mod kv_store;
