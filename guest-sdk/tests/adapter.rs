@@ -1,7 +1,9 @@
 //! `guest_sdk::adapter` as a wrapped library sees it: payloads, held output, operator input, logs and the state machine.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use guest_sdk::adapter::invariants::RaftMilestones;
 use guest_sdk::adapter::{
     Action, Adapter, AdapterNode, Io, KvCommand, KvRequest, KvResponse, KvService, KvStore, LinkEvent,
     Payload, capture_logs, declare,
@@ -258,6 +260,45 @@ fn a_duplicate_of_any_age_is_skipped_and_the_store_stays_bounded() {
         }
     }
     assert!(sizes.iter().all(|size| *size < 6 * KvStore::WINDOW + 100), "{sizes:?}");
+}
+
+#[test]
+fn checkpoints_show_the_digests_that_the_store_had() {
+    let mut store = KvStore::default();
+    let mut history = vec![store.digest()];
+    for (count, checkpoints) in [
+        (2, vec![0, 1, 2]),
+        (23, vec![9, 10, 11, 12, 13, 14, 15, 16]),
+        (33, vec![11, 12, 13, 14, 15, 16, 24, 32]),
+        (1_500, (1_440..1_500).step_by(8).collect()),
+    ] {
+        while history.len() <= count {
+            store.apply(&write(&store, u64::MAX / 3 + history.len() as u64));
+            history.push(store.digest());
+        }
+        let last = *checkpoints.last().unwrap();
+        let digests: BTreeMap<usize, u32> = checkpoints.into_iter().map(|at| (at, history[at])).collect();
+        assert_eq!(
+            json!(store.digests()),
+            json!({"count": last, "digest": history[last], "digests": digests})
+        );
+    }
+}
+
+#[test]
+fn milestones_show_elections_and_only_commits_that_later_leaders_must_have() {
+    let mut milestones = RaftMilestones::default();
+    milestones.record_append(4, 2, 1);
+    milestones.record_append(5, 2, 2);
+    milestones.record_commit(5, 2, 2);
+    milestones.record_commit(50, 2, 2);
+    let election = json!({"term": 2, "last_index": 3, "last_term": 1});
+    assert_eq!(json!(milestones), json!({"election": election, "settled": {"index": 5, "term": 2}}));
+
+    // A leader of term 3 may lack an entry of term 2 that was only committed in term 4.
+    milestones.record_commit(51, 2, 4);
+    milestones.record_term(5);
+    assert_eq!(json!(milestones), json!({"election": election, "settled": {"index": 50, "term": 2}}));
 }
 
 #[test]

@@ -2,10 +2,15 @@
 //!
 //! Each is a name and an expression. It reads the top-level fields of the inspected state that its description lists.
 //! An empty log has index 0 and term 0.
+//!
+//! A hunt evaluates an invariant whenever one of those fields changes, so the fields that compare all pairs of nodes change rarely.
 
 use serde::Serialize;
 
-/// Two nodes apply the same commands in the same order, even if one is a few commands behind.
+/// Commits up to this index are shown at once, so that a short run need not last until a deposed leader rejoins.
+const EARLY_INDEXES: u64 = 16;
+
+/// Two nodes apply the same commands in the same order, even if one is some commands behind.
 ///
 /// Reads `commands`, from [`KvStore::digests`](super::KvStore::digests).
 pub const SAME_COMMANDS: (&str, &str) = (
@@ -22,14 +27,6 @@ pub const ONE_LEADER_PER_TERM: (&str, &str) = (
      || nodes.all(b, b.state.role != 'leader' || a.id == b.id || a.state.term != b.state.term))",
 );
 
-/// The nodes' last committed entries fit into one Raft log, however far apart they are.
-///
-/// Reads the index `commit` and the term `commit_term` of that entry.
-pub const COMMITTED_TERMS_AGREE: (&str, &str) = (
-    "committed entries agree on their terms",
-    "nodes.all(a, nodes.all(b, a.state.commit_term <= b.state.commit_term || a.state.commit > b.state.commit))",
-);
-
 /// Raft's leader completeness. Reads `election` and `settled`, from [`RaftMilestones`].
 pub const LEADER_COMPLETENESS: (&str, &str) = (
     "a leader has every entry that was committed before its term",
@@ -43,7 +40,7 @@ pub const INDEXES_IN_ORDER: (&str, &str) = (
     "nodes.all(n, n.state.applied <= n.state.commit && n.state.commit <= n.state.last_index)",
 );
 
-/// The latest election and the latest commit that a node has seen, for [`LEADER_COMPLETENESS`]. Add it to the inspected
+/// The latest election and a recent commit that a node has seen, for [`LEADER_COMPLETENESS`]. Add it to the inspected
 /// state with `#[serde(flatten)]`.
 ///
 /// A commit index alone does not say in which term it was reached, and a deposed leader may lack later commits. These two
@@ -51,7 +48,10 @@ pub const INDEXES_IN_ORDER: (&str, &str) = (
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct RaftMilestones {
     election: Election,
+    /// Beyond [`EARLY_INDEXES`], this follows `latest` only when the node leaves a term. Only a later leader can lack it.
     settled: Commit,
+    #[serde(skip)]
+    latest: Commit,
 }
 
 /// The leader of `term` was elected with a log that ended in `last_index` and `last_term`.
@@ -79,8 +79,19 @@ impl RaftMilestones {
 
     /// Call this when the leader of `leader_term` has committed the entry at `index`, whose term is `term`.
     pub fn record_commit(&mut self, index: u64, term: u64, leader_term: u64) {
-        if term == leader_term && index > self.settled.index {
-            self.settled = Commit { index, term };
+        self.record_term(leader_term);
+        if term == leader_term && index > self.latest.index {
+            self.latest = Commit { index, term };
+            if index <= EARLY_INDEXES {
+                self.settled = self.latest;
+            }
+        }
+    }
+
+    /// Call this with the node's term whenever it may have changed.
+    pub fn record_term(&mut self, term: u64) {
+        if term > self.latest.term {
+            self.settled = self.latest;
         }
     }
 }

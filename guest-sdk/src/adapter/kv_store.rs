@@ -12,8 +12,8 @@ use crate::json::{Json, JsonKey, nesting};
 const FNV_PRIME: u32 = 0x0100_0193;
 const FNV_PRIME_INVERSE: u32 = 0x359c_449b;
 
-/// How many earlier digests [`KvStore::digests`] shows.
-const EARLIER_DIGESTS: usize = 7;
+/// How many checkpoints [`KvStore::digests`] shows.
+const SHOWN_CHECKPOINTS: usize = 8;
 
 /// A request of the `lin-kv` workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -156,8 +156,12 @@ impl KvStore {
         self.digest
     }
 
-    /// The `count` of applied commands, their `digest`, and the last eight `digests` by count. Inspect it as the field
-    /// `commands`, for [`SAME_COMMANDS`](super::invariants::SAME_COMMANDS).
+    /// The digests at recent checkpoints, for [`SAME_COMMANDS`](super::invariants::SAME_COMMANDS). Inspect them as the field
+    /// `commands`.
+    ///
+    /// `digests` maps a number of applied commands to their digest; `count` and `digest` repeat its last entry. Each of the
+    /// first 16 commands is a checkpoint, and then every eighth. A divergence changes all later digests, so none is missed
+    /// unless the run ends first.
     pub fn digests(&self) -> impl Serialize {
         #[derive(Serialize)]
         struct Digests {
@@ -167,13 +171,16 @@ impl KvStore {
         }
         // The hash is reversible, so snapshots need not carry earlier digests.
         let unmix = |hash: u32, byte: u8| hash.wrapping_mul(FNV_PRIME_INVERSE) ^ u32::from(byte);
-        let mut digest = self.digest;
-        let mut digests = BTreeMap::from([(self.applied, digest)]);
-        for (count, id) in (0..self.applied).rev().zip(self.recent_ids.iter().rev()).take(EARLIER_DIGESTS) {
-            digest = id.to_le_bytes().into_iter().rfold(digest, unmix);
-            digests.insert(count, digest);
-        }
-        Digests { count: self.applied, digest: self.digest, digests }
+        let mut ids = self.recent_ids.iter().rev();
+        let earlier = |digest: &u32| Some(ids.next()?.to_le_bytes().into_iter().rfold(*digest, unmix));
+        let digests: BTreeMap<u64, u32> = (0..=self.applied)
+            .rev()
+            .zip(std::iter::successors(Some(self.digest), earlier))
+            .filter(|(count, _)| *count <= 16 || count % 8 == 0)
+            .take(SHOWN_CHECKPOINTS)
+            .collect();
+        let (&count, &digest) = digests.last_key_value().unwrap_or((&self.applied, &self.digest));
+        Digests { count, digest, digests }
     }
 
     /// The fields `applied`, `digest` and `values`, for inspection.
