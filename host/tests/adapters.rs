@@ -1,4 +1,4 @@
-//! The third-party adapters compile against this SDK, and their scenarios still have the expected results.
+//! The third-party adapters compile against this SDK, and their scenarios and plain tests still have the expected results.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -7,6 +7,18 @@ use std::{env, fs};
 
 /// The adapters that are built here. The others take too long to compile.
 const REPLAYED: [&str; 2] = ["raft-rs", "omnipaxos"];
+
+/// Scenarios in which replicas diverge, each with a declared invariant that notices it.
+const DIVERGENCES: [(&str, &str, &str); 8] = [
+    ("raft-rs", "wiped-majority", "one leader per term"),
+    ("raft-rs", "sole-voter-reuses-term", "all nodes apply the same commands"),
+    ("raft-rs", "batched-append-with-gap", "a leader has every entry that was committed before its term"),
+    ("omnipaxos", "skipped-entry", "all nodes apply the same commands"),
+    ("omnipaxos", "delta-snapshot", "all nodes apply the same commands"),
+    ("omnipaxos", "stop-sign-stuck", "a follower's log is no longer than its leader's"),
+    ("omnipaxos", "stop-sign-lost-write", "a leader has every entry that was decided up to its ballot"),
+    ("omnipaxos", "stop-sign-lost-write", "compacted <= decided <= accepted"),
+];
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace")
@@ -33,8 +45,8 @@ fn copy_sources(from: &Path, to: &Path) {
     }
 }
 
-/// Runs a command in an adapter's copy. A failure returns its output.
-fn run(directory: &Path, program: &str, arguments: &[&str]) -> Result<(), String> {
+/// Runs a command in an adapter's copy, and returns its standard output. A failure returns all its output.
+fn run(directory: &Path, program: &str, arguments: &[&str]) -> Result<String, String> {
     let output = Command::new(program)
         .args(arguments)
         .current_dir(directory)
@@ -44,33 +56,69 @@ fn run(directory: &Path, program: &str, arguments: &[&str]) -> Result<(), String
         .env_remove("GLOMERS_PLUGINS")
         .output()
         .unwrap();
-    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    let [stdout, stderr] =
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     let command = format!("{}$ {program} {}", directory.display(), arguments.join(" "));
-    output.status.success().then_some(()).ok_or(format!("{command}\n{text}"))
+    if output.status.success() { Ok(stdout) } else { Err(format!("{command}\n{stdout}{stderr}")) }
+}
+
+/// Copies a workspace and downloads its crates. Returns `None` if that is not possible outside CI.
+fn prepare(name: &str, target: &str) -> Option<PathBuf> {
+    let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join("adapters").join(name);
+    if copy.exists() {
+        fs::remove_dir_all(&copy).unwrap();
+    }
+    copy_sources(&adapters().join(name), &copy);
+    if let Err(error) = run(&copy, env!("CARGO"), &["fetch", "--target", target]) {
+        assert!(env::var_os("CI").is_none(), "{error}");
+        // The test harness would hide `eprintln!`.
+        writeln!(std::io::stderr(), "skipped: cannot download the crates of {name}: {error}").ok();
+        return None;
+    }
+    let lock_file = |directory: &Path| fs::read_to_string(directory.join("Cargo.lock")).unwrap();
+    let is_current = lock_file(&copy).lines().eq(lock_file(&adapters().join(name)).lines());
+    assert!(is_current, "plugins/third-party/{name}/Cargo.lock is out of date; run `cargo fetch` there");
+    Some(copy)
 }
 
 #[test]
 fn the_scenarios_of_raft_rs_and_omnipaxos_have_their_expected_results() {
     let host = env!("CARGO_BIN_EXE_host");
     for name in REPLAYED {
-        let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join("adapters").join(name);
-        if copy.exists() {
-            fs::remove_dir_all(&copy).unwrap();
-        }
-        copy_sources(&adapters().join(name), &copy);
-        if let Err(error) = run(&copy, env!("CARGO"), &["fetch", "--target", "wasm32-wasip2"]) {
-            assert!(env::var_os("CI").is_none(), "{error}");
-            // The test harness would hide `eprintln!`.
-            writeln!(std::io::stderr(), "skipped: cannot download the crates of {name}: {error}").unwrap();
-            continue;
-        }
-        let lock_file = |directory: &Path| fs::read_to_string(directory.join("Cargo.lock")).unwrap();
-        let is_current = lock_file(&copy).lines().eq(lock_file(&adapters().join(name)).lines());
-        assert!(is_current, "plugins/third-party/{name}/Cargo.lock is out of date; run `cargo fetch` there");
+        let Some(copy) = prepare(name, "wasm32-wasip2") else { continue };
+        let host = |arguments: &[&str]| run(&copy, host, arguments).unwrap_or_else(|error| panic!("{error}"));
         let mut build = vec!["build", "."];
         build.extend(copy.join("minimal").is_dir().then_some("minimal"));
-        for arguments in [&build[..], &["test", "--no-report", "--schedule", "scenarios/*.json"]] {
-            run(&copy, host, arguments).unwrap_or_else(|error| panic!("{error}"));
+        host(&build);
+        host(&["test", "--no-report", "--schedule", "scenarios/*.json"]);
+
+        // The valid scenarios break no invariant.
+        let checked = ["test", "--no-report", "--invariant", "declared", "--schedule"];
+        host(&[&checked[..], &["scenarios/*.json"]].concat());
+        for (_, scenario, invariant) in DIVERGENCES.iter().filter(|(adapter, ..)| *adapter == name) {
+            let output = host(&[&checked[..], &[&format!("scenarios/{scenario}.json"), "--json"]].concat());
+            let results: serde_json::Value = serde_json::from_str(&output).unwrap();
+            let breaches = results["invariants"]["breaches"].as_array().expect(scenario);
+            assert!(
+                breaches.iter().any(|breach| breach["invariant"] == *invariant),
+                "{scenario}: {breaches:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn the_plain_tests_of_raft_rs_and_omnipaxos_reproduce_their_bugs() {
+    let Some(copy) = prepare("reproducers", "host-tuple") else { return };
+    let arguments = ["test", "--package", "raft-rs-bugs", "--package", "omnipaxos-bugs"];
+    let output = run(&copy, env!("CARGO"), &arguments).unwrap_or_else(|error| panic!("{error}"));
+    for name in REPLAYED {
+        for file in fs::read_dir(copy.join(name).join("src")).unwrap().map(|entry| entry.unwrap().path()) {
+            let module = file.file_stem().unwrap().to_str().unwrap();
+            assert!(
+                module == "lib" || output.contains(&format!("test {module}::")),
+                "{module} did not run:\n{output}"
+            );
         }
     }
 }
@@ -87,5 +135,23 @@ fn every_bug_on_the_page_has_a_scenario_that_expects_an_anomaly() {
         let text = fs::read_to_string(adapters().join(library).join(file)).expect(replay);
         let scenario: serde_json::Value = serde_json::from_str(&text).unwrap();
         assert!(scenario["expect"].as_str().is_some_and(|anomaly| anomaly != "valid"), "{replay}");
+    }
+}
+
+#[test]
+fn every_safety_bug_in_a_current_release_links_to_a_plain_test() {
+    let page = fs::read_to_string(root().join("host/docs/bugs-found.md")).unwrap();
+    let is_safety_bug = |section: &&str| {
+        let violates = section.lines().find(|line| line.starts_with("- **Violates:**")).expect(section);
+        ["linearizability", "agreement", "durability", "convergence", "log matching"]
+            .iter()
+            .any(|property| violates.contains(property))
+    };
+    let sections: Vec<_> = page.split("\n### ").skip(1).filter(is_safety_bug).collect();
+    assert!(!sections.is_empty());
+    for section in sections.iter().filter(|section| !section.contains("old-release/scenarios")) {
+        let line = section.lines().find(|line| line.starts_with("- **Plain test:**")).expect(section);
+        let target = line.split(['(', ')']).nth(1).expect(line);
+        assert!(root().join("host/docs").join(target).is_file(), "{line}");
     }
 }
