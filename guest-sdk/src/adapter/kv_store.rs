@@ -8,6 +8,13 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Error, ErrorCode, Result};
 use crate::json::{Json, JsonKey, nesting};
 
+/// The multiplier of the FNV-1a hash, and its inverse modulo 2^32.
+const FNV_PRIME: u32 = 0x0100_0193;
+const FNV_PRIME_INVERSE: u32 = 0x359c_449b;
+
+/// How many checkpoints [`KvStore::digests`] shows.
+const SHOWN_CHECKPOINTS: usize = 8;
+
 /// A request of the `lin-kv` workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -114,18 +121,21 @@ impl KvStore {
     /// Applies a committed command and returns its result. Returns `None` for a duplicate, or for a command that is so
     /// old that it could be one.
     pub fn apply(&mut self, command: &KvCommand) -> Option<Result<KvResponse>> {
-        if self.applied.saturating_sub(command.after) > Self::WINDOW as u64
-            || self.recent_ids.contains(&command.id)
+        self.apply_within(command, Self::WINDOW)
+    }
+
+    /// Like [`apply`](Self::apply), but remembers `window` IDs.
+    pub(super) fn apply_within(&mut self, command: &KvCommand, window: usize) -> Option<Result<KvResponse>> {
+        if self.applied.saturating_sub(command.after) > window as u64 || self.recent_ids.contains(&command.id)
         {
             return None;
         }
-        if self.recent_ids.len() == Self::WINDOW {
+        if self.recent_ids.len() >= window {
             self.recent_ids.pop_front();
         }
         self.recent_ids.push_back(command.id);
         self.applied += 1;
-        // FNV-1a.
-        let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+        let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(FNV_PRIME);
         self.digest = command.id.to_le_bytes().into_iter().fold(self.digest, mix);
         Some(self.execute(&command.request))
     }
@@ -144,6 +154,33 @@ impl KvStore {
     /// have diverged.
     pub fn digest(&self) -> u32 {
         self.digest
+    }
+
+    /// The digests at recent checkpoints, for [`SAME_COMMANDS`](super::invariants::SAME_COMMANDS). Inspect them as the field
+    /// `commands`.
+    ///
+    /// `digests` maps a number of applied commands to their digest; `count` and `digest` repeat its last entry. Each of the
+    /// first 16 commands is a checkpoint, and then every eighth. A divergence changes all later digests, so none is missed
+    /// unless the run ends first.
+    pub fn digests(&self) -> impl Serialize {
+        #[derive(Serialize)]
+        struct Digests {
+            count: u64,
+            digest: u32,
+            digests: BTreeMap<u64, u32>,
+        }
+        // The hash is reversible, so snapshots need not carry earlier digests.
+        let unmix = |hash: u32, byte: u8| hash.wrapping_mul(FNV_PRIME_INVERSE) ^ u32::from(byte);
+        let mut ids = self.recent_ids.iter().rev();
+        let earlier = |digest: &u32| Some(ids.next()?.to_le_bytes().into_iter().rfold(*digest, unmix));
+        let digests: BTreeMap<u64, u32> = (0..=self.applied)
+            .rev()
+            .zip(std::iter::successors(Some(self.digest), earlier))
+            .filter(|(count, _)| *count <= 16 || count % 8 == 0)
+            .take(SHOWN_CHECKPOINTS)
+            .collect();
+        let (&count, &digest) = digests.last_key_value().unwrap_or((&self.applied, &self.digest));
+        Digests { count, digest, digests }
     }
 
     /// The fields `applied`, `digest` and `values`, for inspection.
