@@ -29,6 +29,9 @@ const MAX_TIMELINE: usize = 100;
 /// Characters of a message that are shown.
 const MAX_EXCERPT: usize = 120;
 
+/// The longest number that an excerpt shows in full.
+const MAX_DIGITS: usize = 12;
+
 /// One line of a timeline.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "kebab-case")]
@@ -77,7 +80,7 @@ pub fn of(recording: &Recording) -> Vec<String> {
 /// The timeline of a run of any length: its [`events`], with an excerpt of each message.
 pub fn timeline(recording: &Recording) -> Vec<String> {
     let line = |event: Event| match event.message.and_then(|id| content(&recording.messages.body(id))) {
-        Some(content) => format!("{}: {}", event.text, excerpt(&content, MAX_EXCERPT)),
+        Some(content) => format!("{}: {}", event.text, excerpt(&without_long_numbers(&content), MAX_EXCERPT)),
         None => event.text,
     };
     events(recording).into_iter().map(line).collect()
@@ -93,6 +96,18 @@ fn content(body: &str) -> Option<String> {
             .ok()?;
         (!members.is_empty()).then(|| format!("{{{}}}", members.join(",")))
     })
+}
+
+/// Abbreviates long numbers, which are mostly random IDs, to leave room for the rest of an excerpt.
+fn without_long_numbers(text: &str) -> String {
+    let pieces = text.as_bytes().chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
+    let piece = |piece| match str::from_utf8(piece).unwrap_or_default() {
+        digits if digits.len() > MAX_DIGITS && piece[0].is_ascii_digit() => {
+            format!("…{}", &digits[digits.len() - 4..])
+        }
+        other => other.to_owned(),
+    };
+    pieces.map(piece).collect()
 }
 
 /// The operations and faults of a run, in order of time. If there are very many, the first event says how many are left out.

@@ -30,7 +30,7 @@ use crate::checker::{Anomaly, Problem, Valid};
 const ROUND: u64 = 16;
 
 /// A hunt only continues runs once it has seen this many, and so knows what is rare.
-const FRESH_RUNS: u64 = 64;
+const FRESH_RUNS: u64 = 32;
 
 /// Runs that are kept because they may become smaller than the first: which of them does, only trying tells.
 const MAX_OTHERS: usize = 4;

@@ -34,6 +34,10 @@ const MAX_AIMS: usize = 4;
 const LONG_RUN: usize = 12;
 const VARIANTS_PER_ENTRY: usize = 100;
 
+/// A smaller run is abandoned after this many times the events of the best one, and some more. Its nodes are in a livelock.
+const EVENT_FACTOR: u64 = 3;
+const SPARE_EVENTS: u64 = 10_000;
+
 /// The recovery time while a liveness failure is shrunk, since each attempt has to wait it out.
 const SHORT_RECOVERY_NS: u64 = 20_000_000_000;
 
@@ -230,6 +234,7 @@ impl<'a> Shrinker<'a> {
         self.best.test.liveness.recovery_time_ns = SHORT_RECOVERY_NS;
         self.reduce();
         self.best.test.liveness.recovery_time_ns = recovery_time_ns;
+        self.counted = Counted::default();
         if self.best.is(&first) || !self.is_shown_by_best() {
             self.best = first;
         }
@@ -239,7 +244,7 @@ impl<'a> Shrinker<'a> {
     fn is_shown_by_best(&self) -> bool {
         let mut best = self.best.clone();
         best.test.given_up = Arc::default();
-        self.run(&best).results.problems().contains(&self.problem)
+        self.run(&best, MAX_EVENTS).results.problems().contains(&self.problem)
     }
 
     /// Applies every reduction until none helps. Returns whether no single entry can be taken out.
@@ -302,9 +307,9 @@ impl<'a> Shrinker<'a> {
         None
     }
 
-    fn run(&self, candidate: &Candidate) -> Outcome {
+    fn run(&self, candidate: &Candidate, max_events: u64) -> Outcome {
         self.runs.fetch_add(1, Ordering::Relaxed);
-        self.runner.outcome_of(&Test { max_events: MAX_EVENTS, ..candidate.scripted() })
+        self.runner.outcome_of(&Test { max_events, ..candidate.scripted() })
     }
 
     /// Whether a run shows the anomaly, and what its schedule names by counting. `None` if the search is over.
@@ -313,13 +318,17 @@ impl<'a> Shrinker<'a> {
             return None;
         }
         let Attempts { needed, of } = self.attempts;
+        let max_events = match self.counted.events {
+            0 => MAX_EVENTS,
+            events => MAX_EVENTS.min(EVENT_FACTOR * events + SPARE_EVENTS),
+        };
         let (mut shown, mut missed, mut counted) = (0, 0, Counted::default());
         while shown < needed && missed <= of - needed {
-            let outcome = self.run(candidate);
+            let outcome = self.run(candidate, max_events);
             if candidate.test.given_up.load(Ordering::Relaxed) {
                 return None;
             }
-            let is_whole = outcome.run.events < MAX_EVENTS;
+            let is_whole = outcome.run.events < max_events;
             let is_shown = is_whole && outcome.results.problems().contains(&self.problem);
             shown += usize::from(is_shown);
             missed += usize::from(!is_shown);
@@ -382,12 +391,6 @@ impl<'a> Shrinker<'a> {
             length = length.div_ceil(2);
         }
         self.take_out_singly();
-        // In real time counts mean nothing.
-        if self.attempts.are_parallel() {
-            for place in (0..self.best.entries.len()).rev().take_while(|_| !(self.is_over)()) {
-                self.take_first(self.best.without_what_follows(place));
-            }
-        }
     }
 
     /// Takes out every entry that can be missed; says whether it came to an end.
@@ -458,7 +461,7 @@ impl<'a> Shrinker<'a> {
             return false;
         }
         let before = self.best.clone();
-        let run = self.run(&before).run;
+        let run = self.run(&before, MAX_EVENTS).run;
         let places = (0..before.entries.len()).rev().take_while(|_| !(self.is_over)());
         for replaced in places.filter_map(|place| before.with_drops_for(place, &run)) {
             // The new entries name messages that the current aim does not know.
@@ -484,6 +487,7 @@ impl<'a> Shrinker<'a> {
         self.take_if_possible(self.best.without_idle_workers());
         for place in (0..self.best.entries.len()).rev().take_while(|_| !(self.is_over)()) {
             self.take_first(self.best.with_longer_fault(place));
+            self.take_first(self.best.with_simpler_fate(place));
             // What has become smaller may become smaller still.
             while self.take_first(self.best.with_smaller_fault(place)).is_some() {}
             while self.take_first(self.best.with_shorter_transaction(place)).is_some() {}

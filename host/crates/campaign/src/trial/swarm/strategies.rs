@@ -21,7 +21,7 @@ impl Swarm {
     /// rate and no nemesis interval, so they cannot honour those flags.
     pub(super) fn has_rounds(&self, test: &Test) -> bool {
         // The first seeds have more steady load, so that a short hunt tries it too.
-        let steady_one_in = if test.seed.0 <= 64 { 4 } else { 24 };
+        let steady_one_in = if test.seed.0 <= 64 { 4 } else { 32 };
         test.strategies.contain(Strategy::Rounds)
             && self.is_free(Dimension::Rate)
             && self.is_free(Dimension::NemesisInterval)

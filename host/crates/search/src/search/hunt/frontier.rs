@@ -19,8 +19,8 @@ const MAX_SITUATIONS: usize = 50_000;
 /// The branches of one run. Each makes it longer.
 const MAX_BRANCHES: usize = 6;
 
-/// A delay that hardly adds to the cost of a run.
-const SLACK_NS: u64 = 1_000_000_000;
+/// About the events that a run takes after its branch.
+const CONTINUATION_EVENTS: u64 = 600;
 
 pub fn knob(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
@@ -41,10 +41,17 @@ struct Situations {
 struct Situation {
     /// The runs that have reached it, or were continued from it.
     runs: u32,
-    /// A run that reaches it, and when.
-    example: (Arc<Attempt>, u64),
-    /// The earliest time at which any run has reached it.
-    earliest_ns: u64,
+    example: Example,
+    /// The lowest cost of any example so far.
+    least_cost: u64,
+}
+
+/// A run that reaches a situation.
+struct Example {
+    attempt: Arc<Attempt>,
+    time_ns: u64,
+    /// The events that a continuation from there takes.
+    cost: u64,
 }
 
 impl Frontier {
@@ -61,34 +68,36 @@ impl Frontier {
                 continue;
             }
             let Situations { all, places } = self.classes.entry(visit.class).or_default();
-            let example = (attempt.clone(), visit.time_ns);
+            let cost = visit.events + CONTINUATION_EVENTS;
+            let example = Example { attempt: attempt.clone(), time_ns: visit.time_ns, cost };
             if let Some(known) = places.get(&visit.situation).map(|place| &mut all[*place]) {
-                known.runs += 1;
-                // Newer examples vary the circumstances, unless they take much longer to repeat.
-                known.earliest_ns = known.earliest_ns.min(visit.time_ns);
-                if visit.time_ns <= 2 * known.earliest_ns + SLACK_NS {
+                (known.runs, known.least_cost) = (known.runs + 1, known.least_cost.min(cost));
+                // Newer examples vary the circumstances, unless they cost much more.
+                if 2 * cost <= 3 * known.least_cost {
                     known.example = example;
                 }
             } else if all.len() < MAX_SITUATIONS {
                 places.insert(visit.situation, all.len());
-                all.push(Situation { runs: 1, example, earliest_ns: visit.time_ns });
+                all.push(Situation { runs: 1, example, least_cost: cost });
             }
         }
     }
 
-    /// A run that `seed` continues from a situation. The rarer a situation is, the likelier it is chosen.
+    /// A run that `seed` continues from a situation. The rarer and the cheaper a situation is, the likelier it is chosen.
     pub fn continuation(&mut self, seed: Seed) -> Option<Attempt> {
         let rng = &mut seed.stream("continuation", 0);
         let class = *self.classes.keys().copied().collect::<Vec<_>>().choose(rng)?;
         let all = &mut self.classes.get_mut(&class)?.all;
         let power = knob("X_POWER", 1) as u32;
-        let weight = |situation: &Situation| 1 + (1 << 40) / u64::from(situation.runs).pow(power);
+        let weight = |situation: &Situation| {
+            1 + (1 << 46) / u64::from(situation.runs).pow(power) / situation.example.cost
+        };
         let mut rest = rng.random_range(0..all.iter().map(weight).sum::<u64>());
         let chosen = all
             .iter_mut()
             .find(|situation| rest.checked_sub(weight(situation)).map(|left| rest = left).is_none())?;
         chosen.runs += 1;
-        let (attempt, time_ns) = &chosen.example;
+        let Example { attempt, time_ns, .. } = &chosen.example;
         let branch = Branch { at_ns: time_ns + 1, seed };
         Some(Attempt { seed: attempt.seed, branches: [&attempt.branches[..], &[branch]].concat() })
     }

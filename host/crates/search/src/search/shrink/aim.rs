@@ -1,6 +1,6 @@
 //! A schedule names a message by count: the third from n1 to n2. Where an operation is gone that sent one of them, the same message is
 //! the second. Here it is found again by its type, its content and its time, as in DEMi (Scott et al., "Minimizing Faulty
-//! Executions of Distributed Systems", 2016). The writes that a crash keeps are found again by their times.
+//! Executions of Distributed Systems", 2016). Turns, syncs and the writes that a crash keeps are found again by their times.
 
 use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher;
@@ -15,10 +15,16 @@ use crate::bench::schedule::{Entry, Message, MessageName, server};
 use crate::bench::{DiskCrash, Run, Test};
 use crate::protocol::shape;
 
+/// The receivers in the links that stand for a node's turns and syncs. No server can have such a name.
+const TURN: &str = "\0turn";
+const SYNC: &str = "\0sync";
+
 /// What a schedule names by counting, as it was in its run.
 #[derive(Default)]
 pub(super) struct Counted {
-    /// What was sent over the links of which it disturbs messages, in order.
+    /// The number of events in the run.
+    pub events: u64,
+    /// What was sent over the links of which it disturbs messages, in order. A node's turns and syncs count as links too.
     sent: HashMap<Link, Vec<Letter>>,
     /// The crashes that could have taken something from a disk, in order, if it says what one keeps.
     crashes: Vec<Crash>,
@@ -50,7 +56,7 @@ pub(super) struct Letter {
 impl Counted {
     /// What there was in the run of this candidate.
     pub fn of(candidate: &Candidate, run: &Run) -> Counted {
-        let mut counted = Counted::default();
+        let mut counted = Counted { events: run.events, ..Counted::default() };
         if candidate.entries.iter().any(|entry| matches!(entry, Entry::Crash { .. })) {
             let crashes = run.disks.iter().filter(|(_, crash)| !crash.unsynced_ns.is_empty());
             let crash = |(&(time_ns, node), crash): (&_, &DiskCrash)| Crash {
@@ -60,8 +66,16 @@ impl Counted {
             };
             counted.crashes = crashes.map(crash).collect();
         }
-        let links = candidate.entries.iter().filter_map(disturbed);
-        let sent = run.journal.counted(links.map(|message| link(&candidate.test, message)));
+        let messages = candidate.entries.iter().filter(|entry| matches!(entry, Entry::Message(_)));
+        let sent = run.journal.counted(messages.filter_map(|entry| Some(place(&candidate.test, entry)?.0)));
+        for (kind, times) in [(TURN, &run.journal.turns), (SYNC, &run.journal.syncs)] {
+            for &(node, time_ns) in times {
+                let time_ns = time_ns as i64 - run.load_began_ns as i64;
+                let letters = counted.sent.entry(own_link(&candidate.test, node, kind)).or_default();
+                let rank = letters.iter().rev().take_while(|letter| letter.time_ns == time_ns).count();
+                letters.push(Letter { kind: SmolStr::default(), shape: 0, content: 0, time_ns, rank });
+            }
+        }
         for (link, moments) in sent {
             let mut letters: Vec<Letter> = Vec::with_capacity(moments.len());
             for moment in moments {
@@ -81,9 +95,8 @@ impl Counted {
     /// For each entry of a candidate, the message that it disturbed in this run, if any.
     pub fn letters(&self, candidate: &Candidate) -> Vec<Option<Letter>> {
         let letter = |entry| {
-            let message = disturbed(entry)?;
-            let sent = self.sent.get(&link(&candidate.test, message))?;
-            sent.get((message.name.nth as usize).checked_sub(1)?).cloned()
+            let (link, nth) = place(&candidate.test, entry)?;
+            self.sent.get(&link)?.get((nth as usize).checked_sub(1)?).cloned()
         };
         candidate.entries.iter().map(letter).collect()
     }
@@ -92,22 +105,28 @@ impl Counted {
     /// as in this run.
     pub fn aim(&self, candidate: &Candidate, letters: &[Option<Letter>], now: &Counted) -> Candidate {
         let (mut aimed, mut letters) = (candidate.clone(), letters.iter());
-        let mut taken: HashSet<MessageName> = HashSet::new();
-        aimed.entries.retain_mut(|entry| match (entry, letters.next().and_then(Option::as_ref)) {
-            (Entry::Message(message), letter) => {
-                let (link, name) = (link(&candidate.test, message), message.name);
-                let is_free = |nth| !taken.contains(&MessageName { nth, ..name });
-                message.name.nth =
-                    letter.and_then(|letter| now.find(&link, letter, is_free)).unwrap_or(name.nth);
-                taken.insert(message.name)
+        let mut taken: HashSet<(Link, u32)> = HashSet::new();
+        aimed.entries.retain_mut(|entry| {
+            let (letter, place) = (letters.next().and_then(Option::as_ref), place(&candidate.test, entry));
+            match (entry, place) {
+                (
+                    Entry::Message(Message { name: MessageName { nth, .. }, .. })
+                    | Entry::Turn { nth, .. }
+                    | Entry::Sync { nth, .. },
+                    Some((link, _)),
+                ) => {
+                    let is_free = |nth| !taken.contains(&(link.clone(), nth));
+                    *nth = letter.and_then(|letter| now.find(&link, letter, is_free)).unwrap_or(*nth);
+                    taken.insert((link, *nth))
+                }
+                (Entry::Crash { node, nth, kept }, _) => {
+                    // Where the crash is gone, another one has its number.
+                    let Some(same) = self.same_crash(now, *node, *nth, kept) else { return false };
+                    (*nth, *kept) = same;
+                    true
+                }
+                _ => true,
             }
-            (Entry::Crash { node, nth, kept }, _) => {
-                // Where the crash is gone, another one has its number.
-                let Some(same) = self.same_crash(now, *node, *nth, kept) else { return false };
-                (*nth, *kept) = same;
-                true
-            }
-            _ => true,
         });
         aimed
     }
@@ -162,17 +181,21 @@ impl Crash {
     }
 }
 
-fn disturbed(entry: &Entry) -> Option<&Message> {
-    match entry {
-        Entry::Message(message) => Some(message),
+/// The link on which an entry counts, and its number there.
+fn place(test: &Test, entry: &Entry) -> Option<(Link, u32)> {
+    let name = |place: u32| server(&test.options.nodes, place as usize).into();
+    match *entry {
+        Entry::Message(Message { name: MessageName { src, dest, nth }, .. }) => {
+            Some(((name(src), name(dest)), nth))
+        }
+        Entry::Turn { node, nth, .. } => Some((own_link(test, node, TURN), nth)),
+        Entry::Sync { node, nth, .. } => Some((own_link(test, node, SYNC), nth)),
         _ => None,
     }
 }
 
-/// From whom to whom a message goes.
-fn link(test: &Test, message: &Message) -> Link {
-    let name = |place: u32| server(&test.options.nodes, place as usize).into();
-    (name(message.name.src), name(message.name.dest))
+fn own_link(test: &Test, node: usize, kind: &str) -> Link {
+    (test.options.nodes[node].as_str().into(), kind.into())
 }
 
 #[cfg(test)]

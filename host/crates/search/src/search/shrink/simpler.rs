@@ -4,18 +4,11 @@ use super::Candidate;
 use crate::bench::disks::Kept;
 use crate::bench::nemesis::{Action, Episode, Targets};
 use crate::bench::network::{Distribution, Latency, Links};
-use crate::bench::schedule::{Entry, Message, MessageName, Operation};
+use crate::bench::schedule::{Entry, Fate, Message, MessageName, Operation};
 use crate::bench::strategies::Variation;
 use crate::workload::Invocation;
 
 const NS_PER_MS: u64 = 1_000_000;
-
-/// Disturbances that are counted anew for an operation that is gone: every one is tried alone. A run with more will have fewer
-/// soon.
-const MAX_RECOUNTED: usize = 6;
-
-/// Turns or syncs of a node that an operation may have been the reason for.
-const MOST_PER_OPERATION: u32 = 6;
 
 /// Writes kept by a crash of which each is tried alone.
 const MOST_KEPT: usize = 16;
@@ -48,29 +41,16 @@ impl Candidate {
         (1..operations).step_by(operations.div_ceil(16).max(1)).map(with).collect()
     }
 
-    /// Without an operation, and with the turns and syncs of nodes counted anew: the third is the second where the operation
-    /// behind the first is gone. Which of them it concerns, and by how much, only trying tells. Messages are [aimed](super::aim).
-    pub(super) fn without_what_follows(&self, place: usize) -> Vec<Candidate> {
-        if !matches!(self.entries.get(place), Some(Entry::Operation(_))) {
-            return Vec::new();
-        }
-        let less = self.without(place..place + 1);
-        let counted: Vec<usize> = (0..less.entries.len())
-            .filter(|place| count_of(&mut less.entries[*place].clone()).is_some())
-            .collect();
-        if counted.is_empty() || counted.len() > MAX_RECOUNTED {
-            return Vec::new();
-        }
-        let recounted = |places: &[usize], by: u32| {
-            let mut recounted = less.clone();
-            for place in places {
-                let nth = count_of(&mut recounted.entries[*place]).expect("it is counted");
-                *nth = nth.saturating_sub(by).max(1);
-            }
-            recounted
+    /// With a message that suffers only one of its two fates, in each way.
+    pub(super) fn with_simpler_fate(&self, place: usize) -> Vec<Candidate> {
+        let Some(Entry::Message(Message { name, fate })) = self.entries.get(place) else { return Vec::new() };
+        let with = |fate: Fate| {
+            let mut simpler = self.clone();
+            simpler.entries[place] = Entry::Message(Message { name: *name, fate });
+            simpler
         };
-        let one_or_all = counted.chunks(1).chain((counted.len() > 1).then_some(&*counted));
-        one_or_all.flat_map(|places| (1..=MOST_PER_OPERATION).map(|by| recounted(places, by))).collect()
+        let fates = [Fate { latency_ms: None, ..fate.clone() }, Fate { again_ms: None, ..fate.clone() }];
+        fates.into_iter().filter(|simpler| simpler != fate && *simpler != Fate::default()).map(with).collect()
     }
 
     /// With messages that arrive at once.
@@ -303,14 +283,6 @@ impl Candidate {
 
     fn if_possible(self) -> Option<Candidate> {
         self.test.workload.begin(&self.test.options).is_ok().then_some(self)
-    }
-}
-
-/// The how manyth of its kind a decision is about.
-fn count_of(entry: &mut Entry) -> Option<&mut u32> {
-    match entry {
-        Entry::Turn { nth, .. } | Entry::Sync { nth, .. } => Some(nth),
-        _ => None,
     }
 }
 

@@ -29,11 +29,16 @@ pub struct Visit {
     pub situation: u64,
     /// Nanoseconds since the load began.
     pub time_ns: u64,
+    /// The events of the run until then.
+    pub events: u64,
 }
+
+/// A point in a run: the nanoseconds since the load began, and the events so far.
+pub(in crate::bench) type Moment = (u64, u64);
 
 /// The situations of one run.
 pub(in crate::bench) struct Visits {
-    first_ns: FxHashMap<(Class, u64), u64>,
+    firsts: FxHashMap<(Class, u64), Moment>,
     /// The pause after which an action begins a new episode.
     pause_ns: u64,
     /// For each node and action, the number of episodes and the time of the latest action.
@@ -43,43 +48,44 @@ pub(in crate::bench) struct Visits {
 
 impl Visits {
     pub fn new(pause_ns: u64) -> Visits {
-        let (first_ns, episodes, assertion_counts) = Default::default();
-        Visits { first_ns, pause_ns, episodes, assertion_counts }
+        let (firsts, episodes, assertion_counts) = Default::default();
+        Visits { firsts, pause_ns, episodes, assertion_counts }
     }
 
-    fn add(&mut self, class: Class, situation: u64, time_ns: u64) {
-        self.first_ns.entry((class, situation)).or_insert(time_ns);
+    fn add(&mut self, class: Class, situation: u64, moment: Moment) {
+        self.firsts.entry((class, situation)).or_insert(moment);
     }
 
     /// Adds a message of this `shape`. `cause` is the shape of the message that the node reacted to.
-    pub fn add_message(&mut self, node: usize, cause: Option<u64>, shape: u64, time_ns: u64) {
-        self.add(Class::Exchange, feature((cause, shape)), time_ns);
+    pub fn add_message(&mut self, node: usize, cause: Option<u64>, shape: u64, moment: Moment) {
+        self.add(Class::Exchange, feature((cause, shape)), moment);
+        let (time_ns, _) = moment;
         let (count, last_ns) = self.episodes.entry((node, shape)).or_default();
         let is_new = *count == 0 || time_ns - *last_ns >= self.pause_ns;
         (*count, *last_ns) = (*count + u32::from(is_new), time_ns);
         if is_new && *count <= MAX_COUNT {
             let episode = feature((shape, *count));
-            self.add(Class::Episode, episode, time_ns);
+            self.add(Class::Episode, episode, moment);
         }
     }
 
     /// Adds a sync of so many writes.
-    pub fn add_sync(&mut self, node: usize, cause: Option<u64>, writes: u32, time_ns: u64) {
-        self.add_message(node, cause, feature(("sync", writes.min(MAX_COUNT))), time_ns);
+    pub fn add_sync(&mut self, node: usize, cause: Option<u64>, writes: u32, moment: Moment) {
+        self.add_message(node, cause, feature(("sync", writes.min(MAX_COUNT))), moment);
     }
 
     /// Adds an assertion that a node has reached.
-    pub fn add_assertion(&mut self, name: &str, time_ns: u64) {
+    pub fn add_assertion(&mut self, name: &str, moment: Moment) {
         let count = self.assertion_counts.entry(feature(name)).or_default();
         *count = MAX_COUNT.min(*count + 1);
         let situation = feature((name, *count));
-        self.add(Class::Assertion, situation, time_ns);
+        self.add(Class::Assertion, situation, moment);
     }
 
     /// All first visits, in order of time.
     pub fn into_list(self) -> Vec<Visit> {
-        let visit = |((class, situation), time_ns)| Visit { class, situation, time_ns };
-        let mut visits: Vec<Visit> = self.first_ns.into_iter().map(visit).collect();
+        let visit = |((class, situation), (time_ns, events))| Visit { class, situation, time_ns, events };
+        let mut visits: Vec<Visit> = self.firsts.into_iter().map(visit).collect();
         visits.sort_unstable_by_key(|visit| (visit.time_ns, visit.class, visit.situation));
         visits
     }

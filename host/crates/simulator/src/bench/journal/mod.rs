@@ -47,6 +47,12 @@ pub struct Journal {
     /// The situations that the run reached during its load, if it measured coverage.
     #[doc(hidden)]
     pub visits: Vec<Visit>,
+    /// The node and the time of each wait for a turn, if the run followed a schedule.
+    #[doc(hidden)]
+    pub turns: Vec<(usize, u64)>,
+    /// The same for each disk sync.
+    #[doc(hidden)]
+    pub syncs: Vec<(usize, u64)>,
     /// What its timeline shows besides operations, faults and messages.
     #[doc(hidden)]
     pub notes: Vec<Note>,

@@ -16,6 +16,7 @@ impl Loop<'_> {
         let state = &self.nodes.all[node];
         let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
         let after_ms = self.world.decisions.sync_after_ms(node, self.test.sync_latency, slowness);
+        self.world.journal.syncs.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         let usual_ms = self.test.sync_latency.mean_ms * slowness;
         if after_ms != usual_ms {
             self.note(node, |name| {
@@ -32,7 +33,7 @@ impl Loop<'_> {
         self.world.notice(Observation::Sync { node });
         if let Some(visits) = &mut self.inside.visits {
             let writes = self.nodes.cluster.disk(node).map_or(0, |disk| disk.unsynced());
-            visits.add_sync(node, shape_of(cause, &self.world.shapes), writes, self.world.since_load_ns());
+            visits.add_sync(node, shape_of(cause, &self.world.shapes), writes, self.world.moment());
         }
         self.world.plan_after(after_ns, Event::Synced { node, life_ns, sync });
     }

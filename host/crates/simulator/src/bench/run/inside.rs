@@ -146,11 +146,9 @@ impl Loop<'_> {
             self.inside.coverage.add_turn(cause, first, &self.world.shapes);
         }
         if let Some(visits) = &mut self.inside.visits {
-            let (shapes, time_ns) = (&self.world.shapes, self.world.since_load_ns());
+            let (shapes, moment) = (&self.world.shapes, self.world.moment());
             let cause = shape_of(cause, shapes);
-            shapes[first as usize..]
-                .iter()
-                .for_each(|shape| visits.add_message(node, cause, *shape, time_ns));
+            shapes[first as usize..].iter().for_each(|shape| visits.add_message(node, cause, *shape, moment));
         }
         self.inside.last_node = node;
         self.look(node, cause, first);

@@ -85,6 +85,7 @@ impl Loop<'_> {
         }
         let mean_ns = self.test.scheduling_jitter_ns / 2;
         let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
+        self.world.journal.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         if wait_ns > 0 {
             self.note(node, |name| format!("{name} waits {} for a processor", notes::duration(wait_ns)));
         }

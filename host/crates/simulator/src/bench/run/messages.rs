@@ -52,7 +52,7 @@ impl Loop<'_> {
             if assertion.outcome == Outcome::Seen && assertion.name.0 != Claim::Always {
                 world.notice(Observation::Assertion { node });
                 if let Some(visits) = &mut inside.visits {
-                    visits.add_assertion(&assertion.name.1, world.since_load_ns());
+                    visits.add_assertion(&assertion.name.1, world.moment());
                 }
             }
             let state = || cluster.inspect(node, world.now_ns);

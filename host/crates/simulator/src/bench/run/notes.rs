@@ -45,7 +45,7 @@ pub(super) fn add_decisions(test: &Test, decided: &[Entry], load_began_ns: u64, 
     let at_start = |text| Some(Note { time_ns: 0, text, message: None });
     journal.notes.extend(decided.iter().filter_map(|entry| match entry {
         Entry::Start { node, after_ns } => {
-            at_start(format!("{} has started {} late", name(*node), duration(*after_ns)))
+            at_start(format!("before the load, {} starts {} late", name(*node), duration(*after_ns)))
         }
         Entry::Link { src, dest, flaw } => {
             let flaw = if *flaw == Flaw::Cut { "cut" } else { "slow" };

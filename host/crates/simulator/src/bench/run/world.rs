@@ -8,6 +8,7 @@ use super::rounds::Director;
 use crate::bench::Test;
 use crate::bench::decisions::Decisions;
 use crate::bench::decisions::planner::Observation;
+use crate::bench::inspection::visits::Moment;
 use crate::bench::journal::{Journal, MessageId};
 use crate::bench::network::{DropReason, HeadOfLine, Network};
 use crate::bench::offence::Kind as Offending;
@@ -71,6 +72,10 @@ impl World {
     /// Nanoseconds since the load began; 0 before.
     pub fn since_load_ns(&self) -> u64 {
         self.now_ns.saturating_sub(self.load_began_ns)
+    }
+
+    pub fn moment(&self) -> Moment {
+        (self.since_load_ns(), self.planned())
     }
 
     /// Plans an event after so many nanoseconds.
