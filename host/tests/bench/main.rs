@@ -40,6 +40,7 @@ mod process;
 mod programs;
 #[path = "../support/promises.rs"]
 mod promises;
+mod rare_states;
 mod readiness;
 mod reruns;
 mod sabotage;
@@ -53,6 +54,7 @@ mod support;
 mod swap;
 mod sweep;
 mod targets;
+mod timelines;
 mod user_files;
 mod verdicts;
 mod why;

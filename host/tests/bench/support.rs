@@ -64,7 +64,7 @@ pub fn plugins() -> &'static Path {
         let host = Path::new(env!("CARGO_MANIFEST_DIR"));
         host::toolchains::workspace(host).expect("the plugins compile");
         let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
-        for plugin in ["saboteur", "clerk", "forgetful", "operated"] {
+        for plugin in ["saboteur", "clerk", "forgetful", "guarded", "operated"] {
             let built = host::toolchains::one(&host.join("tests/plugins").join(plugin), Some(&place));
             built.unwrap_or_else(|error| panic!("{plugin}: {error:#}"));
         }

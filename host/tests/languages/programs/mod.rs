@@ -1,6 +1,7 @@
 //! `--program`: ordinary stdio programs in the simulator. The programs are in `tests/programs`.
 
 mod builds;
+mod declarations;
 mod differential;
 mod go;
 mod go_races;

@@ -1,5 +1,5 @@
-//! A search for runs that go wrong: one seed after the other, each with a configuration of its own, until something new is
-//! wrong. Runs are learnt from in the order of their seeds, so that the same seeds find the same on any number of processors.
+//! A search for runs that go wrong. Each seed gives a run with a configuration of its own, or continues an earlier run from a
+//! rare situation. Runs are planned in batches and counted in order, so the same seeds find the same on any number of cores.
 
 mod frontier;
 mod shard;
@@ -13,7 +13,7 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
-use self::frontier::{Frontier, knob};
+use self::frontier::Frontier;
 pub use self::shard::Shard;
 use self::volume::Volume;
 use super::shrink::{Candidate, Size};
@@ -221,9 +221,10 @@ impl<'a> Hunt<'a> {
         if place == 0 && self.volume.is_due() {
             return fresh(self.runner.high_volume_seed(seed).unwrap_or(seed));
         }
+        // Half of the runs are continuations.
         let continues = self.runner.test().strategies.contain(Strategy::Continuations)
             && self.tally.runs >= FRESH_RUNS
-            && place % 4 >= 4 - knob("X_QUARTERS", 2);
+            && place % 4 >= 2;
         continues.then(|| self.frontier.continuation(seed)).flatten().unwrap_or_else(|| fresh(seed))
     }
 

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rand::RngExt;
+use rand::distr::Distribution;
+use rand::distr::weighted::WeightedIndex;
 use rand::seq::IndexedRandom;
 use rustc_hash::FxHashMap;
 
@@ -21,10 +22,6 @@ const MAX_BRANCHES: usize = 6;
 
 /// About the events that a run takes after its branch.
 const CONTINUATION_EVENTS: u64 = 600;
-
-pub fn knob(name: &str, default: u64) -> u64 {
-    std::env::var(name).ok().and_then(|text| text.parse().ok()).unwrap_or(default)
-}
 
 /// The situations that runs have reached.
 #[derive(Default)]
@@ -62,11 +59,7 @@ impl Frontier {
         }
         let from_ns = attempt.branches.last().map_or(0, |branch| branch.at_ns);
         let attempt = Arc::new(attempt.clone());
-        let mask = knob("X_CLASSES", 7);
         for visit in visits.iter().filter(|visit| visit.time_ns >= from_ns) {
-            if mask >> visit.class as u64 & 1 == 0 {
-                continue;
-            }
             let Situations { all, places } = self.classes.entry(visit.class).or_default();
             let cost = visit.events + CONTINUATION_EVENTS;
             let example = Example { attempt: attempt.clone(), time_ns: visit.time_ns, cost };
@@ -88,14 +81,10 @@ impl Frontier {
         let rng = &mut seed.stream("continuation", 0);
         let class = *self.classes.keys().copied().collect::<Vec<_>>().choose(rng)?;
         let all = &mut self.classes.get_mut(&class)?.all;
-        let power = knob("X_POWER", 1) as u32;
-        let weight = |situation: &Situation| {
-            1 + (1 << 46) / u64::from(situation.runs).pow(power) / situation.example.cost
-        };
-        let mut rest = rng.random_range(0..all.iter().map(weight).sum::<u64>());
-        let chosen = all
-            .iter_mut()
-            .find(|situation| rest.checked_sub(weight(situation)).map(|left| rest = left).is_none())?;
+        let weight =
+            |situation: &Situation| 1 + (1 << 46) / u64::from(situation.runs).pow(2) / situation.example.cost;
+        let place = WeightedIndex::new(all.iter().map(weight)).ok()?.sample(rng);
+        let chosen = &mut all[place];
         chosen.runs += 1;
         let Example { attempt, time_ns, .. } = &chosen.example;
         let branch = Branch { at_ns: time_ns + 1, seed };

@@ -294,7 +294,9 @@ impl<'t> Loop<'t> {
         if let Some(after_ns) = self.world.decisions.fork_ns() {
             self.world.plan_first(0, after_ns, Event::Fork);
         }
-        for &Branch { at_ns, seed } in &self.test.variation.branches {
+        for &Branch { at_ns, seed } in
+            self.test.variation.branches.iter().filter(|_| self.test.script.is_none())
+        {
             self.world.plan_first(0, at_ns, Event::Branch { seed });
         }
         if !self.world.decisions.has_rounds() && (self.test.rate > 0.0 || self.test.script.is_some()) {
