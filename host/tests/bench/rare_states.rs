@@ -35,7 +35,8 @@ fn assert_reproducible(hunt: &Finished, anomaly: &str) {
     let schedule = hunt.store.path().join("store/latest/schedule.json");
     let stored = test_with(&["--schedule", schedule.to_str().unwrap(), "--no-report"]);
     assert!(stored.stdout().contains(", as expected"), "{}", stored.stdout());
-    assert!(stored.file("journal.jsonl") == replay.file("journal.jsonl"), "{told}");
+    let journal = host::report::store::file::read(&schedule.with_file_name("journal.jsonl")).unwrap();
+    assert!(journal == replay.file("journal.jsonl").as_bytes(), "{told}");
 }
 
 const FEW_ECHOES: &str = "invariant=nodes.all(n, n.state.echoes < 5)";
@@ -47,7 +48,7 @@ fn a_hunt_checks_a_declared_invariant() {
     assert_reproducible(&found, "broken-invariant");
     let holds = hunt("--runs 50", &["--set", "invariant=nodes.all(n, n.state.level == 0)"]);
     assert_eq!(holds.status(), 0, "{}", holds.stdout());
-    let replaced = hunt("--runs 50 --invariant true", &["--set", FEW_ECHOES]);
+    let replaced = hunt("--runs 50 --invariant none", &["--set", FEW_ECHOES]);
     assert_eq!(replaced.status(), 0, "{}", replaced.stdout());
 }
 

@@ -148,6 +148,7 @@ impl Handler for LinKv {
     }
 
     fn start(node: &Node<Self>) {
+        node.declare_invariants(&raft::INVARIANTS);
         server::start(node);
     }
 

@@ -124,6 +124,7 @@ impl Handler for Plugin {
     }
 
     fn start(node: &Node<Self>) {
+        node.declare_invariants(&raft::INVARIANTS);
         server::start(node);
     }
 

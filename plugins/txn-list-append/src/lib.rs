@@ -139,6 +139,7 @@ impl Handler for TxnListAppend {
     }
 
     fn start(node: &Node<Self>) {
+        node.declare_invariants(&raft::INVARIANTS);
         server::start(node);
     }
 

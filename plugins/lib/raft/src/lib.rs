@@ -112,6 +112,6 @@ pub use crate::members::{Incarnation, Members, Slot};
 pub use crate::message::Message;
 pub use crate::replicated::Replicated;
 pub use crate::saved::{Changes, Record, Saved};
-pub use crate::standing::Standing;
+pub use crate::standing::{INVARIANTS, Standing};
 pub use crate::storage::Storage;
 pub use crate::timing::Millis;

@@ -22,7 +22,6 @@ use crate::limits::Limits;
 use crate::machine::StateMachine;
 use crate::message::Message;
 use crate::saved::Changes;
-use crate::standing::INVARIANTS;
 use crate::storage::{self, Storage};
 use crate::ticker::{TICK_MS, Ticker};
 use crate::timing::Millis;
@@ -184,7 +183,7 @@ pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
     Limits::check(&context.settings, &[&["storage"], own].concat())
 }
 
-/// Declares the thresholds and the invariants, which need a flattened [`Standing`](crate::Standing) in the inspected state.
+/// Declares the thresholds.
 /// Starts the server's clock. Before that, its life begins or goes on from what is on the disk, unless it lives already, because
 /// the node was swapped.
 ///
@@ -192,7 +191,6 @@ pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
 /// If there is something else on the disk than such a server has saved.
 pub fn start<H: HasServer>(node: &Node<H>) {
     node.state().server().raft.limits = Limits::declare(node);
-    node.declare_invariants(&INVARIANTS);
     if !node.state().server().raft.has_begun() {
         begin(node);
     }

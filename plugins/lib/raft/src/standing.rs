@@ -7,11 +7,12 @@ use crate::log::{Index, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::Slot;
 
-/// The safety properties of figure 3 of the paper, over the [`Standing`] of all nodes.
+/// The safety properties of figure 3 of the paper, over the [`Standing`] of all nodes. A plugin that flattens it
+/// into its inspected state can declare them.
 ///
 /// They read only fields that change a few times per term, so a hunt seldom evaluates them. A server's commits are therefore
 /// compared once it has entered a later term. Positions stand for entries, because a term and an index name one entry.
-pub(crate) const INVARIANTS: [(&str, &str); 3] = [
+pub const INVARIANTS: [(&str, &str); 3] = [
     (
         "at most one leader per term",
         "nodes.all(a, a.state.role != 'leader' || nodes.all(b, \

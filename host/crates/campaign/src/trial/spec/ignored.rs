@@ -40,6 +40,9 @@ impl TestSpec {
                 spec.nemesis_interval = default.nemesis_interval
             }));
         }
+        if self.strategies.is_none() {
+            ignored.extend(self.ignoring("without --strategies", |spec, _| spec.branch.clear()));
+        }
         if self.successor().is_none() {
             ignored.extend(self.ignoring("without --nemesis swap=FILE", |spec, _| spec.swap_fresh = false));
         }

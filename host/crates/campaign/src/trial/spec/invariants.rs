@@ -9,6 +9,9 @@ use crate::bench::inspection::Invariant;
 use crate::bench::inspection::condition::Condition;
 use crate::trial::declared::DECLARED;
 
+/// The value of `--invariant` that keeps a hunt from checking the declared invariants.
+const NONE: &str = "none";
+
 pub(in crate::trial) fn invariant(name: &str, expression: &str) -> Result<Invariant> {
     let condition = Condition::parse(expression).map_err(|error| anyhow!("invalid invariant: {error}"))?;
     Ok(Invariant { name: name.to_owned(), condition })
@@ -17,7 +20,8 @@ pub(in crate::trial) fn invariant(name: &str, expression: &str) -> Result<Invari
 impl TestSpec {
     /// The invariants of the flags and the file.
     pub(in crate::trial) fn invariants(&self) -> Result<Vec<Invariant>> {
-        let expressions = self.invariant.iter().filter(|expression| *expression != DECLARED);
+        let expressions =
+            self.invariant.iter().filter(|expression| ![DECLARED, NONE].contains(&expression.as_str()));
         let mut invariants: Vec<_> = expressions.map(|text| invariant(text, text)).collect::<Result<_>>()?;
         let Some(file) = &self.invariants else { return Ok(invariants) };
         let named: BTreeMap<String, String> = toml_file::read(file)?;

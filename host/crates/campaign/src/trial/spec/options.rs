@@ -276,7 +276,7 @@ pub struct TestOptions {
     /// Let another seed continue the rounds, this many nanoseconds into the load.
     ///
     /// A hunt prints this flag in the command that repeats a continued run. Can be repeated.
-    #[arg(long, value_name = "NANOSECONDS=SEED", value_parser = branch, requires = "strategies", help_heading = "Faults")]
+    #[arg(long, value_name = "NANOSECONDS=SEED", value_parser = branch, help_heading = "Faults")]
     pub branch: Vec<(u64, u64)>,
 
     /// Choose the value of a setting at random for each seed.
@@ -335,8 +335,8 @@ pub struct TestOptions {
     ///
     /// EXPRESSION is written in the Common Expression Language (cel.dev). It can use `nodes`, a list of
     /// objects with `id` and `state`, and `time`, in seconds. The plugin must export `inspect`. The word
-    /// `declared` stands for the invariants that the nodes declare, which a hunt checks by default. Can be
-    /// repeated.
+    /// `declared` stands for the invariants that the nodes declare, which a hunt checks unless you pass
+    /// others or `none`. Can be repeated.
     ///
     /// Example: `nodes.filter(n, n.state.role == "leader").size() <= 1`
     #[arg(long, value_name = "EXPRESSION", help_heading = "Verdict")]

@@ -17,7 +17,7 @@ fn spec(flags: &str) -> TestSpec {
 /// Valid uses of each flag. They come from the parser, so new options are covered automatically.
 fn samples() -> Vec<Vec<String>> {
     let values =
-        "0|1|5|0.125|1048577|3n|1500ms|3MiB|total|a,b|-k=it's \"$x\" = é|kill,swap=a b|none|delays|n1=3|";
+        "0|1|5|0.125|1048577|3n|1500ms|3MiB|total|a,b|-k=it's \"$x\" = é|kill,swap=a b|none|delays|n1=3|5=7|";
     let command = TestSpec::augment_args(Command::new("test"));
     let uses = |flag: &clap::Arg| {
         let (name, choices) = (flag.get_long().unwrap(), flag.get_possible_values());

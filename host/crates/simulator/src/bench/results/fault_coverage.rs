@@ -11,11 +11,11 @@ const CRASHES: [Fault; 3] = [Fault::Kill, Fault::Wipe, Fault::Corrupt];
 
 /// Whether faults were wanted, and there was none that a node could have noticed: then the run says nothing of them.
 pub fn is_harmless(test: &Test, run: &Run) -> bool {
-    are_faults_wanted(test, run) && run.faults.iter().all(Span::hits_nobody)
+    are_faults_wanted(test, run) && test.script.is_none() && run.faults.iter().all(Span::hits_nobody)
 }
 
 fn are_faults_wanted(test: &Test, run: &Run) -> bool {
-    test.faults != Faults::default() && test.script.is_none() && run.aborted.is_none()
+    test.faults != Faults::default() && run.aborted.is_none()
 }
 
 pub(super) fn warning(test: &Test, run: &Run) -> Option<Finding> {
@@ -29,7 +29,9 @@ pub(super) fn warning(test: &Test, run: &Run) -> Option<Finding> {
         };
         format!("no fault affected any node, although --nemesis is set: {why}")
     } else {
-        let gap = are_faults_wanted(test, run).then(|| missed_state(test, run)).flatten()?;
+        // Each run of rounds leaves most faults out on purpose.
+        let is_steady = are_faults_wanted(test, run) && test.variation.rounds.is_none();
+        let gap = is_steady.then(|| missed_state(test, run)).flatten()?;
         format!("{gap}; try a longer --time-limit, a shorter --nemesis-interval or another --seed")
     };
     Some(Finding::overall(Anomaly::NothingJudged, text))
@@ -37,6 +39,7 @@ pub(super) fn warning(test: &Test, run: &Run) -> Option<Finding> {
 
 /// Why the faults say nothing about the nodes' state, if that is so.
 fn missed_state(test: &Test, run: &Run) -> Option<&'static str> {
+    run.faults.iter().find(|fault| !fault.hits_nobody())?;
     let history = &run.history;
     let successes = || history.completed().filter(|(_, end)| end.kind == Kind::Ok);
     // A node can have state without a client of its own, through replication.
