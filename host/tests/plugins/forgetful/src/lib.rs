@@ -70,7 +70,7 @@ impl Handler for Forgetful {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&["storage", "breaks"])?;
+        server::check_settings(context, &["breaks"])?;
         let (server, breach) = (Server::new(context)?, context.settings.get("breaks")?);
         Ok(Forgetful { server, breach, saved: 0 })
     }
