@@ -55,7 +55,7 @@ pub(super) fn check_inspection(test: &Test, capabilities: Capabilities) -> Resul
         "{workload} watches node state, which needs a plugin in virtual time"
     );
     ensure!(
-        capabilities.node_state || capabilities.virtual_time || !test.inspection.looks(),
+        capabilities.virtual_time || !test.inspection.looks(),
         "--inspect needs a plugin: a native program does not expose its state"
     );
     Ok(())

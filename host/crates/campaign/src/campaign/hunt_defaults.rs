@@ -47,7 +47,7 @@ pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result
     {
         spec.vary.push(declared_settings());
     }
-    let mut trial = spec.trial_on(trial.test, trial.subject)?;
+    let mut trial = spec.trial_with_declaration(trial.test, trial.subject, Some(declaration.clone()))?;
     if !is_varied {
         return Ok(trial);
     }

@@ -14,7 +14,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use anyhow::{Result, bail};
+use anyhow::Result;
 use glomers_runtime::sandbox::shortage::Watch;
 
 pub use self::capabilities::{Capabilities, Transport};
@@ -64,12 +64,11 @@ pub trait Subject: Any + Send + Sync {
         None
     }
 
-    /// Fails unless the simulator can ask its nodes for their state.
-    fn check_inspection(&self) -> Result<()> {
-        bail!(
-            "--inspect, invariants and workloads that watch node state need a plugin, or a program that sends its \
-             state to `operator` in a `declare` message after `init`"
-        )
+    /// The error for a test that reads node state, if the nodes expose none.
+    fn why_no_state(&self) -> String {
+        "--inspect, invariants and workloads that watch node state need a plugin, or a program that sends its \
+         state to `operator` in a `declare` message after `init`"
+            .to_owned()
     }
 
     /// The other versions of the code that nodes may run in `test`, each as a subject of its own.

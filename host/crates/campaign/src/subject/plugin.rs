@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 
 use super::{Capabilities, Source, Subject};
 use crate::bench::Test;
@@ -95,13 +95,11 @@ impl Subject for PluginSubject {
         Some(&self.name)
     }
 
-    fn check_inspection(&self) -> Result<()> {
-        ensure!(
-            self.can_inspect(),
+    fn why_no_state(&self) -> String {
+        format!(
             "cannot inspect the state of {}: it does not export `inspect`; in Rust, use `export!(…, inspect)`",
             self.name.name
-        );
-        Ok(())
+        )
     }
 
     fn other_versions(&self, test: &Test) -> Vec<Arc<dyn Subject>> {

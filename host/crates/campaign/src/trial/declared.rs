@@ -1,6 +1,6 @@
 //! Applies what the nodes of a trial declare: invariants, settings to vary, and state.
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use super::Trial;
 use super::spec::TestSpec;
@@ -56,10 +56,10 @@ impl Trial {
     }
 
     /// Adds the declarations that `spec` asks for. Fails if the test reads node state, and the nodes expose none.
-    pub(super) fn apply_declaration(&mut self, spec: &TestSpec) -> Result<()> {
+    pub(super) fn apply_declaration(&mut self, spec: &TestSpec, known: Option<Declaration>) -> Result<()> {
         let is_wanted = spec.has_declared_invariants() || spec.has_declared_settings() || self.lacks_state();
-        let declaration = (is_wanted && self.subject.is_deterministic()).then(|| self.declaration());
-        let declaration = declaration.flatten().unwrap_or_default();
+        let needs_run = known.is_none() && is_wanted && self.subject.is_deterministic();
+        let declaration = if needs_run { self.declaration() } else { known }.unwrap_or_default();
         if spec.has_declared_invariants() {
             let mut invariants = spec.invariants()?;
             // A user's own invariants are checked after every event.
@@ -76,7 +76,8 @@ impl Trial {
             let varied = if is_environment { &mut strategies.environment } else { &mut strategies.settings };
             varied.extend(spec.free_settings(&declaration));
         }
-        if self.lacks_state() && !declaration.has_state { self.subject.check_inspection() } else { Ok(()) }
+        ensure!(!self.lacks_state() || declaration.has_state, self.subject.why_no_state());
+        Ok(())
     }
 
     fn lacks_state(&self) -> bool {

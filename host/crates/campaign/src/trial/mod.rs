@@ -56,9 +56,13 @@ impl Trial {
 
     /// The test of a seed.
     pub fn test_of(&self, seed: Seed) -> Test {
+        self.vary(&self.test, seed)
+    }
+
+    fn vary(&self, base: &Test, seed: Seed) -> Test {
         match &self.swarm {
-            Some(swarm) => swarm.test(&self.test, seed),
-            None => Test { seed, ..self.test.clone() },
+            Some(swarm) => swarm.test(base, seed),
+            None => Test { seed, ..base.clone() },
         }
     }
 
@@ -85,10 +89,7 @@ impl Runner for Trial {
     fn continuation_of(&self, seed: Seed, branches: &[Branch]) -> Test {
         let mut base = self.test.clone();
         base.variation.branches.extend(branches);
-        match &self.swarm {
-            Some(swarm) => swarm.test(&base, seed),
-            None => Test { seed, ..base },
-        }
+        self.vary(&base, seed)
     }
 
     fn high_volume_seed(&self, seed: Seed) -> Option<Seed> {

@@ -59,10 +59,8 @@ impl Event {
 
     /// An event in which `what` happens to a message.
     fn of_message(recording: &Recording, message: MessageId, time_ns: u64, what: &str) -> Event {
-        let (kind, (src, dest)) = (
-            recording.messages.kind(message),
-            (recording.messages.src(message), recording.messages.dest(message)),
-        );
+        let messages = &recording.messages;
+        let (kind, src, dest) = (messages.kind(message), messages.src(message), messages.dest(message));
         Event {
             message: Some(message),
             ..Event::new(time_ns, &format!("`{kind}` from {src} to {dest} {what}"))

@@ -289,8 +289,8 @@ impl Lesson {
         cancelled: &Arc<AtomicBool>,
         is_welcome: &(dyn Fn(&Problem) -> bool + Sync),
     ) -> Option<Lesson> {
-        let original = runner.continuation_of(*seed, branches);
-        let mut test = original.clone();
+        let original = || runner.continuation_of(*seed, branches);
+        let mut test = original();
         (test.inspection.covers, test.max_events, test.given_up) = (true, MAX_EVENTS, cancelled.clone());
         let outcome = runner.outcome_of(&test);
         if cancelled.load(Relaxed) {
@@ -298,7 +298,7 @@ impl Lesson {
         }
         observer(&test, &outcome);
         let wrong = wrong(&outcome);
-        let candidate = wrong.iter().any(is_welcome).then(|| Candidate::of(&original, &outcome));
+        let candidate = wrong.iter().any(is_welcome).then(|| Candidate::of(&original(), &outcome));
         let Outcome { run, results, .. } = outcome;
         // Some of so many runs are too short for faults, and what was cut off is not over.
         let is_news = |doubt: &&Finding| doubt.kind != Anomaly::NothingJudged && run.events < MAX_EVENTS;

@@ -11,7 +11,7 @@ use crate::bench::Test;
 use crate::bench::inspection::Inspection;
 use crate::bench::liveness::{Liveness, Scope};
 use crate::bench::network::{self, Latency, LinkMode};
-use crate::bench::operator::{self, NO_ACTIONS};
+use crate::bench::operator::{self, Declaration, NO_ACTIONS};
 use crate::bench::random::Seed;
 use crate::bench::simulated::Setup;
 use crate::bench::strategies::{Branch, Strategies, Variation};
@@ -28,7 +28,17 @@ const NS_PER_MS: u64 = 1_000_000;
 
 impl TestSpec {
     /// Combines a [test](Self::test) of this spec with its subject. Swarm testing varies only unset options.
-    pub(crate) fn trial_on(&self, mut test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
+    pub(crate) fn trial_on(&self, test: Test, subject: Arc<dyn Subject>) -> Result<Trial> {
+        self.trial_with_declaration(test, subject, None)
+    }
+
+    /// The same. If the nodes' `declaration` is known, they are not started to get it.
+    pub(crate) fn trial_with_declaration(
+        &self,
+        mut test: Test,
+        subject: Arc<dyn Subject>,
+        declaration: Option<Declaration>,
+    ) -> Result<Trial> {
         ensure!(
             !self.mixes_versions() || test.variation.versions != Default::default(),
             "--node-plugin and --nemesis upgrade=FILE need --plugin and virtual time"
@@ -37,7 +47,7 @@ impl TestSpec {
         let is_varied = self.strategies.is_some() || !self.vary.is_empty();
         let parts = self.swarm.or(is_varied.then_some(Parts::NONE));
         let mut trial = Trial::new(test, subject)?;
-        trial.apply_declaration(self)?;
+        trial.apply_declaration(self, declaration)?;
         trial.swarm = parts.map(|parts| Swarm::of(parts, self, &trial.test));
         Ok(trial)
     }

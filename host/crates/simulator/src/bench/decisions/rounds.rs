@@ -22,7 +22,7 @@ use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Shapes, Traffic};
 use crate::bench::Test;
 use crate::bench::nemesis::{Action, Operator, Targets};
-use crate::bench::random::{Stream, heavy_tail};
+use crate::bench::random::{Seed, Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
 
@@ -77,6 +77,11 @@ pub(super) struct Rounds {
     cursor_ns: u64,
 }
 
+/// A seed's values for [`Rounds::rng`] and [`Rounds::tails`].
+fn streams(seed: Seed) -> (Stream, Stream) {
+    (seed.stream("rounds", 0), seed.stream("rounds/tails", 0))
+}
+
 fn one_of<T: Copy>(choices: &[T], rng: &mut Stream) -> T {
     *choices.choose(rng).expect("there is a choice")
 }
@@ -95,7 +100,7 @@ impl Planner for Rounds {
 
     /// Keeps the run's style. The faults in progress become those of the first round, and end with it.
     fn fork(&mut self, fork: &Fork) {
-        (self.rng, self.tails) = (fork.seed.stream("rounds", 0), fork.seed.stream("rounds/tails", 0));
+        (self.rng, self.tails) = streams(fork.seed);
         self.round.faults = fork.lasting.to_vec();
     }
 }
@@ -103,8 +108,8 @@ impl Planner for Rounds {
 impl Rounds {
     /// The planner of a test whose long rounds last `scale_ms`.
     pub fn new(test: &Test, scale_ms: u64) -> Rounds {
-        let (mut rng, nodes) = (test.seed.stream("rounds", 0), test.options.nodes.len());
-        let mut tails = test.seed.stream("rounds/tails", 0);
+        let (mut rng, mut tails) = streams(test.seed);
+        let nodes = test.options.nodes.len();
         let style = Style::draw(test, scale_ms, &mut rng, &mut tails);
         Rounds {
             rng,

@@ -3,7 +3,7 @@
 use rand::RngExt;
 
 use super::style::Style;
-use super::{NS_PER_MS, Rounds};
+use super::{NS_PER_MS, Rounds, streams};
 use crate::bench::Test;
 use crate::bench::decisions::planner::Step;
 use crate::bench::random::Seed;
@@ -11,7 +11,7 @@ use crate::bench::random::Seed;
 impl Rounds {
     /// Draws all further choices from `seed`. Most seeds also choose another style.
     pub fn reseed(&mut self, test: &Test, seed: Seed) {
-        (self.rng, self.tails) = (seed.stream("rounds", 0), seed.stream("rounds/tails", 0));
+        (self.rng, self.tails) = streams(seed);
         if self.percent(70) {
             let style = Style::draw(test, self.style.scale_ns / NS_PER_MS, &mut self.rng, &mut self.tails);
             self.style = Style { slow_disk: self.style.slow_disk, ..style };
