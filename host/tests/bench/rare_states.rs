@@ -135,3 +135,9 @@ fn a_branch_changes_a_run_only_from_its_time_on() {
         "{first}"
     );
 }
+
+#[test]
+fn a_hunt_applies_declarations_although_its_first_run_cannot_start() {
+    let told = hunt_with("-w broadcast --plugin guarded --set invariant=true --runs 1", &[]).stdout();
+    assert!(told.contains("the test cannot start") && told.contains("--invariant declared"), "{told}");
+}

@@ -36,12 +36,14 @@ impl TestSpec {
 }
 
 impl Trial {
-    /// What the nodes declare when they start. `None` if they do not start, which every run will report.
+    /// What the nodes declare when they start. `None` if they fail before they declare anything, which every run will report.
     pub(crate) fn declaration(&self) -> Option<Declaration> {
         let (liveness, inspection) = (Default::default(), Inspection::default());
         let test = Test { time_limit_ns: 1, seed: Seed(1), liveness, inspection, ..self.test.clone() };
         let run = self.run_as(&test, &mut |_| {}).run;
-        let mut declaration = run.aborted.is_none().then_some(run.declaration)?;
+        // A set-up that fails with this seed may succeed with others.
+        let is_known = run.aborted.is_none() || run.declaration != Declaration::default();
+        let mut declaration = is_known.then_some(run.declaration)?;
         // One version may refuse the settings of another, or lack the fields that its invariants read.
         let mut alone = test.clone();
         alone.variation.versions = Default::default();
