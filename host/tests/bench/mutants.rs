@@ -33,6 +33,27 @@ fn each_mutant_is_wrong_where_the_real_plugin_is_right() {
 }
 
 #[test]
+fn each_invariant_of_raft_fails_on_a_mutant_and_holds_on_the_real_plugin() {
+    for (name, invariant) in [
+        ("counts-a-vote-of-an-earlier-term", "at most one leader per term"),
+        ("commits-an-old-term", "committed prefixes agree"),
+        ("votes-by-index-alone", "a leader has every committed entry"),
+    ] {
+        let mutant = mutants().into_iter().find(|mutant| mutant.name == name).expect(name);
+        let wasm = mutant.build().unwrap_or_else(|error| panic!("{error:#}"));
+        let broken = |plugin: &str| -> Vec<String> {
+            let run = play(&mutant.scenario, &["--plugin", plugin, "--invariant", "declared", "--json"]);
+            let results: serde_json::Value = serde_json::from_str(&run.stdout()).expect(name);
+            assert_ne!(results["invariants"]["valid?"], "unknown", "{name}");
+            let breaches = results["invariants"]["breaches"].as_array().into_iter().flatten();
+            breaches.map(|breach| breach["invariant"].as_str().expect("a name").to_owned()).collect()
+        };
+        assert!(broken(wasm.to_str().expect("a path of letters")).contains(&invariant.to_owned()), "{name}");
+        assert_eq!(broken(&mutant.plugin), [""; 0], "{name}");
+    }
+}
+
+#[test]
 fn the_real_plugins_pass_the_sweeps_that_look_for_their_mutants() {
     let flags: BTreeMap<_, _> = mutants().into_iter().map(|mutant| (mutant.plugin, mutant.flags)).collect();
     for (plugin, flags) in flags {

@@ -141,3 +141,28 @@ fn a_hunt_applies_declarations_although_its_first_run_cannot_start() {
     let told = hunt_with("-w broadcast --plugin guarded --set invariant=true --runs 1", &[]).stdout();
     assert!(told.contains("the test cannot start") && told.contains("--invariant declared"), "{told}");
 }
+
+#[test]
+fn a_hunt_checks_only_the_invariants_that_every_version_declares() {
+    let checks = |successor: &str| {
+        let flags =
+            format!("-w echo --plugin guarded --set invariant=true --nemesis swap={successor} --runs 1");
+        let hunt = hunt_with(&format!("{flags} --swap-fresh"), &[]);
+        assert!(hunt.stdout().contains("replay any run"), "{}", hunt.stderr());
+        hunt.stdout().contains("--invariant declared")
+    };
+    assert!(checks("guarded"));
+    assert!(!checks("echo"));
+}
+
+/// With one kept entry, a snapshot covers the set-up of some nodes, which then do not know its outcome.
+#[test]
+fn a_workload_component_repeats_a_refused_set_up_but_not_an_unsupported_one() {
+    let flags = "-w bank --time-limit 1 --latency 10 --seed 1 --no-report";
+    let refused = test(&format!("{flags} --plugin objects --set kept-entries=1"));
+    assert_eq!(refused.status(), 0, "{}{}", refused.stdout(), refused.stderr());
+    let opens = |run: &Finished| run.file("journal.jsonl").matches(r#""type":"open","#).count();
+    assert!(opens(&refused) > 5, "some of the five nodes were asked again");
+    let unsupported = test(&format!("{flags} --plugin guarded --node-count 1"));
+    assert_eq!((unsupported.results()["aborted"].is_object(), opens(&unsupported)), (true, 1));
+}

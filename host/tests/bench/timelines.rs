@@ -51,3 +51,23 @@ fn a_test_warns_unless_a_node_crashes_with_state_and_is_used_again() {
     assert!(warns("--time-limit 10"));
     assert!(!warns("--time-limit 30 --nemesis-interval 1"));
 }
+
+#[test]
+fn a_test_warns_if_its_faults_end_before_the_first_operation() {
+    let warns = |until: f64| {
+        let scenario = json!({
+            "test": "-w echo --plugin echo --nodes n1,n2 --nemesis partition --time-limit 3",
+            "schedule": [
+                {"at": 0, "until": until, "fault": "partition", "isolated": ["n1"]},
+                {"at": 1, "node": "n1", "f": "echo", "value": "hello"},
+            ],
+        });
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, scenario.to_string()).unwrap();
+        let run = test_with(&["--schedule", file.path().to_str().unwrap(), "--no-report"]);
+        assert_eq!(run.status(), 0, "{}{}", run.stdout(), run.stderr());
+        run.stdout().contains("all faults ended before any node had state")
+    };
+    assert!(warns(0.5));
+    assert!(!warns(2.0));
+}
