@@ -99,8 +99,12 @@ pub(in crate::toolchains) fn overlay(
         Some(base) => serde_json::from_slice(&fs::read(base)?)?,
         None => Overlay::default(),
     };
-    let list = run(go().args(["list", "-deps", "-json=Dir,GoFiles,Standard,Module"]).args(selection))?
-        .map_err(|error| compile_error(&error))?;
+    let mut list = go();
+    list.args(["list", "-deps", "-json=Dir,GoFiles,Standard,Module"]);
+    if let Some(base) = base {
+        list.arg("-overlay").arg(base);
+    }
+    let list = run(list.args(selection))?.map_err(|error| compile_error(&error))?;
     let packages: Result<Vec<Package>, _> = serde_json::Deserializer::from_str(&list).into_iter().collect();
     let cover = |arguments: &[&Path]| {
         run(go().env_remove("GOOS").env_remove("GOARCH").args(["tool", "cover"]).args(arguments))?
@@ -111,8 +115,12 @@ pub(in crate::toolchains) fn overlay(
         packages.context("cannot read the output of `go list`")?.iter().filter(|package| package.is_own())
     {
         for path in package.go_files.iter().map(|file| package.dir.join(file)) {
+            // A ported file has the lines of its original, but another text and sometimes another name.
+            let compiled = overlay.replace.get(&path).unwrap_or(&path).clone();
+            let unported = PathBuf::from(path.to_string_lossy().replace("_ported.", "."));
+            let Some(original) = [&path, &unported].into_iter().find(|file| file.is_file()) else { continue };
             let unreadable = || format!("cannot read the output of `go tool cover` for {}", path.display());
-            let marked = cover(&["-mode=set".as_ref(), "-var".as_ref(), COUNTERS.as_ref(), &path])?;
+            let marked = cover(&["-mode=set".as_ref(), "-var".as_ref(), COUNTERS.as_ref(), &compiled])?;
             let (code, table) = marked.rsplit_once(&format!("\nvar {COUNTERS} ")).with_context(unreadable)?;
             let blocks: Vec<_> = table.lines().filter_map(Block::parse).collect();
             if blocks.is_empty() {
@@ -123,9 +131,12 @@ pub(in crate::toolchains) fn overlay(
             let (copy, profile) = (directory.join(format!("{first}.go")), directory.join("profile"));
             update(&copy, with_probes(code, first, blocks.len()).with_context(unreadable)?.as_bytes())?;
             // The tool lists the functions of every file that a profile mentions.
-            update(&profile, format!("mode: set\n{}:1.1,1.1 0 0\n", path.display()).as_bytes())?;
+            update(&profile, format!("mode: set\n{}:1.1,1.1 0 0\n", compiled.display()).as_bytes())?;
             let functions = cover(&["-func".as_ref(), &profile])?;
-            probes.files.push(locate(&path, &blocks, &functions, first)?);
+            probes.files.push(SourceFile {
+                path: original.clone(),
+                ..locate(&compiled, &blocks, &functions, first)?
+            });
             overlay.replace.insert(path, copy);
         }
     }

@@ -91,9 +91,18 @@ pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
     Ok(Program { executable: program.executable.with_model(model), ..program })
 }
 
+/// Builds the Go `main` package with this import path, such as `go.etcd.io/etcd/server/v3`, as seen from `directory`.
+pub fn build_go_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Program> {
+    let directory =
+        dunce::canonicalize(directory).with_context(|| format!("cannot find {}", directory.display()))?;
+    let program = load(go::build_package(&directory, package, model)?)
+        .with_context(|| format!("cannot use {package}"))?;
+    Ok(Program { executable: program.executable.with_model(model), ..program })
+}
+
 fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
     let source = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
-    let Module { wasm, native, notes } = match detect(&source) {
+    let module = match detect(&source) {
         Some(Kind::Go) => go::build(&source, model, None)?,
         Some(Kind::Rust) => rust::build(&source, model, None)?,
         Some(Kind::Python) => return python::build(&source),
@@ -105,8 +114,11 @@ fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
         },
         None => return Err(foreign::explain(&source, path)),
     };
-    let executable = Executable::command(&Cache::for_user(), &wasm)
-        .with_context(|| format!("cannot use {}", path.display()))?;
+    load(module).with_context(|| format!("cannot use {}", path.display()))
+}
+
+fn load(Module { wasm, native, notes }: Module) -> Result<Program> {
+    let executable = Executable::command(&Cache::for_user(), &wasm)?;
     Ok(Program { executable, hash: blake3::hash(&wasm).to_string(), native, notes })
 }
 

@@ -3,16 +3,18 @@
 mod overlay;
 mod parts;
 mod patch;
+mod port;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::program::ProcessModel;
 use serde::Deserialize;
 
 use self::overlay::Overlay;
+use self::port::Port;
 use super::{Module, Native, Unsupported, compile_error, directory_of, has_files, only, quoted};
 use crate::toolchains::build_directory::BuildDirectory;
 use crate::toolchains::files::{update, with_extension};
@@ -31,18 +33,24 @@ const APPENGINE_TAG: &str = "-tags=appengine";
 struct Environment {
     goroot: PathBuf,
     goversion: String,
-    #[cfg(unix)]
+    gohostos: String,
+    gohostarch: String,
+    gomod: String,
     gomodcache: PathBuf,
     gowork: String,
     goflags: String,
 }
 
 /// One way to compile the program.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 struct Attempt {
     has_overlay: bool,
     /// Older logging libraries, such as logrus 1.9.0, compile without terminal support only under this build tag.
     has_appengine_tag: bool,
+}
+
+impl Attempt {
+    const PATCHED: Attempt = Attempt { has_overlay: true, has_appengine_tag: false };
 }
 
 struct Build {
@@ -54,56 +62,31 @@ struct Build {
     flags: Vec<&'static str>,
 }
 
+/// The files that a compilation reads instead of the user's.
+#[derive(Default)]
+struct Substitutes {
+    /// The index file of the overlay.
+    overlay: Option<PathBuf>,
+    module_cache: Option<PathBuf>,
+}
+
 /// Builds the program, with coverage probes if there is a place to list them.
 pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
-    let go = COMPILER.find().ok_or_else(|| Missing::new(&COMPILER, "go", "Go programs need".to_owned()))?;
+    let mut build = Build::new(directory_of(source))?;
     let cache = BuildDirectory::open(source)?;
-    let directory = directory_of(source).to_owned();
-    let mut build = Build { go, directory, target: ".".to_owned(), variables: Vec::new(), flags: Vec::new() };
     let environment = build.isolate(source, &cache.path)?;
     build.select(source)?;
-    // Each model has its own files, so that `go build` finds its last output up to date.
-    let products = cache.path.join(format!("model-{}", model.number()));
-    fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
-    let mut patch = Overlay::new(&environment.goroot, model);
-    let mut overlay = patch.write(&products)?;
-    let output = products.join("program.wasm");
-    let mut first_error = None;
-    for (has_overlay, has_appengine_tag) in [(true, false), (true, true), (false, false), (false, true)] {
-        let attempt = Attempt { has_overlay, has_appengine_tag };
-        if has_overlay && overlay.is_none() {
-            continue;
-        }
-        let mut result = build.compile(attempt, overlay.as_deref(), &output)?;
-        while has_overlay && result.as_ref().is_err_and(|messages| patch.remove_rejected(messages)) {
-            overlay = patch.write(&products)?;
-            result = build.compile(attempt, overlay.as_deref(), &output)?;
-        }
-        match result {
-            Ok(_) => {
-                let output = match probes {
-                    Some(probes) => {
-                        build.compile_with_probes(attempt, overlay.as_deref(), &products, probes)?
-                    }
-                    None => output,
-                };
-                let wasm = fs::read(&output).with_context(|| format!("cannot read {}", output.display()))?;
-                anyhow::ensure!(
-                    wasm.starts_with(b"\0asm"),
-                    "{} is a library, not a `main` package",
-                    super::shown(source)
-                );
-                let notes = match has_overlay {
-                    true => partial_patch_note(&environment.goversion, &patch.losses),
-                    false => Some(stock_runtime_note(&environment.goversion)),
-                };
-                return Ok(Module { wasm, native: build.native(), notes: Vec::from_iter(notes) });
-            }
-            Err(messages) if !has_overlay => _ = first_error.get_or_insert(messages),
-            Err(_) => {}
-        }
-    }
-    Err(build.diagnose(source, &first_error.unwrap_or_default(), &cache.path)?)
+    build.finish(source, &environment, &cache.path, model, probes)
+}
+
+/// Builds the `main` package with this import path, as seen from `directory`.
+pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Module> {
+    let mut build = Build::new(directory)?;
+    // No path contains a NUL, so no program shares this build directory.
+    let cache = BuildDirectory::open(&directory.join(format!("\0{package}")))?;
+    let environment = build.isolate(directory, &cache.path)?;
+    build.select_package(package, &environment)?;
+    build.finish(Path::new(package), &environment, &cache.path, model, None)
 }
 
 fn partial_patch_note(version: &str, losses: &[&str]) -> Option<String> {
@@ -135,6 +118,98 @@ pub(super) fn is_plugin(path: &Path) -> bool {
 }
 
 impl Build {
+    fn new(directory: &Path) -> Result<Build> {
+        let go =
+            COMPILER.find().ok_or_else(|| Missing::new(&COMPILER, "go", "Go programs need".to_owned()))?;
+        let directory = directory.to_owned();
+        Ok(Build { go, directory, target: ".".to_owned(), variables: Vec::new(), flags: Vec::new() })
+    }
+
+    /// Compiles the selected program in the first way that works.
+    fn finish(
+        &self,
+        source: &Path,
+        environment: &Environment,
+        cache: &Path,
+        model: ProcessModel,
+        probes: Option<&mut Probes>,
+    ) -> Result<Module> {
+        // Each model has its own files, so that `go build` finds its last output up to date.
+        let products = cache.join(format!("model-{}", model.number()));
+        fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
+        let mut patch = Overlay::new(&environment.goroot, model);
+        let mut port = Port::recall(self, environment, &products)?;
+        let output = products.join("program.wasm");
+        let mut first_error = None;
+        for (has_overlay, has_appengine_tag) in [(true, false), (true, true), (false, false), (false, true)] {
+            let attempt = Attempt { has_overlay, has_appengine_tag };
+            let mut substitutes = Substitutes::default();
+            let result = loop {
+                if has_overlay {
+                    let overlay = patch.write(&products, &port.changes.replacements)?;
+                    substitutes = Substitutes { overlay, module_cache: port.changes.module_cache.clone() };
+                    if substitutes.overlay.is_none() {
+                        break Err(String::new());
+                    }
+                }
+                let Err(messages) = self.compile(attempt, &substitutes, &output)? else { break Ok(()) };
+                let may_port = attempt == Attempt::PATCHED && model > ProcessModel::V1;
+                let has_changed = has_overlay && patch.remove_rejected(&messages)
+                    || may_port && self.port_more(&mut port, &messages, &substitutes, &output)?;
+                if !has_changed {
+                    break Err(messages);
+                }
+            };
+            match result {
+                Ok(()) => {
+                    let output = match probes {
+                        Some(probes) => self.compile_with_probes(attempt, substitutes, &products, probes)?,
+                        None => output,
+                    };
+                    let wasm =
+                        fs::read(&output).with_context(|| format!("cannot read {}", output.display()))?;
+                    ensure!(
+                        wasm.starts_with(b"\0asm"),
+                        "{} is a library, not a `main` package",
+                        super::shown(source)
+                    );
+                    let notes = match has_overlay {
+                        true => partial_patch_note(&environment.goversion, &patch.losses),
+                        false => Some(stock_runtime_note(&environment.goversion)),
+                    };
+                    return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
+                }
+                // The remaining attempts would fail in the packages that needed porting.
+                Err(messages) if !port.is_empty() && !messages.is_empty() => {
+                    return Err(self.diagnose(source, &port.with_original_paths(&messages), cache)?);
+                }
+                Err(messages) if !has_overlay => _ = first_error.get_or_insert(messages),
+                Err(_) => {}
+            }
+        }
+        Err(self.diagnose(source, &first_error.unwrap_or_default(), cache)?)
+    }
+
+    /// Ports the packages that made a compilation fail, unless the `appengine` tag suffices. Returns whether it ported any.
+    fn port_more(
+        &self,
+        port: &mut Port<'_>,
+        messages: &str,
+        substitutes: &Substitutes,
+        output: &Path,
+    ) -> Result<bool> {
+        let packages = port.candidates(self, messages)?;
+        let tagged = Attempt { has_appengine_tag: true, ..Attempt::PATCHED };
+        if packages.is_empty()
+            || port.is_empty()
+                && port.may_yield_to_appengine(self, &packages)?
+                && self.compile(tagged, substitutes, output)?.is_ok()
+        {
+            return Ok(false);
+        }
+        port.extend(self, packages)
+    }
+
     fn command(&self) -> Command {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory).envs(self.variables.iter().cloned());
@@ -150,7 +225,8 @@ impl Build {
 
     /// Reads Go's settings, and changes those that would make it write into the project or refuse the overlay.
     fn isolate(&mut self, source: &Path, cache: &Path) -> Result<Environment> {
-        let names = ["GOROOT", "GOVERSION", "GOMODCACHE", "GOWORK", "GOFLAGS"];
+        let names =
+            ["GOROOT", "GOVERSION", "GOHOSTOS", "GOHOSTARCH", "GOMOD", "GOMODCACHE", "GOWORK", "GOFLAGS"];
         let json = run(self.command().args(["env", "-json"]).args(names))?
             .map_err(|error| compile_error(source, &error))?;
         #[cfg_attr(not(unix), expect(unused_mut))]
@@ -241,10 +317,48 @@ impl Build {
         Ok(())
     }
 
+    /// Checks that `package` is the import path of a `main` package, and selects it.
+    fn select_package(&mut self, package: &str, environment: &Environment) -> Result<()> {
+        let is_pattern = package.contains("...") || ["all", "std", "cmd", "tool", "work"].contains(&package);
+        ensure!(
+            package.starts_with(char::is_alphanumeric) && !is_pattern && !package.ends_with(".go"),
+            "{package:?} is not the import path of a Go package, such as example.org/server/cmd/server"
+        );
+        let name_of = |path: &str| -> Result<Result<String, String>> {
+            let mut go = self.command();
+            go.env("GOOS", "linux").args(["list", "-find", "-buildvcs=false", "-f", "{{.Name}}"]);
+            run(go.args(&self.flags).arg(path))
+        };
+        let mut found = name_of(package)?.map(|name| (package.to_owned(), name));
+        // In GOPATH mode, a directory need not have the major version that the import path has.
+        if found.is_err() && environment.gomod.is_empty() {
+            let is_version =
+                |part: &&str| part.strip_prefix('v').is_some_and(|number| number.parse::<u32>().is_ok());
+            let mut parts: Vec<_> = package.split('/').collect();
+            if let Some(index) = parts.iter().position(is_version) {
+                parts.remove(index);
+                found = name_of(&parts.join("/"))?.map(|name| (parts.join("/"), name)).or(found);
+            }
+        }
+        match found {
+            Ok((path, name)) if name == "main" => self.target = path,
+            Ok(_) => bail!(
+                "{package} is a library, not a `main` package; name the package that has the server's `main`"
+            ),
+            Err(messages) => {
+                bail!(
+                    "cannot find the Go package {package} from {}:\n{messages}",
+                    super::shown(&self.directory)
+                )
+            }
+        }
+        Ok(())
+    }
+
     /// The arguments that name the code: the package, or one `main` file with the files that have no `main`.
     fn targets(&self) -> Vec<String> {
         let mut targets = vec![self.target.clone()];
-        if self.target != "." {
+        if self.target.starts_with("./") {
             let shared =
                 with_extension(&self.directory, "go").unwrap_or_default().into_iter().filter(|file| {
                     let is_shared =
@@ -262,14 +376,18 @@ impl Build {
     fn compile(
         &self,
         attempt: Attempt,
-        overlay: Option<&Path>,
+        substitutes: &Substitutes,
         output: &Path,
     ) -> Result<Result<String, String>> {
         let mut command = self.wasm_command();
         // The same source gives the same bytes wherever it is, so a stored run replays on another machine.
         command.args(["build", "-trimpath", "-buildvcs=false"]).args(&self.flags);
-        if let Some(overlay) = overlay.filter(|_| attempt.has_overlay) {
+        if let Some(overlay) = &substitutes.overlay {
             command.arg("-overlay").arg(overlay);
+        }
+        if let Some(cache) = &substitutes.module_cache {
+            // Read-only downloads would keep the user from deleting the build directory.
+            command.env("GOMODCACHE", cache).arg("-modcacherw");
         }
         if attempt.has_appengine_tag {
             command.arg(APPENGINE_TAG);
@@ -281,16 +399,21 @@ impl Build {
     fn compile_with_probes(
         &self,
         attempt: Attempt,
-        overlay: Option<&Path>,
+        substitutes: Substitutes,
         cache: &Path,
         probes: &mut Probes,
     ) -> Result<PathBuf> {
         let flags = self.flags.iter().copied().chain(attempt.has_appengine_tag.then_some(APPENGINE_TAG));
         let selection: Vec<_> = flags.map(str::to_owned).chain(self.targets()).collect();
-        let base = overlay.filter(|_| attempt.has_overlay);
-        let overlay = instrumentation::go::overlay(&|| self.wasm_command(), &selection, base, cache, probes)?;
+        let go = || {
+            let mut go = self.wasm_command();
+            go.envs(substitutes.module_cache.iter().map(|cache| ("GOMODCACHE", cache)));
+            go
+        };
+        let overlay =
+            instrumentation::go::overlay(&go, &selection, substitutes.overlay.as_deref(), cache, probes)?;
         let output = cache.join("instrumented.wasm");
-        self.compile(Attempt { has_overlay: true, ..attempt }, Some(&overlay), &output)?
+        self.compile(attempt, &Substitutes { overlay: Some(overlay), ..substitutes }, &output)?
             .map_err(|messages| instrumentation::compile_error(&messages))?;
         Ok(output)
     }

@@ -9,6 +9,7 @@ use glomers_runtime::program::ProcessModel;
 
 use super::parts::{self, Part};
 use super::patch::Patch;
+use super::port;
 use crate::toolchains::files::update;
 
 /// The patch for one Go installation and one process model.
@@ -27,10 +28,11 @@ impl Overlay {
         Overlay { library: goroot.join("src"), model, parts, losses: Vec::new() }
     }
 
-    /// Writes the overlay and returns its index file. Returns `None` if the required part does not fit.
-    pub fn write(&mut self, cache: &Path) -> Result<Option<PathBuf>> {
-        let Some(files) = self.assemble() else { return Ok(None) };
-        let mut replacements = BTreeMap::new();
+    /// Writes the overlay, with the entries for any ported packages, and returns its index file. Returns `None` if the required
+    /// part does not fit.
+    pub fn write(&mut self, cache: &Path, ported: &BTreeMap<PathBuf, PathBuf>) -> Result<Option<PathBuf>> {
+        let Some(files) = self.assemble(!ported.is_empty()) else { return Ok(None) };
+        let mut replacements = ported.clone();
         for (file, text) in files {
             let copy = cache.join("overlay").join(&file);
             update(&copy, text.as_bytes())?;
@@ -54,8 +56,11 @@ impl Overlay {
     }
 
     /// The changed and the added files, by their paths in the library.
-    fn assemble(&mut self) -> Option<BTreeMap<String, String>> {
+    fn assemble(&mut self, has_ported_packages: bool) -> Option<BTreeMap<String, String>> {
         let mut patch = Patch::new(&self.library);
+        if has_ported_packages {
+            port::add_hooks(&mut patch)?;
+        }
         parts::required(&mut patch, self.model)?;
         self.parts.retain_mut(|(part, files)| {
             let mut extended = patch.clone();
