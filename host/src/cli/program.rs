@@ -47,10 +47,29 @@ pub(super) fn build_for(
     model: ProcessModel,
     advice: impl FnOnce(&Native) -> String,
 ) -> Result<Program> {
-    let built = build_once(path, model, || {
-        while_saying(&format!("building {}", path.display()), || program::build_for(path, model))
-    });
-    let built = built.map_err(|error| explain_unsupported(error, path, advice))?;
+    build_and_report(path, path, model, advice, || program::build_for(path, model))
+}
+
+/// Like [`build_for`], for the Go package with this import path.
+pub(super) fn build_go_package(
+    directory: &Path,
+    package: &str,
+    model: ProcessModel,
+    advice: impl FnOnce(&Native) -> String,
+) -> Result<Program> {
+    let build = || program::build_go_package(directory, package, model);
+    build_and_report(&directory.join(package), Path::new(package), model, advice, build)
+}
+
+fn build_and_report(
+    key: &Path,
+    shown: &Path,
+    model: ProcessModel,
+    advice: impl FnOnce(&Native) -> String,
+    build: impl FnOnce() -> Result<Program>,
+) -> Result<Program> {
+    let built = build_once(key, model, || while_saying(&format!("building {}", shown.display()), build));
+    let built = built.map_err(|error| explain_unsupported(error, shown, advice))?;
     built.notes.iter().for_each(|text| note_once(format!("note: {text}")));
     Ok(built)
 }

@@ -1,10 +1,11 @@
-//! `host.toml`: the tests of `host dev`, and the solutions that `host challenges` grades.
+//! `host.toml`: the tests of `host dev`, the solutions that `host challenges` grades, and a server to test.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::Path;
 
 use anyhow::Result;
+use glomers_campaign::subject::server::{ServerSource, ServerTable};
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -23,6 +24,13 @@ pub(super) struct ProjectFile {
     /// Solutions, by the name of a challenge.
     #[serde(default)]
     pub challenges: BTreeMap<String, Pins>,
+    server: Option<ServerTable>,
+}
+
+/// The server that the file in the working directory describes, if any.
+pub(super) fn server_here() -> Result<Option<ServerSource>> {
+    let file = Path::new(NAME);
+    if ProjectFile::read(file)?.server.is_some() { ServerSource::read(file) } else { Ok(None) }
 }
 
 /// The solutions of one challenge: a path, a table, or a list of those.

@@ -76,9 +76,11 @@ impl Subject {
                 setup: setup.clone(),
             }),
             Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),
-            Subject::SimulatedProgram { name, program } => {
-                Arc::new(ProgramSubject { name: name.clone(), program: SimulatedProgram::clone(program) })
-            }
+            Subject::SimulatedProgram { name, program } => Arc::new(ProgramSubject {
+                name: name.clone(),
+                program: SimulatedProgram::clone(program),
+                server: None,
+            }),
         }
     }
 }

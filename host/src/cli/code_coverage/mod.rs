@@ -161,14 +161,17 @@ fn instrument(trial: &Trial) -> Result<(Arc<dyn Subject>, Probes)> {
         let plugin = plugin::compile(&path, &built.wasm, trial.test.options.nodes.len())?;
         return Ok((Arc::new(PluginSubject { plugin, ..subject.clone() }), built.probes));
     }
-    let Some(ProgramSubject { name, program }) = subject.downcast_ref() else {
+    let Some(ProgramSubject { name, program, server }) = subject.downcast_ref() else {
         bail!("it needs virtual time: --program, or --plugin without --real-time")
     };
+    if server.is_some() {
+        bail!("it cannot measure a server; remove --coverage");
+    }
     let (executable, probes) = while_saying(ACTIVITY, || -> Result<_> {
         let model = program.executable.model();
         let built = program_for(Path::new(&name.name), model)?;
         Ok((Executable::command(&Cache::for_user(), &built.wasm)?.with_model(model), built.probes))
     })?;
     let program = SimulatedProgram { executable, ..program.clone() };
-    Ok((Arc::new(ProgramSubject { name: name.clone(), program }), probes))
+    Ok((Arc::new(ProgramSubject { name: name.clone(), program, server: None }), probes))
 }

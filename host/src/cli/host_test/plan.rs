@@ -7,7 +7,7 @@ use anyhow::{Result, bail, ensure};
 use glomers_campaign::campaign::{Goal, Loader, Plan, Request};
 use glomers_campaign::subject::plugin::PluginSource;
 use glomers_campaign::subject::process::ProcessSource;
-use glomers_campaign::subject::program::ProgramSource;
+use glomers_campaign::subject::program;
 use glomers_campaign::subject::{Source, Transport};
 use glomers_campaign::trial::Trial;
 use glomers_runtime::program::ProcessModel;
@@ -16,7 +16,7 @@ use super::Arguments;
 use crate::bench::processes;
 use crate::cli::figure::Figure;
 use crate::cli::terminal::note;
-use crate::cli::{self, plugin};
+use crate::cli::{self, plugin, project_file};
 use crate::guest::{Limits, Plugin};
 use crate::toolchains::program::{Native, Program};
 use crate::trial::spec::{TestSpec, shell};
@@ -55,14 +55,17 @@ impl Arguments {
             Some(_) => Transport::ExternalServers,
         };
         let source: Arc<dyn Source> = match (self.program.clone(), self.bin.clone(), self.plugin.clone()) {
-            (Some(path), ..) => Arc::new(ProgramSource(path)),
+            (Some(path), ..) => program::source_of(path)?,
             (_, Some(file), _) => Arc::new(ProcessSource::Executable(file)),
             (.., Some(name)) if self.is_real_time() => Arc::new(ProcessSource::Plugin(name, transport)),
             (.., Some(name)) => Arc::new(PluginSource(name)),
-            (None, None, None) => bail!(
-                "nothing to test; pass --program PATH for the source of a Maelstrom program, --plugin \
-                 NAME for a plugin, or --bin FILE for a native executable"
-            ),
+            (None, None, None) => match project_file::server_here()? {
+                Some(server) => Arc::new(server),
+                None => bail!(
+                    "nothing to test; pass --program PATH for the source of a Maelstrom program, --plugin \
+                     NAME for a plugin, or --bin FILE for a native executable"
+                ),
+            },
         };
         let mut request = Request::new(source, self.spec.clone(), &self.store);
         request.arguments.clone_from(&self.program_arguments);
@@ -96,6 +99,16 @@ impl Loader for Arguments {
         advice: &dyn Fn(&Native) -> String,
     ) -> Result<Program> {
         cli::program::build_for(path, model, advice)
+    }
+
+    fn build_go_package(
+        &self,
+        directory: &Path,
+        package: &str,
+        model: ProcessModel,
+        advice: &dyn Fn(&Native) -> String,
+    ) -> Result<Program> {
+        cli::program::build_go_package(directory, package, model, advice)
     }
 
     fn process(&self) -> Result<processes::Program> {

@@ -28,6 +28,9 @@ pub(super) fn check(request: &Request, goal: Goal<'_>, loader: &dyn Loader) -> R
             "--env needs --program; a plugin takes --set, and a --bin program inherits the environment"
         );
         request.check_plugin_options()?;
+        for fault in requiring(&[Requirement::Programs]) {
+            ensure!(capabilities.environment || !faults.has(fault), "--nemesis {fault} needs --program");
+        }
         for fault in requiring(&[Requirement::Servers]) {
             let has_servers = capabilities.transport != Transport::Simulated;
             ensure!(has_servers || !faults.has(fault), "--nemesis {fault} needs --on nats");

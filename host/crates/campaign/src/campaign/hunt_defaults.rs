@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
+use glomers_protocol::protocol::segment::Segment;
 
 use crate::bench::nemesis::Fault;
 use crate::bench::network::LinkMode;
@@ -25,6 +26,13 @@ const USUAL: [Fault; 6] =
 
 /// What those have to survive besides that write to their disk.
 const USUAL_WITH_DISK: [Fault; 2] = [Fault::Kill, Fault::SlowDisk];
+
+/// What those that use sockets have to survive, without a disk and with one.
+const USUAL_WITH_SOCKETS: [Fault; 1] = [Fault::Reset];
+const USUAL_WITH_BOTH: [Fault; 1] = [Fault::KillProcess];
+
+/// The longest failover time that is measured.
+const MAX_FAILOVER: Duration = Duration::from_secs(60);
 
 /// Adds the defaults of a hunt to `spec` and returns its trial, which `build` creates.
 pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
@@ -55,13 +63,35 @@ pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result
     if spec.actions.is_empty() {
         (spec.actions, trial.test.variation.actions) = (actions.clone(), actions);
     }
+    let failover = trial.subject.has_sockets().then(|| measure_failover(&trial)).flatten();
+    if let Some(time) = failover.filter(|time| *time > spec.failover_time && !spec.is_set("failover-time")) {
+        (spec.failover_time, trial.test.variation.failover_ns) = (time, time.as_nanos() as u64);
+    }
     if spec.nemesis.is_none() {
-        let with_disk = remembers(&trial).then_some(USUAL_WITH_DISK).into_iter().flatten();
+        let (has_disk, has_sockets) = (remembers(&trial), failover.is_some());
+        let groups: [(bool, &[Fault]); 4] = [
+            (true, &USUAL),
+            (has_disk, &USUAL_WITH_DISK),
+            (has_sockets, &USUAL_WITH_SOCKETS),
+            (has_disk && has_sockets, &USUAL_WITH_BOTH),
+        ];
+        let usual =
+            groups.into_iter().filter(|(applies, _)| *applies).flat_map(|(_, faults)| faults.iter().copied());
         let is_possible = |fault: Fault| fault != Fault::Duplicate || spec.links == LinkMode::Unordered;
-        trial.test.faults = faults.and(&USUAL.into_iter().chain(with_disk).collect()).only(is_possible);
+        trial.test.faults = faults.and(&usual.collect()).only(is_possible);
         spec.nemesis = Some(trial.test.faults.clone());
     }
     Ok(trial)
+}
+
+/// How long the cluster needs to get over the loss of a node, to a tenth of a second. `None` if the nodes sent no segment.
+fn measure_failover(trial: &Trial) -> Option<Duration> {
+    let mut test = Test::plain(trial.test.workload.clone(), trial.test.options.clone());
+    (test.variation.measures_failover, test.liveness.recovery_time_ns) =
+        (true, MAX_FAILOVER.as_nanos() as u64);
+    let journal = trial.subject.run(&test, &mut |_| {}).run.journal;
+    let has_segments = journal.messages().any(|message| Segment::is_one(&journal.body(message)));
+    has_segments.then(|| Duration::from_millis(journal.failover_ns / 100_000_000 * 100))
 }
 
 /// Whether nodes write to their disk, as a short run without faults shows.

@@ -44,6 +44,18 @@ pub trait Loader {
         toolchain::build_for(path, model).map_err(|error| program::explain_unsupported(error, path, advice))
     }
 
+    /// The same for the Go package with this import path, as seen from `directory`.
+    fn build_go_package(
+        &self,
+        directory: &Path,
+        package: &str,
+        model: ProcessModel,
+        advice: &dyn Fn(&Native) -> String,
+    ) -> Result<toolchain::Program> {
+        let built = toolchain::build_go_package(directory, package, model);
+        built.map_err(|error| program::explain_unsupported(error, Path::new(package), advice))
+    }
+
     /// The command that starts a node of a real-time test.
     fn process(&self) -> Result<processes::Program> {
         bail!("tests in real time need the command line")

@@ -78,7 +78,10 @@ pub struct Plan {
 
 impl Plan {
     /// Validates a request and loads its subject.
-    pub fn new(request: Request, goal: Goal<'_>, loader: &dyn Loader) -> Result<Plan> {
+    pub fn new(mut request: Request, goal: Goal<'_>, loader: &dyn Loader) -> Result<Plan> {
+        if let Some(defaults) = request.source.defaults().filter(|_| !matches!(goal, Goal::Replay(_))) {
+            request.spec = defaults.overlay(&request.spec)?;
+        }
         checks::check(&request, goal, loader)?;
         let mut spec = request.spec.clone();
         request.source.complete(&mut spec, matches!(goal, Goal::Replay(_)));

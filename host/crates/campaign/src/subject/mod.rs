@@ -6,6 +6,7 @@ mod capabilities;
 pub mod plugin;
 pub mod process;
 pub mod program;
+pub mod server;
 
 use std::any::Any;
 use std::fmt::Debug;
@@ -23,6 +24,7 @@ use crate::bench::readiness::{Aborted, Failure};
 use crate::bench::results::Results;
 use crate::bench::{self, Progress, Test};
 use crate::campaign::{Loader, Request};
+use crate::checker::Valid;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, Outcome};
@@ -34,6 +36,11 @@ pub trait Source: Debug + Send + Sync + RefUnwindSafe {
 
     /// The flag that selects this kind of source, and the name or path that was given.
     fn flag(&self) -> (&'static str, &Path);
+
+    /// The options that the source brings along. The request's own override them, and a replay has those of its schedule instead.
+    fn defaults(&self) -> Option<&TestSpec> {
+        None
+    }
 
     /// Adds the options that a schedule must record. A replay gets the values that are implied where its schedule names none.
     fn complete(&self, _spec: &mut TestSpec, _is_replay: bool) {}
@@ -81,6 +88,11 @@ pub trait Subject: Any + Send + Sync {
         false
     }
 
+    /// Whether the nodes' code can open sockets.
+    fn has_sockets(&self) -> bool {
+        false
+    }
+
     /// Whether nodes store data that is meant to survive a crash, as a run of `test` shows.
     fn uses_disk(&self, _test: &Test) -> bool {
         false
@@ -111,8 +123,11 @@ impl dyn Subject {
             true => admission::admit(test.options.nodes.len(), simulate),
             false => simulate(),
         };
-        let (workload, run) = ended.expect("the trial has started this workload with these options");
-        let results = Results::of(test, &*workload, &run);
+        let (workload, mut run) = ended.expect("the trial has started this workload with these options");
+        let mut results = Results::of(test, &*workload, &run);
+        if (results.valid == Valid::False || run.aborted.is_some()) && run.excuse_failure() {
+            results = Results::of(test, &*workload, &run);
+        }
         Outcome { run, results, wall: began.elapsed() }
     }
 }

@@ -4,15 +4,16 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow};
 use glomers_runtime::program::{Options, ProcessModel};
 use glomers_toolchains::toolchains::program::{Native, Unsupported};
 
+use super::server::ServerSource;
 use super::{Capabilities, Source, Subject};
 use crate::bench::Test;
 use crate::bench::cluster::Cluster;
 use crate::bench::nemesis::{Faults, Requirement, describe};
-use crate::bench::programs::{ProgramCluster, SimulatedProgram, keeps_state};
+use crate::bench::programs::{ProgramCluster, Server, SimulatedProgram, cluster_keeps_state};
 use crate::campaign::{Loader, Request};
 use crate::protocol::HOST;
 use crate::trial::Keeping;
@@ -20,7 +21,7 @@ use crate::trial::scenario::PluginName;
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{TestOptions, TestSpec};
 
-const CAPABILITIES: Capabilities =
+pub(super) const CAPABILITIES: Capabilities =
     Capabilities { virtual_time: true, environment: true, ..Capabilities::NONE };
 
 /// The default of `--max-memory` for programs. Their runtimes and thread stacks need more than plugins do.
@@ -36,6 +37,18 @@ pub struct ProgramSubject {
     pub name: PluginName,
     /// What nodes run.
     pub program: SimulatedProgram,
+    /// Its client program and files, if the program is a server.
+    pub server: Option<Server>,
+}
+
+/// What `--program` means with this path: a program, or a TOML file that describes a server.
+pub fn source_of(path: PathBuf) -> Result<Arc<dyn Source>> {
+    if path.extension().is_none_or(|extension| extension != "toml") || path.ends_with("Cargo.toml") {
+        return Ok(Arc::new(ProgramSource(path)));
+    }
+    let missing =
+        || format!("{} has no [server] table; add one, or pass the source of a program", path.display());
+    Ok(Arc::new(ServerSource::read(&path)?.with_context(missing)?))
 }
 
 impl Source for ProgramSource {
@@ -59,25 +72,32 @@ impl Source for ProgramSource {
         _: &mut Test,
         loader: &dyn Loader,
     ) -> Result<Arc<dyn Subject>> {
-        let (path, setup) = (&self.0, spec.setup());
+        let path = &self.0;
         let advice = |native: &_| native_test(native, spec, &request.arguments);
         let model = spec.process_model.and_then(ProcessModel::numbered).unwrap_or(ProcessModel::LATEST);
         let built = loader.build_program(path, model, &advice)?;
-        let mut options = Options {
-            arguments: command_line(&request.arguments),
-            environment: spec.env.clone(),
-            limits: setup.limits,
-            disk: setup.disk,
-            ..Options::default()
-        };
-        if !spec.is_set("max-memory") {
-            options.limits.memory_bytes = DEFAULT_MEMORY;
-        }
+        let options = process_options(spec, &request.arguments);
         let name = PluginName { name: path.display().to_string(), hash: Some(built.hash) };
         let program =
             SimulatedProgram { executable: built.executable, options, fallback: advice(&built.native) };
-        Ok(Arc::new(ProgramSubject { name, program }))
+        Ok(Arc::new(ProgramSubject { name, program, server: None }))
     }
+}
+
+/// How a test starts a program with these arguments.
+pub(super) fn process_options(spec: &TestSpec, arguments: &[OsString]) -> Options {
+    let setup = spec.setup();
+    let mut options = Options {
+        arguments: command_line(arguments),
+        environment: spec.env.clone(),
+        limits: setup.limits,
+        disk: setup.disk,
+        ..Options::default()
+    };
+    if !spec.is_set("max-memory") {
+        options.limits.memory_bytes = DEFAULT_MEMORY;
+    }
+    options
 }
 
 impl Subject for ProgramSubject {
@@ -86,7 +106,7 @@ impl Subject for ProgramSubject {
     }
 
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
-        Box::new(ProgramCluster::new(&self.program, test))
+        Box::new(ProgramCluster::with_server(&self.program, self.server.as_ref(), test))
     }
 
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping {
@@ -101,8 +121,12 @@ impl Subject for ProgramSubject {
         Some(&self.name)
     }
 
+    fn has_sockets(&self) -> bool {
+        self.program.executable.has_sockets()
+    }
+
     fn uses_disk(&self, test: &Test) -> bool {
-        keeps_state(&self.program, test)
+        cluster_keeps_state(|| ProgramCluster::with_server(&self.program, self.server.as_ref(), test), test)
     }
 }
 
@@ -149,7 +173,8 @@ fn for_processes(spec: &TestSpec) -> TestSpec {
     (options.env, options.scheduling_jitter, options.swarm, options.process_model) = Default::default();
     (options.max_memory, options.event_timeout) = (default.max_memory, default.event_timeout);
     (options.max_disk, options.sync_latency) = (default.max_disk, default.sync_latency);
-    let is_possible = |fault| describe(fault).requires != Requirement::VirtualTime;
+    let is_possible =
+        |fault| !matches!(describe(fault).requires, Requirement::VirtualTime | Requirement::Programs);
     let faults = options.nemesis.map(|faults| faults.only(is_possible));
     options.nemesis = faults.filter(|faults| *faults != Faults::default());
     options.into()

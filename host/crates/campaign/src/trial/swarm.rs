@@ -19,6 +19,14 @@ use crate::bench::random::{Probability, Seed, Stream};
 
 const NS_PER_MS: u64 = 1_000_000;
 
+/// The longest failover time for which the lengths of faults and runs are chosen.
+const USUAL_FAILOVER_NS: u64 = 1_000 * NS_PER_MS;
+
+/// The factor by which a test's faults and runs are longer than usual, and its load is thinner.
+fn stretch(test: &Test) -> u64 {
+    (test.variation.failover_ns / USUAL_FAILOVER_NS).max(1)
+}
+
 /// What each run of a swarm has of its own.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Swarm {
@@ -133,9 +141,11 @@ impl Swarm {
 
     fn choose_configuration(&self, test: &mut Test, rng: &mut Stream) {
         self.resize(test, one_of(&[3, 3, 4, 5, 5], rng), one_of(&[1, 2, 2, 4], rng));
-        self.vary(Dimension::Rate, test, |test| test.rate = one_of(&[20.0, 50.0, 100.0, 200.0], rng));
+        self.vary(Dimension::Rate, test, |test| {
+            test.rate = one_of(&[20.0, 50.0, 100.0, 200.0], rng) / stretch(test) as f64
+        });
         self.vary(Dimension::TimeLimit, test, |test| {
-            test.time_limit_ns = one_of(&[5_000, 10_000, 20_000], rng) * NS_PER_MS;
+            test.time_limit_ns = one_of(&[5_000, 10_000, 20_000], rng) * stretch(test) * NS_PER_MS;
         });
         self.vary(Dimension::Latency, test, |test| {
             test.network.latency.mean_ms = one_of(&[0, 1, 5, 10, 30, 100], rng);
@@ -152,7 +162,8 @@ impl Swarm {
             test.scheduling_jitter_ns = one_of(&[0, 0, 0, 2, 20], rng) * NS_PER_MS;
         });
         self.vary(Dimension::NemesisInterval, test, |test| {
-            test.nemesis_interval_ns = one_of(&[200, 500, 1_000, 2_000, 5_000], rng) * NS_PER_MS;
+            test.nemesis_interval_ns =
+                one_of(&[200, 500, 1_000, 2_000, 5_000], rng) * stretch(test) * NS_PER_MS;
         });
         // `--nemesis` names the faults that a run may have.
         test.faults = some_of(&test.faults.only(|fault| fault != Fault::SlowDisk), rng);

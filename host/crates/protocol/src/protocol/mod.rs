@@ -9,6 +9,7 @@ mod excerpt;
 pub mod json;
 mod kind;
 mod names;
+pub mod segment;
 mod shape;
 mod specials;
 

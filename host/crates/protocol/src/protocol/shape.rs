@@ -6,6 +6,7 @@ use std::hash::{Hash, Hasher};
 use rustc_hash::FxHasher;
 
 use super::json::{RawStr, Scanner, SyntaxError};
+use super::segment::Segment;
 
 /// Longer strings are data, and not names.
 const MAX_NAME: usize = 32;
@@ -23,6 +24,9 @@ const OBJECT: u64 = 8;
 /// The number of a body's shape: its keys and names, which values are there at all, and whether lists are empty. 0 for what
 /// is no JSON.
 pub fn shape(body: &str) -> u64 {
+    if let Some(segment) = Segment::parse(body) {
+        return segment.shape();
+    }
     value(&mut Scanner::new(body.trim_ascii_start()), 0).unwrap_or_default()
 }
 

@@ -56,6 +56,10 @@ impl Command {
         self.module.imports().any(|import| import.ty().memory().is_some_and(MemoryType::is_shared))
     }
 
+    pub fn has_sockets(&self) -> bool {
+        self.module.imports().any(|import| import.name() == wasi::sockets::OPEN)
+    }
+
     pub fn launcher(&self) -> Launcher {
         Launcher { command: self.clone(), shared_memory: Arc::default() }
     }

@@ -2,6 +2,7 @@
 
 use super::exit::Stop;
 use super::files::{Inode, is_below};
+use super::sockets::SocketId;
 
 /// The most descriptors that a process may have open.
 const MAX_DESCRIPTORS: usize = 4096;
@@ -25,6 +26,7 @@ pub(super) enum Target {
     Random,
     Directory(String),
     File { inode: Inode, access: Access },
+    Socket(SocketId),
 }
 
 /// What a descriptor may do with its file.
@@ -81,7 +83,7 @@ impl Descriptors {
     pub fn add(&mut self, target: Target, flags: u16) -> Result<u32, Stop> {
         let fd = self.0.iter().position(Option::is_none).unwrap_or(self.0.len());
         if fd >= MAX_DESCRIPTORS {
-            return Err(Stop::Unsupported(format!("has more than {MAX_DESCRIPTORS} files open")));
+            return Err(Stop::Unsupported(format!("has more than {MAX_DESCRIPTORS} files and sockets open")));
         }
         self.0.resize(self.0.len().max(fd + 1), None);
         self.0[fd] = Some(Descriptor { target, position: 0, flags });

@@ -70,6 +70,12 @@ impl Executable {
         }
     }
 
+    /// Whether the program contains code that opens sockets.
+    #[doc(hidden)]
+    pub fn has_sockets(&self) -> bool {
+        matches!(&self.format, Format::Command(tiers) if tiers.current().has_sockets())
+    }
+
     /// Announces about how many events the next processes will handle. If that justifies faster code, it is compiled now.
     #[doc(hidden)]
     pub fn prepare_for(&self, expected_events: u64) {

@@ -2,6 +2,7 @@
 //! and any part of the rest.
 
 mod commands;
+mod damage;
 mod names;
 mod path;
 mod records;
@@ -9,6 +10,7 @@ mod records;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::commands::{DiskCommand, DiskRequest, SyncScope};
+pub use self::damage::Damage;
 pub(super) use self::path::{Ending, MAX_PATH, Path, is_below};
 use super::descriptors::Target;
 use super::exit::{Stop, size};
@@ -64,11 +66,25 @@ struct File {
     label: String,
     data: Vec<u8>,
     damaged_sectors: BTreeSet<usize>,
+    /// The sectors that have ever had a record on the disk. The others are holes.
+    stored_sectors: BTreeSet<usize>,
     names: usize,
     descriptors: usize,
     times: Times,
     /// Whether an earlier process wrote it.
     is_recovered: bool,
+}
+
+impl File {
+    /// Sets the length. A large extension takes fresh memory, which costs nothing until it is written to.
+    fn resize(&mut self, length: usize) {
+        if length > 2 * self.data.len() + (1 << 20) {
+            let old = std::mem::replace(&mut self.data, vec![0; length]);
+            self.data[..old.len()].copy_from_slice(&old);
+        } else {
+            self.data.resize(length, 0);
+        }
+    }
 }
 
 /// When a file was last accessed and changed, on the wall clock. Reads do not count, as with `noatime`.
@@ -244,17 +260,23 @@ impl FileSystem {
     fn set_length(&mut self, inode: Inode, length: usize) -> Result<(), FileError> {
         let old = self.size(inode);
         self.check_space(length.saturating_sub(old))?;
-        self.file(inode).data.resize(length, 0);
+        self.file(inode).resize(length);
         self.file(inode).times.modified_ns = self.now_ns;
         self.data_bytes = self.data_bytes - old + length;
         Ok(())
     }
 
     fn store_sectors(&mut self, inode: Inode, sectors: std::ops::Range<usize>) {
-        let file = self.file(inode);
+        let (model, file) = (self.model, self.file(inode));
         file.damaged_sectors.retain(|sector| !sectors.contains(sector));
         if file.names > 0 {
-            let changes = sectors.map(|sector| self.sector_record(inode, sector)).collect();
+            file.stored_sectors.extend(sectors.start..sectors.end.min(file.data.len().div_ceil(SECTOR)));
+            // A hole has no record to delete.
+            let sectors: Vec<usize> = match model {
+                ProcessModel::V1 => sectors.collect(),
+                _ => file.stored_sectors.range(sectors).copied().collect(),
+            };
+            let changes = sectors.into_iter().map(|sector| self.sector_record(inode, sector)).collect();
             self.store(changes);
         }
     }

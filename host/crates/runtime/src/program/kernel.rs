@@ -1,4 +1,4 @@
-//! The state that the threads of a process share: clocks, randomness, standard streams, files and the scheduler. This is all
+//! The state that the threads of a process share: clocks, randomness, standard streams, files, sockets and the scheduler. This is all
 //! that a program can reach. The import functions translate between it and a guest's memory.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -16,6 +16,7 @@ use super::exit::{Stop, size};
 use super::files::{DiskRequest, FileError, FileSystem};
 use super::model::ProcessModel;
 use super::scheduler::{BUSY_SLEEP_NS, Preemption, Scheduler, ThreadId, Wait};
+use super::sockets::{Hosts, SharedStack, SocketId, Stack};
 use crate::node::disk::{Contents, DiskLimits};
 use crate::sandbox::Limits;
 use crate::sandbox::deadline::Deadline;
@@ -100,6 +101,10 @@ pub(super) struct Kernel {
     /// The syncs that were started without blocking, and have not finished.
     pub unfinished_syncs: BTreeSet<u64>,
     pub descriptors: Descriptors,
+    /// The machine's network stack. If the driver provides none, the first socket call creates one without peers.
+    pub sockets: Option<SharedStack>,
+    /// The first thing that the program was refused and that may work natively, as a clause after "it".
+    pub limitation: Option<String>,
     pub input: VecDeque<u8>,
     pub is_input_closed: bool,
     pub output: Output,
@@ -146,6 +151,8 @@ impl Kernel {
             scheduler: Scheduler::new(random.next_u64(), options.preemption),
             files: FileSystem::recover(disk, options.disk.bytes, model),
             descriptors: Descriptors::default(),
+            sockets: None,
+            limitation: None,
             input: VecDeque::new(),
             is_input_closed: false,
             output: Output::default(),
@@ -173,6 +180,26 @@ impl Kernel {
         let factor = (1 + self.backlog.0 / BACKLOG_BYTES).min(MAX_BACKLOG_FACTOR);
         self.deadline.restart(self.limits.event_timeout.saturating_mul(factor as u32));
         self.scheduler.advance(time.monotonic_ns);
+        self.advance_loopback();
+    }
+
+    /// Starts and delivers the segments that the process sends to itself.
+    pub fn advance_loopback(&mut self) {
+        if self.sockets.as_ref().is_some_and(|stack| stack.lock().advance_loopback(self.time.monotonic_ns)) {
+            self.scheduler.input_arrived();
+        }
+    }
+
+    pub fn stack(&mut self) -> MutexGuard<'_, Stack> {
+        self.sockets.get_or_insert_with(|| SharedStack::new(Arc::default(), Hosts::node_address(0))).lock()
+    }
+
+    pub fn is_socket_ready(&self, id: SocketId, is_read: bool) -> bool {
+        self.sockets.as_ref().is_none_or(|stack| stack.lock().is_ready(id, is_read))
+    }
+
+    pub fn note_limitation(&mut self, clause: String) {
+        self.limitation.get_or_insert(clause);
     }
 
     /// The time, without the cost of a reading.

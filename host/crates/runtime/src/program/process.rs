@@ -8,6 +8,7 @@ use super::exit::{Exit, Stop};
 use super::files::DiskCommand;
 use super::kernel::{Kernel, Options, Output, Thread, Time};
 use super::scheduler::{MAIN, ThreadId};
+use super::sockets::SharedStack;
 use crate::node::disk::Contents;
 
 /// One incarnation of a program. Dropping it kills the program.
@@ -34,6 +35,33 @@ impl Process {
         ));
         let fibers = BTreeMap::from([(MAIN, launcher.launch(main.clone(), None))]);
         Process { main, launcher, fibers, exit: None }
+    }
+
+    /// Gives the process its machine's network stack, before it first runs.
+    #[doc(hidden)]
+    pub fn attach(&mut self, stack: SharedStack) {
+        self.main.kernel().sockets = Some(stack);
+    }
+
+    /// Reports that the driver has changed the state of its sockets.
+    #[doc(hidden)]
+    pub fn wake_sockets(&mut self) {
+        self.main.kernel().scheduler.input_arrived();
+    }
+
+    /// Creates a durable file before the process first runs, unless the path exists. If that fails, the process ends.
+    #[doc(hidden)]
+    pub fn provide_file(&mut self, path: &str, bytes: &[u8]) {
+        let provided = self.main.kernel().files.provide(path, bytes);
+        if let Err(reason) = provided {
+            self.end(Exit { stop: Stop::Unsupported(reason), frames: Vec::new() });
+        }
+    }
+
+    /// The first thing that the program was refused and that may work natively, as a clause after "it".
+    #[doc(hidden)]
+    pub fn limitation(&self) -> Option<String> {
+        self.main.kernel().limitation.clone()
     }
 
     /// Appends to standard input.
@@ -73,6 +101,7 @@ impl Process {
         drop(kernel);
         while self.exit.is_none() && self.step() {}
         let mut kernel = self.main.kernel();
+        kernel.advance_loopback();
         std::mem::swap(&mut kernel.output, output);
         std::mem::take(&mut kernel.files.commands)
     }
@@ -85,7 +114,9 @@ impl Process {
 
     /// When the process must run again, on its monotonic clock, if no input arrives.
     pub fn next_alarm_ns(&self) -> Option<u64> {
-        self.main.kernel().scheduler.next_alarm_ns().filter(|_| self.exit.is_none())
+        let kernel = self.main.kernel();
+        let loopback_ns = kernel.sockets.as_ref().and_then(|stack| stack.lock().next_loopback_ns());
+        kernel.scheduler.next_alarm_ns().into_iter().chain(loopback_ns).min().filter(|_| self.exit.is_none())
     }
 
     /// How the program ended, if it has.

@@ -72,6 +72,16 @@ fn link_goroutines(linker: &mut Linker<Guest>) -> Result<()> {
     linker.func_wrap(MODULE, "is_synced", |caller: Caller<'_, Guest>, call: u64| {
         u32::from(!caller.data().thread().kernel().unfinished_syncs.contains(&call))
     })?;
+    // A stub returns an error to the program, which may not need the call.
+    linker.func_wrap(MODULE, "stub", |mut caller: Caller<'_, Guest>, text: u32, length: u32| {
+        enter(&mut caller, |kernel, memory| {
+            let name = memory.text(text, length.min(200)).unwrap_or_default();
+            kernel.note_limitation(format!(
+                "used {}, which the simulator does not provide",
+                name.escape_debug()
+            ));
+        });
+    })?;
     linker.func_wrap(
         MODULE,
         "unsupported",

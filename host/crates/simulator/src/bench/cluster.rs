@@ -6,6 +6,7 @@ use std::fmt;
 use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
 use super::log::Log;
+use super::machines::Machines;
 use super::nemesis::Skew;
 use super::network::Links;
 use super::offence;
@@ -158,6 +159,12 @@ pub trait Cluster {
 
     /// The servers through which the nodes talk, if they do not use the simulated network.
     fn broker(&mut self) -> Option<&mut dyn Broker> {
+        None
+    }
+
+    /// The network stacks, files and client programs of the nodes, if they are simulated programs.
+    #[doc(hidden)]
+    fn machines(&mut self) -> Option<&mut dyn Machines> {
         None
     }
 

@@ -148,10 +148,15 @@ impl SimulatedDisk {
             }
         }
         self.unsynced.clear();
-        self.syncs.clear();
-        self.asked.clear();
+        self.abandon_syncs();
         self.contents = self.lasting.clone();
         loss
+    }
+
+    /// Forgets the syncs of a process that has ended. Its writes stay as they are, synced or not.
+    pub(crate) fn abandon_syncs(&mut self) {
+        self.syncs.clear();
+        self.asked.clear();
     }
 
     /// Whether anything was ever written.

@@ -12,6 +12,7 @@ pub mod inspection;
 pub mod journal;
 pub mod liveness;
 pub mod log;
+pub mod machines;
 pub mod nemesis;
 pub mod network;
 pub mod offence;
@@ -242,6 +243,22 @@ impl Run {
     /// The first crash with this cause.
     pub fn crash_by(&self, cause: TrapCause) -> Option<&Crash> {
         self.crashes.get(self.journal.crash_causes.iter().position(|other| *other == Some(cause))?)
+    }
+
+    /// Takes away the verdict of a run that has failed, if a limitation of the simulator may be the cause. Returns whether it did.
+    #[doc(hidden)]
+    pub fn excuse_failure(&mut self) -> bool {
+        let Some((node, reason)) = self.journal.limitation.take() else { return false };
+        let earlier = self.aborted.as_ref().map(|aborted| (aborted.reason(), &aborted.details));
+        let crash = self
+            .crashes
+            .first()
+            .map(|crash| (format!("{}: {}", crash.node, crash.death.reason), &crash.death.details));
+        let details =
+            earlier.or(crash).map(|(first, rest)| [&[first], &rest[..]].concat()).unwrap_or_default();
+        let failure = readiness::Failure::Unsupported { reason };
+        self.aborted = Some(Aborted { node, time_ns: self.ended_ns, failure, details });
+        true
     }
 
     /// Everything that was decided in the run: first what holds from the beginning, then operations and faults in order of

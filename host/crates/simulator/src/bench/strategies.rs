@@ -173,6 +173,11 @@ pub struct Variation {
     /// Where other seeds take over, in order of time.
     #[doc(hidden)]
     pub branches: Vec<Branch>,
+    /// How long the cluster needs to serve requests again after it has lost a node, if that is known. Otherwise 0.
+    pub failover_ns: u64,
+    /// Whether the run only measures that time, instead of applying a load.
+    #[doc(hidden)]
+    pub measures_failover: bool,
     /// The plugins besides the main one.
     #[cfg(feature = "wasm")]
     pub versions: Versions,

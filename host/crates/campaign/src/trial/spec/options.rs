@@ -362,6 +362,13 @@ pub struct TestOptions {
     #[serde(with = "notation")]
     pub recovery_time: Duration,
 
+    /// How long the cluster takes to serve requests again after it loses a node.
+    ///
+    /// A hunt scales the length of its faults and runs to this time. It measures the time of a program that uses sockets.
+    #[arg(long, value_name = "TIME", default_value = "1s", value_parser = duration, help_heading = "Verdict")]
+    #[serde(with = "notation")]
+    pub failover_time: Duration,
+
     /// Check that an invariant eventually holds after the faults end.
     ///
     /// Takes the same expressions as --invariant. Can be repeated.

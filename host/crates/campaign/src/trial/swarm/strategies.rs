@@ -4,7 +4,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::fixed::Dimension;
-use super::{NS_PER_MS, Swarm, one_of, seldom};
+use super::{NS_PER_MS, Swarm, one_of, seldom, stretch};
 use crate::bench::Test;
 use crate::bench::nemesis::Fault;
 use crate::bench::network::{Distribution, LinkMode};
@@ -30,7 +30,7 @@ impl Swarm {
 
     /// A small cluster with enough clients for bursts, few keys, and values that are all but unique.
     pub(super) fn choose_rounds(&self, test: &mut Test, rng: &mut Stream) {
-        let scale_ms = one_of(&SCALES_MS, rng);
+        let scale_ms = one_of(&SCALES_MS, rng) * stretch(test);
         test.variation.rounds = Some(scale_ms);
         // A final phase costs an operation per client.
         let has_final_phase =

@@ -1,7 +1,7 @@
 //! Runs with a high volume of operations. Their seeds end in 999999, so that `--seed` repeats them like any other run.
 
 use super::fixed::Dimension;
-use super::{NS_PER_MS, Swarm, one_of};
+use super::{NS_PER_MS, Swarm, one_of, stretch};
 use crate::bench::Test;
 use crate::bench::nemesis::Fault;
 use crate::bench::random::{Seed, Stream, heavy_tail};
@@ -29,14 +29,14 @@ impl Swarm {
     pub(super) fn choose_high_volume(&self, test: &mut Test, rng: &mut Stream) {
         let factor = heavy_tail(rng, 8);
         self.resize(test, one_of(&[3, 3, 5], rng), 10 * factor as usize);
-        test.rate = 400.0 * f64::from(factor);
-        self.vary(Dimension::TimeLimit, test, |test| test.time_limit_ns = 10_000 * NS_PER_MS);
+        test.rate = 400.0 * f64::from(factor) / stretch(test) as f64;
+        self.vary(Dimension::TimeLimit, test, |test| test.time_limit_ns = 10_000 * stretch(test) * NS_PER_MS);
         self.vary(Dimension::Latency, test, |test| {
             test.network.latency.mean_ms = one_of(&[0, 1, 5], rng);
             test.options.latency_ms = test.network.latency.mean_ms;
         });
         self.vary(Dimension::NemesisInterval, test, |test| {
-            test.nemesis_interval_ns = one_of(&[1_000, 2_000, 3_000], rng) * NS_PER_MS;
+            test.nemesis_interval_ns = one_of(&[1_000, 2_000, 3_000], rng) * stretch(test) * NS_PER_MS;
         });
         // Several faults at once would stop the load most of the time.
         let outages =

@@ -68,6 +68,26 @@ impl FileSystem {
         Ok(inode)
     }
 
+    /// Creates a file that no crash undoes, unless the path exists. The error is a clause.
+    pub fn provide(&mut self, path: &str, bytes: &[u8]) -> Result<(), String> {
+        if self.names.contains_key(path) {
+            return Ok(());
+        }
+        let first = self.commands.len();
+        let created = self.assume_parents(path).and_then(|()| self.create_file(path));
+        created.and_then(|inode| self.write(inode, 0, bytes)).map_err(|error| match error {
+            FileError::Limit(stop) => stop.to_string(),
+            _ => format!("cannot be given the file {path:?}, because its directory cannot be created"),
+        })?;
+        let changes = self.commands.drain(first..).flat_map(|command| match command {
+            DiskCommand::Write(changes) | DiskCommand::Repair(changes) => changes,
+            DiskCommand::Sync(..) | DiskCommand::Writeback(_) => Vec::new(),
+        });
+        let repair = DiskCommand::Repair(changes.collect());
+        self.commands.push(repair);
+        Ok(())
+    }
+
     pub fn create_directory(&mut self, path: &str) -> Result<(), FileError> {
         self.check_new(path)?;
         self.create(path, Entry::Directory);

@@ -95,7 +95,8 @@ impl FileSystem {
         let (label, start) = key.rsplit_once(" at ")?;
         let (start, (_, file)) = (start.parse::<usize>().ok()?, self.labelled(label, time_ns)?);
         let bytes = value.unwrap_or(&[0; SECTOR]);
-        file.data.resize(file.data.len().max(start + bytes.len()), 0);
+        file.resize(file.data.len().max(start + bytes.len()));
+        file.stored_sectors.insert(start / SECTOR);
         file.data[start..start + bytes.len()].copy_from_slice(bytes);
         file.damaged_sectors.extend(value.is_none().then_some(start / SECTOR));
         Some(())

@@ -156,7 +156,7 @@ async fn read(thread: &Thread, fd: u32, count: u32) -> Outcome<Vec<u8>> {
         }
         Target::Null => 0,
         Target::Directory(_) => return Err(FileError::IsDirectory.into()),
-        Target::Output(_) | Target::File { .. } => return Err(BAD_DESCRIPTOR),
+        Target::Output(_) | Target::File { .. } | Target::Socket(_) => return Err(BAD_DESCRIPTOR),
     };
     descriptor(&mut kernel, fd)?.position = position.saturating_add(length);
     bytes.truncate(length);
@@ -229,6 +229,7 @@ fn attributes(kernel: &Kernel, target: &Target) -> Attributes {
         Target::Directory(_) => 0o040_755,
         Target::Stdin | Target::Output(_) => 0o010_600,
         Target::Null | Target::Random => 0o020_666,
+        Target::Socket(_) => 0o140_777,
     };
     let Status { inode, size, times, .. } = kernel.files.status(target);
     (mode, size as f64, inode as f64, (times.modified_ns / 1000) as f64 / 1e6)

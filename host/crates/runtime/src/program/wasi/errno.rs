@@ -9,18 +9,28 @@ use crate::program::memory::Fault;
 pub(super) struct Errno(pub u16);
 
 impl Errno {
+    pub const ADDRINUSE: Errno = Errno(3);
+    pub const ADDRNOTAVAIL: Errno = Errno(4);
     pub const AGAIN: Errno = Errno(6);
     pub const BADF: Errno = Errno(8);
     pub const BUSY: Errno = Errno(10);
+    pub const CONNREFUSED: Errno = Errno(14);
+    pub const CONNRESET: Errno = Errno(15);
     pub const EXIST: Errno = Errno(20);
     pub const FAULT: Errno = Errno(21);
+    pub const INPROGRESS: Errno = Errno(26);
     pub const INVAL: Errno = Errno(28);
     pub const IO: Errno = Errno(29);
     pub const ISDIR: Errno = Errno(31);
+    pub const MSGSIZE: Errno = Errno(35);
     pub const NAMETOOLONG: Errno = Errno(37);
+    pub const NETUNREACH: Errno = Errno(40);
     pub const NOENT: Errno = Errno(44);
+    pub const NOTCONN: Errno = Errno(53);
     pub const NOTDIR: Errno = Errno(54);
     pub const NOTEMPTY: Errno = Errno(55);
+    pub const NOTSOCK: Errno = Errno(57);
+    pub const PIPE: Errno = Errno(64);
     pub const SPIPE: Errno = Errno(70);
 }
 

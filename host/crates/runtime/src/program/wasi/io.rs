@@ -3,7 +3,7 @@
 use wasmtime::{Caller, Linker, Result};
 
 use super::errno::{CallResult, Errno, finish};
-use super::{MODULE, define};
+use super::{MODULE, define, sockets};
 use crate::program::descriptors::{Descriptor, ROOT, Target};
 use crate::program::files::{Inode, Status};
 use crate::program::kernel::{IDLE_CALL, Kernel};
@@ -153,8 +153,10 @@ fn writable(kernel: &mut Kernel, fd: u32) -> CallResult<Inode> {
 }
 
 fn release(kernel: &mut Kernel, closed: &Descriptor) {
-    if let Target::File { inode, .. } = closed.target {
-        kernel.files.close(inode);
+    match closed.target {
+        Target::File { inode, .. } => kernel.files.close(inode),
+        Target::Socket(id) => kernel.stack().close(id),
+        _ => {}
     }
 }
 
@@ -191,7 +193,7 @@ pub(super) fn set_times(kernel: &mut Kernel, target: &Target, given_ns: [u64; 2]
 /// A pipe has no positions. Zig tries a positional call first, and relies on this error.
 fn check_offset(target: &Target, offset: Option<usize>) -> CallResult {
     match (target, offset) {
-        (Target::Stdin | Target::Output(_), Some(_)) => Err(Errno::SPIPE.into()),
+        (Target::Stdin | Target::Output(_) | Target::Socket(_), Some(_)) => Err(Errno::SPIPE.into()),
         _ => Ok(()),
     }
 }
@@ -236,6 +238,9 @@ fn read(
                 kernel.fill_random(buffer);
                 buffer.len()
             }
+            // A second buffer could fail after the first has taken data.
+            Target::Socket(_) if total > 0 => break,
+            Target::Socket(_) => sockets::call(kernel, fd, |stack, id| stack.read(id, buffer))?.0,
             Target::Null => 0,
             Target::Directory(_) => return Err(Errno::ISDIR.into()),
             Target::Output(_) | Target::File { .. } => return Err(Errno::BADF.into()),
@@ -285,6 +290,10 @@ fn write(
             Target::File { inode, access } if access.can_write => {
                 kernel.files.write(inode, start + total, bytes)?
             }
+            Target::Socket(_) => {
+                total = sockets::call(kernel, fd, |stack, id| stack.send(id, bytes, None))?;
+                break;
+            }
             Target::Null | Target::Random => {}
             _ => return Err(Errno::BADF.into()),
         }
@@ -317,7 +326,7 @@ fn seek(
     let Descriptor { target, position, .. } = descriptor(kernel, fd)?.clone();
     let end = match target {
         Target::File { inode, .. } => kernel.files.size(inode),
-        Target::Stdin | Target::Output(_) => return Err(Errno::SPIPE.into()),
+        Target::Stdin | Target::Output(_) | Target::Socket(_) => return Err(Errno::SPIPE.into()),
         _ => 0,
     };
     let base = *[0, position, end].get(whence as usize).ok_or(Errno::INVAL)?;

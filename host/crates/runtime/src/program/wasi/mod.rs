@@ -4,6 +4,7 @@ mod errno;
 mod io;
 pub(super) mod paths;
 mod poll;
+pub(super) mod sockets;
 
 use wasmtime::{Caller, FuncType, Linker, Result, ValType};
 
@@ -58,6 +59,7 @@ pub(super) fn link(linker: &mut Linker<Guest>) -> Result<()> {
     io::link(linker)?;
     paths::link(linker)?;
     poll::link(linker)?;
+    sockets::link(linker)?;
     link_unsupported(linker)
 }
 

@@ -4,10 +4,11 @@ use wasmtime::{Caller, Linker, Result};
 
 use super::errno::{CallResult, Errno, finish};
 use super::{MODULE, REALTIME};
-use crate::program::descriptors::Target;
+use crate::program::descriptors::{Descriptor, Target};
 use crate::program::kernel::{IDLE_CALL, Kernel};
 use crate::program::memory::{Guest, Memory, enter};
 use crate::program::scheduler::Wait;
+use crate::program::sockets::SocketId;
 
 /// The sizes of a `subscription` and an `event`.
 const SUBSCRIPTION: u32 = 48;
@@ -30,6 +31,7 @@ struct Subscription {
 enum Condition {
     Time { until_ns: u64 },
     Input,
+    Socket(SocketId),
     Ready(Errno),
 }
 
@@ -88,7 +90,9 @@ fn wait_for(subscriptions: &[Subscription]) -> Wait {
     });
     Wait {
         until_ns: times.min(),
-        input: subscriptions.iter().any(|subscription| matches!(subscription.condition, Condition::Input)),
+        input: subscriptions
+            .iter()
+            .any(|subscription| matches!(subscription.condition, Condition::Input | Condition::Socket(_))),
         activity: subscriptions.iter().all(|subscription| subscription.user_data == MIO_TIMEOUT),
         ..Wait::default()
     }
@@ -110,6 +114,7 @@ impl Subscription {
         } else {
             match kernel.descriptors.get(id) {
                 Some(open) if open.target == Target::Stdin && kind == FD_READ => Condition::Input,
+                Some(&mut Descriptor { target: Target::Socket(id), .. }) => Condition::Socket(id),
                 Some(_) => Condition::Ready(Errno(0)),
                 None => Condition::Ready(Errno::BADF),
             }
@@ -124,8 +129,9 @@ impl Subscription {
             Condition::Input if kernel.is_input_ready() => {
                 (Errno(0), kernel.input.len(), kernel.input.is_empty())
             }
+            Condition::Socket(id) if kernel.is_socket_ready(id, self.kind == FD_READ) => (Errno(0), 1, false),
             Condition::Ready(errno) => (errno, 1, false),
-            Condition::Time { .. } | Condition::Input => return None,
+            Condition::Time { .. } | Condition::Input | Condition::Socket(_) => return None,
         };
         let words =
             [self.user_data, u64::from(errno) | u64::from(self.kind) << 16, bytes as u64, has_hung_up.into()];

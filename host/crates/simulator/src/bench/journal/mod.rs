@@ -53,6 +53,11 @@ pub struct Journal {
     /// The same for each disk sync.
     #[doc(hidden)]
     pub syncs: Vec<(usize, u64)>,
+    /// The node that was refused something which may work natively, and a clause about it. It voids a failure of the run.
+    pub(super) limitation: Option<(String, String)>,
+    /// The result of a run that measures its failover time.
+    #[doc(hidden)]
+    pub failover_ns: u64,
     /// What its timeline shows besides operations, faults and messages.
     #[doc(hidden)]
     pub notes: Vec<Note>,

@@ -40,6 +40,14 @@ pub enum Fault {
     KillServer,
     /// Stops these servers for a while.
     PauseServer,
+    /// Kills the processes of nodes and restarts them. The operating system keeps unsynced writes, and closes their sockets.
+    KillProcess,
+    /// Aborts the TCP connections of nodes.
+    Reset,
+    /// Kills processes, and inverts a bit in one of their files.
+    BitFlip,
+    /// Kills processes, and cuts off the end of one of their files.
+    Truncate,
 }
 
 impl Fault {
@@ -111,6 +119,8 @@ pub enum Requirement {
     VirtualTime,
     /// NATS servers that the test starts.
     Servers,
+    /// The files and sockets of simulated programs.
+    Programs,
 }
 
 /// How a fault starts.
@@ -202,6 +212,42 @@ pub(super) static TABLE: LazyLock<Vec<Description>> = LazyLock::new(|| {
             silences: true,
             start: Start::Random(|targets, rng| Action::Corrupt(targets, rng.next_u64())),
             stop: Action::Restart,
+        },
+        Description {
+            fault: Fault::KillProcess,
+            name: "kill-process",
+            family: "process",
+            requires: Requirement::VirtualTime,
+            silences: true,
+            start: Start::Nodes(|targets| Fault::KillProcess.start(targets)),
+            stop: Action::Restart,
+        },
+        Description {
+            fault: Fault::BitFlip,
+            name: "bit-flip",
+            family: "process",
+            requires: Requirement::Programs,
+            silences: true,
+            start: Start::Nodes(|targets| Fault::BitFlip.start(targets)),
+            stop: Action::Restart,
+        },
+        Description {
+            fault: Fault::Truncate,
+            name: "truncate",
+            family: "process",
+            requires: Requirement::Programs,
+            silences: true,
+            start: Start::Nodes(|targets| Fault::Truncate.start(targets)),
+            stop: Action::Restart,
+        },
+        Description {
+            fault: Fault::Reset,
+            name: "reset",
+            family: "reset",
+            requires: Requirement::Programs,
+            silences: false,
+            start: Start::Nodes(|targets| Fault::Reset.start(targets)),
+            stop: Fault::stop("reset"),
         },
         Description {
             fault: Fault::Loss,

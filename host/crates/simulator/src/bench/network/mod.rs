@@ -27,6 +27,23 @@ const SLOW_MIN_MS: u64 = 50;
 
 const NS_PER_MS: u64 = 1_000_000;
 
+/// A segment takes this long besides its latency, as on the fastest network. A program that redials without a pause thus lets time pass.
+const SEGMENT_NS: u64 = 50_000;
+
+/// The latency of segments while the network is calm. It is below the timeouts of any server.
+const CALM_MS: u64 = 1;
+
+/// The part of a node that a message is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::bench) enum Receiver {
+    /// Its process, in one life. Clients and services count as such too.
+    Process,
+    /// Its network stack, whenever the machine has power.
+    Machine,
+    /// Its client program, which is always there.
+    Client,
+}
+
 /// All that is wrong with a network for as long as it exists. Except latency, it concerns only messages
 /// between two different nodes: clients and services have perfect links, through partitions too.
 #[derive(Clone, Debug, PartialEq)]
@@ -173,11 +190,14 @@ pub struct Network {
     pub(in crate::bench) connections: Connections,
     /// Connections that a lost message has closed since the last [`Network::take_broken`].
     broken: Vec<(usize, usize)>,
+    /// Whether segments are fast, whatever the latency. A server need not start or recover on a network slower than its timeouts.
+    pub(in crate::bench) is_calm: bool,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Node {
     is_down: bool,
+    is_powered_off: bool,
     /// How often it has gone down.
     incarnation: u32,
     has_slow_links: bool,
@@ -202,6 +222,7 @@ impl Network {
             is_ordered: false,
             connections: Connections::default(),
             broken: Vec::new(),
+            is_calm: true,
         }
     }
 
@@ -265,12 +286,28 @@ impl Network {
         dest: &str,
         chance: &mut impl Chance,
     ) -> Result<Transit, DropReason> {
+        self.send_to(Receiver::Process, now_ns, (src, dest), chance)
+    }
+
+    /// [`Network::send`] for any part of a node. Only a process has lives.
+    pub(in crate::bench) fn send_to(
+        &mut self,
+        receiver: Receiver,
+        mut now_ns: u64,
+        (src, dest): (&str, &str),
+        chance: &mut impl Chance,
+    ) -> Result<Transit, DropReason> {
         let ends = self.ends(src, dest);
         if let Some(ends) = ends {
             chance.sent(ends);
         }
         let previous_life = |reason| self.surviving(src, dest).map(|life| life - 1).ok_or(reason);
-        let incarnation = self.receiver(dest).or_else(previous_life)?;
+        let incarnation = match receiver {
+            Receiver::Process => self.receiver(dest).or_else(previous_life)?,
+            Receiver::Machine if self.is_powered_off(dest) => return Err(DropReason::Down),
+            Receiver::Machine | Receiver::Client => 0,
+        };
+        now_ns += if receiver == Receiver::Machine { SEGMENT_NS } else { 0 };
         let link = ends.map(|(src, dest)| (src as usize, dest as usize));
         let link = link.filter(|(src, dest)| src != dest && *src.max(dest) < self.nodes.len());
         if !self.options.head_of_line && link.is_some_and(|link| self.is_cut(link)) {
@@ -283,7 +320,12 @@ impl Network {
         if ordered.is_some_and(|link| self.connections.state(link) != State::Open) {
             return Err(DropReason::Disconnected);
         }
-        match chance.passage(now_ns, ends, self.odds(link)) {
+        let mut odds = self.odds(link);
+        if receiver == Receiver::Machine && self.is_calm {
+            odds.latency =
+                Latency { mean_ms: odds.latency.mean_ms.min(CALM_MS), distribution: Distribution::Constant };
+        }
+        match chance.passage(now_ns, ends, odds) {
             Passage::Lost => {
                 if let Some(link) = ordered {
                     self.connections.set_state(link, State::Closed);
@@ -323,6 +365,36 @@ impl Network {
         } else {
             Err(DropReason::Partition)
         }
+    }
+
+    /// The same for a message to a machine or a client program.
+    pub(in crate::bench) fn arrive_at(
+        &self,
+        src: &str,
+        dest: &str,
+        receiver: Receiver,
+    ) -> Result<(), DropReason> {
+        if receiver == Receiver::Machine && self.is_powered_off(dest) {
+            return Err(DropReason::Down);
+        }
+        if self.options.head_of_line || self.may_pass(src, dest) {
+            Ok(())
+        } else {
+            Err(DropReason::Partition)
+        }
+    }
+
+    fn is_powered_off(&self, name: &str) -> bool {
+        self.node(name).is_some_and(|node| !self.has_power(node))
+    }
+
+    pub(in crate::bench) fn has_power(&self, node: usize) -> bool {
+        !self.nodes[node].is_powered_off
+    }
+
+    /// The machine of a node that is down loses power.
+    pub(in crate::bench) fn power_off(&mut self, node: usize) {
+        self.nodes[node].is_powered_off = true;
     }
 
     /// Whether the link from `src` to `dest` is not cut.
@@ -384,7 +456,7 @@ impl Network {
 
     /// A node runs again. Nothing happens if it did not stop.
     pub fn bring_up(&mut self, node: usize) {
-        self.nodes[node].is_down = false;
+        (self.nodes[node].is_down, self.nodes[node].is_powered_off) = (false, false);
     }
 
     /// Whether a node has been taken down.

@@ -64,7 +64,13 @@ impl Streams {
     }
 
     pub fn read_stderr(&mut self, bytes: &[u8], is_end: bool, node: &SmolStr, now_ns: u64) {
-        let Streams { stderr, capture, log, log_bytes, .. } = self;
+        self.read_log(Origin::Stderr, bytes, is_end, node, now_ns);
+    }
+
+    /// Logs the lines in these bytes. A server's standard output is a log too, and may hold the reason for its exit.
+    pub fn read_log(&mut self, origin: Origin, bytes: &[u8], is_end: bool, node: &SmolStr, now_ns: u64) {
+        let Streams { stdout, stderr, capture, log, log_bytes } = self;
+        let buffer = if origin == Origin::Stdout { stdout } else { stderr };
         let mut read = |line: &[u8]| {
             capture.add_line(Origin::Stderr, line);
             if *log_bytes < MAX_LOG {
@@ -75,14 +81,14 @@ impl Streams {
                     time_ns: now_ns as i64,
                     node: node.clone(),
                     level: Level::Info,
-                    origin: Origin::Stderr,
+                    origin,
                     text,
                 });
             }
         };
-        stderr.add(bytes, &mut read);
+        buffer.add(bytes, &mut read);
         if is_end {
-            stderr.finish(read);
+            buffer.finish(read);
         }
     }
 

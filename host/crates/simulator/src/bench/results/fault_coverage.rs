@@ -7,7 +7,8 @@ use crate::checker::verdict::Finding;
 use crate::history::Kind;
 
 /// The faults that take a node's memory.
-const CRASHES: [Fault; 3] = [Fault::Kill, Fault::Wipe, Fault::Corrupt];
+const CRASHES: [Fault; 6] =
+    [Fault::Kill, Fault::Wipe, Fault::Corrupt, Fault::KillProcess, Fault::BitFlip, Fault::Truncate];
 
 /// Whether faults were wanted, and there was none that a node could have noticed: then the run says nothing of them.
 pub fn is_harmless(test: &Test, run: &Run) -> bool {

@@ -73,8 +73,7 @@ impl Loop<'_> {
             Action::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
             Action::Operator(ref name, ref targets) => match action.fault() {
                 None => targets.nodes.iter().for_each(|&node| self.announce_action(name, node)),
-                // A fault without variants in `Action` has its arm here, which must affect exactly the nodes in `hit`.
-                Some(fault) => unreachable!("the fault {fault} has a row in the table, but no effect"),
+                Some(fault) => targets.nodes.iter().for_each(|&node| self.hit_machine(node, fault)),
             },
             Action::Upgrade(targets) => {
                 targets.nodes.iter().for_each(|&node| self.change_version(node, true))
@@ -89,14 +88,32 @@ impl Loop<'_> {
     }
 
     pub(super) fn kill(&mut self, node: usize) {
-        if !self.nodes.all[node].is_alive() {
-            return;
+        let has_power = self.nodes.all[node].life == Life::Killed && self.world.network.has_power(node);
+        if self.nodes.all[node].is_alive() || has_power {
+            self.end_life(node, |this| {
+                this.world.network.power_off(node);
+                this.nodes.cluster.kill(node);
+                this.crash_disk(node);
+            });
         }
+    }
+
+    /// Kills a node's process and spares its operating system.
+    pub(super) fn kill_process(&mut self, node: usize) {
+        if self.nodes.all[node].is_alive() {
+            self.end_life(node, |this| {
+                this.on_machines(|machines| machines.end_process(node))
+                    .unwrap_or_else(|| this.nodes.cluster.kill(node));
+                this.on_disk(node, SimulatedDisk::abandon_syncs);
+            });
+        }
+    }
+
+    fn end_life(&mut self, node: usize, kill: impl FnOnce(&mut Self)) {
         self.sample_states();
         self.name_if_unready(node);
         self.world.network.take_down(node);
-        self.nodes.cluster.kill(node);
-        self.crash_disk(node);
+        kill(self);
         self.nodes.all[node].declared_state = None;
         self.look(node, Cause::End, self.world.journal.messages().end);
         for message in self.nodes.all[node].held.drain(..) {

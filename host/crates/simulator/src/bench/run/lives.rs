@@ -16,9 +16,15 @@ use crate::protocol::{json, quote};
 impl Loop<'_> {
     /// Starts a node and sends it `init`, from a client made for that.
     pub(super) fn start_node(&mut self, node: usize) {
+        // A client program outlives its server, and is initialised only once.
+        let is_ready = self.world.has_clients && self.nodes.all[node].life != Life::Absent;
         self.nodes.all[node].enter(Life::Up, self.world.now_ns);
+        self.nodes.all[node].is_ready = is_ready;
         self.world.network.bring_up(node);
         self.turn(node, Cause::Start, |cluster, world| cluster.start(node, world.now_ns));
+        if is_ready {
+            return;
+        }
         let client = self.clients.open(Owner::Init(node));
         let name = serde_json::to_string(&self.nodes.names[node]).expect("strings can be written");
         let body = format!(r#"{{"type":"init","node_id":{name},"node_ids":{}}}"#, self.nodes.names_as_json);
@@ -132,6 +138,14 @@ impl Loop<'_> {
             self.incidents.aborted.get_or_insert(Aborted { node, time_ns, failure, details: death.details });
             return;
         }
+        if state.damages > 0 {
+            // To stop is a correct response to a damaged file.
+            self.on_machines(|machines| machines.end_process(node));
+            return self.add_note(format!(
+                "{}, which has a damaged file, stops: {}",
+                self.nodes.names[node], death.reason
+            ));
+        }
         if !state.is_ready && self.phase == Phase::Preparation {
             let mut details = death.details.clone();
             if details.is_empty() {
@@ -142,6 +156,7 @@ impl Loop<'_> {
         }
         self.world.journal.crash_causes.push(cause);
         self.incidents.crashed(&self.nodes.names[node], self.world.now_ns, death);
+        self.on_machines(|machines| machines.end_process(node));
     }
 
     /// At the end of its life, a node that was restarted and has not answered `init` is named, though its time for that was not over:

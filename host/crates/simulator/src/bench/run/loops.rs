@@ -163,10 +163,10 @@ impl Loop<'_> {
         self.loops.has_stopped = true;
     }
 
-    /// Applies the rules, if the traffic between two checkpoints calls for it.
+    /// Applies the rules, if the traffic between two checkpoints calls for it. They cannot tell what segments mean.
     fn examine(&mut self, [from, to]: [Checkpoint; 2]) -> Option<Finding> {
         let traffic = traffic(&self.world.journal);
-        if traffic < self.loops.next_examination || !self.test.stops_loops() {
+        if traffic < self.loops.next_examination || !self.test.stops_loops() || self.world.has_segments {
             return None;
         }
         let (context, messages) = (self.context(to.operations), u64::from(to.messages - from.messages));

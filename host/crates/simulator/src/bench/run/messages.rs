@@ -9,7 +9,7 @@ use crate::bench::decisions::planner::Observation;
 use crate::bench::inspection::assertions::Outcome;
 use crate::bench::inspection::turns::Cause;
 use crate::bench::journal::MessageId;
-use crate::bench::network::DropReason;
+use crate::bench::network::{DropReason, Receiver};
 use crate::bench::offence::Kind as Offending;
 use crate::checker::verdict::seconds;
 use crate::history::Value;
@@ -23,6 +23,9 @@ impl Loop<'_> {
     pub(super) fn collect_outputs(&mut self, cause: Cause) {
         if self.nodes.cluster.may_have_output() {
             self.drain_outputs(cause);
+        }
+        if self.world.has_sockets {
+            self.exchange_segments();
         }
         self.close_broken_connections();
     }
@@ -68,6 +71,13 @@ impl Loop<'_> {
 
     pub(super) fn arrive(&mut self, message: MessageId, incarnation: u32) {
         let (src, dest) = self.world.journal.ends(message);
+        if self.world.has_sockets {
+            let receiver = self.world.receiver(dest, &self.world.journal.body(message));
+            if receiver != Receiver::Process {
+                self.arrive_at_machine(message, receiver);
+                return self.world.delivered(message);
+            }
+        }
         // A reply is lost with its caller: the next life numbers its calls from 1 again.
         let is_reply =
             || Body::scan(&self.world.journal.body(message)).is_ok_and(|body| body.in_reply_to.is_some());
@@ -86,7 +96,7 @@ impl Loop<'_> {
         self.world.delivered(message);
     }
 
-    fn hand_to_node(&mut self, node: usize, message: MessageId) {
+    pub(super) fn hand_to_node(&mut self, node: usize, message: MessageId) {
         match self.nodes.all[node].life {
             Life::Up if self.has_turns() => {
                 self.nodes.all[node].held.push_back(message);

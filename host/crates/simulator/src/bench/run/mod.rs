@@ -9,6 +9,7 @@ mod incidents;
 mod inside;
 mod lives;
 mod loops;
+mod machines;
 mod messages;
 mod nodes;
 mod notes;
@@ -52,6 +53,12 @@ const NS_PER_MS: u64 = 1_000_000;
 const INIT_TIMEOUT_NS: u64 = 10_000 * NS_PER_MS;
 const SETUP_TIMEOUT_NS: u64 = 5_000 * NS_PER_MS;
 
+/// A client program answers `init` only when its server works, which may take several elections.
+const SERVER_INIT_TIMEOUT_NS: u64 = 120_000 * NS_PER_MS;
+
+/// The least time that servers get between the end of the load and the final operations.
+const SERVER_QUIET_NS: u64 = 30_000 * NS_PER_MS;
+
 /// Between the end of the load and the final operations (spec §11.3).
 const QUIET_NS: u64 = 10_000 * NS_PER_MS;
 
@@ -70,6 +77,8 @@ enum Event {
     Arrive { message: MessageId, incarnation: u32 },
     /// A node may want to be woken.
     Alarm { node: usize },
+    /// A node's client program or network stack may want to be woken.
+    Machine { node: usize },
     /// A node's disk is done with a sync that it asked for in the life that began then.
     Synced { node: usize, life_ns: u64, sync: Sync },
     /// It is a node's turn to run.
@@ -149,12 +158,16 @@ impl<'t> Loop<'t> {
         cluster: &'t mut dyn Cluster,
         progress: &'t mut dyn FnMut(Progress),
     ) -> Loop<'t> {
+        let mut world = World::new(test);
+        if let Some(machines) = cluster.machines() {
+            (world.has_sockets, world.has_clients) = (machines.has_sockets(), machines.has_clients());
+        }
         Loop {
             test,
             progress,
             phase: Phase::Preparation,
             has_slow_timers: !test.variation.slow_timers.is_empty(),
-            world: World::new(test),
+            world,
             nodes: Nodes::new(&test.options.nodes, cluster),
             clients: Clients::default(),
             operations: Operations::new(workload, test.options.concurrency),
@@ -175,7 +188,9 @@ impl<'t> Loop<'t> {
     pub fn run(mut self) -> Run {
         self.prepare();
         let mut recovery = None;
-        if self.incidents.aborted.is_none() {
+        if self.incidents.aborted.is_none() && self.test.variation.measures_failover {
+            self.world.journal.failover_ns = self.measure_failover();
+        } else if self.incidents.aborted.is_none() {
             self.load();
             let lasting = self.incidents.faults.lasting();
             if self.operations.workload.has_final_phase() {
@@ -186,6 +201,9 @@ impl<'t> Loop<'t> {
         self.sample_states();
         (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
         self.name_mute_nodes();
+        let limitation = self.on_machines(|machines| machines.limitation()).flatten();
+        self.world.journal.limitation =
+            limitation.map(|(node, clause)| (self.nodes.names[node].clone(), clause));
         let Loop { test, mut world, nodes, operations, incidents, inside, .. } = self;
         let has_written =
             (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
@@ -239,7 +257,10 @@ impl<'t> Loop<'t> {
         self.advance(self.world.now_ns + latest_ns, |this| {
             this.nodes.all.iter().all(|node| node.life != Life::Absent)
         });
-        self.await_nodes(INIT_TIMEOUT_NS, Request::Init);
+        self.await_nodes(
+            if self.world.has_clients { SERVER_INIT_TIMEOUT_NS } else { INIT_TIMEOUT_NS },
+            Request::Init,
+        );
         if self.incidents.aborted.is_some() {
             return;
         }
@@ -316,15 +337,22 @@ impl<'t> Loop<'t> {
             self.act(action);
         }
         self.end_slow_timers();
+        self.world.network.is_calm = true;
         self.plan_readmissions();
         self.nodes.cluster.on_broker(|broker| broker.settle());
         self.world.now_ns = self.nodes.cluster.wait(self.world.now_ns).max(self.world.now_ns);
     }
 
+    /// Gives the cluster time to recover.
+    fn stay_quiet(&mut self) {
+        let least_ns = if self.world.has_clients { SERVER_QUIET_NS } else { QUIET_NS };
+        self.advance(self.world.now_ns + least_ns.max(3 * self.test.variation.failover_ns), |_| false);
+    }
+
     /// Heals everything, waits a while, and does the final operations.
     fn finish(&mut self) {
         self.heal();
-        self.advance(self.world.now_ns + QUIET_NS, |_| false);
+        self.stay_quiet();
         self.phase = Phase::Final { since_ns: self.world.now_ns };
         for worker in self.world.decisions.final_order(self.operations.workers.len()) {
             self.world.plan_after(0, Event::Final { worker });
@@ -388,6 +416,7 @@ impl<'t> Loop<'t> {
             Event::Start { node } => self.start_node(node),
             Event::Arrive { message, incarnation } => self.arrive(message, incarnation),
             Event::Alarm { node } => self.wake(node),
+            Event::Machine { node } => self.wake_machine(node),
             Event::Synced { node, life_ns, sync } => self.sync(node, life_ns, sync),
             Event::Turn { node } => self.take_turn(node),
             Event::Timeout { client, msg_id, since_ns } => self.time_out(client, msg_id, since_ns),

@@ -79,6 +79,8 @@ pub(super) struct Node {
     pub answers: Answers,
     /// How often the workload's set-up has been repeated.
     pub repeated_setups: u32,
+    /// How often a fault has silently damaged one of its files.
+    pub damages: u64,
     /// The state that it has last declared in this life.
     pub declared_state: Option<String>,
 }
@@ -88,8 +90,9 @@ impl Node {
     /// it is, and its swap is still to come.
     pub fn enter(&mut self, life: Life, now_ns: u64) {
         let answers = Answers { last_ns: self.answers.last_ns, ..Answers::default() };
-        let Node { has_slow_disk, open_swap, .. } = *self;
-        *self = Node { life, began_ns: now_ns, answers, has_slow_disk, open_swap, ..Node::default() };
+        let Node { has_slow_disk, open_swap, damages, .. } = *self;
+        *self =
+            Node { life, began_ns: now_ns, answers, has_slow_disk, open_swap, damages, ..Node::default() };
     }
 
     /// Whether it has run without a break since then.

@@ -4,16 +4,18 @@
 //! Only the first reads are part of the history. Later probes write, which would invalidate a workload's final reads, so they
 //! come from a second instance of the workload and no checker sees them.
 
+mod failover;
+
 use std::mem;
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
 
 use super::operations::Operations;
-use super::{Loop, NS_PER_MS, QUIET_NS};
+use super::{Life, Loop, NS_PER_MS};
 use crate::bench::journal::Note;
 use crate::bench::liveness::{Failure, Recovery, Scope, StuckProbe};
-use crate::bench::nemesis::{Action, Targets};
+use crate::bench::nemesis::{Action, Fault, Targets};
 use crate::bench::network::{Links, majority};
 use crate::bench::random::Stream;
 use crate::history::{Kind, Op, Value, notation};
@@ -154,6 +156,7 @@ impl Loop<'_> {
     fn is_cut_short(&self) -> bool {
         self.is_ended()
             || self.incidents.aborted.is_some()
+            || self.nodes.all.iter().any(|node| node.life == Life::Dead)
             || !self.incidents.crashes.is_empty()
             || !self.incidents.assertions.broken.is_empty()
     }
@@ -162,6 +165,7 @@ impl Loop<'_> {
         let scope = self.test.liveness.scope;
         self.end_slow_timers();
         self.world.network.clear_permanent_faults();
+        self.world.network.is_calm = true;
         self.update_connections();
         // After a removal, a majority of all nodes need not be a quorum.
         if scope == Some(Scope::Majority) && self.removed_nodes().is_empty() {
@@ -172,7 +176,7 @@ impl Loop<'_> {
         if scope == Some(Scope::All) && !self.operations.workload.has_final_phase() {
             if self.test.availability.is_some() {
                 // These reads count towards availability.
-                self.advance(self.world.now_ns + QUIET_NS, |_| false);
+                self.stay_quiet();
             }
             let reads = check.data.reads(latest(&check.keys));
             self.read_everywhere(check, &reads)?;
@@ -428,6 +432,9 @@ fn outside(fault: &Action, core: &[usize], nodes: usize) -> Option<Action> {
     Some(match fault {
         // The disk has had its damage already.
         Action::Wipe(_) | Action::Corrupt(..) => Action::Kill(targets),
+        _ if matches!(fault.fault(), Some(Fault::BitFlip | Fault::Truncate)) => {
+            Fault::KillProcess.start(targets)
+        }
         _ => fault.hitting(targets),
     })
 }

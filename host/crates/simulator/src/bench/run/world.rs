@@ -10,10 +10,11 @@ use crate::bench::decisions::Decisions;
 use crate::bench::decisions::planner::Observation;
 use crate::bench::inspection::visits::Moment;
 use crate::bench::journal::{Journal, MessageId};
-use crate::bench::network::{DropReason, HeadOfLine, Network};
+use crate::bench::network::{DropReason, HeadOfLine, Network, Receiver};
 use crate::bench::offence::Kind as Offending;
 use crate::bench::random::Probability;
 use crate::bench::scheduler::Scheduler;
+use crate::protocol::segment::{Segment, node_of_client};
 use crate::protocol::{json, shape};
 use crate::services::{Services, kv};
 
@@ -27,6 +28,13 @@ pub(super) struct World {
     pub scheduler: Scheduler<Event>,
     /// The load and the deferred messages of rounds, if they are in progress.
     pub director: Option<Director>,
+    /// Whether nodes can open sockets, and whether they have client programs.
+    pub has_sockets: bool,
+    pub has_clients: bool,
+    /// Whether a segment has been sent.
+    pub has_segments: bool,
+    /// The segments whose senders have not yet been told that they were lost.
+    pub lost_segments: Vec<MessageId>,
     services: Services,
     has_adversary: bool,
     /// Whether the adversary sees messages yet.
@@ -54,6 +62,10 @@ impl World {
                 .keeping_in_flight(test.variation.keeps_in_flight)
                 .with_links(test.variation.links),
             director: None,
+            has_sockets: false,
+            has_clients: false,
+            has_segments: false,
+            lost_segments: Vec::new(),
             decisions,
             journal: Journal::default(),
             scheduler: Scheduler::default(),
@@ -113,7 +125,9 @@ impl World {
     pub fn post(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
         let message = self.accept(src, dest, body);
         self.notice_message(src, dest, message);
-        match self.network.send(self.now_ns, src, dest, &mut self.decisions) {
+        let receiver = self.receiver(dest, body);
+        self.has_segments |= receiver == Receiver::Machine;
+        match self.network.send_to(receiver, self.now_ns, (src, dest), &mut self.decisions) {
             Err(reason) => self.lose(message, reason),
             Ok(transit) if self.has_rounds() && self.intercept(message, transit) => {}
             Ok(transit) => {
@@ -126,6 +140,19 @@ impl World {
         message
     }
 
+    /// The part of a node that a message is for.
+    #[inline]
+    pub fn receiver(&self, dest: &str, body: &str) -> Receiver {
+        match self.has_sockets.then(|| self.machine_of(dest)).flatten() {
+            None => Receiver::Process,
+            Some(_) if self.has_clients && (node_of_client(dest).is_some() || !Segment::is_one(body)) => {
+                Receiver::Client
+            }
+            Some(_) if Segment::is_one(body) => Receiver::Machine,
+            Some(_) => Receiver::Process,
+        }
+    }
+
     /// Sends a message of the simulator's own to a node, unless that is down. It is due at `due_ns` or now, whichever is later.
     pub fn announce(&mut self, src: &str, dest: &str, body: &str, due_ns: u64) {
         if let Ok(incarnation) = self.network.receiver(dest) {
@@ -136,7 +163,7 @@ impl World {
 
     /// Starts the clock of the load, and the ambushes. Released seeds have no ambushes if their load begins at time 0.
     pub fn begin_load(&mut self, test: &Test) {
-        self.load_began_ns = self.now_ns;
+        (self.load_began_ns, self.network.is_calm) = (self.now_ns, false);
         self.is_ambushing = self.has_adversary && (self.now_ns > 0 || test.is_search());
     }
 
@@ -164,6 +191,9 @@ impl World {
     /// A message will not arrive.
     pub fn lose(&mut self, message: MessageId, reason: DropReason) {
         self.journal.drop(self.now_ns, message, reason.as_str());
+        if self.has_segments && Segment::is_one(&self.journal.body(message)) {
+            self.lost_segments.push(message);
+        }
     }
 
     /// Sends an accepted message on its way.
@@ -179,14 +209,15 @@ impl World {
 
     /// Takes out of a receiver's queue what is to be delivered next; what is cut off at that moment is lost.
     fn take_from_queue(&mut self, dest: &str) {
-        let Some(queues) = &mut self.queues else { return };
-        while let Some((due_ns, (message, incarnation))) = queues.take(dest) {
+        while let Some((due_ns, (message, incarnation))) =
+            self.queues.as_mut().and_then(|queues| queues.take(dest))
+        {
             if self.network.may_pass(self.journal.src(message), dest) {
                 self.scheduler.plan(due_ns.max(self.now_ns), Event::Arrive { message, incarnation });
                 return;
             }
-            self.journal.drop(self.now_ns, message, DropReason::Partition.as_str());
-            queues.done(dest);
+            self.lose(message, DropReason::Partition);
+            self.queues.iter_mut().for_each(|queues| queues.done(dest));
         }
     }
 

@@ -4,6 +4,7 @@ mod overlay;
 mod parts;
 mod patch;
 mod port;
+mod sockets;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -7,6 +7,7 @@
 use glomers_runtime::program::ProcessModel;
 
 use super::patch::Patch;
+use super::sockets;
 
 /// A group of edits that applies as a whole or not at all.
 pub(super) struct Part {
@@ -37,6 +38,7 @@ pub(super) fn optional(model: ProcessModel) -> &'static [Part] {
             loss: "os/exec, os.Pipe, os.Executable and user.Current return errors",
             apply: operating_system,
         },
+        Part { loss: "a connection to a socket stops the run", apply: sockets::apply },
     ]
 }
 
