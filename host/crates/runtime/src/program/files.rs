@@ -134,6 +134,8 @@ pub(super) struct FileSystem {
     pub now_ns: u64,
     /// Whether the process has read a file that an earlier one wrote.
     pub has_read_back: bool,
+    /// Whether the sync of a file also covers its name and the directories above it, as on ext4, XFS and Btrfs.
+    pub syncs_paths: bool,
     pub commands: Vec<DiskCommand>,
     unsynced_writes: usize,
     syncs: u64,
@@ -151,6 +153,7 @@ impl FileSystem {
             max_bytes,
             now_ns: 0,
             has_read_back: false,
+            syncs_paths: false,
             commands: Vec::new(),
             unsynced_writes: 0,
             syncs: 0,
@@ -301,7 +304,7 @@ impl FileSystem {
     /// Asks the disk to sync a file or a directory, and returns the number of the request.
     pub fn sync(&mut self, target: &Target) -> Result<u64, FileError> {
         let mut scope = match target {
-            Target::File { inode, .. } => SyncScope::File(self.files[inode].label.clone()),
+            Target::File { inode, .. } => SyncScope::File(self.files[inode].label.clone(), self.synced_paths(*inode)),
             Target::Directory(path) => SyncScope::Directory(path.clone()),
             // Linux refuses to sync a pipe in the same way.
             _ => return Err(FileError::Invalid),
@@ -312,6 +315,12 @@ impl FileSystem {
         self.syncs += 1;
         self.commands.push(DiskCommand::Sync(self.syncs, scope));
         Ok(self.syncs)
+    }
+
+    /// The names that a sync of a file covers.
+    fn synced_paths(&self, inode: Inode) -> Vec<String> {
+        let names = self.names.iter().filter(|(_, name)| self.syncs_paths && name.entry == Entry::File(inode));
+        names.flat_map(|(path, _)| path::ancestors(path).chain([&**path])).map(str::to_owned).collect()
     }
 
     fn file(&mut self, inode: Inode) -> &mut File {

@@ -37,10 +37,12 @@ impl Process {
         Process { main, launcher, fibers, exit: None }
     }
 
-    /// Gives the process its machine's network stack, before it first runs.
+    /// Gives the process its machine's network stack, before it first runs. Software with sockets is written for Linux
+    /// servers, so it also gets the guarantee that all their file systems add to POSIX.
     #[doc(hidden)]
     pub fn attach(&mut self, stack: SharedStack) {
-        self.main.kernel().sockets = Some(stack);
+        let mut kernel = self.main.kernel();
+        (kernel.sockets, kernel.files.syncs_paths) = (Some(stack), true);
     }
 
     /// Reports that the driver has changed the state of its sockets.

@@ -42,8 +42,8 @@ impl From<DiskCommand> for DiskRequest {
 pub enum SyncScope {
     /// The whole disk.
     All,
-    /// The sectors of the file with this label.
-    File(String),
+    /// The sectors of the file with this label, and the names with these paths.
+    File(String, Vec<String>),
     /// The names in the directory with this path.
     Directory(String),
 }
@@ -54,7 +54,8 @@ impl SyncScope {
         let Ok(key) = str::from_utf8(key) else { return *self == SyncScope::All };
         match self {
             SyncScope::All => true,
-            SyncScope::File(label) => key.rsplit_once(" at ").is_some_and(|(found, _)| found == label),
+            SyncScope::File(_, paths) if key.starts_with('/') => paths.iter().any(|path| path == key),
+            SyncScope::File(label, _) => key.rsplit_once(" at ").is_some_and(|(found, _)| found == label),
             SyncScope::Directory(path) => key.starts_with('/') && split(key).0 == path,
         }
     }

@@ -15,6 +15,8 @@ pub(super) struct Client {
     pub name: SmolStr,
     pub stack: SharedStack,
     pub streams: Streams,
+    /// How often it has run.
+    pub events: u64,
     process: Option<Process>,
     clock: Clock,
     output: program::Output,
@@ -32,12 +34,13 @@ impl Client {
         let mut process = Process::new(&program.executable, options, seed, &Contents::new(options.disk));
         process.attach(stack.clone());
         let (streams, output) = Default::default();
-        Client { name, stack, streams, process: Some(process), clock: Clock::new(0), output }
+        Client { name, stack, streams, events: 0, process: Some(process), clock: Clock::new(0), output }
     }
 
     /// Applies an event, and runs the program until it blocks. It never restarts, so its syncs need no disk.
     pub fn run(&mut self, now_ns: u64, event: impl FnOnce(&mut Process)) {
         let Some(process) = &mut self.process else { return };
+        self.events += 1;
         event(process);
         let mut has_synced = true;
         while std::mem::take(&mut has_synced) {

@@ -112,6 +112,7 @@ impl<'p> ProgramCluster<'p> {
         let operations = test.rate * test.time_limit_ns as f64 / 1e9;
         let events = (2.0 * operations * test.options.nodes.len() as f64) as u64;
         program.executable.prepare_for(events);
+        server.iter().for_each(|server| server.client.executable.prepare_for(0));
         let (names, has_sockets) = (&test.options.nodes, program.executable.has_sockets());
         let model = program.executable.model();
         let slot = |(index, name): (u64, &String)| Slot {
@@ -383,7 +384,10 @@ impl Cluster for ProgramCluster<'_> {
         for node in 0..self.nodes.len() {
             self.kill(node);
             let Slot { name, client, streams, .. } = &mut self.nodes[node];
-            client.take().into_iter().for_each(|client| client.add_log(name, &mut streams.log));
+            if let (Some(client), Some(server)) = (client.take(), self.server) {
+                server.client.executable.count_events(client.events);
+                client.add_log(name, &mut streams.log);
+            }
         }
         self.nodes.iter_mut().map(|slot| Log::Lines(std::mem::take(&mut slot.streams.log))).collect()
     }
