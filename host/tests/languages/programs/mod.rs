@@ -4,6 +4,7 @@ mod builds;
 mod declarations;
 mod differential;
 mod go;
+mod go_ports;
 mod go_races;
 mod javascript;
 mod loops;

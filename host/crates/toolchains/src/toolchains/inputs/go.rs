@@ -42,9 +42,12 @@ impl Module {
 
 /// Lists the inputs of the packages in `selection`. `go` is set up as for the build.
 pub(in crate::toolchains) fn of(go: &mut Command, selection: &[PathBuf]) -> Result<Inputs> {
+    extended(Inputs::default(), go, selection)
+}
+
+fn extended(mut inputs: Inputs, go: &mut Command, selection: &[PathBuf]) -> Result<Inputs> {
     go.args(["list", "-e", "-deps", "-json=Dir,Standard,GoFiles,SFiles,EmbedFiles,EmbedPatterns,Module"]);
     let list = run(go.args(selection))?.map_err(|messages| anyhow!(messages))?;
-    let mut inputs = Inputs::default();
     for package in serde_json::Deserializer::from_str(&list).into_iter::<Package>() {
         let Package { dir, standard, go_files, s_files, embed_files, embed_patterns, module } = package?;
         if standard || !dir.is_dir() || module.as_ref().is_some_and(Module::is_downloaded) {
@@ -67,8 +70,12 @@ pub(in crate::toolchains) fn of(go: &mut Command, selection: &[PathBuf]) -> Resu
     Ok(inputs)
 }
 
-/// Lists the inputs of the program at `source`, which is in `directory` and has been built.
-pub(in crate::toolchains) fn of_program(source: &Path, directory: &Path) -> Result<Inputs> {
+/// Lists the inputs of the program at `source`, which is in `directory` and has been built. Ported packages use their files for Linux.
+pub(in crate::toolchains) fn of_program(
+    source: &Path,
+    directory: &Path,
+    has_ported_packages: bool,
+) -> Result<Inputs> {
     let compiler = Tool { oldest: None, ..COMPILER }.find().context("Go is not installed")?;
     let command = || {
         let mut go = compiler.command();
@@ -80,12 +87,15 @@ pub(in crate::toolchains) fn of_program(source: &Path, directory: &Path) -> Resu
     let mut settings = settings.lines();
     let [module, workspace, flags] = [(); 3].map(|()| settings.next().unwrap_or_default());
     // Go must not update `go.mod` or `go.work.sum` in the project. The build has left a copy of the workspace in the cache.
-    let mut go = command();
-    go.env("GOFLAGS", flags.replace("-mod=mod", "-mod=readonly"));
     let (workspace, copy) = (Path::new(workspace), BuildDirectory::path_of(source)?.join("go.work"));
-    if workspace.is_file() && copy.is_file() {
-        go.env("GOWORK", copy);
-    }
+    let isolated = || {
+        let mut go = command();
+        go.env("GOFLAGS", flags.replace("-mod=mod", "-mod=readonly"));
+        if workspace.is_file() && copy.is_file() {
+            go.env("GOWORK", &copy);
+        }
+        go
+    };
     let files = with_extension(directory, "go")?;
     let selection = match (Path::new(module).is_file(), files.is_empty()) {
         (true, true) => vec!["./...".into()],
@@ -93,7 +103,11 @@ pub(in crate::toolchains) fn of_program(source: &Path, directory: &Path) -> Resu
         (false, true) => vec!["work".into()],
         (false, false) => files,
     };
-    let mut inputs = of(&mut go, &selection)?;
+    let mut inputs = of(&mut isolated(), &selection)?;
+    if has_ported_packages {
+        let linux = [("GOOS", "linux"), ("GOARCH", "amd64"), ("CGO_ENABLED", "0")];
+        inputs = extended(inputs, isolated().envs(linux), &selection)?;
+    }
     if workspace.is_file() {
         inputs.add(workspace);
     }

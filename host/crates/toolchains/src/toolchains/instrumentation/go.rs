@@ -117,7 +117,9 @@ pub(in crate::toolchains) fn overlay(
         for path in package.go_files.iter().map(|file| package.dir.join(file)) {
             // A ported file has the lines of its original, but another text and sometimes another name.
             let compiled = overlay.replace.get(&path).unwrap_or(&path).clone();
-            let unported = PathBuf::from(path.to_string_lossy().replace("_ported.", "."));
+            let unported = path.with_file_name(
+                path.file_name().unwrap_or_default().to_string_lossy().replace("_ported.", "."),
+            );
             let Some(original) = [&path, &unported].into_iter().find(|file| file.is_file()) else { continue };
             let unreadable = || format!("cannot read the output of `go tool cover` for {}", path.display());
             let marked = cover(&["-mode=set".as_ref(), "-var".as_ref(), COUNTERS.as_ref(), &compiled])?;

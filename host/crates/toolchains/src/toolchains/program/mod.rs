@@ -157,7 +157,9 @@ fn is_command(wasm: &[u8]) -> bool {
 /// The files that the program at `source` is built from. It is a canonical path, and the program has been built.
 pub fn inputs_of(source: &Path) -> Option<Inputs> {
     match detect(source)? {
-        Kind::Go => inputs::go::of_program(source, directory_of(source)).ok(),
+        Kind::Go => {
+            inputs::go::of_program(source, directory_of(source), go::has_ported_packages(source)).ok()
+        }
         Kind::Rust => Inputs::recorded(source),
         Kind::Python => {
             let (entry, project) = (python::LANGUAGE.entry_point(source).ok()?, project_of(source));

@@ -18,7 +18,7 @@ use self::overlay::Overlay;
 use self::port::Port;
 use super::{Module, Native, Unsupported, compile_error, directory_of, has_files, only, quoted};
 use crate::toolchains::build_directory::BuildDirectory;
-use crate::toolchains::files::{update, with_extension};
+use crate::toolchains::files::{entries, update, with_extension};
 use crate::toolchains::instrumentation::{self, Probes};
 use crate::toolchains::subprocess::run;
 use crate::toolchains::tool::{Found, Missing, Tool};
@@ -88,6 +88,12 @@ pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel
     let environment = build.isolate(directory, &cache.path)?;
     build.select_package(package, &environment)?;
     build.finish(Path::new(package), &environment, &cache.path, model, None)
+}
+
+/// Whether the last build of `source` for some process model has ported packages.
+pub(super) fn has_ported_packages(source: &Path) -> bool {
+    BuildDirectory::path_of(source)
+        .is_ok_and(|cache| entries(&cache).any(|products| port::is_recorded(&products)))
 }
 
 fn partial_patch_note(version: &str, losses: &[&str]) -> Option<String> {

@@ -30,6 +30,10 @@ const FACADE: &str = "src/syscall/js";
 /// Go's name for a package that is given as a list of files.
 const LISTED_FILES: &str = "command-line-arguments";
 
+/// The directory of a port among the products of a build, and the file in it that holds the [`Changes`].
+const DIRECTORY: &str = "port";
+const RECORD: &str = "changes.json";
+
 /// How a build differs because of its ported packages. The build directory keeps it for the next build.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(super) struct Changes {
@@ -64,9 +68,9 @@ pub(super) struct Port<'e> {
 impl<'e> Port<'e> {
     /// Continues from the last build in `products`, if a build from scratch would port the same packages in the same way.
     pub fn recall(build: &Build, environment: &'e Environment, products: &Path) -> Result<Port<'e>> {
-        let directory = products.join("port");
+        let directory = products.join(DIRECTORY);
         let changes =
-            fs::read(directory.join("changes.json")).ok().and_then(|json| serde_json::from_slice(&json).ok());
+            fs::read(directory.join(RECORD)).ok().and_then(|json| serde_json::from_slice(&json).ok());
         let changes = changes.unwrap_or_default();
         let mut port = Port { environment, directory, changes, ported: BTreeMap::new(), tools: None };
         if !port.is_empty() {
@@ -74,7 +78,7 @@ impl<'e> Port<'e> {
             let is_complete = graph.unbuildable().iter().all(|path| port.changes.packages.contains(*path));
             if !is_complete || port.fingerprint(&graph) != port.changes.fingerprint {
                 port.changes = Changes::default();
-                let _ = fs::remove_file(port.directory.join("changes.json"));
+                let _ = fs::remove_file(port.directory.join(RECORD));
             }
         }
         Ok(port)
@@ -138,24 +142,24 @@ impl<'e> Port<'e> {
             paths = graph.unbuildable().into_iter().filter(is_new).map(str::to_owned).collect();
         }
         self.changes.fingerprint = self.fingerprint(&graph);
-        update(&self.directory.join("changes.json"), &serde_json::to_vec(&self.changes)?)?;
+        update(&self.directory.join(RECORD), &serde_json::to_vec(&self.changes)?)?;
         Ok(self.changes.packages != known)
     }
 
     /// Makes the compiler's messages name the user's files instead of their copies.
     pub fn with_original_paths(&self, messages: &str) -> String {
         let copies = self.changes.replacements.iter().filter(|(_, copy)| !copy.as_os_str().is_empty());
-        let mut words: Vec<String> = messages.split_inclusive('\n').map(str::to_owned).collect();
+        let mut lines: Vec<String> = messages.split_inclusive('\n').map(str::to_owned).collect();
         for (original, copy) in copies {
             // Go may print a relative path, so only its end is known.
             let end = copy.strip_prefix(&self.directory).unwrap_or(copy).to_string_lossy();
-            for line in &mut words {
+            for line in &mut lines {
                 if let Some((_, rest)) = line.split_once(&*end) {
                     *line = format!("{}{rest}", original.display());
                 }
             }
         }
-        words.concat().replace("_ported.go:", ".go:")
+        lines.concat().replace("_ported.go:", ".go:")
     }
 
     /// Lists the program's packages with the changes so far.
@@ -229,7 +233,7 @@ impl<'e> Port<'e> {
     fn write(&mut self) -> Result<()> {
         let output = self.directory.join("output");
         // An interrupted build must not leave a record of files that are gone.
-        let _ = fs::remove_file(self.directory.join("changes.json"));
+        let _ = fs::remove_file(self.directory.join(RECORD));
         let _ = fs::remove_dir_all(&output);
         let mut replacements = BTreeMap::new();
         let mut overlay = |directory: &Path, files: &Files| -> Result<()> {
@@ -273,6 +277,11 @@ impl<'e> Port<'e> {
         }
         Ok(private)
     }
+}
+
+/// Whether the last build in `products` has ported packages.
+pub(super) fn is_recorded(products: &Path) -> bool {
+    products.join(DIRECTORY).join(RECORD).is_file()
 }
 
 /// The files that the ported ones replace.
