@@ -8,6 +8,7 @@ Each tool is installed under target/linters when a file first needs it.
 """
 
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -120,17 +121,18 @@ def c_family(file: Path) -> bool:
 def go(file: Path) -> bool:
     """Vets the file's package. Templates and test programs get a temporary module that points at the SDK."""
     vet = ["env", "GOOS=wasip1", "GOARCH=wasm", "go", "vet", "."]
-    manifest = file.with_name("go.mod")
-    if manifest.exists() and "third-party" in file.parts and not file.with_name("go.sum").exists():
-        # Vetting needs the library's source, so only the syntax and the format are checked.
+    manifest = next((parent / "go.mod" for parent in file.parents if (parent / "go.mod").exists()), None)
+    if manifest and re.search(r"\w\.\w+/\S+ v\d", manifest.read_text()) and not manifest.with_name("go.sum").exists():
+        # Vetting needs the libraries' source, so only the syntax and the format are checked.
         return run("sh", "-c", 'gofmt -e "$0" | diff "$0" -', file)
-    if file.parent.name != "template" and any((parent / "go.mod").exists() for parent in file.parents):
+    if file.parent.name != "template" and manifest:
         return run(*vet, cwd=file.parent)
     with tempfile.TemporaryDirectory() as module:
         sdk = f'require glomers v0.0.0\nreplace glomers => "{ROOT}/guest-sdk/go"\n'
         Path(module, "go.mod").write_text(f"module lint\ngo 1.26\n{sdk}")
         for source in file.parent.glob("*.go"):
-            Path(module, source.name).write_bytes(source.read_bytes())
+            if source.name == file.name or not all("\nfunc main()" in path.read_text() for path in (source, file)):
+                Path(module, source.name).write_bytes(source.read_bytes())
         return run(*vet, cwd=Path(module))
 
 

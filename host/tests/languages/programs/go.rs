@@ -114,7 +114,7 @@ fn a_panic_is_a_crash_with_its_message() {
 fn a_limit_of_the_simulator_gives_no_verdict_and_names_the_native_command() {
     with_go(|session, go| {
         for (flags, mode, cause) in [
-            ("--nemesis skew,partition", "socket", "uses sockets"),
+            ("--nemesis skew,partition", "socket", "tried to reach port 1 of its own machine"),
             ("--rate 10", "subprocess", "uses subprocesses"),
             ("--event-timeout 100ms", "endless", "computed for 100ms"),
             ("--max-memory 32MiB", "memory", "more than 32 MiB of memory (--max-memory)"),

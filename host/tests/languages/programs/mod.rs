@@ -11,6 +11,8 @@ mod loops;
 mod python;
 mod refusals;
 mod rust;
+mod servers;
+mod sockets;
 mod system;
 
 use std::collections::BTreeMap;

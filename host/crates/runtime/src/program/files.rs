@@ -304,7 +304,9 @@ impl FileSystem {
     /// Asks the disk to sync a file or a directory, and returns the number of the request.
     pub fn sync(&mut self, target: &Target) -> Result<u64, FileError> {
         let mut scope = match target {
-            Target::File { inode, .. } => SyncScope::File(self.files[inode].label.clone(), self.synced_paths(*inode)),
+            Target::File { inode, .. } => {
+                SyncScope::File(self.files[inode].label.clone(), self.synced_paths(*inode))
+            }
             Target::Directory(path) => SyncScope::Directory(path.clone()),
             // Linux refuses to sync a pipe in the same way.
             _ => return Err(FileError::Invalid),
@@ -319,7 +321,8 @@ impl FileSystem {
 
     /// The names that a sync of a file covers.
     fn synced_paths(&self, inode: Inode) -> Vec<String> {
-        let names = self.names.iter().filter(|(_, name)| self.syncs_paths && name.entry == Entry::File(inode));
+        let names =
+            self.names.iter().filter(|(_, name)| self.syncs_paths && name.entry == Entry::File(inode));
         names.flat_map(|(path, _)| path::ancestors(path).chain([&**path])).map(str::to_owned).collect()
     }
 

@@ -1,0 +1,100 @@
+//! Servers with client programs, as `[server]` in `host.toml` describes them, and the faults of their machines.
+
+use super::sockets::with_debian_sources;
+use super::{Session, source};
+use crate::support::{root, when_installed};
+
+fn on_counter(session: &Session, status: i32, words: &str) -> String {
+    session.expect(status, &format!("{words} --seed 1 --program {{}}"), &source("counter/host.toml"))
+}
+
+#[test]
+fn a_server_gets_its_configuration_may_start_slowly_and_keeps_its_client() {
+    when_installed("go", |_| {
+        let session = Session::new();
+        on_counter(&session, 0, "test --check-determinism --liveness --nemesis kill,pause,partition");
+        let log = session.latest("node-logs/n1.log");
+        assert!(
+            log.matches("stdout: n1 [2@10.0.0.2 n0:7000,n2:7000] hello n1 { of n0,n1,n2 }").count() > 1,
+            "{log}"
+        );
+        assert!(log.contains("client: "), "{log}");
+        assert_eq!(
+            session.latest("journal.jsonl").matches("init_ok").count(),
+            2 * 3,
+            "sent and received once per node"
+        );
+        session.expect(0, "test --schedule store/latest/schedule.json", session.path());
+    });
+}
+
+#[test]
+fn each_fault_of_a_machine_breaks_only_the_server_that_ignores_it() {
+    when_installed("go", |_| {
+        for (fault, design, status, expected) in [
+            ("kill", "no-sync", 1, "Duplicate ID"),
+            ("kill-process", "no-sync", 0, "connection refused"),
+            ("reset", "syncs", 0, "connection reset by peer"),
+            ("truncate", "syncs", 1, "Duplicate ID"),
+            ("truncate", "checks", 0, "the file is damaged"),
+            ("bit-flip", "syncs", 1, "Duplicate ID"),
+            ("bit-flip", "checks", 0, "the file is damaged"),
+        ] {
+            let session = Session::new();
+            let flags =
+                format!("--node-count 1 --time-limit 60 --rate 3 --nemesis {fault} --env DESIGN={design}");
+            let text =
+                on_counter(&session, status, &format!("test {flags}")) + &session.latest("node-logs/n0.log");
+            assert!(text.to_lowercase().contains(&expected.to_lowercase()), "{fault}, {design}: {text}");
+            session.expect(0, "test --schedule store/latest/schedule.json", session.path());
+        }
+    });
+}
+
+#[test]
+fn a_failure_that_is_not_the_servers_gives_no_verdict() {
+    when_installed("go", |_| {
+        for (design, cause) in [
+            (
+                "needs-internet",
+                "looked up the name \"license.invalid\", which is outside the simulated cluster",
+            ),
+            ("fragile-client", "lost its client program, which exited with status 1"),
+        ] {
+            let text =
+                on_counter(&Session::new(), 255, &format!("test --nemesis kill --env DESIGN={design}"));
+            assert!(text.contains(cause) && !text.contains("INVALID"), "{text}");
+        }
+    });
+}
+
+#[test]
+fn a_mistake_in_the_server_table_is_named_before_anything_is_built() {
+    for (line, expected) in [
+        ("arg = []", "host.toml, line 4: unknown field `arg`"),
+        ("args = ['--id={nod}']", "`args` of [server]: \"--id={nod}\" has an invalid placeholder `nod`"),
+        ("env = { A = '{peers:{ip}' }", "`env` of [server]"),
+        ("flags = '--no-such-flag'", "`flags` of [server]"),
+        ("files = { 'a.conf' = 'host.toml' }", "\"a.conf\" is no absolute path"),
+        ("files = { '/a.conf' = 'missing.conf' }", "cannot read missing.conf"),
+    ] {
+        let session = Session::new();
+        session.write("host.toml", &format!("[server]\npackage = './server'\nclient = 'client'\n{line}\n"));
+        let text = session.expect(254, "hunt -w echo", session.path());
+        assert!(text.contains(expected), "{line}: {text}");
+    }
+}
+
+#[test]
+fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
+    with_debian_sources(|_, host| {
+        let example = root().join("plugins/third-party/servers/hashicorp-raft/host.toml");
+        host(
+            0,
+            "test --seed 1 --time-limit 10 --nemesis kill,partition --nemesis-interval 3 --check-determinism",
+            &example,
+        );
+        let text = host(0, "hunt --runs 3 --seed 100", &example);
+        assert!(text.contains("--failover-time") && text.contains("kill-process"), "{text}");
+    });
+}

@@ -1,0 +1,79 @@
+//! Sockets between Go programs. `differential` compares their errors with those of Linux.
+
+use std::io::Write;
+use std::path::Path;
+use std::process::Command;
+
+use super::{Session, source};
+use crate::process::output_within;
+use crate::support::{PATIENCE, root, when_installed};
+
+/// Runs `host` on the register, which replicates over the transport that `arguments` select.
+fn on_register(session: &Session, status: i32, words: &str, arguments: &str) -> String {
+    let words = format!("{words} -w lin-kv --node-count 3 --seed 1 --program {{}} -- {arguments}");
+    session.expect(status, &words, &source("register"))
+}
+
+/// Runs `check` with a function that runs `host` on Debian's Go sources, checks its exit status, and returns its output.
+pub(super) fn with_debian_sources(check: impl FnOnce(&Session, &dyn Fn(i32, &str, &Path) -> String)) {
+    let sources = root().join("target/go-sources/usr/share/gocode");
+    if !sources.is_dir() {
+        let text = "Debian's Go sources are not in target/go-sources; .ci/run shows how to get them";
+        assert!(std::env::var_os("CI").is_none(), "{text}");
+        return writeln!(std::io::stderr(), "skipped: {text}").expect("stderr is open");
+    }
+    when_installed("go", |_| {
+        let session = Session::new();
+        check(&session, &|status, words, program| {
+            let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+            command.current_dir(session.path()).env("GO111MODULE", "off").env("GOPATH", &sources);
+            let output =
+                output_within(command.args(words.split(' ')).arg("--program").arg(program), PATIENCE);
+            let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+            assert_eq!(output.status.code(), Some(status), "host {words}\n{text}");
+            text
+        });
+    });
+}
+
+#[test]
+fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_bugs() {
+    when_installed("go", |_| {
+        let session = Session::new();
+        let faults = "partition,kill,pause,loss,duplicate,reset,kill-process";
+        let test = format!(
+            "test --check-determinism --liveness --time-limit 6 --rate 15 --nemesis {faults} --nemesis-interval 1"
+        );
+        for transport in ["http", "rpc", "tcp", "udp"] {
+            on_register(&session, 0, &test, &format!("-transport {transport}"));
+        }
+        on_register(&session, 0, "hunt --runs 20", "-transport tcp");
+        for bug in ["late-reply", "no-sync"] {
+            let text =
+                on_register(&session, 1, "hunt --runs 100 --first", &format!("-transport tcp -bug {bug}"));
+            assert!(text.contains("nonlinearizable"), "{bug}: {text}");
+            session.expect(0, "test --schedule store/latest/schedule.json", session.path());
+        }
+    });
+}
+
+#[test]
+fn connections_pass_nettest_and_carry_tls() {
+    with_debian_sources(|session, host| {
+        host(0, "test -w echo --node-count 2 --time-limit 20 --rate 2 --seed 1", &source("nettest"));
+        assert!(session.latest("node-logs/n0.log").contains("all connections passed"));
+    });
+}
+
+#[test]
+fn outside_the_simulator_no_address_of_another_machine_is_used() {
+    when_installed("go", |_| {
+        let mut command = Command::new("sh");
+        let init =
+            r#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
+        command.args(["-c", r#"echo "$2" | "$0" --program "$1""#, env!("CARGO_BIN_EXE_host")]);
+        let output = output_within(command.arg(source("register")).arg(init), PATIENCE);
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(!output.status.success() && text.contains("only in the simulator"), "{text}");
+    });
+}
