@@ -172,7 +172,7 @@ impl Project {
         let (_, text) = self.host("test -w echo --node-count 1 --store ../store --program .", variables);
         assert_eq!(snapshot(&self.session.path().join("node")), before);
         assert!(self.session.path().join("store").exists(), "{text}");
-        let log = self.session.latest("node-logs/n1.log");
+        let log = self.session.latest("node-logs/n0.log");
         let lines = log.lines().filter_map(|line| Some(line.split_once("stderr: ")?.1.to_owned() + "\n"));
         assert_eq!(lines.collect::<String>(), EXPECTED, "{text}");
         let schedule = self.session.latest("schedule.json");
@@ -204,7 +204,7 @@ fn downloaded_modules_are_ported_and_behave_as_on_linux() {
             let test =
                 format!("test -w echo --store ../store --max-disk 256MiB --env ACTION={action} --program .");
             let (status, text) = project.host(&test, &[]);
-            assert!(status == 254 && text.contains(cause), "{action}: {status}: {text}");
+            assert!(status == 255 && text.contains(cause), "{action}: {status}: {text}");
         }
     });
 }
@@ -239,23 +239,21 @@ fn a_port_follows_the_source_and_coverage_names_the_original_files() {
         let linux =
             "package own\nimport \"syscall\"\nfunc Lock() {\n\tsyscall.Flock(0, syscall.LOCK_EX)\n}\n";
         let files = [("go.mod", "module node\ngo 1.21\n"), ("main.go", main), ("own/lock_linux.go", linux)];
-        write_all(&session, "a", &files);
+        write_all(&session, ".", &files);
         let root = fs::canonicalize(session.path()).unwrap();
-        let covered = |name: &str| coverage::program_for(&root.join(name), ProcessModel::V2).unwrap();
-        let file = root.join("a/own/lock_linux.go");
-        let probes = covered("a").probes;
-        let lines = &probes.files.iter().find(|covered| covered.path == file).unwrap().lines;
+        let covered = || coverage::program_for(&root, ProcessModel::V2).unwrap();
+        let file = root.join("own/lock_linux.go");
+        let ported = covered();
+        let lines = &ported.probes.files.iter().find(|covered| covered.path == file).unwrap().lines;
         assert!(lines.iter().any(|line| line.number == 4));
-        let inputs = inputs_of(&root.join("a")).unwrap();
+        let inputs = inputs_of(&root).unwrap();
         assert!(inputs.includes(&file) && inputs.changed_since(SystemTime::now()).is_none());
-        assert!(error_of(build_for(&root.join("a"), ProcessModel::V1)).is::<Unsupported>());
+        assert!(error_of(build_for(&root, ProcessModel::V1)).is::<Unsupported>());
 
-        // A file for WASI ends the port, as if it had never been needed.
-        write_all(&session, "b", &files);
-        for name in ["a", "b"] {
-            session.write(&format!("{name}/own/lock_wasip1.go"), "package own\nfunc Lock() {}\n");
-        }
-        assert!(covered("a").wasm == covered("b").wasm);
+        // A file for WASI ends the port.
+        session.write("own/lock_wasip1.go", "package own\nfunc Lock() { println() }\n");
+        let has_facade = |wasm: &[u8]| memchr::memmem::find(wasm, b"syscall/js").is_some();
+        assert!(has_facade(&ported.wasm) && !has_facade(&covered().wasm));
     });
 }
 

@@ -43,15 +43,26 @@ struct Environment {
 }
 
 /// One way to compile the program.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 struct Attempt {
     has_overlay: bool,
     /// Older logging libraries, such as logrus 1.9.0, compile without terminal support only under this build tag.
     has_appengine_tag: bool,
+    /// Whether the packages that fail to compile are ported.
+    may_port: bool,
 }
 
 impl Attempt {
-    const PATCHED: Attempt = Attempt { has_overlay: true, has_appengine_tag: false };
+    /// The attempts in order. Ports come after the tag, so that a program keeps its bytes if the tag suffices.
+    fn all(model: ProcessModel, has_port: bool) -> Vec<Attempt> {
+        let stock = Attempt { has_overlay: false, has_appengine_tag: false, may_port: false };
+        let patched = Attempt { has_overlay: true, ..stock };
+        let tagged = |attempt| Attempt { has_appengine_tag: true, ..attempt };
+        let mut attempts = if has_port { Vec::new() } else { vec![patched, tagged(patched)] };
+        attempts.extend((model > ProcessModel::V1).then_some(Attempt { may_port: true, ..patched }));
+        attempts.extend([stock, tagged(stock)]);
+        attempts
+    }
 }
 
 struct Build {
@@ -148,8 +159,8 @@ impl Build {
         let mut port = Port::recall(self, environment, &products)?;
         let output = products.join("program.wasm");
         let mut first_error = None;
-        for (has_overlay, has_appengine_tag) in [(true, false), (true, true), (false, false), (false, true)] {
-            let attempt = Attempt { has_overlay, has_appengine_tag };
+        for attempt in Attempt::all(model, !port.is_empty()) {
+            let Attempt { has_overlay, may_port, .. } = attempt;
             let mut substitutes = Substitutes::default();
             let result = loop {
                 if has_overlay {
@@ -160,9 +171,8 @@ impl Build {
                     }
                 }
                 let Err(messages) = self.compile(attempt, &substitutes, &output)? else { break Ok(()) };
-                let may_port = attempt == Attempt::PATCHED && model > ProcessModel::V1;
                 let has_changed = has_overlay && patch.remove_rejected(&messages)
-                    || may_port && self.port_more(&mut port, &messages, &substitutes, &output)?;
+                    || may_port && port.extend(self, &messages)?;
                 if !has_changed {
                     break Err(messages);
                 }
@@ -195,26 +205,6 @@ impl Build {
             }
         }
         Err(self.diagnose(source, &first_error.unwrap_or_default(), cache)?)
-    }
-
-    /// Ports the packages that made a compilation fail, unless the `appengine` tag suffices. Returns whether it ported any.
-    fn port_more(
-        &self,
-        port: &mut Port<'_>,
-        messages: &str,
-        substitutes: &Substitutes,
-        output: &Path,
-    ) -> Result<bool> {
-        let packages = port.candidates(self, messages)?;
-        let tagged = Attempt { has_appengine_tag: true, ..Attempt::PATCHED };
-        if packages.is_empty()
-            || port.is_empty()
-                && port.may_yield_to_appengine(self, &packages)?
-                && self.compile(tagged, substitutes, output)?.is_ok()
-        {
-            return Ok(false);
-        }
-        port.extend(self, packages)
     }
 
     fn command(&self) -> Command {

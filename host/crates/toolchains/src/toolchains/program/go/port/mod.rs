@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use self::graph::{Graph, Package};
 pub(super) use self::library::add_hooks;
 use self::translator::{Files, Translator};
-use super::{APPENGINE_TAG, Build, Environment};
+use super::{Build, Environment};
 use crate::toolchains::files::{update, with_extension};
 use crate::toolchains::subprocess::run;
 
@@ -74,7 +74,7 @@ impl<'e> Port<'e> {
         let changes = changes.unwrap_or_default();
         let mut port = Port { environment, directory, changes, ported: BTreeMap::new(), tools: None };
         if !port.is_empty() {
-            let graph = port.graph(build, None)?;
+            let graph = port.graph(build)?;
             let is_complete = graph.unbuildable().iter().all(|path| port.changes.packages.contains(*path));
             if !is_complete || port.fingerprint(&graph) != port.changes.fingerprint {
                 port.changes = Changes::default();
@@ -89,8 +89,7 @@ impl<'e> Port<'e> {
     }
 
     /// The import paths of the packages that a failed build shows to need porting, apart from those that are ported.
-    pub fn candidates(&self, build: &Build, messages: &str) -> Result<BTreeSet<String>> {
-        let graph = self.graph(build, None)?;
+    fn candidates(&self, build: &Build, graph: &Graph, messages: &str) -> Result<BTreeSet<String>> {
         let mut paths = graph.unbuildable();
         for (package, errors) in graph.failed(messages) {
             let imports = graph.incomplete_imports(package, errors);
@@ -111,20 +110,17 @@ impl<'e> Port<'e> {
             .collect())
     }
 
-    /// Whether the `appengine` tag changes the files of all these packages, or removes the packages from the program.
-    pub fn may_yield_to_appengine(&self, build: &Build, paths: &BTreeSet<String>) -> Result<bool> {
-        let (plain, tagged) = (self.graph(build, None)?, self.graph(build, Some(APPENGINE_TAG))?);
-        let files = |graph: &Graph, path: &str| graph.get(path).map(|package| package.go_files.clone());
-        Ok(paths.iter().all(|path| files(&plain, path) != files(&tagged, path)))
-    }
-
-    /// Ports these packages, and those that they need. Returns whether any could be ported.
-    pub fn extend(&mut self, build: &Build, mut paths: BTreeSet<String>) -> Result<bool> {
+    /// Ports the packages that made a build fail with these messages, and those that they need. Returns whether any is new.
+    pub fn extend(&mut self, build: &Build, messages: &str) -> Result<bool> {
+        let mut graph = self.graph(build)?;
+        let mut paths = self.candidates(build, &graph, messages)?;
+        if paths.is_empty() {
+            return Ok(false);
+        }
         let known = self.changes.packages.clone();
         if self.ported.is_empty() {
             paths.extend(known.iter().cloned());
         }
-        let mut graph = self.graph(build, None)?;
         let mut tried = BTreeSet::new();
         while !paths.is_empty() {
             for package in paths.iter().filter_map(|path| graph.get(path)) {
@@ -136,7 +132,7 @@ impl<'e> Port<'e> {
                 return Ok(false);
             }
             self.write().with_context(|| format!("cannot write to {}", self.directory.display()))?;
-            graph = self.graph(build, None)?;
+            graph = self.graph(build)?;
             tried.append(&mut paths);
             let is_new = |path: &&str| !tried.contains(*path) && !self.ported.contains_key(*path);
             paths = graph.unbuildable().into_iter().filter(is_new).map(str::to_owned).collect();
@@ -163,9 +159,9 @@ impl<'e> Port<'e> {
     }
 
     /// Lists the program's packages with the changes so far.
-    fn graph(&self, build: &Build, tag: Option<&str>) -> Result<Graph> {
+    fn graph(&self, build: &Build) -> Result<Graph> {
         let mut go = build.wasm_command();
-        let mut selection: Vec<_> = build.flags.iter().copied().chain(tag).map(str::to_owned).collect();
+        let mut selection: Vec<_> = build.flags.iter().copied().map(str::to_owned).collect();
         if !self.is_empty() {
             selection.push(format!("-overlay={}", self.directory.join("overlay.json").display()));
         }
