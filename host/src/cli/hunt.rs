@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Result, bail};
 use clap::Args;
 use glomers_campaign::campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan};
+use glomers_campaign::trial::Trial;
 use glomers_simulator::bench::nemesis::{Fault, Requirement, describe};
 use indicatif::ProgressBar;
 
@@ -22,7 +23,6 @@ use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::{self, note, say};
 use super::units::duration;
 use crate::bench::Test;
-use crate::bench::nemesis::Faults;
 use crate::bench::results::Results;
 use crate::checker::{Problem, Valid};
 use crate::protocol::HOST;
@@ -47,9 +47,9 @@ const SUITE: &str = "host hunt";
 pub(super) struct Arguments {
     /// Time limit for the search, including shrinking.
     ///
-    /// Takes a duration such as `30s` or `10m`.
-    #[arg(long = "for", value_name = "TIME", default_value = "60s", value_parser = duration, help_heading = "Hunt")]
-    budget: Duration,
+    /// Takes a duration such as `30s` or `10m`. Defaults to 60s, or 5m for a server.
+    #[arg(long = "for", value_name = "TIME", value_parser = duration, help_heading = "Hunt")]
+    budget: Option<Duration>,
 
     /// Number of runs in parallel.
     ///
@@ -136,6 +136,7 @@ fn hunt(
     code: Option<&CodeCoverage>,
 ) -> Result<ExitCode> {
     let &Arguments { budget, runs, events, first, shard, .. } = arguments;
+    let budget = budget.unwrap_or_else(|| super::shrink::default_budget(plan));
     let options =
         HuntOptions { budget, runs, events, stops_at_first: first, corpus: arguments.corpus.clone(), shard };
     let printer = Printer {
@@ -166,7 +167,7 @@ fn hunt(
     if flags.json {
         say(&json(&hunt).to_string())?;
     } else {
-        say(&summary(&hunt, &plan.trial.test.faults))?;
+        say(&summary(&hunt, &plan.trial))?;
         say(&format!("{}  replay any run: {}", coverage.told(), one_run(flags, "N")))?;
     }
     Ok(status::of(hunt.valid()))
@@ -349,7 +350,8 @@ fn branches(test: &Test) -> Vec<(u64, u64)> {
 }
 
 /// What was done, and what it covered: what silence means. All but `runs` and `wall` is of earlier hunts too.
-fn summary(hunt: &HuntSummary, tried: &Faults) -> String {
+fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
+    let tried = &trial.test.faults;
     let (tally, runs, wall) = (&hunt.tally, hunt.runs, hunt.search_time.as_secs_f64());
     let runs_told = |count: u64| counted(count as usize, "run");
     let wrong = match hunt.valid() {
@@ -374,8 +376,13 @@ fn summary(hunt: &HuntSummary, tried: &Faults) -> String {
     if !faults.is_empty() {
         lines.push(format!("  runs per fault: {}", faults.join(", ")));
     }
-    let is_possible = |fault: &Fault| describe(*fault).requires != Requirement::Servers;
-    let untried = Fault::all().filter(|fault| is_possible(fault) && !tried.has(*fault));
+    // `kill` is harsher than `kill-process`, and few programs other than servers check their files.
+    let is_relevant = |fault: Fault| match describe(fault).requires {
+        Requirement::Servers => false,
+        Requirement::Programs => trial.subject.has_sockets(),
+        _ => fault != Fault::KillProcess || trial.subject.has_sockets(),
+    };
+    let untried = Fault::all().filter(|fault| is_relevant(*fault) && !tried.has(*fault));
     let untried: Vec<_> = untried.map(Fault::as_str).collect();
     if !untried.is_empty() {
         lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));

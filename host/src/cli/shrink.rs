@@ -31,9 +31,9 @@ pub(super) struct Arguments {
 
     /// Time limit for shrinking.
     ///
-    /// Takes a duration such as `30s` or `10m`.
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = duration)]
-    budget: Duration,
+    /// Takes a duration such as `30s` or `10m`. Defaults to 60s, or 5m for a server.
+    #[arg(long, value_name = "TIME", value_parser = duration)]
+    budget: Option<Duration>,
 
     /// Directory in which to store the shrunk run.
     #[arg(long, value_name = "DIR", default_value = "store")]
@@ -65,5 +65,10 @@ fn shrink_file(arguments: &Arguments) -> Result<()> {
         bail!("{}: {reason}", ready.scenario.path.display());
     }
     let first = Candidate::of(&trial.test, &outcome);
-    shrink(&ready.plan, first, &problem, arguments.budget)
+    shrink(&ready.plan, first, &problem, arguments.budget.unwrap_or_else(|| default_budget(&ready.plan)))
+}
+
+/// The time limit of a hunt or a shrink that names none.
+pub(super) fn default_budget(plan: &Plan) -> Duration {
+    Duration::from_secs(60) * plan.trial.subject.time_factor()
 }

@@ -116,7 +116,7 @@ impl Campaign<'_> {
             // Runs that wait to be shrunk need some of the time.
             let has_waiting_runs = hunt.wanted.iter().any(|wanted| !wanted.others.is_empty());
             let reserve = if has_waiting_runs {
-                SHRINK_TIME_PER_FINDING.min(options.budget / 4)
+                self.time_per_finding().min(options.budget / 4)
             } else {
                 Duration::ZERO
             };
@@ -163,7 +163,7 @@ impl Campaign<'_> {
                 continue;
             }
             self.emit(Event::ShrinkingOthers(&problem))?;
-            match self.shrink_best(others, &problem, shrink_time(&deadline), known.entries())? {
+            match self.shrink_best(others, &problem, self.shrink_time(&deadline), known.entries())? {
                 Some(smaller) => keep(&mut corpus, &problem, &smaller)?,
                 None => self.emit(Event::NoneSmaller)?,
             }
@@ -199,7 +199,7 @@ impl Campaign<'_> {
             return self.emit(Event::NoTimeToShrink(&stored.kept.folder)).map(|()| None);
         }
         drop(stored);
-        let small = self.shrink(candidate.clone(), problem, shrink_time(deadline))?;
+        let small = self.shrink(candidate.clone(), problem, self.shrink_time(deadline))?;
         keep(corpus, problem, &small)?;
         let known = small.shrunk.candidate.size();
         Ok((!known.is_small()).then(|| Wanted { problem: problem.clone(), known, others: Vec::new() }))
@@ -212,10 +212,14 @@ impl Campaign<'_> {
         let results = trial.run_as(&test, &mut |_| {}).results;
         results.explanation().into_iter().filter(|_| !deadline.has_cancelled()).map(str::to_owned).collect()
     }
-}
 
-fn shrink_time(deadline: &Deadline) -> Duration {
-    deadline.remaining().min(SHRINK_TIME_PER_FINDING)
+    fn time_per_finding(&self) -> Duration {
+        SHRINK_TIME_PER_FINDING * self.plan.trial.subject.time_factor()
+    }
+
+    fn shrink_time(&self, deadline: &Deadline) -> Duration {
+        deadline.remaining().min(self.time_per_finding())
+    }
 }
 
 fn keep(corpus: &mut Option<Corpus>, problem: &Problem, run: &Counterexample) -> Result<()> {

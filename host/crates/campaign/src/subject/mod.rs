@@ -93,6 +93,11 @@ pub trait Subject: Any + Send + Sync {
         false
     }
 
+    /// The factor by which a search or a shrink gets more time than usual, because its runs are expensive.
+    fn time_factor(&self) -> u32 {
+        1
+    }
+
     /// Whether nodes store data that is meant to survive a crash, as a run of `test` shows.
     fn uses_disk(&self, _test: &Test) -> bool {
         false

@@ -27,6 +27,9 @@ pub(super) const CAPABILITIES: Capabilities =
 /// The default of `--max-memory` for programs. Their runtimes and thread stacks need more than plugins do.
 pub const DEFAULT_MEMORY: usize = 1 << 30;
 
+/// A server takes a minute to optimize, and a second or more for each run.
+const SERVER_TIME_FACTOR: u32 = 5;
+
 /// The source code of a program, or a WASI command.
 #[derive(Debug)]
 pub struct ProgramSource(pub PathBuf);
@@ -123,6 +126,10 @@ impl Subject for ProgramSubject {
 
     fn has_sockets(&self) -> bool {
         self.program.executable.has_sockets()
+    }
+
+    fn time_factor(&self) -> u32 {
+        if self.server.is_some() { SERVER_TIME_FACTOR } else { 1 }
     }
 
     fn uses_disk(&self, test: &Test) -> bool {
