@@ -9,7 +9,7 @@ use super::what_if::{WhatIf, around, targets};
 use super::{Session, comparison, telling, why};
 use crate::bench::inspection::turns::Cause;
 use crate::bench::journal::MessageId;
-use crate::bench::nemesis::Action;
+use crate::bench::nemesis::{Action, Fault};
 use crate::bench::network::Links;
 use crate::bench::random::Seed;
 use crate::protocol::{HOST, with_command_name};
@@ -41,6 +41,10 @@ Changing the run (each command replays it with one change at this point, as a ne
   delay [#MESSAGE] MS   delay a message
   duplicate [#MESSAGE] [MS]  deliver a message twice
   kill NODE… [for MS]   crash nodes and restart them, by default after one second
+  kill-process NODE… [for MS]  the same, but the operating system keeps unsynced writes and closes sockets
+  bit-flip NODE… [for MS]  kill a program, and invert a bit in one of its files
+  truncate NODE… [for MS]  kill a program, and cut off the end of one of its files
+  reset NODE…           reset a program's TCP connections
   pause NODE… [for MS]  pause nodes
   cut NODE… [for MS]    partition nodes from the rest; `cut n1 -> n2` drops only messages from n1 to n2
   heal                  end all active faults
@@ -119,7 +123,9 @@ impl Session {
             }
             ("clear", _) => self.clear(&words)?.into(),
             ("lose" | "delay" | "duplicate", _) => self.with_message(verb, &words)?.into(),
-            ("kill" | "pause" | "cut", [_, ..]) => self.with_fault(verb, &words)?.into(),
+            ("kill" | "kill-process" | "bit-flip" | "truncate" | "reset" | "pause" | "cut", [_, ..]) => {
+                self.with_fault(verb, &words)?.into()
+            }
             ("heal", []) => self.what_if(&WhatIf::Heal, "heal".to_owned())?.into(),
             ("without", [] | [_]) => {
                 let family = words.first().map(|family| (*family).to_owned());
@@ -323,7 +329,7 @@ impl Session {
         };
         let track = self.track();
         let (src, dest, kind) =
-            track.ends(message).ok_or_else(|| anyhow!("there is no message #{message}"))?;
+            telling::envelope(track, message).ok_or_else(|| anyhow!("there is no message #{message}"))?;
         let change = format!("{verb} {kind} #{message} from {src} to {dest}{how}");
         self.what_if(&what_if, change)
     }
@@ -348,9 +354,17 @@ impl Session {
             }
             ("cut", _) => Action::StartPartition(None, around(&nodes()?, count)),
             ("kill", _) => Action::Kill(targets(nodes()?)),
-            _ => Action::Pause(targets(nodes()?)),
+            ("pause", _) => Action::Pause(targets(nodes()?)),
+            ("kill-process", _) => Fault::KillProcess.start(targets(nodes()?)),
+            _ if !self.trial.subject.capabilities().environment => {
+                bail!("`{verb}` needs a run with --program")
+            }
+            ("bit-flip", _) => Fault::BitFlip.start(targets(nodes()?)),
+            ("truncate", _) => Fault::Truncate.start(targets(nodes()?)),
+            _ => Fault::Reset.start(targets(nodes()?)),
         };
-        let change = format!("{verb} {} for {lasts_ms} ms", named.join(" "));
+        let length = if verb == "reset" { String::new() } else { format!(" for {lasts_ms} ms") };
+        let change = format!("{verb} {}{length}", named.join(" "));
         self.what_if(&WhatIf::Fault(action, Some(lasts_ms * 1_000_000)), change)
     }
 

@@ -7,9 +7,12 @@ use super::track::Track;
 use super::why::{Link, Reason};
 use crate::bench::inspection::turns::{Cause, Turn};
 use crate::bench::journal::{Happening, MessageId, Moment};
+use crate::bench::nemesis::Fault;
 use crate::checker::verdict::{plain_seconds, seconds};
 use crate::history::{Op, notation};
-use crate::report::payload;
+use crate::protocol::quote;
+use crate::report::sockets::Addressed;
+use crate::report::{payload, story};
 
 /// Bytes of a value or a message that are told.
 const MAX_TEXT: usize = 160;
@@ -42,7 +45,12 @@ pub fn happened(track: &Track, event: usize) -> Vec<String> {
     let turn = &track.turns()[event];
     let mut lines = vec![self::event(track, event)];
     if let Cause::Message(message) = turn.cause {
-        lines.push(format!("    {}", short(&payload::readable(&track.recording.messages.body(message)))));
+        let messages = &track.recording.messages;
+        let content = match Addressed::of(messages, message) {
+            Some(segment) => segment.sentence(),
+            None => short(&payload::readable(&messages.body(message))),
+        };
+        lines.push(format!("    {content}"));
     }
     let states = [event, event + 1].map(|place| track.state(place, turn.node));
     lines.extend(changes(states[0].as_deref(), states[1].as_deref()));
@@ -52,7 +60,11 @@ pub fn happened(track: &Track, event: usize) -> Vec<String> {
 /// An event in a line: `@412  0.504 s  n2  received append #31 from n1; sent append_ok #35 to n1`.
 pub fn event(track: &Track, turn: usize) -> String {
     let event = &track.turns()[turn];
-    let node = &track.nodes()[event.node];
+    // A node's events include those of its client program.
+    let node = match event.cause {
+        Cause::Message(message) => track.recording.messages.dest(message),
+        _ => &track.nodes()[event.node],
+    };
     let cause = match event.cause {
         Cause::Start => "started".to_owned(),
         Cause::Message(message) => format!("received {}", received(track, message)),
@@ -61,7 +73,7 @@ pub fn event(track: &Track, turn: usize) -> String {
         Cause::Swap => "a plugin swap was requested".to_owned(),
         Cause::End => format!("stopped and lost its memory{}", lost_on_disk(track, event)),
     };
-    let sent: Vec<_> = event.messages().map(|message| sent(track, message)).collect();
+    let sent: Vec<_> = event.messages().map(|message| sent(track, node, message)).collect();
     let sent = match &sent[..] {
         [] => String::new(),
         sent if sent.len() <= MAX_LINES => format!("; sent {}", sent.join(", ")),
@@ -82,14 +94,25 @@ fn lost_on_disk(track: &Track, end: &Turn) -> String {
     loss.unwrap_or_default()
 }
 
+/// A message's sender, receiver and type. A segment has the server's port, and its first line or size in place of a type.
+pub(super) fn envelope(track: &Track, message: MessageId) -> Option<(String, String, String)> {
+    let (src, dest, kind) = track.ends(message)?;
+    Some(match Addressed::of(&track.recording.messages, message) {
+        Some(segment) => (segment.sender(), segment.receiver(), segment.label()),
+        None => (src.to_owned(), dest.to_owned(), kind),
+    })
+}
+
 fn received(track: &Track, message: MessageId) -> String {
-    let (src, _, kind) = track.ends(message).expect("it was recorded");
+    let (src, _, kind) = envelope(track, message).expect("it was recorded");
     format!("{kind} #{message} from {src}")
 }
 
-fn sent(track: &Track, message: MessageId) -> String {
-    let (_, dest, kind) = track.ends(message).expect("it was recorded");
-    format!("{kind} #{message} to {dest}")
+fn sent(track: &Track, node: &str, message: MessageId) -> String {
+    let (src, dest, kind) = envelope(track, message).expect("it was recorded");
+    let from =
+        if track.recording.messages.src(message) == node { String::new() } else { format!(" from {src}") };
+    format!("{kind} #{message}{from} to {dest}")
 }
 
 /// What network and nemesis did after one moment and until another, on the run's clock.
@@ -106,8 +129,8 @@ pub fn around(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
     for fault in &recording.faults {
         let nodes =
             if fault.nodes.is_empty() { String::new() } else { format!(" of {}", fault.nodes.join(", ")) };
-        let times =
-            [(Some(fault.from_ns), "begins"), (fault.to_ns.filter(|to_ns| *to_ns != fault.from_ns), "ends")];
+        let lasts = |to_ns: &u64| *to_ns != fault.from_ns && fault.family != Fault::Reset.as_str();
+        let times = [(Some(fault.from_ns), "begins"), (fault.to_ns.filter(lasts), "ends")];
         for (time_ns, what) in times {
             let time_ns = time_ns.map(|time_ns| i64::try_from(time_ns).unwrap_or(i64::MAX));
             if let Some(time_ns) = time_ns.filter(|time_ns| is_between(*time_ns)) {
@@ -115,6 +138,11 @@ pub fn around(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
             }
         }
     }
+    let notes =
+        story::damage_notes(recording).filter_map(|note| Some((i64::try_from(note.time_ns).ok()?, note)));
+    lines.extend(
+        notes.filter(|(time_ns, _)| is_between(*time_ns)).map(|(time_ns, note)| (time_ns, quote(&note.text))),
+    );
     lines.sort_by_key(|(time_ns, _)| *time_ns);
     let more = lines.len().saturating_sub(MAX_LINES);
     let mut told: Vec<_> = lines
@@ -147,7 +175,7 @@ pub fn under_way(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
 /// What happened to a message, in a line.
 fn message_moment(track: &Track, moment: &Moment) -> String {
     let messages = &track.recording.messages;
-    let (src, dest, kind) = track.ends(moment.message).expect("it was recorded");
+    let (src, dest, kind) = envelope(track, moment.message).expect("it was recorded");
     let number = moment.message;
     match moment.happening {
         Happening::Sent => format!("{src} sent {kind} #{number} to {dest}"),

@@ -22,6 +22,9 @@ use super::logs;
 use super::packing::{LEVEL, Packed, Packing, Texts};
 use super::recording::{About, Recording};
 use super::series::{self, Series};
+use super::sockets::columns::SegmentColumns;
+use super::sockets::connections::{Connection, Connections};
+use super::sockets::has_segments;
 use super::traffic::{Traffic, spreads_values};
 use super::why::Why;
 use super::{payload, story, turns};
@@ -59,6 +62,10 @@ struct Header<'a> {
     why: Option<&'a Why>,
     /// The operations and faults of a scenario or a short run.
     timeline: Vec<story::Event>,
+    /// For a run without a timeline, the files that faults damaged.
+    damage: Vec<story::Event>,
+    /// The connections of simulated sockets.
+    connections: &'a [Connection],
     /// Message counts, and how values spread.
     #[serde(skip_serializing_if = "Option::is_none")]
     flow: Option<Traffic>,
@@ -73,10 +80,12 @@ struct Header<'a> {
 
 /// Writes a recording's data as base64.
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
+    let has_sockets = has_segments(&recording.messages);
+    let connections = if has_sockets { Connections::of(&recording.messages) } else { Connections::default() };
     let ((messages, types, mut notes), (operations, more_notes, functions, series, flow)) = rayon::join(
         || {
             let (mut types, mut notes) = (Names::default(), Vec::new());
-            (add_messages(&recording.messages, &mut types, &mut notes), types, notes)
+            (add_messages(&recording.messages, &connections, &mut types, &mut notes), types, notes)
         },
         || {
             let (mut functions, mut notes) = (Names::default(), Vec::new());
@@ -87,7 +96,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         },
     );
     notes.extend(more_notes);
-    let logs = add_logs(recording, &mut notes);
+    let logs = add_logs(recording, has_sockets, &mut notes);
     let (turns, turns_omitted) = turns::add(recording);
     if turns_omitted > 0 {
         notes.push(format!(
@@ -95,6 +104,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         ));
     }
     let columns = [messages, operations, logs, turns].concat();
+    let timeline = timeline(recording);
     let header = Header {
         about: &recording.about,
         results: serde_json::from_str(&recording.results)?,
@@ -103,7 +113,9 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
         reasons: recording.messages.reasons(),
         functions: functions.all(),
         faults: &recording.faults,
-        timeline: timeline(recording),
+        damage: if timeline.is_empty() { story::damage_events(recording) } else { Vec::new() },
+        timeline,
+        connections: &connections.all,
         is_scenario: is_scenario(&recording.about),
         unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
         titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
@@ -153,16 +165,22 @@ fn timeline(recording: &Recording) -> Vec<story::Event> {
     }
 }
 
-fn add_messages(messages: &Journal, types: &mut Names, notes: &mut Vec<String>) -> Packed {
+fn add_messages(
+    messages: &Journal,
+    connections: &Connections,
+    types: &mut Names,
+    notes: &mut Vec<String>,
+) -> Packed {
     let [mut src, mut dest, mut kind, mut what, mut gap, mut back] =
         std::array::from_fn(|_| Packing::default());
     let mut bodies = Texts::within(MAX_BODIES);
+    let (mut segments, mut ids) = (SegmentColumns::new(connections), messages.messages());
     let (mut now_ns, mut sent) = (0, 0u32);
     for page in messages.pages() {
-        for (message, body) in page.messages() {
+        for ((message, body), id) in page.messages().zip(&mut ids) {
             src.push(message.src.into());
             dest.push(message.dest.into());
-            bodies.push(&payload::readable(body));
+            bodies.push(&segments.push(id, body).map_or_else(|| payload::readable(body), Into::into));
         }
         page.kinds().for_each(|of| kind.push(types.number(&of).into()));
         for moment in &page.moments {
@@ -181,7 +199,7 @@ fn add_messages(messages: &Journal, types: &mut Names, notes: &mut Vec<String>) 
             "The bodies of the last {omitted} of {of} messages are omitted to keep this file small. See journal.jsonl."
         ));
     }
-    vec![
+    let columns = vec![
         ("bodies", bodies.texts.end()),
         ("body-length", bodies.lengths.end()),
         ("message-src", src.end()),
@@ -190,7 +208,8 @@ fn add_messages(messages: &Journal, types: &mut Names, notes: &mut Vec<String>) 
         ("event-kind", what.end()),
         ("event-gap", gap.end()),
         ("event-back", back.end()),
-    ]
+    ];
+    columns.into_iter().chain(segments.end()).collect()
 }
 
 /// Adds the clients' operations, each one row from its invocation to its completion.
@@ -300,7 +319,7 @@ fn outcome_of(kind: Option<Kind>) -> u64 {
     }
 }
 
-fn add_logs(recording: &Recording, notes: &mut Vec<String>) -> Packed {
+fn add_logs(recording: &Recording, has_sockets: bool, notes: &mut Vec<String>) -> Packed {
     let logs = logs::merged(&recording.about.nodes, &recording.logs, recording.about.load_began_ns);
     let (mut node, mut time, mut level) = (Packing::default(), Packing::default(), Packing::default());
     let mut texts = Texts::within(logs::MAX_TEXT);
@@ -308,7 +327,8 @@ fn add_logs(recording: &Recording, notes: &mut Vec<String>) -> Packed {
         node.push(line.node as u64);
         // 0: a native node's log has no times.
         time.push(line.time_ns.map_or(0, |time_ns| time_ns.saturating_add(1)));
-        level.push(level_of(line.level));
+        let is_plain = has_sockets && line.level == Some(Level::Info);
+        level.push(level_of(is_plain.then(|| logs::named_severity(&line.text)).flatten().or(line.level)));
         texts.push(&line.text);
     }
     if logs.omitted > 0 {

@@ -11,6 +11,7 @@ use super::markup::escaped;
 use super::participants::{is_client, order};
 use super::payload;
 use super::recording::Recording;
+use super::sockets::Addressed;
 
 /// Events drawn; what comes later is left out, and the drawing says so.
 const MAX_EVENTS: usize = 10_000;
@@ -153,10 +154,15 @@ impl Arrow {
             x2 = (x1 + x2) / 2;
         }
         let (body, kind) = (messages.body(self.message), messages.kind(self.message));
-        let title = escaped(cut(&payload::readable(&body), MAX_TITLE));
-        let decoded = payload::content(&body);
-        let content = cut(decoded.as_deref().unwrap_or(&body), MAX_LABEL);
-        let label = escaped(cut(&format!("{kind} {content}"), MAX_LABEL));
+        let (title, label) = match Addressed::of(messages, self.message) {
+            Some(segment) => (segment.sentence().into(), segment.label()),
+            None => {
+                let decoded = payload::content(&body);
+                let content = cut(decoded.as_deref().unwrap_or(&body), MAX_LABEL);
+                (payload::readable(&body), format!("{kind} {content}"))
+            }
+        };
+        let (title, label) = (escaped(cut(&title, MAX_TITLE)), escaped(cut(&label, MAX_LABEL)));
         let (x, y) = ((x1 + x2) / 2, (y1 + y2) / 2 - 3);
         let class = self.class(messages, &message, &kind);
         let (head, end) = if self.is_lost { ("", " ×") } else { (r##" marker-end="url(#head)""##, "") };

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::bench::log::{Entry, Level, Log};
+use crate::bench::log::{self, Entry, Level, Log};
 
 /// Bytes of all lines together; later ones are left out.
 pub const MAX_TEXT: usize = 16 << 20;
@@ -50,6 +50,23 @@ pub fn merged<'a>(nodes: &'a [String], logs: &'a [Log], load_began_ns: u64) -> M
     let lines = entries.into_iter().map(|(_, node, entry)| Line::of(node, entry, load_began_ns));
     let lines: Vec<Line<'a>> = lines.take_while(fits).collect();
     Merged { omitted: total - lines.len(), lines }
+}
+
+/// Whether a line is a warning or an error. Servers log plain text, so the customary words for the two count as well.
+pub fn severity(line: &log::Line) -> Option<Level> {
+    matches!(line.level, Level::Warn | Level::Error)
+        .then_some(line.level)
+        .or_else(|| named_severity(&line.text))
+}
+
+/// The severity that the first such word in a text names.
+pub fn named_severity(text: &str) -> Option<Level> {
+    let is_among = |word: &str, names: &[&str]| names.iter().any(|name| word.eq_ignore_ascii_case(name));
+    text.split(|letter: char| !letter.is_alphanumeric()).find_map(|word| {
+        let is_warning = is_among(word, &["warn", "warning", "wrn"]);
+        let is_error = is_among(word, &["error", "err", "fatal", "ftl", "panic"]);
+        is_warning.then_some(Level::Warn).or(is_error.then_some(Level::Error))
+    })
 }
 
 impl<'a> Line<'a> {

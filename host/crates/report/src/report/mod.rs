@@ -20,6 +20,8 @@ pub mod port;
 pub mod recording;
 pub mod removal;
 mod series;
+#[doc(hidden)]
+pub mod sockets;
 pub mod spans;
 pub mod store;
 pub mod story;

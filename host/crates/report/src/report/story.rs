@@ -1,13 +1,17 @@
 //! A short run as a story: who asked what, what was wrong with nodes and network, what came back, and why that cannot be.
 //! The report has none for a long run; a shrunk run always gets one.
 
+mod segments;
+mod server_log;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
 use super::payload;
 use super::recording::Recording;
-use crate::bench::journal::{self, Happening, MessageId};
+use super::sockets::{Addressed, has_segments};
+use crate::bench::journal::{self, Happening, MessageId, Note};
 use crate::bench::nemesis::{Fault, Span};
 use crate::bench::network::{DropReason, NETWORK};
 use crate::bench::operator::OPERATOR;
@@ -39,12 +43,15 @@ const MAX_DIGITS: usize = 12;
 pub struct Event {
     /// Nanoseconds since the load began.
     pub time_ns: u64,
-    /// The line, which starts with the time. It contains no message body.
+    /// The line, which starts with the time. It contains no message body, but may quote the first line of a segment.
     pub text: String,
     /// The index of the invocation, if the event is an operation.
     pub op: Option<usize>,
-    /// The message, if the event is a message fault.
+    /// The message, if the event is a message fault or concerns a connection.
     pub message: Option<MessageId>,
+    /// Whether the event only shows how servers and their connections reacted to the others. Its text is indented.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_context: bool,
 }
 
 impl Event {
@@ -54,30 +61,39 @@ impl Event {
             text: format!("{}  {}", seconds(time_ns), excerpt(text, usize::MAX)),
             op: None,
             message: None,
+            is_context: false,
         }
+    }
+
+    fn context(time_ns: u64, text: &str) -> Event {
+        Event { is_context: true, ..Event::new(time_ns, &format!("  {text}")) }
     }
 
     /// An event in which `what` happens to a message.
     fn of_message(recording: &Recording, message: MessageId, time_ns: u64, what: &str) -> Event {
         let messages = &recording.messages;
         let (kind, src, dest) = (messages.kind(message), messages.src(message), messages.dest(message));
-        Event {
-            message: Some(message),
-            ..Event::new(time_ns, &format!("`{kind}` from {src} to {dest} {what}"))
-        }
+        let text = match Addressed::of(messages, message) {
+            Some(segment) => segment.with_fate(what),
+            None => format!("`{kind}` from {src} to {dest} {what}"),
+        };
+        Event { message: Some(message), ..Event::new(time_ns, &text) }
     }
 }
 
 /// The timeline of a short run, one line for each event. Empty if it would be too long.
 pub fn of(recording: &Recording) -> Vec<String> {
     let load = recording.history.requests().filter(|op| !op.is_final).count();
-    let is_short = load + recording.faults.len() <= MAX_SENTENCES;
-    is_short.then(|| timeline(recording)).filter(|story| story.len() <= MAX_SENTENCES).unwrap_or_default()
+    let is_short =
+        load + recording.faults.len() <= MAX_SENTENCES && main_events(recording).len() <= MAX_SENTENCES;
+    if is_short { timeline(recording) } else { Vec::new() }
 }
 
 /// The timeline of a run of any length: its [`events`], with an excerpt of each message.
 pub fn timeline(recording: &Recording) -> Vec<String> {
-    let line = |event: Event| match event.message.and_then(|id| content(&recording.messages.body(id))) {
+    let messages = &recording.messages;
+    let content_of = |id| Addressed::of(messages, id).is_none().then(|| content(&messages.body(id)))?;
+    let line = |event: Event| match event.message.and_then(content_of) {
         Some(content) => format!("{}: {}", event.text, excerpt(&without_long_numbers(&content), MAX_EXCERPT)),
         None => event.text,
     };
@@ -109,7 +125,41 @@ fn without_long_numbers(text: &str) -> String {
 }
 
 /// The operations and faults of a run, in order of time. If there are very many, the first event says how many are left out.
+/// A run with sockets also gets a few lines about its connections, and from its servers' logs.
 pub fn events(recording: &Recording) -> Vec<Event> {
+    let mut events = main_events(recording);
+    let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
+    events.drain(..omitted);
+    if has_segments(&recording.messages) {
+        let from_ns = if omitted > 0 { events[0].time_ns } else { 0 };
+        let last_ns = recording.history.outlines().last().map_or(recording.about.load_ns(), |op| op.time_ns);
+        let period_ns = from_ns..=last_ns.max(events.last().map_or(0, |event| event.time_ns));
+        events.extend(segments::incidents(recording, &period_ns));
+        events.extend(server_log::lines(recording, &period_ns));
+        events.sort_by_key(|event| event.time_ns);
+    }
+    if omitted > 0 {
+        let text = format!("({omitted} earlier events are in the schedule)");
+        events.insert(0, Event { text, ..Event::new(0, "") });
+    }
+    events
+}
+
+/// The notes of a run in which faults damage files. They name the files, and the nodes that stopped because of them.
+#[doc(hidden)]
+pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
+    let is_damage = |fault: &Span| matches!(fault.family.parse(), Ok(Fault::BitFlip | Fault::Truncate));
+    let has_damage = recording.faults.iter().any(is_damage);
+    recording.messages.notes.iter().filter(move |note| has_damage && note.message.is_none())
+}
+
+/// The [`damage_notes`] as events, for a run that is too long for a timeline.
+pub(super) fn damage_events(recording: &Recording) -> Vec<Event> {
+    damage_notes(recording).take(MAX_TIMELINE).map(|note| Event::new(note.time_ns, &note.text)).collect()
+}
+
+/// The operations, faults and failures of a run, in order of time.
+fn main_events(recording: &Recording) -> Vec<Event> {
     let faults = recording.faults.iter().filter_map(|fault| Some(Event::new(fault.from_ns, &told(fault)?)));
     let operation = |op: &Op| Event { op: Some(op.index), ..Event::new(op.time_ns, &asked(recording, op)) };
     let mut events: Vec<Event> =
@@ -124,12 +174,8 @@ pub fn events(recording: &Recording) -> Vec<Event> {
     let oddities = oddities(recording, &blamed_messages(&results));
     events.extend(oddities.into_iter().filter(|event| event.message.is_none_or(|id| !noted.contains(&id))));
     events.extend(node_failures(&results));
+    segments::collapse(recording, &mut events);
     events.sort_by_key(|event| event.time_ns);
-    if events.len() > MAX_TIMELINE {
-        let omitted = events.len() - MAX_TIMELINE + 1;
-        let text = format!("({omitted} earlier events are in the schedule)");
-        events.splice(..omitted, [Event { time_ns: 0, text, op: None, message: None }]);
-    }
     events
 }
 
@@ -223,6 +269,11 @@ fn told(fault: &Span) -> Option<String> {
             let losses = fault.losses.iter().map(|(node, loss)| format!("; the disk of {node} loses {loss}"));
             format!("crash of {nodes}, {restart}{}", losses.collect::<String>())
         }
+        "kill-process" => format!("kill of the process of {nodes}, {restart}; unsynced writes survive"),
+        // A note names the file, unless the node was spared.
+        "bit-flip" => format!("kill of the process of {nodes} for a bit flip, {restart}"),
+        "truncate" => format!("kill of the process of {nodes} for a file truncation, {restart}"),
+        "reset" => format!("reset of the connections of {nodes}"),
         "wipe" => format!("crash of {nodes} with loss of the whole disk, {restart}"),
         "swap" | "finish-swap" => format!("swap of {nodes} to another plugin version"),
         "operator" => {
@@ -282,6 +333,9 @@ fn oddities(recording: &Recording, blamed: &BTreeSet<MessageId>) -> Vec<Event> {
         })
     };
     letters.retain(|message, letter| !has_waited(*message, letter));
+    // The latency of segments changes when the network turns calm, so none counts as late.
+    let is_disturbed = |letter: &Letter| letter.drop_reason.is_some() || letter.received_ns.len() > 1;
+    letters.retain(|message, letter| is_disturbed(letter) || Addressed::of(messages, *message).is_none());
     let end_ns = recording.about.load_ns();
     let mut lengths: BTreeMap<u64, usize> = BTreeMap::new();
     letters
@@ -354,6 +408,12 @@ mod tests {
         let at_once = |family| Span { to_ns: Some(1_500_000_000), ..span(family, &["n1"], "null") };
         assert_eq!(told(&at_once("kill")).unwrap(), "crash of n1, immediate restart");
         assert_eq!(told(&at_once("swap")).unwrap(), "swap of n1 to another plugin version");
+        for family in ["kill-process", "reset", "bit-flip", "truncate"] {
+            assert!(
+                told(&span(family, &["n1"], "null")).is_some_and(|text| text.contains("of n1")),
+                "{family}"
+            );
+        }
         assert_eq!(told(&span("loss", &[], "0.3")), None, "the lost messages themselves are told");
     }
 

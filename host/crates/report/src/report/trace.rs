@@ -2,6 +2,7 @@
 //!
 //! `  0.100  n1 -> n2  gossip  {"type":"gossip",…}` at the sender, `<-` at the receiver, `-x` where a message is lost,
 //! `!!` where a fault begins or ends. At a client, the operation precedes the message: `read key 0 → 1  {…}`.
+//! A segment is shown as a sentence in place of its body.
 
 use std::io::{self, Write};
 use std::iter;
@@ -9,14 +10,15 @@ use std::iter;
 use anstyle::{AnsiColor, Style};
 
 use crate::bench::journal::{Happening, Message, Moment};
-use crate::bench::nemesis::Span;
+use crate::bench::nemesis::{Fault, Span};
 use crate::checker::verdict::plain_seconds;
 use crate::history::notation;
 use crate::protocol::{excerpt, printable};
 
 use super::participants::{is_client, is_service};
-use super::payload;
 use super::recording::Recording;
+use super::sockets::Addressed;
+use super::{payload, story};
 
 /// Which events are shown.
 #[derive(Clone, Debug, Default)]
@@ -127,7 +129,8 @@ impl<'a> Trace<'a> {
             return None;
         }
         let body = messages.body(moment.message);
-        let body = payload::readable(&body);
+        let segment = Addressed::of(messages, moment.message);
+        let body = segment.map_or_else(|| payload::readable(&body), |segment| segment.sentence().into());
         let text = match (moment.happening, self.operation(moment, is_client(at))) {
             (Happening::Lost(reason), _) => format!("({}) {body}", name(messages.reasons(), reason)),
             (_, Some(operation)) => format!("{}  {body}", excerpt(&operation, usize::MAX)),
@@ -173,24 +176,29 @@ impl<'a> Trace<'a> {
         if *without_faults || !nodes.is_empty() || !types.is_empty() {
             return Vec::new();
         }
-        let line = |time_ns: u64, fault: &'a Span, text: String| Line {
+        let line = |time_ns: u64, kind: &str, text: String| Line {
             time_ns: i64::try_from(time_ns).unwrap_or(i64::MAX),
             at: "nemesis",
             arrow: "!!",
             peer: "",
-            kind: fault.family.clone(),
+            kind: kind.to_owned(),
             text,
             style: coloured(AnsiColor::Yellow),
         };
         let lines = |fault: &'a Span| match fault.to_ns {
-            Some(to_ns) if to_ns == fault.from_ns => vec![line(to_ns, fault, fault.effect.clone())],
+            to_ns if to_ns == Some(fault.from_ns) || fault.family == Fault::Reset.as_str() => {
+                vec![line(fault.from_ns, &fault.family, fault.effect.clone())]
+            }
             to_ns => {
-                let begin = line(fault.from_ns, fault, format!("begins: {}", fault.effect));
-                let end = to_ns.map(|to_ns| line(to_ns, fault, "ends".to_owned()));
+                let begin = line(fault.from_ns, &fault.family, format!("begins: {}", fault.effect));
+                let end = to_ns.map(|to_ns| line(to_ns, &fault.family, "ends".to_owned()));
                 iter::once(begin).chain(end).collect()
             }
         };
         let mut lines: Vec<Line> = self.recording.faults.iter().flat_map(lines).collect();
+        lines.extend(
+            story::damage_notes(self.recording).map(|note| line(note.time_ns, "note", note.text.clone())),
+        );
         lines.retain(|line| self.is_in_time(line.time_ns));
         lines.sort_by_key(|line| line.time_ns);
         lines

@@ -4,8 +4,9 @@
 // The faults as they come with the data, each family in a lane of its own.
 function readFaults() {
   const families = [...new Set(run.faults.map(fault => fault.family))];
-  run.bands = run.faults.map(({ family, from, to, nodes, effect }) => {
-    const lane = families.indexOf(family), isMoment = to === from;
+  run.bands = run.faults.map(({ family, from, to: until, nodes, effect }) => {
+    // A reset takes no time, whenever the schedule ends it.
+    const to = family === 'reset' ? from : until, lane = families.indexOf(family), isMoment = to === from;
     return { family, effect: JSON.parse(effect), lane, isMoment, colour: 'fault-' + 'abcd'[lane % 4], from: positionAt(from / 1e6), to: to === null ? run.end : positionAt(to / 1e6), nodes: new Set(nodes) };
   });
   run.faultLanes = families.length;

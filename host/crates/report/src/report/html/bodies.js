@@ -29,6 +29,7 @@ const membersOf = members => members.map(([key, value]) => `${/^[\w-]+$/.test(ke
 
 /** The message type, its variant, or what the operator or the network announces. @param {number} m @returns {string} */
 function labelOf(m) {
+  if (isSegment(m)) return segmentLabel(m);
   const { type, kind } = run.messages, name = run.types[type[m]];
   run.hasOneType ??= new Set(type.filter((_, /** @type {number} */ other) => kind[other] === SERVER)).size === 1;
   if (kind[m] === SERVER && run.hasOneType) return variantOf(bodyOf(m)) ?? name;
@@ -53,6 +54,7 @@ const isObject = value => typeof value === 'object' && value !== null && !Array.
 
 /** What a message carries besides its label, in one line. @param {number} m @returns {string} */
 function summaryOf(m) {
+  if (isSegment(m)) return segmentSummary(m);
   const body = bodyOf(m);
   if (!body) return run.messages.bodies.get(m);
   if (run.messages.kind[m] === CONTROL) return '';
@@ -64,6 +66,7 @@ function summaryOf(m) {
 
 /** The whole body. Of a binary payload, the decoded form comes first. @param {number} m @returns {HTMLElement[]} */
 function bodyElements(m) {
+  if (isSegment(m)) return segmentElements(m);
   const body = bodyOf(m);
   if (!isDecoded(body)) return [make('pre', {}, laidOut(run.messages.bodies.get(m)))];
   return [make('pre', {}, summaryOf(m)), make('p', { class: 'note' }, `Decoded from a binary payload ${clipped(String(body.bytes), 24)}.`)];

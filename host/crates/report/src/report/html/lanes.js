@@ -12,7 +12,10 @@
  */
 
 /** The faults that stop a node, and how the lane names them. */
-const CRASHES = new Map([['kill', 'crash'], ['wipe', 'crash, disk wiped'], ['corrupt', 'crash, disk corrupted']]);
+const CRASHES = new Map([
+  ['kill', 'crash'], ['wipe', 'crash, disk wiped'], ['corrupt', 'crash, disk corrupted'],
+  ['kill-process', 'process killed'], ['bit-flip', 'killed for a bit flip'], ['truncate', 'killed for a truncation'],
+]);
 const VERSION_CHANGES = new Set(['upgrade', 'rollback']);
 /** Above this many in view, syncs cannot be told apart. */
 const MOST_SYNCS = 400;

@@ -2,6 +2,19 @@
 
 const ROW = 18;
 
+// The line that the list scrolls to when it is next drawn.
+let wantedLog = null;
+// Logs have whole milliseconds.
+function scrollLogsTo(position) {
+  wantedLog = lower(run.logs.time, positionAt(Math.floor(clockAt(position))) - INSTANT);
+  draw();
+}
+function followSelection() {
+  if (selection?.kind === 'log') wantedLog = selection.id;
+  else if (selection?.kind === 'op') scrollLogsTo(run.ops.invoked[selection.id]);
+  else if (selection?.kind === 'message') scrollLogsTo(run.messages.sent[selection.id]);
+}
+
 function makeLogs() {
   const { logs } = run, status = make('span', { class: 'status' }), scroll = make('div', { class: 'scroll', tabindex: 0, 'data-pane': 'logs', 'aria-label': 'Logs' });
   const room = make('div', { style: 'position:relative' });
@@ -23,6 +36,13 @@ function makeLogs() {
       scroll.parentElement.classList.toggle('empty', !logs.count);
       scroll.hidden = !logs.count;
       room.style.height = Math.min(8e6, shown.length * ROW) + 'px';
+      if (wantedLog !== null) {
+        let row = 0;
+        while (row < shown.length && shown.at(row) < wantedLog) row++;
+        const isListed = row * ROW >= scroll.scrollTop && (row + 1) * ROW <= scroll.scrollTop + scroll.clientHeight;
+        if (!isListed) scroll.scrollTop = Math.max(0, row - 2) * ROW;
+        wantedLog = null;
+      }
       const top = Math.floor(scroll.scrollTop / ROW);
       room.replaceChildren();
       for (let n = top; n < Math.min(shown.length, top + 14); n++) { const row = lineAt(shown.at(n)); row.style.top = n * ROW + 'px'; room.append(row); }
@@ -35,5 +55,5 @@ function stepLog(by) {
   if (l < 0 || l >= logs.count) return;
   select({ kind: 'log', id: l });
   approach(logs.time[l]);
-  $('#pane-logs .scroll').scrollTop = Math.max(0, (l - lower(logs.time, view.from) - 4) * ROW);
+  wantedLog = l;
 }

@@ -20,6 +20,10 @@ function makeFilters() {
   const idle = $('#filter-idle');
   idle.checked = filter.idle;
   idle.parentElement.hidden = !run.messages.idle.includes(1);
+  if (run.connections.length) {
+    idle.nextSibling.textContent = ' segments';
+    idle.parentElement.title = 'Show the segments of sockets in the Messages and Events panes';
+  }
   idle.addEventListener('change', () => { filter.idle = idle.checked; applyFilters(); });
   if (run.imported) for (const control of [$('#filter-node'), $('#filter-type'), setUp]) control.parentElement.remove();
 }
@@ -85,12 +89,20 @@ function listen() {
   });
 }
 
+// With sockets, the operations come first, then the connections and the servers' logs.
+function addSocketPanes() {
+  const { section } = makeConnections();
+  if (run.logs.count) makeLogMarks();
+  $('#pane-messages').before($('#pane-operations'), section, ...run.logs.count ? [$('#pane-logs')] : []);
+}
+
 async function begin() {
   setTheme(preferred.matches ? 'dark' : 'light');
   run = await readRun($('#data').textContent);
   $('#data').remove();
   run.messages.idle = findIdleMessages();
-  filter.idle = !run.isScenario;
+  markSegmentsIdle();
+  filter.idle = run.connections.length ? run.messages.segmentCount <= MOST_SHOWN_SEGMENTS : !run.isScenario;
   setAxis(run.isScenario);
   readFindings();
   showVerdict();
@@ -109,6 +121,7 @@ async function begin() {
   makeOperations();
   if (run.hasTimes) makeCharts();
   if (!run.imported || run.logs.count) makeLogs();
+  if (run.connections.length) addSocketPanes();
   makeStable();
   makeFlow();
   makeFilters();

@@ -19,6 +19,7 @@ function layRows() {
   }
   const rows = [], rowOf = new Int32Array(names.length).fill(-1), byNode = new Map(), services = [];
   names.forEach((name, n) => {
+    if (run.clientProgramOf.includes(n)) return;
     if (run.isClient[n]) { if (isUsed[n]) { if (!byNode.has(partner[n])) byNode.set(partner[n], []); byNode.get(partner[n]).push(n); } }
     else if (!about.nodes.includes(name)) services.push(n);
   });
@@ -33,7 +34,8 @@ function layRows() {
     byNode.delete(node);
   };
   for (const name of about.nodes) {
-    const node = names.indexOf(name);
+    const node = names.indexOf(name), program = run.clientProgramOf[node] ?? -1;
+    if (program >= 0) { addClients(program); add([program], 'client'); }
     addClients(node);
     if (node >= 0) add([node], 'node');
   }
@@ -109,7 +111,7 @@ function paintMessages(context, area) {
   paintTurn(context, area);
   context.restore();
   paintRowLabels(context, area);
-  const counts = [[lost, 'lost'], [selected, 'selected'], [idle, 'idle hidden'], [omitted, 'filtered out']].filter(([count]) => count);
+  const counts = [[lost, 'lost'], [selected, 'selected'], [idle, run.connections.length ? 'segments hidden' : 'idle hidden'], [omitted, 'filtered out']].filter(([count]) => count);
   return [`${counted(total, 'message')} in view`, ...counts.map(([count, what]) => `${count.toLocaleString('en')} ${what}`)].join(', ');
 }
 

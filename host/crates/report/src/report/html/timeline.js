@@ -4,17 +4,20 @@
 const MOST_LOSSES = 4, MOST_COLUMNS_AT_FIRST = 110;
 
 function showTimeline() {
-  if (!run.timeline.length || run.results['valid?'] === true) return;
+  const entries = run.results['valid?'] !== true && run.timeline.length ? run.timeline : run.damage;
+  if (!entries.length) return;
   $('#timeline').hidden = false;
-  $('#timeline').append(make('ol', { class: 'entries' }, ...run.timeline.map(entry => {
-    const m = entry.message ?? -1;
-    return entryElement(entry.text, m, () => showEntry(entry));
+  if (entries === run.damage) $('#timeline-title').textContent = 'Damaged files';
+  $('#timeline').append(make('ol', { class: 'entries' }, ...entries.map(entry => {
+    const element = entryElement(entry.text, entry.message ?? -1, () => showEntry(entry));
+    if (entry['is-context']) element.className = 'context';
+    return element;
   })));
 }
 
 /** A line that can be clicked, with the content of its message. @param {string} text @param {number} m @param {() => void} onclick */
 function entryElement(text, m, onclick) {
-  const content = m >= 0 ? summaryOf(m) : '';
+  const content = m >= 0 && !isSegment(m) ? summaryOf(m) : '';
   return make('li', { class: run.messages.fate[m] === LOST ? 'lost' : '' },
     make('button', { type: 'button', onclick }, text, content ? make('code', {}, clipped(content, 400)) : null));
 }
@@ -24,12 +27,14 @@ function showEntry(entry) {
   const op = run.ops.rowOf.get(entry.op);
   if (typeof entry.message === 'number') return showMessage(entry.message);
   select(op === undefined ? null : { kind: 'op', id: op });
-  approach(op === undefined ? positionAt(entry['time-ns'] / 1e6) : run.ops.invoked[op]);
+  const position = op === undefined ? positionAt(entry['time-ns'] / 1e6) : run.ops.invoked[op];
+  approach(position);
+  scrollLogsTo(position);
 }
 
 /** Widens the view of a scenario's first violation to the whole run, or else to its first fault, if that stays readable. */
 function frameScenario() {
-  const disturbed = run.timeline.flatMap(({ message }) => run.messages.sent[message] ?? []);
+  const disturbed = run.timeline.filter(entry => !entry['is-context']).flatMap(({ message }) => run.messages.sent[message] ?? []);
   const from = Math.min(view.from, ...[...disturbed, ...run.bands.map(band => band.from)].map(position => position - 2));
   const to = findings[0]?.time ? Math.min(view.to, findings[0].time + 6) : view.to;
   if (axis.clocks.length <= MOST_COLUMNS_AT_FIRST) showAll();
@@ -53,7 +58,8 @@ function lossesOf({ kind, messages: named, rows, time }) {
   if (run.isScenario) {
     for (let m = 0; m < messages.count && messages.sent[m] <= (time ?? run.end); m++) if (messages.fate[m] === LOST && !messages.setUp[m]) lost.push(m);
   } else lossesAfter(rows, m => lost.push(m));
-  return lost.filter(m => !messages.idle[m]);
+  // TCP sends a lost segment again, but a lost datagram is gone.
+  return lost.filter(m => !messages.idle[m] || run.types[messages.type[m]] === 'udp/datagram');
 }
 
 /**

@@ -29,6 +29,7 @@ function showFigures({ stats, availability, net, perf, workload }) {
     tile('operations', (stats.count - staged).toLocaleString('en'), others.join(', ') || 'all ok'),
     tile('availability', `${+(availability['ok-fraction'] * 100).toFixed(2)}%`),
   ];
+  if (run.connections.length) tiles.push(tile('connections', run.connections.length.toLocaleString('en'), counted(run.messages.segmentCount, 'segment')));
   if (net) tiles.push(
     tile('messages', net.all['msg-count'].toLocaleString('en'), `${net.servers['msg-count'].toLocaleString('en')} between nodes`),
     tile('messages per op', Number(net.servers['msgs-per-op'] ?? 0).toFixed(2), 'between nodes'));
@@ -80,7 +81,7 @@ function facts(pairs) {
 const link = (text, then) => make('button', { type: 'button', onclick: then }, text);
 
 function showDetail() {
-  const detail = $('#detail'), about = { message: aboutMessage, op: aboutOp, log: aboutLog };
+  const detail = $('#detail'), about = { message: aboutMessage, op: aboutOp, log: aboutLog, connection: aboutConnection };
   const content = selection && (selection.turn !== undefined ? aboutTurn(selection) : about[selection.kind]?.(selection.id));
   detail.hidden = !content;
   if (!content) return;

@@ -5,7 +5,7 @@ let run;
 const view = { from: 0, to: 1, least: 0, most: 1 };
 const LEFT = 104, RIGHT = 18;   // a scroll bar has room on the right
 const filter = { node: -1, type: -1, key: '', setUp: false, idle: true, hits: null };
-let selection = null;           // { kind: 'message' | 'op' | 'log' | 'turn' | 'finding', id }, with the `turn` of a node if one is in hand
+let selection = null;           // { kind: 'message' | 'op' | 'log' | 'connection' | 'turn' | 'finding', id }, with the `turn` of a node if one is in hand
 let related = null;             // what belongs to the selection: see relate()
 let marks = [];                 // numbered moments of the finding in hand
 const panes = [];
@@ -234,6 +234,7 @@ function select(next) {
   if (next && run.turns.count) moment = momentOf(next);
   setMessageLegend();
   showDetail();
+  followSelection();
   draw();
 }
 
@@ -300,14 +301,17 @@ function pastOf(end, participant, begin, related, visit) {
 
 // The filter
 
-const passes = m => matchesFilters(m) && (filter.idle || !run.messages.idle[m] || related?.of[m] === 3);
+const passes = m => matchesFilters(m) && (filter.idle || !run.messages.idle[m] || related?.of[m] === 3 || isSegmentOfOp(m));
+const isSegmentOfOp = m => selection?.kind === 'op' && related?.of[m] && isSegment(m);
+// The node filter includes a node's client program.
+const concernsNode = name => filter.node < 0 || name === filter.node || name === run.clientProgramOf[filter.node];
 function matchesFilters(m) {
   if (run.messages.setUp[m] && !filter.setUp) return false;
-  if (filter.node >= 0 && run.messages.src[m] !== filter.node && run.messages.dest[m] !== filter.node) return false;
+  if (!concernsNode(run.messages.src[m]) && !concernsNode(run.messages.dest[m])) return false;
   if (filter.type >= 0 && run.messages.type[m] !== filter.type) return false;
   return !filter.hits || filter.hits.messages[m] === 1;
 }
-const opPasses = o => (filter.node < 0 || run.names[filter.node] === nodeOfOp(o)) && (!filter.hits || filter.hits.ops[o] === 1);
+const opPasses = o => (filter.node < 0 || [nodeOfOp(o), CLIENT_PROGRAM + nodeOfOp(o)].includes(run.names[filter.node])) && (!filter.hits || filter.hits.ops[o] === 1);
 const nodeOfOp = o => run.about.nodes[run.ops.process[o] % run.about.concurrency % run.about.nodes.length] ?? null;
 
 // A key in any of the forms the workloads give it: `"key": 5`, `[5, …]` as a register's operation, `["r", 5, …]` in a

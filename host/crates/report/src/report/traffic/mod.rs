@@ -21,6 +21,7 @@ pub use self::spread::{Arrival, LateRead, Role, Spread};
 
 use self::routes::Routes;
 use self::sightings::Sightings;
+use super::sockets::has_segments;
 use crate::bench::journal::{Happening, Journal};
 
 /// Whether the values of a workload must reach every node, so that it has stable latencies.
@@ -69,6 +70,7 @@ enum Untraced {
     NotIntegers,
     TooLarge,
     NoReads,
+    Sockets,
 }
 
 impl Untraced {
@@ -79,6 +81,7 @@ impl Untraced {
             }
             Untraced::NotIntegers => "some of them are not integers",
             Untraced::TooLarge => "the run has too many of them; try a lower --time-limit or --rate",
+            Untraced::Sockets => "they travel through sockets, whose streams are not decoded",
             Untraced::NoReads => "no read shows which values the nodes had",
         }
     }
@@ -89,7 +92,10 @@ impl Traffic {
     pub fn of(journal: &Journal, workload: &str, nodes: &[String], checked: &str) -> Traffic {
         let adding = Descriptor::named(workload).and_then(|workload| workload.spread_request);
         let mut routes = Routes::new(journal, nodes);
-        let mut sightings = adding.map(|(kind, key)| Sightings::new(journal, nodes, kind, key));
+        // The ports and offsets of segments would pass for values.
+        let is_opaque = adding.is_some() && has_segments(journal);
+        let mut sightings =
+            adding.filter(|_| !is_opaque).map(|(kind, key)| Sightings::new(journal, nodes, kind, key));
         for page in journal.pages() {
             for moment in &page.moments {
                 if moment.happening == Happening::Sent {
@@ -102,6 +108,7 @@ impl Traffic {
             }
         }
         let traced = sightings.map(|sightings| trace(sightings, &mut routes, checked)).transpose();
+        let traced = if is_opaque { Err(Untraced::Sockets) } else { traced };
         let (links, link_count) = routes.links();
         Traffic {
             sent: routes.sent(),
