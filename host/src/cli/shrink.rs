@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
+use glomers_campaign::campaign::Plan;
 
 use super::divergence;
 use super::host_test::scenarios::Stored;

@@ -55,7 +55,7 @@ fn actions_of_all_families_come_in_the_order_of_time() {
     let actions: Vec<_> = nemesis(&all, 3).take(500).collect();
     assert!(actions.is_sorted_by_key(|(at_ns, _)| *at_ns));
     let names: BTreeSet<_> = actions.iter().map(|(_, action)| action.f()).collect();
-    assert_eq!(names.len(), 22);
+    assert_eq!(names.len(), 27);
 }
 
 #[test]
@@ -125,6 +125,7 @@ fn healing_ends_every_fault_and_resumes_before_it_restarts() {
             "start-server",
             "resume",
             "start",
+            "stop-reset",
             "stop-loss",
             "stop-duplicate",
             "stop-slow",
