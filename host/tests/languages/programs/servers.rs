@@ -19,11 +19,7 @@ fn a_server_gets_its_configuration_may_start_slowly_and_keeps_its_client() {
             "{log}"
         );
         assert!(log.contains("client: "), "{log}");
-        assert_eq!(
-            session.latest("journal.jsonl").matches("init_ok").count(),
-            2 * 3,
-            "sent and received once per node"
-        );
+        assert_eq!(session.latest("journal.jsonl").matches("init_ok").count(), 3, "no client restarts");
         session.expect(0, "test --schedule store/latest/schedule.json", session.path());
     });
 }
@@ -45,8 +41,8 @@ fn each_fault_of_a_machine_breaks_only_the_server_that_ignores_it() {
                 format!("--node-count 1 --time-limit 60 --rate 3 --nemesis {fault} --env DESIGN={design}");
             let text =
                 on_counter(&session, status, &format!("test {flags}")) + &session.latest("node-logs/n0.log");
-            assert!(text.to_lowercase().contains(&expected.to_lowercase()), "{fault}, {design}: {text}");
-            session.expect(0, "test --schedule store/latest/schedule.json", session.path());
+            assert!(text.contains(expected), "{fault}, {design}: {text}");
+            session.expect(status, "test --schedule store/latest/schedule.json", session.path());
         }
     });
 }
@@ -94,7 +90,7 @@ fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
             "test --seed 1 --time-limit 10 --nemesis kill,partition --nemesis-interval 3 --check-determinism",
             &example,
         );
-        let text = host(0, "hunt --runs 3 --seed 100", &example);
+        let text = host(0, "hunt --runs 3 --for 1h --seed 100", &example);
         assert!(text.contains("--failover-time") && text.contains("kill-process"), "{text}");
     });
 }

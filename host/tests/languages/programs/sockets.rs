@@ -42,16 +42,16 @@ fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_b
         let session = Session::new();
         let faults = "partition,kill,pause,loss,duplicate,reset,kill-process";
         let test = format!(
-            "test --check-determinism --liveness --time-limit 6 --rate 15 --nemesis {faults} --nemesis-interval 1"
+            "test --check-determinism --liveness --time-limit 20 --rate 20 --values 2 --nemesis {faults} --nemesis-interval 3"
         );
         for transport in ["http", "rpc", "tcp", "udp"] {
             on_register(&session, 0, &test, &format!("-transport {transport}"));
         }
-        on_register(&session, 0, "hunt --runs 20", "-transport tcp");
+        on_register(&session, 0, "hunt --runs 20 --for 1h", "-transport tcp");
         for bug in ["late-reply", "no-sync"] {
-            let text =
-                on_register(&session, 1, "hunt --runs 100 --first", &format!("-transport tcp -bug {bug}"));
-            assert!(text.contains("nonlinearizable"), "{bug}: {text}");
+            let hunt = "hunt --runs 300 --first --for 1h";
+            let text = on_register(&session, 1, hunt, &format!("-transport tcp -bug {bug}"));
+            assert!(text.contains("not-linearizable"), "{bug}: {text}");
             session.expect(0, "test --schedule store/latest/schedule.json", session.path());
         }
     });

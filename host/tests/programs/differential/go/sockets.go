@@ -18,13 +18,13 @@ func must[T any](value T, err error) T {
 	return value
 }
 
+// kind returns the text of an error without its addresses.
 func kind(err error) string {
-	for name, known := range map[string]error{
-		"refused": syscall.ECONNREFUSED, "reset": syscall.ECONNRESET, "broken pipe": syscall.EPIPE, "in use": syscall.EADDRINUSE,
-		"too long": syscall.EMSGSIZE, "timeout": os.ErrDeadlineExceeded, "closed": net.ErrClosed,
+	for _, known := range []error{
+		syscall.ECONNREFUSED, syscall.ECONNRESET, syscall.EPIPE, syscall.EADDRINUSE, syscall.EMSGSIZE, os.ErrDeadlineExceeded, net.ErrClosed,
 	} {
 		if errors.Is(err, known) {
-			return name
+			return known.Error()
 		}
 	}
 	return fmt.Sprint(err)
@@ -79,10 +79,11 @@ func streams() {
 	server.Close()
 	read("no linger", client)
 
-	client, _ = pair(listener)
+	client, server = pair(listener)
 	client.SetWriteDeadline(time.Now().Add(20 * time.Millisecond))
 	_, err = client.Write(make([]byte, 64<<20))
 	fmt.Println("backpressure:", kind(err))
+	server.Close()
 
 	time.AfterFunc(time.Millisecond, func() { listener.Close() })
 	_, err = listener.Accept()

@@ -22,6 +22,10 @@ use crate::protocol::segment::{Kind, Segment};
 /// The time that a segment takes over loopback.
 const LOOPBACK_NS: u64 = 20_000;
 
+/// A window update leaves this late, which limits a connection to about 1 Gbit/s. Otherwise a stream would carry gigabytes before
+/// the next timer fires.
+const WINDOW_UPDATE_NS: u64 = 32_000_000;
+
 /// The most connections that wait to be accepted, which is Linux's default.
 const BACKLOG: usize = 4096;
 
@@ -63,6 +67,8 @@ pub struct Stack {
     outbox: Outbox,
     /// Segments on their way over loopback, each with its time on the process's clock.
     loopback: VecDeque<(u64, Flow, Segment)>,
+    /// Window updates for other machines, each with the time at which it leaves.
+    updates: VecDeque<(u64, Flow, Segment)>,
     /// The connections that a power failure has ended, until the machine is back.
     severed: BTreeSet<Flow>,
     /// The connections that were ever requested, by their machine and number, so that a duplicate opens no second one.
@@ -88,6 +94,7 @@ impl SharedStack {
             flows: BTreeMap::new(),
             outbox: Outbox::default(),
             loopback: VecDeque::new(),
+            updates: VecDeque::new(),
             severed: BTreeSet::new(),
             requested: BTreeSet::new(),
             last_socket: 0,
@@ -126,18 +133,21 @@ impl Stack {
         self.outbox.resend(Flow { local, peer, number: segment.connection }, segment, now_ns);
     }
 
-    /// When [`Stack::take_segments`] will have a lost segment to send again.
-    pub fn next_retry_ns(&self) -> Option<u64> {
-        self.outbox.next_due_ns()
+    /// When [`Stack::take_segments`] will have a window update, or a lost segment to send again.
+    pub fn next_segment_ns(&self) -> Option<u64> {
+        self.outbox.next_due_ns().into_iter().chain(self.updates.front().map(|(due_ns, ..)| *due_ns)).min()
     }
 
     /// The segments that leave for other machines now, each with its receiver.
     pub fn take_segments(&mut self, now_ns: u64) -> impl Iterator<Item = (Ipv4Addr, Segment)> + use<> {
         self.outbox.advance(now_ns);
-        self.outbox
-            .take(|flow| !is_loopback(flow))
-            .into_iter()
-            .map(|(flow, segment)| (*flow.peer.ip(), segment))
+        let mut leaving = self.outbox.take(|flow| !is_loopback(flow));
+        let updates = leaving.extract_if(.., |(_, segment)| segment.kind == Kind::Window);
+        self.updates.extend(updates.map(|(flow, segment)| (now_ns + WINDOW_UPDATE_NS, flow, segment)));
+        while let Some((_, flow, segment)) = self.updates.pop_front_if(|(due_ns, ..)| *due_ns <= now_ns) {
+            leaving.push((flow, segment));
+        }
+        leaving.into_iter().map(|(flow, segment)| (*flow.peer.ip(), segment))
     }
 
     /// Aborts every connection with another machine, at both ends.
@@ -162,7 +172,7 @@ impl Stack {
     /// Forgets all sockets without a word to their peers.
     pub fn power_off(&mut self) {
         self.severed.extend(self.outbox.clear().into_iter().filter(|flow| !is_loopback(flow)));
-        (self.sockets, self.flows, self.loopback) = Default::default();
+        (self.sockets, self.flows, self.loopback, self.updates) = Default::default();
     }
 
     /// Resets the connections that the machine had before it lost power. A real peer would find out with its next segment or
@@ -182,8 +192,11 @@ impl Stack {
         for (_, Flow { local, peer, number }, segment) in self.loopback.drain(..count).collect::<Vec<_>>() {
             self.deliver(Flow { local: peer, peer: local, number }, segment);
         }
-        let sent = self.outbox.take(is_loopback).into_iter();
-        self.loopback.extend(sent.map(|(flow, segment)| (now_ns + LOOPBACK_NS, flow, segment)));
+        for (flow, segment) in self.outbox.take(is_loopback) {
+            let due_ns = now_ns + if segment.kind == Kind::Window { WINDOW_UPDATE_NS } else { LOOPBACK_NS };
+            let place = self.loopback.partition_point(|(other_ns, ..)| *other_ns <= due_ns);
+            self.loopback.insert(place, (due_ns, flow, segment));
+        }
         count > 0
     }
 

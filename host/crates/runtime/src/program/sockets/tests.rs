@@ -97,7 +97,7 @@ fn a_stream_arrives_whole_despite_loss_duplication_and_reordering() {
             received.extend_from_slice(part);
         }
         assert!(received == sent, "seed {seed}");
-        assert_eq!(pair.at(0).next_retry_ns(), None);
+        assert_eq!(pair.at(0).next_segment_ns(), None);
     }
 }
 

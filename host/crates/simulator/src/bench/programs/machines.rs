@@ -63,7 +63,7 @@ impl Machines for ProgramCluster<'_> {
                         &segment.to_body(),
                     );
                 }
-                wanted_ns = wanted_ns.into_iter().chain(stack.next_retry_ns()).min();
+                wanted_ns = wanted_ns.into_iter().chain(stack.next_segment_ns()).min();
             }
             if let Some(at_ns) =
                 wanted_ns.filter(|at_ns| wake_ns.is_none_or(|planned_ns| *at_ns < planned_ns))

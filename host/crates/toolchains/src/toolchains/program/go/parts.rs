@@ -38,6 +38,7 @@ pub(super) fn optional(model: ProcessModel) -> &'static [Part] {
             loss: "os/exec, os.Pipe, os.Executable and user.Current return errors",
             apply: operating_system,
         },
+        Part { loss: "errors of system calls have other texts than on Linux", apply: error_texts },
         Part { loss: "a connection to a socket stops the run", apply: sockets::apply },
     ]
 }
@@ -245,6 +246,23 @@ fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
         "current",
         &format!(r#"if os.Getenv("USER") == "" {{ return {user}, nil }}"#),
     )
+}
+
+/// Gives error numbers their texts on Linux, because programs search errors for texts such as "connection refused".
+fn error_texts(patch: &mut Patch<'_>) -> Option<()> {
+    let linux = patch.read("syscall/zerrors_linux_amd64.go")?;
+    let value_of = |name: &str, separator: char| {
+        let mut entries = linux.lines().filter_map(|line| line.split_once(separator));
+        entries.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim())
+    };
+    let replace = |line: &str, _: &str| {
+        // The text of ENOSYS says that the platform is the cause.
+        let (name, _) = line.trim().split_once(':').filter(|(name, _)| *name != "ENOSYS")?;
+        let digits = value_of(name, '=')?.strip_prefix("Errno(0x")?.strip_suffix(')')?;
+        let text = value_of(&u8::from_str_radix(digits, 16).ok()?.to_string(), ':')?;
+        Some(format!("\t{name}: {text}"))
+    };
+    (patch.change_lines("syscall/tables_wasip1.go", replace) > 0).then_some(())
 }
 
 /// Gives `time.LoadLocation` Go's own copy of the database. The linker drops it from programs that do not call this function.
