@@ -132,7 +132,8 @@ fn every_bug_on_the_page_has_a_scenario_that_expects_an_anomaly() {
         let (library, _) = section.split_once(':').expect("a heading starts with the adapter's name");
         let replay = section.lines().find(|line| line.starts_with("- **Replay:**")).expect(section);
         let file = replay.split([' ', '`']).find(|word| word.ends_with(".json")).expect(replay);
-        let text = fs::read_to_string(adapters().join(library).join(file)).expect(replay);
+        let places = [adapters(), adapters().join("servers")].map(|place| place.join(library).join(file));
+        let text = places.iter().find_map(|path| fs::read_to_string(path).ok()).expect(replay);
         let scenario: serde_json::Value = serde_json::from_str(&text).unwrap();
         assert!(scenario["expect"].as_str().is_some_and(|anomaly| anomaly != "valid"), "{replay}");
     }

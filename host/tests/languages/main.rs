@@ -4,6 +4,9 @@ mod assertions;
 mod campaigns;
 mod causes;
 mod checks;
+#[path = "../report/chromium.rs"]
+#[allow(dead_code)]
+mod chromium;
 mod code_coverage;
 mod conversations;
 mod dev;

@@ -94,3 +94,25 @@ fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
         assert!(text.contains("--failover-time") && text.contains("kill-process"), "{text}");
     });
 }
+
+#[test]
+#[ignore = "compiles etcd and NATS; see plugins/third-party/servers/README.md"]
+fn large_servers_are_deterministic_and_their_scenarios_fail() {
+    with_debian_sources(|session, host| {
+        for (server, flags, scenario) in [
+            ("etcd", "--time-limit 20 --nemesis-interval 3", "snapshot-rename-is-lost"),
+            (
+                "nats",
+                "--time-limit 60 --nemesis-interval 8 --env SYNC_INTERVAL=always",
+                "lazy-sync-loses-a-write",
+            ),
+        ] {
+            let example = root().join("plugins/third-party/servers").join(server);
+            let table = example.join("host.toml");
+            host(0, &format!("test --seed 1 --nemesis kill,partition --check-determinism {flags}"), &table);
+            let scenario = std::fs::read_to_string(example.join(format!("scenarios/{scenario}.json")));
+            session.write("scenario.json", &scenario.unwrap());
+            host(0, "test --schedule scenario.json", &table);
+        }
+    });
+}

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use super::{Session, source};
+use crate::chromium::{self, Browser};
 use crate::process::output_within;
 use crate::support::{PATIENCE, root, when_installed};
 
@@ -54,6 +55,23 @@ fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_b
             assert!(text.contains("not-linearizable"), "{bug}: {text}");
             session.expect(0, "test --schedule store/latest/schedule.json", session.path());
         }
+    });
+}
+
+#[test]
+fn the_report_lists_connections_and_hides_their_segments() {
+    when_installed("go", |_| {
+        let Some(name) = chromium::installed() else { return };
+        let session = Session::new();
+        let test = "test --time-limit 10 --rate 30 --values 2 --nemesis partition,reset --nemesis-interval 1";
+        on_register(&session, 0, test, "-transport http");
+        let mut browser = Browser::open(name, &session.path().join("store/latest/report.html"));
+        let summary = browser.text("#pane-connections");
+        assert!(summary.contains(" stalled,") && summary.contains(" reset"), "{summary}");
+        assert!(browser.text("#pane-messages").contains("segments hidden"));
+        browser.eval("select({ kind: 'connection', id: 0 })");
+        assert!(browser.text("#detail").contains("HTTP/1.1"), "{}", browser.text("#detail"));
+        assert_eq!(browser.complaints, [""; 0]);
     });
 }
 
