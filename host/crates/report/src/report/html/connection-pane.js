@@ -68,7 +68,8 @@ function paintConnections(context, area, lanes) {
 /** @param {CanvasRenderingContext2D} context @param {Area} area @param {number[]} ids @param {number} y the middle of the lane */
 function paintConnectionLane(context, area, ids, y) {
   const chosen = selection?.kind === 'connection' ? selection.id : selection?.kind === 'message' ? run.messages.connection[selection.id] : -1;
-  const box = (/** @type {number[]} */ [from, to]) => {
+  /** @type {(span: number[]) => [number, number, number, number]} */
+  const box = ([from, to]) => {
     const left = Math.max(0, area.x(from));
     return [left, y - 6, Math.max(1.5, Math.min(area.width, area.x(to)) - left), 12];
   };

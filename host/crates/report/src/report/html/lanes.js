@@ -89,7 +89,7 @@ function syncsInView() {
   return last - first > MOST_SYNCS ? [] : turns.syncs.slice(first, last);
 }
 
-/** @typedef {{ x: (position: number) => number, width: number, top: number }} Area */
+/** @typedef {{ x: (position: number) => number, time: (x: number) => number, perPixel: number, width: number, height: number, top: number }} Area */
 
 /** @param {number} node @param {Area} area @returns {number} the height of its lane; NaN if it has none */
 const laneY = (node, area) => run.rows[run.rowOf[run.nameOfNode[node]]]?.y - area.top;

@@ -6,9 +6,8 @@ const LOG_LANE = 13;
 function makeLogMarks() {
   $('#pane-logs > header').after(make('canvas', { id: 'log-marks', role: 'img', 'aria-label': 'Log lines by node' }));
   const strip = new Strip('#log-marks', run.about.nodes.length * LOG_LANE + 4, paintLogMarks);
-  strip.under = logUnder;
-  strip.about = ({ id }) => [`${run.about.nodes[run.logs.node[id]]} at ${seconds(run.logs.time[id])}`, run.logs.texts.get(id)];
-  handle(strip.canvas, strip);
+  const about = (/** @type {{ id: number }} */ { id }) => [`${run.about.nodes[run.logs.node[id]]} at ${seconds(run.logs.time[id])}`, run.logs.texts.get(id)];
+  handle(strip.canvas, Object.assign(strip, { under: logUnder, about }));
 }
 
 /** Warnings and errors are taller than other lines, and lie on top. @param {CanvasRenderingContext2D} context @param {Area} area */
@@ -20,6 +19,7 @@ function paintLogMarks(context, area) {
   context.textBaseline = 'middle';
   context.fillStyle = colours.ink;
   for (const [node, name] of run.about.nodes.entries()) context.fillText(clipped(name, 14), LEFT - 4, (node + 0.5) * LOG_LANE);
+  /** @type {Map<string, [string, number]>} */
   const styles = new Map([['warn', ['info', 11]], ['error', ['bad', 11]]]);
   for (const [level, name] of LEVELS.entries()) {
     const [colour, height] = styles.get(name) ?? ['muted', 5], painted = run.about.nodes.map(() => -1);
