@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use glomers_simulator::bench::nemesis::Fault;
+use glomers_simulator::bench::nemesis::{Fault, Requirement, describe};
 use serde_json::Value;
 
 use super::support::{plugins, test, test_with};
@@ -27,14 +27,23 @@ fn runs_with(family: &str, flags: &str, runs: u64) -> u64 {
 
 #[test]
 fn most_runs_of_a_hunt_inject_the_only_requested_fault() {
-    let faults = Fault::names().into_iter().filter(|name| !name.ends_with("-server"));
-    for fault in faults {
+    let suits_plugins =
+        |fault: &Fault| !matches!(describe(*fault).requires, Requirement::Servers | Requirement::Programs);
+    for fault in Fault::all().filter(suits_plugins).map(Fault::as_str) {
         let family = if fault == "one-way" { "partition" } else { fault };
         let runs = runs_with(family, &format!("--nemesis {fault}"), 40);
         assert!(runs >= 28, "{fault} in {runs} of 40 runs");
     }
     let runs = runs_with("swap", "--nemesis swap=unique-ids --swap-fresh", 40);
     assert!(runs >= 28, "swap in {runs} of 40 runs");
+}
+
+#[test]
+fn a_fault_for_programs_is_refused_for_a_plugin() {
+    for fault in ["reset", "bit-flip", "truncate"] {
+        let run = test(&format!("{SUBJECT} --nemesis {fault}"));
+        assert!(run.status() == 254 && run.stderr().contains("--program"), "{fault}: {}", run.stderr());
+    }
 }
 
 #[test]

@@ -2,12 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
+use glomers_campaign::subject::server::ServerSource;
 use glomers_toolchains::toolchains::Inputs;
 use glomers_toolchains::toolchains::program::inputs_of;
 
 use super::compile::{compile, first_error};
 use crate::cli::{host_test, plugin, project_file};
+use crate::protocol::HOST;
 use crate::toolchains::{self, program};
 
 pub(super) enum Subject {
@@ -25,6 +27,12 @@ impl Subject {
                 component: toolchains::component_of(directory)?,
             });
         };
+        let table = program.map_or_else(|| directory.join(project_file::NAME), Path::to_owned);
+        ensure!(
+            !matches!(ServerSource::read(&table), Ok(Some(_))),
+            "{} describes a server, which `{HOST} dev` cannot watch; use `{HOST} test` or `{HOST} hunt`",
+            table.display()
+        );
         let source =
             dunce::canonicalize(&typed).with_context(|| format!("cannot find {}", typed.display()))?;
         Ok(Subject::Program { typed, project: program::project_of(&source), source })
