@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use glomers_protocol::protocol::segment::Segment;
 
 use crate::bench::nemesis::Fault;
 use crate::bench::network::LinkMode;
@@ -90,8 +89,7 @@ fn measure_failover(trial: &Trial) -> Option<Duration> {
     (test.variation.measures_failover, test.liveness.recovery_time_ns) =
         (true, MAX_FAILOVER.as_nanos() as u64);
     let journal = trial.subject.run(&test, &mut |_| {}).run.journal;
-    let has_segments = journal.messages().any(|message| Segment::is_one(&journal.body(message)));
-    has_segments.then(|| Duration::from_millis(journal.failover_ns / 100_000_000 * 100))
+    journal.has_segments().then(|| Duration::from_millis(journal.failover_ns / 100_000_000 * 100))
 }
 
 /// Whether nodes write to their disk, as a short run without faults shows.

@@ -24,7 +24,6 @@ use super::recording::{About, Recording};
 use super::series::{self, Series};
 use super::sockets::columns::SegmentColumns;
 use super::sockets::connections::{Connection, Connections};
-use super::sockets::has_segments;
 use super::traffic::{Traffic, spreads_values};
 use super::why::Why;
 use super::{payload, story, turns};
@@ -80,7 +79,7 @@ struct Header<'a> {
 
 /// Writes a recording's data as base64.
 pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
-    let has_sockets = has_segments(&recording.messages);
+    let has_sockets = recording.messages.has_segments();
     let connections = if has_sockets { Connections::of(&recording.messages) } else { Connections::default() };
     let ((messages, types, mut notes), (operations, more_notes, functions, series, flow)) = rayon::join(
         || {

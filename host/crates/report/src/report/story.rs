@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::payload;
 use super::recording::Recording;
-use super::sockets::{Addressed, has_segments};
+use super::sockets::Addressed;
 use crate::bench::journal::{self, Happening, MessageId, Note};
 use crate::bench::nemesis::{Fault, Span};
 use crate::bench::network::{DropReason, NETWORK};
@@ -84,20 +84,26 @@ impl Event {
 /// The timeline of a short run, one line for each event. Empty if it would be too long.
 pub fn of(recording: &Recording) -> Vec<String> {
     let load = recording.history.requests().filter(|op| !op.is_final).count();
-    let is_short =
-        load + recording.faults.len() <= MAX_SENTENCES && main_events(recording).len() <= MAX_SENTENCES;
-    if is_short { timeline(recording) } else { Vec::new() }
+    if load + recording.faults.len() > MAX_SENTENCES {
+        return Vec::new();
+    }
+    let events = main_events(recording);
+    if events.len() > MAX_SENTENCES { Vec::new() } else { lines(recording, with_context(recording, events)) }
 }
 
 /// The timeline of a run of any length: its [`events`], with an excerpt of each message.
 pub fn timeline(recording: &Recording) -> Vec<String> {
+    lines(recording, events(recording))
+}
+
+fn lines(recording: &Recording, events: Vec<Event>) -> Vec<String> {
     let messages = &recording.messages;
     let content_of = |id| Addressed::of(messages, id).is_none().then(|| content(&messages.body(id)))?;
     let line = |event: Event| match event.message.and_then(content_of) {
         Some(content) => format!("{}: {}", event.text, excerpt(&without_long_numbers(&content), MAX_EXCERPT)),
         None => event.text,
     };
-    events(recording).into_iter().map(line).collect()
+    events.into_iter().map(line).collect()
 }
 
 /// What a message says besides its type and IDs, if anything. A binary payload is shown in its decoded form.
@@ -127,10 +133,14 @@ fn without_long_numbers(text: &str) -> String {
 /// The operations and faults of a run, in order of time. If there are very many, the first event says how many are left out.
 /// A run with sockets also gets a few lines about its connections, and from its servers' logs.
 pub fn events(recording: &Recording) -> Vec<Event> {
-    let mut events = main_events(recording);
+    with_context(recording, main_events(recording))
+}
+
+/// Keeps the last of the [`main_events`], and adds the lines about connections and logs for their period.
+fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
     let omitted = if events.len() > MAX_TIMELINE { events.len() - MAX_TIMELINE + 1 } else { 0 };
     events.drain(..omitted);
-    if has_segments(&recording.messages) {
+    if recording.messages.has_segments() {
         let from_ns = if omitted > 0 { events[0].time_ns } else { 0 };
         let last_ns = recording.history.outlines().last().map_or(recording.about.load_ns(), |op| op.time_ns);
         let period_ns = from_ns..=last_ns.max(events.last().map_or(0, |event| event.time_ns));

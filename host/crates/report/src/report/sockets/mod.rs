@@ -92,12 +92,6 @@ impl<'j> Addressed<'j> {
     }
 }
 
-/// Whether any message of a journal is a segment.
-pub(super) fn has_segments(journal: &Journal) -> bool {
-    let is_segment = |body: &str| Segment::is_one(body) && Segment::parse(body).is_some();
-    journal.pages().any(|page| page.messages().any(|(_, body)| is_segment(body)))
-}
-
 /// The text at the start of a payload: all of it if it is text, and otherwise its first line, if that is.
 pub(super) fn leading_text(segment: &Segment) -> &str {
     let is_binary = |letter: char| letter.is_ascii_control() && !letter.is_ascii_whitespace();

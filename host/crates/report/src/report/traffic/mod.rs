@@ -21,7 +21,6 @@ pub use self::spread::{Arrival, LateRead, Role, Spread};
 
 use self::routes::Routes;
 use self::sightings::Sightings;
-use super::sockets::has_segments;
 use crate::bench::journal::{Happening, Journal};
 
 /// Whether the values of a workload must reach every node, so that it has stable latencies.
@@ -93,7 +92,7 @@ impl Traffic {
         let adding = Descriptor::named(workload).and_then(|workload| workload.spread_request);
         let mut routes = Routes::new(journal, nodes);
         // The ports and offsets of segments would pass for values.
-        let is_opaque = adding.is_some() && has_segments(journal);
+        let is_opaque = adding.is_some() && journal.has_segments();
         let mut sightings =
             adding.filter(|_| !is_opaque).map(|(kind, key)| Sightings::new(journal, nodes, kind, key));
         for page in journal.pages() {

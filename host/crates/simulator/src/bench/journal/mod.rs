@@ -15,6 +15,7 @@ use crate::bench::network::DropReason;
 use crate::history::pages::{Opened, Pages};
 use crate::history::write_natural;
 use crate::interface::TrapCause;
+use crate::protocol::segment::Segment;
 use crate::protocol::{Names, is_client, json, kind};
 
 pub use counts::{Counts, NetStats};
@@ -41,6 +42,7 @@ pub struct Journal {
     bytes: u64,
     clients: Counts,
     servers: Counts,
+    has_segments: bool,
     // The fields below are here because `Run` cannot gain a field compatibly.
     /// The cause of each of the run's crashes.
     pub(super) crash_causes: Vec<Option<TrapCause>>,
@@ -100,8 +102,15 @@ impl Journal {
         }
         self.last_page().push(src, dest, body);
         self.bytes += body.len() as u64;
+        self.has_segments = self.has_segments || Segment::parse(body).is_some();
         self.note(time_ns, Happening::Sent, message);
         message
+    }
+
+    /// Whether any message is a segment of a simulated socket.
+    #[doc(hidden)]
+    pub fn has_segments(&self) -> bool {
+        self.has_segments
     }
 
     /// Notes that a message has been handed over.
