@@ -149,6 +149,17 @@ fn what_cannot_be_said_or_done_is_told_in_a_line() {
 }
 
 #[test]
+fn a_plugin_can_lose_its_process_but_has_no_files_or_sockets() {
+    let run = scenario(UNTOLD);
+    assert!(answers(&run, "go 1.2\nkill-process n1\n")[1].contains("branch 1: kill-process n1"));
+    for fault in ["reset", "bit-flip", "truncate"] {
+        let output = say(&run, &format!("{fault} n1\n"));
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(!output.status.success() && text.contains("needs a run with --program"), "{fault}: {text}");
+    }
+}
+
+#[test]
 fn a_run_that_cannot_be_debugged_is_refused_in_a_line() {
     let empty = tempfile::tempdir().expect("a directory");
     let gone = empty.path().join("gone.json");

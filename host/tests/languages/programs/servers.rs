@@ -1,8 +1,11 @@
 //! Servers with client programs, as `[server]` in `host.toml` describes them, and the faults of their machines.
 
+use std::process::Command;
+
 use super::sockets::with_debian_sources;
 use super::{Session, source};
-use crate::support::{root, when_installed};
+use crate::process::output_within;
+use crate::support::{PATIENCE, root, when_installed};
 
 fn on_counter(session: &Session, status: i32, words: &str) -> String {
     session.expect(status, &format!("{words} --seed 1 --program {{}}"), &source("counter/host.toml"))
@@ -79,6 +82,22 @@ fn a_mistake_in_the_server_table_is_named_before_anything_is_built() {
         let text = session.expect(254, "hunt -w echo", session.path());
         assert!(text.contains(expected), "{line}: {text}");
     }
+}
+
+#[test]
+fn the_debugger_injects_the_faults_of_a_machine() {
+    when_installed("go", |_| {
+        let session = Session::new();
+        on_counter(&session, 0, "test --node-count 1 --time-limit 3");
+        let script =
+            r#"printf 'go 1\nreset n0\nbit-flip n0\ntruncate n0\n' | "$0" debug store/latest --terminal"#;
+        let mut command = Command::new("sh");
+        command.current_dir(session.path()).args(["-c", script, env!("CARGO_BIN_EXE_host")]);
+        let text = String::from_utf8(output_within(&mut command, PATIENCE).stdout).unwrap();
+        for branch in ["branch 1: reset n0", "branch 2: bit-flip n0", "branch 3: truncate n0"] {
+            assert!(text.contains(branch), "{text}");
+        }
+    });
 }
 
 #[test]

@@ -50,7 +50,7 @@ fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_b
         }
         on_register(&session, 0, "hunt --runs 20 --for 1h", "-transport tcp");
         for bug in ["late-reply", "no-sync"] {
-            let hunt = "hunt --runs 300 --first --for 1h";
+            let hunt = "hunt --runs 100 --first --for 1h";
             let text = on_register(&session, 1, hunt, &format!("-transport tcp -bug {bug}"));
             assert!(text.contains("not-linearizable"), "{bug}: {text}");
             session.expect(0, "test --schedule store/latest/schedule.json", session.path());
