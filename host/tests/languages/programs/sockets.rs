@@ -59,6 +59,23 @@ fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_b
 }
 
 #[test]
+fn rounds_that_hold_and_repeat_segments_replay_byte_for_byte() {
+    when_installed("go", |_| {
+        for seed in 1000..1012 {
+            let session = Session::new();
+            let flags = "--swarm --strategies --nemesis partition,kill,pause,duplicate,reset --no-report";
+            let words = format!("test {flags} -w lin-kv --node-count 3 --seed {seed} --program");
+            let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+            command.current_dir(session.path()).args(words.split(' ')).arg(source("register"));
+            let status = output_within(&mut command, PATIENCE).status.code().unwrap();
+            let journal = session.latest("journal.jsonl");
+            session.expect(status, "test --schedule store/latest/schedule.json --no-report", session.path());
+            assert!(session.latest("journal.jsonl") == journal, "seed {seed}");
+        }
+    });
+}
+
+#[test]
 fn the_report_lists_connections_and_hides_their_segments() {
     when_installed("go", |_| {
         let Some(name) = chromium::installed() else { return };

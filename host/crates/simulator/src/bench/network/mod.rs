@@ -44,6 +44,13 @@ pub(in crate::bench) enum Receiver {
     Client,
 }
 
+impl Receiver {
+    /// The time that a message to it takes besides the latency that a schedule records.
+    pub(in crate::bench) fn overhead_ns(self) -> u64 {
+        if self == Receiver::Machine { SEGMENT_NS } else { 0 }
+    }
+}
+
 /// All that is wrong with a network for as long as it exists. Except latency, it concerns only messages
 /// between two different nodes: clients and services have perfect links, through partitions too.
 #[derive(Clone, Debug, PartialEq)]
@@ -307,7 +314,7 @@ impl Network {
             Receiver::Machine if self.is_powered_off(dest) => return Err(DropReason::Down),
             Receiver::Machine | Receiver::Client => 0,
         };
-        now_ns += if receiver == Receiver::Machine { SEGMENT_NS } else { 0 };
+        now_ns += receiver.overhead_ns();
         let link = ends.map(|(src, dest)| (src as usize, dest as usize));
         let link = link.filter(|(src, dest)| src != dest && *src.max(dest) < self.nodes.len());
         if !self.options.head_of_line && link.is_some_and(|link| self.is_cut(link)) {

@@ -375,6 +375,10 @@ impl<'t> Loop<'t> {
                 None if self.world.now_ns >= until_ns => return,
                 None => {}
             }
+            // A sender learns of a loss at once. The time of the next event differs between a run and its replay.
+            if !self.world.lost_segments.is_empty() {
+                self.exchange_segments();
+            }
             let is_later = self.world.now_ns >= self.told_ns.saturating_add(PROGRESS_NS);
             if is_later || self.world.planned().is_multiple_of(PROGRESS_EVENTS) {
                 self.told_ns = self.world.now_ns;

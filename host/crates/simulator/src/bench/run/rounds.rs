@@ -9,7 +9,7 @@ use crate::bench::Test;
 use crate::bench::decisions::Deferral;
 use crate::bench::decisions::planner::Observation;
 use crate::bench::journal::MessageId;
-use crate::bench::network::Transit;
+use crate::bench::network::{Receiver, Transit};
 use crate::bench::random::Seed;
 use crate::history::Op;
 use crate::workload::Draws;
@@ -29,6 +29,7 @@ pub(super) struct Director {
 struct Sent {
     message: MessageId,
     dest: usize,
+    /// The time from which its latency counts.
     sent_ns: u64,
     transit: Transit,
     deferral: Deferral,
@@ -66,14 +67,15 @@ impl World {
     }
 
     /// Looks at a message that is about to be dispatched. Returns whether a round holds it instead.
-    pub(super) fn intercept(&mut self, message: MessageId, transit: Transit) -> bool {
+    pub(super) fn intercept(&mut self, message: MessageId, receiver: Receiver, transit: Transit) -> bool {
         let (src, dest) = (self.journal.src(message), self.journal.dest(message));
         let is_between_nodes = self.network.node(src).and(self.network.node(dest)).is_some() && src != dest;
         let ends = self.network.ends(src, dest).filter(|_| transit.duplicate_due_ns.is_none());
         let (Some(director), Some(ends)) = (&mut self.director, ends) else { return false };
         let Some(deferral) = self.decisions.defer(ends, is_between_nodes) else { return false };
         let ticket = self.scheduler.reserve();
-        let sent = Sent { message, dest: ends.1 as usize, sent_ns: self.now_ns, transit, deferral, ticket };
+        let sent_ns = self.now_ns + receiver.overhead_ns();
+        let sent = Sent { message, dest: ends.1 as usize, sent_ns, transit, deferral, ticket };
         if deferral.is_held { &mut director.held } else { &mut director.repeatable }.push(sent);
         deferral.is_held
     }

@@ -129,7 +129,7 @@ impl World {
         self.has_segments |= receiver == Receiver::Machine;
         match self.network.send_to(receiver, self.now_ns, (src, dest), &mut self.decisions) {
             Err(reason) => self.lose(message, reason),
-            Ok(transit) if self.has_rounds() && self.intercept(message, transit) => {}
+            Ok(transit) if self.has_rounds() && self.intercept(message, receiver, transit) => {}
             Ok(transit) => {
                 self.dispatch(dest, transit.due_ns, message, transit.incarnation);
                 if let Some(due_ns) = transit.duplicate_due_ns {
