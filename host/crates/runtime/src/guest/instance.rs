@@ -12,6 +12,9 @@ use super::plugin::Plugin;
 use super::types::{Answers, Context, Entry, Failure, Message, Saved};
 use crate::sandbox::{Limits, Running, State, Trap, TrapCause, function};
 
+/// How many times the memory limit `save` may use in addition. A buffer that grows by doubling can take three times its contents.
+const SAVE_HEADROOM: usize = 3;
+
 /// A running instance of a plugin. After a [`Trap`] it must not be called again.
 pub struct Guest<H> {
     /// Absent only during an event, when the guest has it.
@@ -101,6 +104,27 @@ impl<H: Host> Guest<H> {
     pub fn save(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
         let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
         self.enter(|store| save.call(store, ())).map(|(result,)| result)
+    }
+
+    /// [`Guest::save`] with room for the serialized copy of the state, which may exceed the memory limit.
+    pub(crate) fn save_with_headroom(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
+        let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
+        let headroom = self.running.limits().memory_bytes.saturating_mul(SAVE_HEADROOM);
+        self.enter(|store| {
+            // wasmtime's own limit on the size of a result is 128 MiB.
+            let result_limit = store.hostcall_fuel();
+            store.set_hostcall_fuel(usize::MAX);
+            store.data_mut().set_memory_headroom(headroom);
+            let result = save.call(&mut *store, ());
+            store.data_mut().set_memory_headroom(0);
+            store.set_hostcall_fuel(result_limit);
+            result.map(|(result,)| result)
+        })
+    }
+
+    /// The limits of this instance.
+    pub(crate) fn limits(&self) -> Limits {
+        self.running.limits()
     }
 
     /// `migrate.load`. The inner error is the guest's own refusal.

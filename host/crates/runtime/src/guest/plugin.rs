@@ -12,6 +12,8 @@ use crate::sandbox::{Cache, Rejected, Sandbox, State, wasi};
 pub struct Plugin {
     pub(super) pre: InstancePre<State<dyn Host>>,
     pub(super) exports: Exports,
+    /// The hash of the file, which identifies a version.
+    pub(crate) digest: blake3::Hash,
 }
 
 impl Plugin {
@@ -27,7 +29,7 @@ impl Plugin {
             .and_then(|()| linker.instantiate_pre(&component))
             .map_err(|error| CONTRACT.reject_unlinkable(&error))?;
         contract::check_exports(&pre, &exports)?;
-        Ok(Plugin { pre, exports })
+        Ok(Plugin { pre, exports, digest: blake3::hash(wasm) })
     }
 
     /// Whether its instances show what they hold.

@@ -29,12 +29,14 @@ pub(crate) const MAX_TABLE_ELEMENTS: usize = 1 << 20;
 pub(super) struct Meter {
     memory_limit: usize,
     memory_used: usize,
+    /// Bytes that the current call may use beyond the limit.
+    pub(super) headroom: usize,
     pub(super) is_exceeded: bool,
 }
 
 impl Meter {
     pub(super) fn new(limits: &Limits) -> Meter {
-        Meter { memory_limit: limits.memory_bytes, memory_used: 0, is_exceeded: false }
+        Meter { memory_limit: limits.memory_bytes, memory_used: 0, headroom: 0, is_exceeded: false }
     }
 
     /// Bytes of linear memory.
@@ -51,7 +53,7 @@ impl ResourceLimiter for Meter {
         _maximum: Option<usize>,
     ) -> wasmtime::Result<bool> {
         let used = self.memory_used - current + desired;
-        if used > self.memory_limit {
+        if used > self.memory_limit.saturating_add(self.headroom) && desired > current {
             self.is_exceeded = true;
             let limit = match self.memory_limit >> 20 {
                 0 => format!("{} bytes", self.memory_limit),

@@ -45,6 +45,11 @@ impl<H: Surroundings + ?Sized> State<H> {
         self.meter.is_exceeded.then_some(TrapCause::MemoryLimit).or(timeout)
     }
 
+    /// Lets the instance exceed its memory limit by this many bytes. Memory that it takes meanwhile stays allocated.
+    pub(crate) fn set_memory_headroom(&mut self, bytes: usize) {
+        self.meter.headroom = bytes;
+    }
+
     pub(super) fn meter(&mut self) -> &mut dyn ResourceLimiter {
         &mut self.meter
     }
