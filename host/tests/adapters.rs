@@ -1,9 +1,13 @@
 //! The third-party adapters compile against this SDK, and their scenarios and plain tests still have the expected results.
 
-use std::io::Write;
+#[path = "support/environment.rs"]
+mod environment;
+#[path = "support/tools.rs"]
+mod tools;
+
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::{env, fs};
 
 /// The adapters that are built here. The others take too long to compile.
 const REPLAYED: [&str; 2] = ["raft-rs", "omnipaxos"];
@@ -70,9 +74,7 @@ fn prepare(name: &str, target: &str) -> Option<PathBuf> {
     }
     copy_sources(&adapters().join(name), &copy);
     if let Err(error) = run(&copy, env!("CARGO"), &["fetch", "--target", target]) {
-        assert!(env::var_os("CI").is_none(), "{error}");
-        // The test harness would hide `eprintln!`.
-        writeln!(std::io::stderr(), "skipped: cannot download the crates of {name}: {error}").ok();
+        tools::skip(format_args!("cannot download the crates of {name}: {error}"));
         return None;
     }
     let lock_file = |directory: &Path| fs::read_to_string(directory.join("Cargo.lock")).unwrap();
@@ -82,6 +84,7 @@ fn prepare(name: &str, target: &str) -> Option<PathBuf> {
 }
 
 #[test]
+#[ignore = "compiles third-party libraries; run `cargo test-rebuilds`"]
 fn the_scenarios_of_raft_rs_and_omnipaxos_have_their_expected_results() {
     let host = env!("CARGO_BIN_EXE_host");
     for name in REPLAYED {
@@ -108,6 +111,7 @@ fn the_scenarios_of_raft_rs_and_omnipaxos_have_their_expected_results() {
 }
 
 #[test]
+#[ignore = "compiles third-party libraries; run `cargo test-rebuilds`"]
 fn the_plain_tests_of_raft_rs_and_omnipaxos_reproduce_their_bugs() {
     let Some(copy) = prepare("reproducers", "host-tuple") else { return };
     let arguments = ["test", "--package", "raft-rs-bugs", "--package", "omnipaxos-bugs"];

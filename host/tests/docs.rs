@@ -1,6 +1,11 @@
 //! Checks every Markdown page of the repository: its links, their anchors, and the flags in its commands.
 //! External links are not followed. `bench/guide.rs` runs the commands whose output a page quotes.
 
+#[path = "support/environment.rs"]
+mod environment;
+#[path = "support/tools.rs"]
+mod tools;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};

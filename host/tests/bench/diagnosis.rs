@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::support::{Finished, test, test_with};
+use super::tools;
 
 /// Answers every request but `init` with an error, whose text is the arguments after the code.
 const REFUSING: &str = r#"import json, sys
@@ -32,6 +33,9 @@ fn refusing(workload: &str, arguments: &[&str]) -> Finished {
 
 #[test]
 fn errors_that_nodes_answer_are_told_with_their_texts_whatever_the_workload() {
+    if !tools::python() {
+        return;
+    }
     for (workload, f) in [
         ("g-counter", "add"),
         ("g-set", "add"),
@@ -64,6 +68,9 @@ fn errors_that_nodes_answer_are_told_with_their_texts_whatever_the_workload() {
 
 #[test]
 fn a_history_is_told_by_its_errors_as_its_run_was() {
+    if !tools::python() {
+        return;
+    }
     let run = refusing("unique-ids", &["load", "11", "not", "now"]);
     let history = run.store.path().join("latest/history.jsonl");
     let output = Command::new(env!("CARGO_BIN_EXE_host"))
@@ -80,6 +87,9 @@ fn a_history_is_told_by_its_errors_as_its_run_was() {
 
 #[test]
 fn what_a_node_writes_does_nothing_to_a_terminal() {
+    if !tools::python() {
+        return;
+    }
     let run = refusing("echo", &["load", "13", "ESC[2J", "LONG"]);
     assert!(!run.stdout().contains('\u{1b}') && run.stdout().contains(r"\u{1b}[2J"), "{}", run.stdout());
     assert!(run.stdout().lines().all(|line| line.len() < 2_000), "{}", run.stdout());
@@ -120,6 +130,9 @@ fn errors_that_are_to_be_expected_do_not_clutter_a_valid_run() {
 
 #[test]
 fn a_set_up_that_was_refused_is_told_with_the_text() {
+    if !tools::python() {
+        return;
+    }
     let run = refusing("broadcast", &["load", "13", "no", "neighbours"]);
     assert_eq!(run.status(), 255);
     let expected = r#"expected type topology_ok, got error 13 (crash): "13 no neighbours topology""#;

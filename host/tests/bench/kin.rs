@@ -86,7 +86,7 @@ fn a_bench_that_is_ended_by_a_signal_takes_everyone_with_it_and_says_so() {
     for (signal, name, status) in
         [(Signal::INT, "SIGINT", 130), (Signal::TERM, "SIGTERM", 143), (Signal::HUP, "SIGHUP", 129)]
     {
-        // What a script begins with `&` ignores SIGINT, and so does all that it begins, the bench included.
+        // Under `nohup`, the host inherits an ignored SIGHUP.
         if is_ignored(signal.as_raw()) {
             continue;
         }

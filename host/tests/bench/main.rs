@@ -12,6 +12,8 @@ mod determinism;
 mod diagnosis;
 mod drop_in;
 mod durability;
+#[path = "../support/environment.rs"]
+mod environment;
 mod faults;
 mod foreign_text;
 mod guide;
@@ -33,8 +35,6 @@ mod offences;
 mod operations;
 mod options;
 mod planners;
-#[path = "../support/plugin_profile.rs"]
-mod plugin_profile;
 #[path = "../support/process.rs"]
 mod process;
 mod programs;
@@ -55,6 +55,8 @@ mod swap;
 mod sweep;
 mod targets;
 mod timelines;
+#[path = "../support/tools.rs"]
+mod tools;
 mod user_files;
 mod verdicts;
 mod why;

@@ -21,6 +21,7 @@ fn play(scenario: &Path, more: &[&str]) -> Finished {
 }
 
 #[test]
+#[ignore = "compiles mutants; run `cargo test-rebuilds`"]
 fn each_mutant_is_wrong_where_the_real_plugin_is_right() {
     for mutant in mutants() {
         let wasm = mutant.build().unwrap_or_else(|error| panic!("{error:#}"));
@@ -33,6 +34,7 @@ fn each_mutant_is_wrong_where_the_real_plugin_is_right() {
 }
 
 #[test]
+#[ignore = "compiles mutants; run `cargo test-rebuilds`"]
 fn each_invariant_of_raft_fails_on_a_mutant_and_holds_on_the_real_plugin() {
     for (name, invariant) in [
         ("counts-a-vote-of-an-earlier-term", "at most one leader per term"),

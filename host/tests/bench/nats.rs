@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 use rustix::process::Signal;
 
 use super::process::{PATIENCE, Process};
-use super::servers::{self, PASSWORD, Servers, USER};
+use super::servers::{PASSWORD, Servers, USER};
 use super::support::{Finished, plugins, test, test_with};
+use super::tools;
 
 fn scenario(name: &str, words: &[&str]) -> Finished {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios").join(name);
@@ -18,7 +19,7 @@ fn scenario(name: &str, words: &[&str]) -> Finished {
 
 #[test]
 fn a_plugin_survives_kills_of_nodes_and_of_its_server() {
-    if servers::program().is_none() {
+    if tools::nats().is_none() {
         return;
     }
     let run = test(
@@ -33,7 +34,7 @@ fn a_plugin_survives_kills_of_nodes_and_of_its_server() {
 
 #[test]
 fn a_node_that_is_cut_off_reads_what_is_no_longer_true_from_lww_kv_and_nothing_from_lin_kv() {
-    if servers::program().is_none() {
+    if tools::nats().is_none() {
         return;
     }
     let stale = scenario("nats-cut-off.json", &["--nats-servers", "3", "--set", "store=lww-kv"]);
@@ -45,7 +46,7 @@ fn a_node_that_is_cut_off_reads_what_is_no_longer_true_from_lww_kv_and_nothing_f
 
 #[test]
 fn a_run_that_is_interrupted_leaves_nothing_on_the_servers_of_others() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let (server, store) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
     let url = server.urls()[0].replace("nats://", &format!("nats://{USER}:{PASSWORD}@"));
     let words = "test -w g-counter --plugin g-counter --on nats --node-count 1 --time-limit 600 --nats";

@@ -3,6 +3,7 @@
 
 use super::native::{INIT_OK, script};
 use super::support::{Finished, test, test_with};
+use super::tools;
 
 /// How every warning of what Maelstrom would do ends.
 const MUTED: &str = "Maelstrom would stop reading this node's output";
@@ -104,6 +105,9 @@ fn the_wrong_source_is_told() {
 
 #[test]
 fn a_request_may_be_passed_on_as_it_came_and_not_otherwise() {
+    if !tools::python() {
+        return;
+    }
     // n1 has n2 answer for it; python writes JSON with other spaces than it has read.
     let node = |change: &str| {
         format!(

@@ -7,6 +7,8 @@ use std::sync::OnceLock;
 use serde_json::Value;
 use tempfile::TempDir;
 
+use super::environment::once;
+
 /// What "everything" means, in the tests and in `plugins/README.md`.
 pub const EVERYTHING: &str = "partition,one-way,pause,loss,duplicate,slow,skew";
 
@@ -61,14 +63,17 @@ impl Finished {
 pub fn plugins() -> &'static Path {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     BUILT.get_or_init(|| {
-        let host = Path::new(env!("CARGO_MANIFEST_DIR"));
-        host::toolchains::workspace(host).expect("the plugins compile");
-        let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
-        for plugin in ["saboteur", "clerk", "forgetful", "guarded", "operated"] {
-            let built = host::toolchains::one(&host.join("tests/plugins").join(plugin), Some(&place));
-            built.unwrap_or_else(|error| panic!("{plugin}: {error:#}"));
-        }
-        place
+        once::per_run("plugins", || {
+            let host = Path::new(env!("CARGO_MANIFEST_DIR"));
+            host::toolchains::workspace(host).expect("the plugins compile");
+            let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
+            for plugin in ["saboteur", "clerk", "forgetful", "guarded", "operated"] {
+                let built = host::toolchains::one(&host.join("tests/plugins").join(plugin), Some(&place));
+                built.unwrap_or_else(|error| panic!("{plugin}: {error:#}"));
+            }
+            place.display().to_string()
+        })
+        .into()
     })
 }
 

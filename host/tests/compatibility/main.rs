@@ -6,12 +6,12 @@ mod challenges;
 mod continuations;
 #[cfg(unix)]
 mod disks;
+#[path = "../support/environment.rs"]
+mod environment;
 mod fixtures;
 #[cfg(unix)]
 mod flags;
 mod library;
-#[path = "../support/plugin_profile.rs"]
-mod plugin_profile;
 #[cfg(unix)]
 #[path = "../support/process.rs"]
 mod process;
@@ -23,3 +23,6 @@ mod runs;
 mod schedules;
 #[cfg(target_os = "linux")]
 mod servers;
+#[cfg(unix)]
+#[path = "../support/tools.rs"]
+mod tools;

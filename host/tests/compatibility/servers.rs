@@ -3,8 +3,8 @@
 use std::io::Write;
 
 use super::fixtures::Fixtures;
-use super::programs::with_tools_of;
 use super::runs::{assert_extends, assert_replayed};
+use super::tools::with_language;
 
 const RUN: &str = "runs/server";
 
@@ -28,7 +28,7 @@ fn the_segments_in_a_stored_journal_are_decoded() {
 // Both replays are in one test, so that the server is compiled once.
 #[test]
 fn the_schedule_and_the_table_of_a_server_reproduce_its_run() {
-    with_tools_of("go", || {
+    with_language("go", |_| {
         for fixtures in Fixtures::since("4795894") {
             let version = fixtures.read("go-version.txt").trim().to_owned();
             let is_exact =

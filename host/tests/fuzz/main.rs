@@ -12,8 +12,12 @@
 mod components;
 mod contract;
 mod damage;
+#[path = "../support/environment.rs"]
+mod environment;
 mod histories;
 mod lines;
 mod schedules;
 mod stores;
+#[path = "../support/tools.rs"]
+mod tools;
 mod world;

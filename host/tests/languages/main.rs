@@ -11,12 +11,15 @@ mod code_coverage;
 mod conversations;
 mod dev;
 mod dying;
+#[path = "../support/environment.rs"]
+mod environment;
 mod failing;
 mod frozen;
 mod go;
 mod grading;
 mod guests;
 mod handover;
+mod harness;
 #[path = "../support/http.rs"]
 mod http;
 mod inspect;
@@ -27,8 +30,6 @@ mod no_rust;
 mod numbers;
 mod packages;
 mod patient;
-#[path = "../support/plugin_profile.rs"]
-mod plugin_profile;
 #[path = "../support/process.rs"]
 mod process;
 mod programs;
@@ -41,6 +42,8 @@ mod script_programs;
 mod starters;
 mod support;
 mod swaps;
+#[path = "../support/tools.rs"]
+mod tools;
 mod values;
 mod workloads;
 mod written;

@@ -1,7 +1,6 @@
 //! Core modules as plugins: the manual's examples, every naming scheme, and the errors for a module that does not fit.
 
 use std::fs;
-use std::io::Write;
 use std::path::Path;
 
 use wit_bindgen_core::wit_parser::Resolve;
@@ -62,10 +61,8 @@ fn the_example_in_the_text_format_passes() {
 
 #[test]
 fn the_example_in_assemblyscript_passes() {
-    if !host::toolchains::has_program("asc") {
-        let missing = "asc is not installed; run: npm install --global assemblyscript";
-        assert!(std::env::var_os("CI").is_none(), "{missing}");
-        return writeln!(std::io::stderr(), "skipped: {missing}").unwrap();
+    if !super::tools::program("asc", &["--version"], "run: npm install --global assemblyscript") {
+        return;
     }
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("echo.ts"), &blocks("ts")[0]).unwrap();

@@ -1,15 +1,16 @@
 //! The Python wheel and the npm package, installed in an empty environment, and their third-party notices.
 
 use std::fs;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
 use serde_json::{Value, json};
 
+use super::environment::once;
 use super::process::output_within;
 use super::support::{PATIENCE, guest, root};
+use super::tools;
 
 /// The arguments with which npm installs local packages into `node`, without contacting a registry.
 pub const NPM_INSTALL: &str = "install --offline --no-audit --no-fund --no-update-notifier --prefix node";
@@ -21,18 +22,6 @@ pub fn run(program: impl AsRef<Path>, words: &[&str], dir: &Path) -> String {
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{} {words:?}\n{stderr}", program.display());
     String::from_utf8(output.stdout).expect("it is text")
-}
-
-/// Whether a tool works. If not, this reports that the test is skipped, or fails under CI.
-pub fn has(program: &str, words: &[&str], how: &str) -> bool {
-    let works = Command::new(program).args(words).output().is_ok_and(|output| output.status.success());
-    let missing = format!("`{program} {}` does not work; {how}", words.join(" "));
-    assert!(works || std::env::var_os("CI").is_none(), "{missing}");
-    if !works {
-        // Written past the test harness, which keeps what passing tests print to itself.
-        writeln!(std::io::stderr(), "skipped: {missing}").expect("stderr is open");
-    }
-    works
 }
 
 /// Writes an executable shell script.
@@ -50,7 +39,7 @@ pub fn matching(dir: &Path, pattern: &str) -> Vec<PathBuf> {
 
 /// Whether the packaging scripts can run.
 pub fn can_package() -> bool {
-    has("python3", &["-c", "import tomllib"], "install Python 3.11 or newer")
+    tools::program("python3", &["-c", "import tomllib"], "install Python 3.11 or newer")
 }
 
 /// Writes a stand-in for cargo-about, which takes minutes to compile; the Notices workflow runs the real one.
@@ -82,7 +71,8 @@ pub fn command_in(dir: &Path, program: PathBuf) -> Command {
 
 /// The third-party notices for this platform, generated once for all tests.
 pub fn notices() -> &'static str {
-    static NOTICES: LazyLock<String> = LazyLock::new(|| {
+    static NOTICES: LazyLock<String> = LazyLock::new(|| once::per_run("notices", generate));
+    fn generate() -> String {
         // The script runs offline, and building only the host does not fetch the crates of the plugins.
         guest("echo");
         let place = tempfile::tempdir().unwrap();
@@ -92,7 +82,7 @@ pub fn notices() -> &'static str {
         let output = output_within(command.args(["notices", "--target", target.trim()]), PATIENCE);
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         fs::read_to_string(place.path().join("notices")).unwrap()
-    });
+    }
     &NOTICES
 }
 
@@ -127,7 +117,7 @@ fn the_notices_cover_the_code_in_the_executable_and_no_other_crates() {
 #[test]
 fn the_wheel_and_the_npm_package_bring_a_host_that_works_in_an_empty_directory() {
     let recent_pip = "import pip, venv; assert int(pip.__version__.split('.')[0]) >= 23";
-    if !(can_package() && has("python3", &["-c", recent_pip], "install pip 23 or newer")) {
+    if !(can_package() && tools::program("python3", &["-c", recent_pip], "install pip 23 or newer")) {
         return;
     }
     let place = tempfile::tempdir().unwrap();
@@ -148,7 +138,7 @@ fn the_wheel_and_the_npm_package_bring_a_host_that_works_in_an_empty_directory()
     run("python3", &["-m", "venv", "--without-pip", "python"], place.path());
     let pip = "-m pip --python python install --quiet --no-index --disable-pip-version-check";
     let mut installers = vec![("python3", pip, "python/bin", "python/lib/*/site-packages/glomers*/licenses")];
-    if has("npm", &["--version"], "install Node.js with npm") {
+    if tools::program("npm", &["--version"], "install Node.js with npm") {
         installers.push(("npm", NPM_INSTALL, "node/node_modules/.bin", "node/node_modules/glomers*"));
     }
 

@@ -10,11 +10,12 @@ use std::process::{Command, Output};
 use tempfile::TempDir;
 
 use super::packages::{
-    NPM_INSTALL, assert_licences_in, can_package, command_in, has, matching, notices, run, write_cargo_about,
+    NPM_INSTALL, assert_licences_in, can_package, command_in, matching, notices, run, write_cargo_about,
     write_script,
 };
 use super::process::output;
 use super::support::root;
+use super::tools;
 
 /// Prints its version, or else each argument in brackets. `fail` exits with 1.
 const STAND_IN: &str =
@@ -36,7 +37,7 @@ impl Release {
     }
 
     fn empty() -> Option<Release> {
-        if !(can_package() && has("curl", &["--version"], "install curl")) {
+        if !(can_package() && tools::program("curl", &["--version"], "install curl")) {
             return None;
         }
         let place = tempfile::tempdir().unwrap();
@@ -212,7 +213,7 @@ fn an_executable_without_bundled_plugins_or_for_a_new_glibc_is_not_released() {
 
 #[test]
 fn the_npm_launcher_runs_the_package_of_this_platform() {
-    if !has("npm", &["--version"], "install Node.js with npm") {
+    if !tools::program("npm", &["--version"], "install Node.js with npm") {
         return;
     }
     let Some(release) = Release::new() else { return };

@@ -228,7 +228,7 @@ fn the_language_is_that_of_the_surrounding_project() {
         (&["echo.py"], "Python"),
         (&[".git/HEAD", ".ci/a.py", ".ci/b.py", "echo/index.js"], "JavaScript"),
         (&["challenge-1/host.toml", "challenge-1/plugin.zig"], "Zig"),
-        (&["unrelated/main.py"], if host::toolchains::has_program("go") { "Go" } else { "Rust" }),
+        (&["unrelated/main.py"], "Rust"),
     ] {
         let place = tempfile::tempdir().unwrap();
         files.iter().for_each(|file| write(place.path(), file, ""));

@@ -1,15 +1,14 @@
 //! Running `host`, and leaving out what cannot be run here.
 
-use std::collections::BTreeMap;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
-use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use host::toolchains::{self, LANGUAGES, Language};
 
+use super::environment::once;
 use super::process::output_within;
+use super::tools;
 
 /// Long enough for a loaded machine to compile a new project with all its crates.
 pub const PATIENCE: Duration = Duration::from_secs(20 * 60);
@@ -31,14 +30,15 @@ pub fn root() -> &'static Path {
 
 /// A plugin of the tree, such as `lang/echo-c`. It is compiled once for all tests: in most languages that takes seconds.
 pub fn guest(name: &str) -> PathBuf {
-    static BUILT: Mutex<BTreeMap<String, Arc<OnceLock<PathBuf>>>> = Mutex::new(BTreeMap::new());
-    let built = Arc::clone(BUILT.lock().expect("nobody panics here").entry(name.to_owned()).or_default());
+    let source = root().join("plugins").join(name);
+    let language = Language::marked(&source).unwrap_or_else(|| panic!("{name} is not a plugin")).name;
+    assert!(tools::is_declared(language), "{name} needs `when_installed({language:?}, ...)`");
     let build = || {
         let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
-        let built = toolchains::one(&root().join("plugins").join(name), Some(&place));
-        built.unwrap_or_else(|error| panic!("{error:#}")).wasm
+        let built = toolchains::one(&source, Some(&place));
+        built.unwrap_or_else(|error| panic!("{error:#}")).wasm.display().to_string()
     };
-    built.get_or_init(build).clone()
+    once::per_run(name, build).into()
 }
 
 /// The g-counter of a language, likewise.
@@ -73,16 +73,9 @@ pub fn new_project(place: &Path, name: &str, language: &str) -> PathBuf {
     place.join(name)
 }
 
-/// Runs a check if the language's tools are here. On a machine of CI they have to be.
+/// Runs a check with the tools of a language. If they are not installed, the check is skipped, or fails under CI.
 pub fn when_installed(language: &str, check: impl FnOnce(&'static Language)) {
-    let language = Language::named(language).expect("a language");
-    let missing = language.tools.iter().find_map(|tool| language.require(tool).err());
-    match missing {
-        None => check(language),
-        Some(missing) if std::env::var_os("CI").is_some() => panic!("{missing}"),
-        // Written past the test harness, which keeps what passing tests print to itself.
-        Some(missing) => writeln!(std::io::stderr(), "skipped: {missing}").expect("stderr is open"),
-    }
+    tools::with_language(language, check);
 }
 
 /// Every language has to be in the list.

@@ -14,6 +14,7 @@ use super::conversation::{after_load, host, plugin};
 use super::http::get;
 use super::process::{PATIENCE, Process, output};
 use super::servers::{self, Servers};
+use super::tools;
 
 impl Servers {
     /// A `host` that finds them.
@@ -41,7 +42,7 @@ impl Servers {
 
 #[test]
 fn a_cluster_answers_is_seen_and_ends_in_good_order() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
     let file = plugin("broadcast");
     let nodes = ["n1", "n2", "n3"].map(|name| server.node(name, &file, &[]));
@@ -84,7 +85,7 @@ fn a_cluster_answers_is_seen_and_ends_in_good_order() {
 
 #[test]
 fn a_node_outlives_its_server_and_a_service_keeps_its_values() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let mut server = Servers::start(program, 1);
     let http = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let mut node = server.node("n1", &plugin("g-counter"), &["--http", &http]);
@@ -106,7 +107,7 @@ fn a_node_outlives_its_server_and_a_service_keeps_its_values() {
 
 #[test]
 fn nobody_speaks_to_a_node_from_outside_its_account() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
     let _node = server.node("n1", &plugin("echo"), &[]);
     let echo = r#"{"type":"echo","echo":1}"#;
@@ -118,7 +119,7 @@ fn nobody_speaks_to_a_node_from_outside_its_account() {
 
 #[test]
 fn a_node_takes_up_a_new_version_of_its_plugin_while_it_serves() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
     let folder = tempfile::tempdir().unwrap();
     let (file, new) = (folder.path().join("plugin.wasm"), folder.path().join("new"));
@@ -133,7 +134,7 @@ fn a_node_takes_up_a_new_version_of_its_plugin_while_it_serves() {
 
 #[test]
 fn two_processes_with_one_name_hear_of_each_other_and_are_both_seen() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
     let file = plugin("echo");
     let mut stopped = server.node("n1", &file, &[]);
@@ -151,7 +152,7 @@ fn two_processes_with_one_name_hear_of_each_other_and_are_both_seen() {
 
 #[test]
 fn a_service_whose_bucket_is_gone_says_so_and_begins_anew() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let mut server = Servers::start(program, 1);
     let mut node = server.node("n1", &plugin("g-counter"), &[]);
     assert!(server.call("n1", r#"{"type":"add","delta":5}"#).1);
@@ -171,7 +172,7 @@ fn a_service_whose_bucket_is_gone_says_so_and_begins_anew() {
 #[test]
 fn every_message_of_a_flood_is_handled_or_counted_as_lost() {
     const MESSAGES: u64 = 200_000;
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
     let _node = server.node("n1", &plugin("echo"), &[]);
     let url = server.urls().remove(0);
@@ -194,7 +195,7 @@ fn every_message_of_a_flood_is_handled_or_counted_as_lost() {
 
 #[test]
 fn clusters_that_share_a_directory_share_no_disk() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
     let (folder, file) = (tempfile::tempdir().unwrap(), plugin("broadcast"));
     let data = folder.path().to_str().unwrap();

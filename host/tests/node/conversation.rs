@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
+use super::environment::once;
 use super::process::Process;
 
 /// A node in a process of its own.
@@ -34,13 +35,17 @@ pub fn after_load(log: &str) -> &str {
 pub fn plugin(name: &str) -> PathBuf {
     static BUILT: OnceLock<PathBuf> = OnceLock::new();
     let place = BUILT.get_or_init(|| {
-        let host = Path::new(env!("CARGO_MANIFEST_DIR"));
-        host::toolchains::workspace(host).expect("the plugins compile");
-        let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
-        for name in ["mortal", "puppet", "saboteur", "witness"] {
-            host::toolchains::one(&host.join("tests/plugins").join(name), Some(&place)).expect("it compiles");
-        }
-        place
+        once::per_run("plugins", || {
+            let host = Path::new(env!("CARGO_MANIFEST_DIR"));
+            host::toolchains::workspace(host).expect("the plugins compile");
+            let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
+            for name in ["mortal", "puppet", "saboteur", "witness"] {
+                host::toolchains::one(&host.join("tests/plugins").join(name), Some(&place))
+                    .expect("it compiles");
+            }
+            place.display().to_string()
+        })
+        .into()
     });
     let of_tests = place.join(format!("{name}.wasm"));
     let of_users = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../plugins/{name}.wasm"));

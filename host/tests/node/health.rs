@@ -10,7 +10,8 @@ use super::conversation::{plugin, with_ulimit};
 use super::http::get;
 use super::nats_client::Client;
 use super::process::{Process, eventually, output};
-use super::servers::{self, Servers};
+use super::servers::Servers;
+use super::tools;
 
 const ECHO: &str = r#"{"type":"echo","echo":1}"#;
 
@@ -51,7 +52,7 @@ impl Drop for KillOnDrop {
 
 #[test]
 fn an_unread_log_makes_a_node_unhealthy_but_does_not_count_against_its_event_timeout() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let (server, file, http) = (Servers::start(program, 1), plugin("puppet"), free_address());
     let mut command =
         server.host(&["serve", "--node", "n1", "--nodes", "n1", "--event-timeout", "2s", "--http", &http]);
@@ -71,7 +72,7 @@ fn an_unread_log_makes_a_node_unhealthy_but_does_not_count_against_its_event_tim
 
 #[test]
 fn a_node_that_may_not_publish_or_subscribe_is_unhealthy() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     for (denial, problem) in [
         (r#"publish: {deny: "glomers.n2"}"#, "sending keeps failing: Permissions Violation"),
         (r#"subscribe: {deny: "glomers.n1"}"#, "the node cannot receive: Permissions Violation"),
@@ -89,7 +90,7 @@ fn a_node_that_may_not_publish_or_subscribe_is_unhealthy() {
 
 #[test]
 fn nodes_with_different_lists_do_not_serve_together() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());
     let first = server.node("n1", &file, &["--http", &http]);
     for nodes in ["n2,n1,n3", "n1,n2"] {
@@ -114,7 +115,7 @@ fn nodes_with_different_lists_do_not_serve_together() {
 
 #[test]
 fn a_node_does_not_restart_on_its_data_with_the_list_in_another_order() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let (server, data) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
     let restart = |nodes| start(&server, "kafka", "n1", nodes, &["--data", data.path().to_str().unwrap()]);
     restart("n1,n2").expect_logged("is new and empty");
@@ -129,7 +130,7 @@ fn a_node_does_not_restart_on_its_data_with_the_list_in_another_order() {
 
 #[test]
 fn the_http_port_survives_a_shortage_of_file_descriptors() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());
     let mut command = with_ulimit("-n 48");
     server.introduce(

@@ -5,11 +5,12 @@ use serde_json::json;
 use super::conversation::plugin;
 use super::nats_client::Client;
 use super::process::{Process, eventually};
-use super::servers::{self, Servers};
+use super::servers::Servers;
+use super::tools;
 
 #[test]
 fn host_call_carries_a_large_body_unchanged_and_refuses_one_past_the_limit() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
     let _node = server.node("n1", &plugin("echo"), &[]);
     let call = |value: &str| {
@@ -30,7 +31,7 @@ fn host_call_carries_a_large_body_unchanged_and_refuses_one_past_the_limit() {
 
 #[test]
 fn a_late_node_catches_up_and_a_plain_client_gets_an_error_for_a_large_reply() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let value = "x".repeat(50_000);
     for (name, write, read) in [
         ("lin-kv", json!({"type": "write", "key": 1, "value": value}), json!({"type": "read", "key": 1})),

@@ -7,6 +7,8 @@ mod contract;
 mod conversation;
 mod crowd;
 mod disk;
+#[path = "../support/environment.rs"]
+mod environment;
 mod health;
 #[path = "../support/http.rs"]
 mod http;
@@ -16,8 +18,6 @@ mod lifecycle;
 mod nats_access;
 #[path = "../support/nats_client.rs"]
 mod nats_client;
-#[path = "../support/plugin_profile.rs"]
-mod plugin_profile;
 mod plugins;
 #[path = "../support/process.rs"]
 mod process;
@@ -27,3 +27,5 @@ mod servers;
 mod services;
 mod startup;
 mod swap;
+#[path = "../support/tools.rs"]
+mod tools;

@@ -6,14 +6,15 @@ use std::net::TcpListener;
 
 use super::conversation::{host, plugin};
 use super::process::{Process, eventually, output};
-use super::servers::{self, Servers};
+use super::servers::Servers;
+use super::tools;
 
 /// What `host cluster status` prints when it can connect to a server without nodes.
 const CONNECTED: &str = "no node of the cluster";
 
 #[test]
 fn the_documented_permissions_are_enough() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::with_config(program, 3, include_str!("../../docs/cluster/shared-account.conf"));
     let node = server.node("n1", &plugin("kafka-lin-kv"), &[]);
     eventually("a write", || server.call("n1", r#"{"type":"send","key":"k","msg":7}"#).1);
@@ -23,7 +24,7 @@ fn the_documented_permissions_are_enough() {
 
 #[test]
 fn credentials_in_a_url_are_percent_decoded() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::with_config(program, 1, r#"authorization {user: "a@b", password: "p/:@,%ä"}"#);
     let url = server.urls()[0].replace("//", "//a%40b:p%2F%3A%40%2C%25%C3%A4@");
     let status = output(host().args(["cluster", "status", "--nats", &url]));
@@ -32,7 +33,7 @@ fn credentials_in_a_url_are_percent_decoded() {
 
 #[test]
 fn tlsca_adds_to_the_system_roots() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let folder = tempfile::tempdir().unwrap();
     let [(right, key), (other, _)] = ["right", "other"].map(|name| {
         let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();

@@ -9,7 +9,8 @@ use serde_json::json;
 
 use super::nats_client::Client;
 use super::process::eventually;
-use super::servers::{self, Servers};
+use super::servers::Servers;
+use super::tools;
 
 /// Sends requests to a service, and repeats them while it is unavailable.
 fn service(client: &Client, name: &str, consistency: Consistency) -> impl Fn(&str) -> Value {
@@ -44,7 +45,7 @@ fn awkward(rng: &mut ChaCha8Rng) -> String {
 
 #[test]
 fn keys_and_values_are_stored_exactly_or_refused() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let servers = Servers::start(program, 3);
     let (client, mut rng) = (Client::connect(&servers), ChaCha8Rng::seed_from_u64(1));
     for (name, consistency) in [("lin-kv", Consistency::Linearizable), ("seq-kv", Consistency::Sequential)] {
@@ -73,7 +74,7 @@ fn keys_and_values_are_stored_exactly_or_refused() {
 
 #[test]
 fn a_long_key_from_an_earlier_release_can_be_read_and_replaced() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let server = Servers::with_config(program, 1, "max_control_line: 10000\njetstream {}");
     let (client, key) = (Client::connect(&server), "k".repeat(5000));
     let ask = service(&client, "lin-kv", Consistency::Linearizable);
@@ -87,7 +88,7 @@ fn a_long_key_from_an_earlier_release_can_be_read_and_replaced() {
 
 #[test]
 fn a_damaged_follower_hides_no_acknowledged_key() {
-    let Some(program) = servers::program() else { return };
+    let Some(program) = tools::nats() else { return };
     let mut servers = Servers::start(program, 3);
     let client = Client::connect(&servers);
     let ask = service(&client, "lin-kv", Consistency::Linearizable);

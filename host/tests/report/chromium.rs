@@ -13,8 +13,6 @@ use tempfile::TempDir;
 /// How long a page may take to draw itself on a slow machine.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-const NAMES: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "chrome"];
-
 /// Keeps the browser to itself: no window, no services in the background, no network of its own.
 const FLAGS: &[&str] = &[
     "--headless",
@@ -43,20 +41,9 @@ pub struct Browser {
     _profile: TempDir,
 }
 
-/// The name of a browser that can be run here; none if there is no browser. Where `CI` is set there must be one.
+/// The path of the browser. If there is none, the test is skipped, or fails under CI.
 pub fn installed() -> Option<&'static str> {
-    let runs = |name: &&str| {
-        Command::new(name).arg("--version").output().is_ok_and(|output| output.status.success())
-    };
-    let found = NAMES.into_iter().find(runs);
-    if found.is_none() {
-        assert!(std::env::var_os("CI").is_none(), "there is no chromium, and CI must have one");
-        // The test harness captures `eprintln!` and hides it when the test passes.
-        let thread = std::thread::current();
-        let test = thread.name().unwrap_or("a browser test");
-        writeln!(std::io::stderr(), "skipped: {test} needs Chromium on PATH").expect("stderr is open");
-    }
-    found
+    super::tools::browser()
 }
 
 impl Browser {

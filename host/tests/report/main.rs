@@ -4,11 +4,11 @@ mod browser;
 mod causes;
 mod chromium;
 mod desk;
+#[path = "../support/environment.rs"]
+mod environment;
 mod files;
 mod imported;
 mod inside;
-#[path = "../support/plugin_profile.rs"]
-mod plugin_profile;
 #[path = "../support/process.rs"]
 mod process;
 mod prospects;
@@ -17,4 +17,6 @@ mod spread;
 #[path = "../bench/support.rs"]
 #[allow(dead_code)]
 mod support;
+#[path = "../support/tools.rs"]
+mod tools;
 mod trace;

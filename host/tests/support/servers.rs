@@ -3,14 +3,13 @@
 // Each binary includes this file, and needs a part of it.
 #![allow(dead_code)]
 
-use std::io::Write;
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use host::toolchains::{Found, nats};
+use host::toolchains::Found;
 use tempfile::TempDir;
 
 use super::process::{PATIENCE, Process};
@@ -28,19 +27,6 @@ pub struct Servers {
     ports: Vec<[u16; 2]>,
     store: TempDir,
     config: PathBuf,
-}
-
-/// The server's program. A test without it is skipped, and says so; on a machine of CI it has to be there.
-pub fn program() -> Option<Found> {
-    match nats::require("tests over NATS need") {
-        Ok(found) => Some(found),
-        Err(missing) if std::env::var_os("CI").is_some() => panic!("{missing}"),
-        Err(missing) => {
-            // Written past the test harness, which keeps what passing tests print to itself.
-            writeln!(std::io::stderr(), "skipped: {missing}").expect("stderr is open");
-            None
-        }
-    }
 }
 
 impl Servers {

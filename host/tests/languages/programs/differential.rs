@@ -18,14 +18,10 @@ fn stdout_of(command: &mut Command) -> String {
     stdout
 }
 
-/// Compares the programs of a language. `native` runs one with `tool`, and returns its output.
-fn compare(language: &str, tool: &str, native: impl Fn(&Path) -> String) {
+/// Compares the programs of a language. `native` runs one with the language's own tools, and returns its output.
+fn compare(language: &str, native: impl Fn(&Path) -> String) {
     if !cfg!(target_os = "linux") {
         return writeln!(std::io::stderr(), "skipped: the simulator imitates Linux").expect("stderr is open");
-    }
-    if Command::new(tool).arg("--version").output().is_err() {
-        assert!(std::env::var_os("CI").is_none(), "{tool} is not installed");
-        return writeln!(std::io::stderr(), "skipped: {tool} is not installed").expect("stderr is open");
     }
     when_installed(language, |_| {
         let directory = source("differential").join(if language == "js" { "javascript" } else { language });
@@ -44,12 +40,12 @@ fn compare(language: &str, tool: &str, native: impl Fn(&Path) -> String) {
 
 #[test]
 fn go() {
-    compare("go", "go", |program| stdout_of(Command::new("go").arg("run").arg(program)));
+    compare("go", |program| stdout_of(Command::new("go").arg("run").arg(program)));
 }
 
 #[test]
 fn rust() {
-    compare("rust", "rustc", |program| {
+    compare("rust", |program| {
         let directory = tempfile::tempdir().unwrap();
         let executable = directory.path().join("program");
         let mut rustc = Command::new("rustc");
@@ -61,10 +57,10 @@ fn rust() {
 
 #[test]
 fn python() {
-    compare("python", "python3", |program| stdout_of(Command::new("python3").arg("-B").arg(program)));
+    compare("python", |program| stdout_of(Command::new("python3").arg("-B").arg(program)));
 }
 
 #[test]
 fn javascript() {
-    compare("js", "node", |program| stdout_of(Command::new("node").arg(program)));
+    compare("js", |program| stdout_of(Command::new("node").arg(program)));
 }

@@ -70,7 +70,9 @@ fn a_positional_read_of_standard_input_fails_as_on_a_pipe() {
 #[test]
 fn options_for_plugins_are_refused() {
     for (flags, advice) in [("--set a=b", "--env KEY=VALUE"), ("--invariant true", "need a plugin")] {
-        let text = Session::new().expect(254, &format!("test -w echo {flags} --program {{}}"), &source("go"));
+        let session = Session::new();
+        let program = command(&session, r#"(module (memory (export "memory") 1) (func (export "_start")))"#);
+        let text = session.expect(254, &format!("test -w echo {flags} --program {{}}"), &program);
         assert!(text.contains(advice), "{text}");
     }
 }

@@ -1,6 +1,5 @@
 //! Sockets between Go programs. `differential` compares their errors with those of Linux.
 
-use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 
@@ -19,9 +18,9 @@ fn on_register(session: &Session, status: i32, words: &str, arguments: &str) -> 
 pub(super) fn with_debian_sources(check: impl FnOnce(&Session, &dyn Fn(i32, &str, &Path) -> String)) {
     let sources = root().join("target/go-sources/usr/share/gocode");
     if !sources.is_dir() {
-        let text = "Debian's Go sources are not in target/go-sources; .ci/run shows how to get them";
-        assert!(std::env::var_os("CI").is_none(), "{text}");
-        return writeln!(std::io::stderr(), "skipped: {text}").expect("stderr is open");
+        return crate::tools::skip(
+            "Debian's Go sources are not in target/go-sources; .ci/tools.sh installs them",
+        );
     }
     when_installed("go", |_| {
         let session = Session::new();
