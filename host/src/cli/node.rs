@@ -1,5 +1,7 @@
 //! `host --plugin FILE` and `host --program PATH`: one node on standard input and output.
 
+mod quick_start;
+
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -59,7 +61,8 @@ pub(super) struct Running {
     /// Plugin to run: a path, or a name such as `broadcast`.
     ///
     /// The name `broadcast` stands for `plugins/broadcast.wasm`. The search order is $PWD (except for `host
-    /// serve`), the working directory, $GLOMERS_PLUGINS, and each directory above this executable.
+    /// serve`), the working directory, $GLOMERS_PLUGINS, and each directory above this executable. Only a name
+    /// can select one of the plugins that an installed executable carries.
     #[arg(long, value_name = "FILE", required = true)]
     plugin: Option<String>,
 
@@ -149,19 +152,29 @@ impl Running {
 
     /// Compiles the plugin, and follows its file from now on.
     pub fn load(self, cluster_wait: Duration, shell_dir: Option<&Path>) -> Result<Loaded> {
+        self.load_with(cluster_wait, shell_dir, false)
+    }
+
+    /// `is_urgent` means that `init` must be answered within Maelstrom's timeout.
+    fn load_with(self, cluster_wait: Duration, shell_dir: Option<&Path>, is_urgent: bool) -> Result<Loaded> {
         let path = plugin::find_from(self.plugin.as_deref().unwrap_or_default(), shell_dir)?;
         let wasm = plugin::read(&path)?;
         let sandbox =
             Sandbox::new().map_err(|error| anyhow!("cannot start the WebAssembly engine: {error:#}"))?;
         let log = Log { level: self.log_level.into(), format: self.log_format };
         let absolute = std::path::absolute(&path)?;
-        let load = Box::new(move |wasm: &[u8]| -> Result<Plugin> {
-            let plugin = Plugin::load(&sandbox, &Cache::for_user(), wasm)?;
+        let warn = |text: &str| log.write("", Level::Warn, Origin::Host, text);
+        let quick = is_urgent.then(|| quick_start::load(&sandbox, &absolute, &wasm, warn)).flatten();
+        let log_loaded = move |wasm: &[u8]| {
             let text = format!("loaded the plugin {} (BLAKE3 {})", absolute.display(), blake3::hash(wasm));
             log.write("", Level::Info, Origin::Host, &text);
-            Ok(plugin)
+        };
+        let quick = quick.inspect(|_| log_loaded(&wasm));
+        let load = Box::new(move |wasm: &[u8]| -> Result<Plugin> {
+            Ok(Plugin::load(&sandbox, &Cache::for_user(), wasm).inspect(|_| log_loaded(wasm))?)
         });
-        let plugin = load(&wasm).with_context(|| format!("cannot use {}", path.display()))?;
+        let plugin = quick.map_or_else(|| load(&wasm), Ok);
+        let plugin = plugin.with_context(|| format!("cannot use {}", path.display()))?;
         let otherwise = if self.swap_fresh { Otherwise::StartCold } else { Otherwise::Refuse };
         let reload = if self.watch {
             Reload::watch(&path, &wasm, load, otherwise)?
@@ -193,7 +206,7 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
         let in_shell_dir = shell_dir.map(|dir| dir.join(path)).filter(|path| path.exists());
         return run_program(in_shell_dir.as_deref().unwrap_or(path), &node, flags);
     }
-    let Loaded { plugin, options, .. } = node.load(flags.cluster_wait, shell_dir.as_deref())?;
+    let Loaded { plugin, options, .. } = node.load_with(flags.cluster_wait, shell_dir.as_deref(), true)?;
     exit_status(|| stdio::run(&plugin, options).context("cannot read or write messages"))
 }
 

@@ -101,12 +101,29 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
         program::refuse_as_plugin(Path::new(plugin))?;
     }
     // A user's plugin that is not built yet must not fall back to the host's plugin of the same name.
-    for group in &groups {
+    for (group, is_users) in groups.iter().zip([true, false]) {
+        // A path into the user's own `plugins` directory never means a file of the host's checkout.
+        let is_substitute = !is_users && !is_bare_name(plugin);
+        if is_substitute
+            && Path::new(plugin).starts_with("plugins")
+            && shell_dir.unwrap_or(Path::new(".")).join("plugins").is_dir()
+        {
+            break;
+        }
+        let announce = |found: &Path| {
+            if is_substitute {
+                note_once(format!(
+                    "there is no {plugin} here, so using {}, which is above the {HOST} executable",
+                    found.display()
+                ));
+            }
+        };
         if let Some(found) = group.iter().find(|path| path.is_file()) {
+            announce(found);
             return Ok(found.clone());
         }
         if let Some(source) = group.iter().find_map(|path| toolchains::source_of(path)) {
-            let built = bundled::from_checkout(&source)?;
+            let built = bundled::from_checkout(&source)?.inspect(|found| announce(found));
             return built.ok_or_else(|| NotBuilt { plugin: plugin.to_owned(), source }.into());
         }
     }
@@ -115,8 +132,12 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
         return Ok(found);
     }
     if !is_bare_name(plugin) {
-        let places: Vec<_> = tried.iter().map(|path| path.display().to_string()).collect();
-        bail!("no plugin {plugin}; tried {}", places.join(", "));
+        let mut seen = BTreeSet::new();
+        let places =
+            tried.iter().filter(|path| !path.is_file() && seen.insert(std::path::absolute(path).ok()));
+        let places: Vec<_> = places.map(|path| path.display().to_string()).collect();
+        let advice = advice_for_path(Path::new(plugin), &own_names(plugin));
+        bail!("no plugin {plugin}{advice}; tried {}", places.join(", "));
     }
     program::refuse_as_plugin(Path::new(plugin))?;
     let set = plugins_dir().map(|dir| format!(" {} ($GLOMERS_PLUGINS),", dir.display())).unwrap_or_default();
@@ -133,6 +154,28 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
         ),
     };
     bail!("no plugin {plugin}{there}; {places}; to create it, run: {HOST} new {}", quoted_path(plugin));
+}
+
+/// The names of the plugins that come with this executable, whether it carries them or lies in their checkout.
+fn own_names(plugin: &str) -> Vec<String> {
+    let name = Path::new(plugin).file_stem().unwrap_or_default().to_string_lossy();
+    let [_, above_executable] = search_path(&name, None);
+    above_executable.iter().flat_map(|path| names_beside(path)).chain(bundled::names()).collect()
+}
+
+/// The next step if a path is missing that may have meant a bundled plugin.
+fn advice_for_path(path: &Path, bundled: &[String]) -> String {
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    if bundled.iter().any(|bundled| *bundled == name) {
+        format!("; to run the bundled plugin, pass only its name: --plugin {name}")
+    } else if bundled.is_empty() && path.parent().is_some_and(|parent| parent.ends_with("plugins")) {
+        format!(
+            "; build yours with `{HOST} build`. This debug build has no bundled plugins; for those, run it in its checkout, or \
+             install it with `cargo install --path host`"
+        )
+    } else {
+        String::new()
+    }
 }
 
 /// Warns if what was built is older than its sources: after a change, or after a build that failed.
@@ -242,6 +285,13 @@ mod tests {
         ];
         assert_eq!(tried("x"), expected);
         assert_eq!(tried("plugins/x.wasm"), expected);
+    }
+
+    #[test]
+    fn a_missing_path_suggests_only_a_plugin_that_is_bundled() {
+        let advice = |path: &str| advice_for_path(Path::new(path), &["broadcast".to_owned()]);
+        assert!(advice("plugins/broadcast.wasm").ends_with("--plugin broadcast"));
+        assert_eq!(advice("plugins/mine.wasm"), "");
     }
 
     #[test]

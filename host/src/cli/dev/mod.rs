@@ -19,6 +19,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use clap::Args;
 use comfy_table::{Cell, Color, Table, presets};
+use glomers_toolchains::toolchains::is_module;
 
 use self::changes::{Changes, Interrupt};
 use self::desk::Desk;
@@ -40,7 +41,9 @@ use crate::protocol::HOST;
 /// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build` for an optimised one.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Directory of the plugin, or a challenge such as `3c`
+    /// Directory of the plugin, a .wasm or .wat file, or a challenge such as `3c`
+    ///
+    /// A file is tested whenever it changes. Its host.toml is the one beside it, or else the one in the working directory.
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
 
@@ -81,7 +84,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let find = || -> Result<(PathBuf, Subject)> {
         let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
         let subject = Subject::of(&dir, arguments.program.as_deref())?;
-        Ok((dir, subject))
+        Ok((if is_module(&dir) { project::directory_of_module(&dir)? } else { dir }, subject))
     };
     let found = RefCell::new(find()?);
     let locate = || {

@@ -17,6 +17,12 @@ pub(super) struct Wanted {
     pub flags: host_test::Arguments,
 }
 
+/// The directory with the tests of a `.wasm` or `.wat` file: its own if that has a list, and otherwise the working directory.
+pub(super) fn directory_of_module(file: &Path) -> Result<PathBuf> {
+    let own = file.parent().filter(|directory| directory.join(project_file::NAME).is_file());
+    dunce::canonicalize(own.unwrap_or(Path::new("."))).context("cannot read the working directory")
+}
+
 /// The tests, without their subject. Workloads that were said count more than the list.
 pub(super) fn tests(dir: &Path, workloads: &[String], more: &[String]) -> Result<Vec<Wanted>> {
     let more: String = more.iter().map(|word| format!(" {}", quoted(word))).collect();

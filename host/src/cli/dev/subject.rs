@@ -1,11 +1,12 @@
-//! What `host dev` builds and tests: a plugin, or an ordinary program.
+//! What `host dev` builds and tests: a plugin, a module that another tool builds, or an ordinary program.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use glob::Pattern;
 use glomers_campaign::subject::server::ServerSource;
-use glomers_toolchains::toolchains::Inputs;
 use glomers_toolchains::toolchains::program::inputs_of;
+use glomers_toolchains::toolchains::{Inputs, from_module, is_module};
 
 use super::compile::{compile, first_error};
 use crate::cli::{host_test, plugin, project_file};
@@ -13,15 +14,29 @@ use crate::protocol::HOST;
 use crate::toolchains::{self, program};
 
 pub(super) enum Subject {
-    Plugin { directory: PathBuf, component: PathBuf },
-    Program { typed: PathBuf, source: PathBuf, project: PathBuf },
+    Plugin {
+        directory: PathBuf,
+        component: PathBuf,
+    },
+    /// A `.wasm` or `.wat` file.
+    Module {
+        file: PathBuf,
+    },
+    Program {
+        typed: PathBuf,
+        source: PathBuf,
+        project: PathBuf,
+    },
 }
 
 impl Subject {
-    /// The program if one is given. Otherwise the plugin in `directory`, or the program there.
+    /// The program if one is given. Otherwise the plugin or program at `directory`, which may also be a module's file.
     pub fn of(directory: &Path, program: Option<&Path>) -> Result<Subject> {
         let found = || program::is_program(directory).then(|| plugin::from_here(directory).into());
         let Some(typed) = program.map(Path::to_owned).or_else(found) else {
+            if is_module(directory) {
+                return Ok(Subject::Module { file: directory.to_owned() });
+            }
             return Ok(Subject::Plugin {
                 directory: directory.to_owned(),
                 component: toolchains::component_of(directory)?,
@@ -39,13 +54,17 @@ impl Subject {
     }
 
     pub fn name(&self) -> String {
-        let (Subject::Plugin { component: path, .. } | Subject::Program { source: path, .. }) = self;
+        let (Subject::Plugin { component: path, .. }
+        | Subject::Module { file: path }
+        | Subject::Program { source: path, .. }) = self;
         path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }
 
-    /// The directory to watch for changed sources.
+    /// The directory or file to watch for changed sources.
     pub fn sources(&self) -> &Path {
-        let (Subject::Plugin { directory, .. } | Subject::Program { project: directory, .. }) = self;
+        let (Subject::Plugin { directory, .. }
+        | Subject::Module { file: directory }
+        | Subject::Program { project: directory, .. }) = self;
         directory
     }
 
@@ -53,6 +72,9 @@ impl Subject {
     pub fn files(&self, directory: &Path) -> Vec<PathBuf> {
         match self {
             Subject::Plugin { directory, .. } => toolchains::patch_files(directory),
+            Subject::Module { file } => [file, &directory.join(project_file::NAME)]
+                .map(|path| Pattern::escape(&path.to_string_lossy()).into())
+                .into(),
             Subject::Program { source, .. } => vec![source.clone(), directory.join(project_file::NAME)],
         }
     }
@@ -61,6 +83,11 @@ impl Subject {
     pub fn inputs(&self) -> Option<Inputs> {
         match self {
             Subject::Plugin { directory, .. } => Inputs::recorded(directory),
+            Subject::Module { file } => {
+                let mut inputs = Inputs::default();
+                inputs.add(file);
+                Some(inputs)
+            }
             Subject::Program { source, .. } => inputs_of(source),
         }
     }
@@ -69,6 +96,10 @@ impl Subject {
     pub fn compile(&self) -> Result<Result<(), String>> {
         match self {
             Subject::Plugin { directory, .. } => compile(directory),
+            Subject::Module { file } => {
+                let load = || plugin::load(&binary_of(file)?, 1);
+                Ok(load().map(drop).map_err(|error| format!("{error:#}")))
+            }
             Subject::Program { typed, .. } => Ok(match crate::cli::program::rebuild(typed) {
                 // The tests report a limitation of the simulator, because they know the flags for the native command.
                 Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&format!("{error:#}"))),
@@ -84,8 +115,19 @@ impl Subject {
                 (test.plugin, test.program) =
                     (Some(plugin::name_from_here(&dunce::canonicalize(component)?)), None);
             }
+            Subject::Module { file } => {
+                (test.plugin, test.program) = (Some(plugin::from_here(&binary_of(file)?)), None);
+            }
             Subject::Program { typed, .. } => (test.plugin, test.program) = (None, Some(typed.clone())),
         }
         test.check_program()
+    }
+}
+
+/// The file that tests load. A binary is used as it is, and text is assembled as by `host build`.
+fn binary_of(file: &Path) -> Result<PathBuf> {
+    match file.extension().is_some_and(|ending| ending == "wat") {
+        true => Ok(from_module(file, &std::path::absolute("plugins")?)?.wasm),
+        false => Ok(file.to_owned()),
     }
 }

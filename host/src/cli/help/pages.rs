@@ -43,7 +43,7 @@ pub(super) const PAGES: &[Page] = &[
         ("Test the bundled broadcast plugin under network partitions",
             "host test -w broadcast --plugin broadcast --nemesis partition"),
         ("Run one node, as Maelstrom does",
-            "host --plugin plugins/broadcast.wasm"),
+            "host --plugin broadcast"),
     ])
     .common(&["plugin"]),
 
@@ -60,6 +60,7 @@ pub(super) const PAGES: &[Page] = &[
     ]),
     Page::new("dev", &[
         ("Run the tests in host.toml after every change", "host dev"),
+        ("Test a module whenever your compiler writes it", "host dev node.wasm -w echo"),
         ("Grade challenge 3c after every change", "host dev 3c"),
         ("Run a workload on an existing program", "host dev -w broadcast --program ./cmd/broadcast"),
         ("Add flags to every test", "host dev -- --node-count 3 --nemesis partition"),

@@ -2,7 +2,7 @@
 //! cost. Whether it fits is not decided here; see [`super::Plugin::load`].
 
 use serde::Serialize;
-use wasmparser::{DataKind, KnownCustom, MemoryType, Operator, Parser, Payload, TypeRef};
+use wasmparser::{DataKind, KnownCustom, MemoryType, Name, Operator, Parser, Payload, TypeRef, ValType};
 
 use crate::sandbox::contract::split;
 use crate::sandbox::wasi;
@@ -89,11 +89,11 @@ impl Anatomy {
                         self.export(export?.name.name);
                     }
                 }
-                Payload::CustomSection(section) => {
-                    if let KnownCustom::Producers(producers) = section.as_known() {
-                        self.made_by(producers)?;
-                    }
-                }
+                Payload::CustomSection(section) => match section.as_known() {
+                    KnownCustom::Producers(producers) => module.producers.extend(producers_in(producers)?),
+                    KnownCustom::Name(names) => module.is_adapter |= names_adapter(names),
+                    _ => {}
+                },
                 other => module.read(other)?,
             }
         }
@@ -121,23 +121,13 @@ impl Anatomy {
         }
     }
 
-    /// Each part of a component says who made it; most say the same.
-    fn made_by(&mut self, fields: wasmparser::ProducersSectionReader<'_>) -> wasmparser::Result<()> {
-        for field in fields {
-            let field = field?;
-            for value in field.values {
-                let value = value?;
-                let (name, version) = (value.name.to_owned(), value.version.to_owned());
-                let producer = Producer { role: field.name.to_owned(), name, version };
-                if !self.producers.contains(&producer) {
-                    self.producers.push(producer);
-                }
+    fn add(&mut self, module: &Module) {
+        // The WASI adapter is written in Rust, whatever the language of the plugin.
+        for producer in module.producers.iter().filter(|_| !module.is_adapter) {
+            if !self.producers.contains(producer) {
+                self.producers.push(producer.clone());
             }
         }
-        Ok(())
-    }
-
-    fn add(&mut self, module: &Module) {
         for memory in &module.memories {
             self.memory.initial += memory.initial * PAGE_BYTES;
             let maximum = memory.maximum.map(|pages| pages * PAGE_BYTES);
@@ -149,9 +139,30 @@ impl Anatomy {
     }
 }
 
+fn producers_in(fields: wasmparser::ProducersSectionReader<'_>) -> wasmparser::Result<Vec<Producer>> {
+    let mut producers = Vec::new();
+    for field in fields {
+        let field = field?;
+        for value in field.values {
+            let value = value?;
+            let (name, version) = (value.name.to_owned(), value.version.to_owned());
+            producers.push(Producer { role: field.name.to_owned(), name, version });
+        }
+    }
+    Ok(producers)
+}
+
+/// Whether a name section is that of the adapter for WASI preview 1.
+fn names_adapter(names: wasmparser::NameSectionReader<'_>) -> bool {
+    let mut names = names.into_iter().map_while(Result::ok);
+    names.any(|name| matches!(name, Name::Module { name, .. } if name.contains("wasi_snapshot_preview1")))
+}
+
 /// What matters of a core module.
 #[derive(Default)]
 struct Module {
+    producers: Vec<Producer>,
+    is_adapter: bool,
     memories: Vec<MemoryType>,
     imported_globals: usize,
     /// Where the first global begins, when it is a mutable `i32`: compilers keep the stack pointer there.
@@ -174,7 +185,9 @@ impl Module {
             Payload::GlobalSection(globals) if self.imported_globals == 0 => {
                 if let Some(global) = globals.into_iter().next() {
                     let global = global?;
-                    self.stack_pointer = constant(&global.init_expr).filter(|_| global.ty.mutable);
+                    self.stack_pointer = constant(&global.init_expr).filter(|address| {
+                        global.ty.mutable && global.ty.content_type == ValType::I32 && address % 16 == 0
+                    });
                 }
             }
             Payload::DataSection(segments) => {

@@ -3,13 +3,13 @@
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Result, ensure};
-use wasmtime::{Extern, ExternType, Linker, MemoryType, Module, SharedMemory, Store};
+use wasmtime::{AsContextMut, Extern, ExternType, Linker, MemoryType, Module, SharedMemory, Store};
 
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::{Guest, LinearMemory, PAGE};
 use super::{rewrite, threads, wasi};
-use crate::sandbox::Sandbox;
+use crate::sandbox::{Sandbox, exception, heap};
 
 #[derive(Clone)]
 pub(super) struct Command {
@@ -65,6 +65,19 @@ impl Command {
     }
 }
 
+/// Adds the [`Stop`] for an uncaught exception or an exhausted garbage-collected heap.
+fn with_managed_cause(error: wasmtime::Error, store: &mut Store<Guest>) -> wasmtime::Error {
+    if exception::is_uncaught(&error) {
+        let message = exception::message(store.as_context_mut()).map(|text| format!(": {text}"));
+        error.context(Stop::Trap(format!("uncaught exception{}", message.unwrap_or_default())))
+    } else if heap::is_exhausted(&error) {
+        let limit = Stop::memory_limit(store.data().thread().kernel().limits.memory_bytes);
+        error.context(Stop::Unsupported(format!("{limit}; {}", heap::OVERHEAD)))
+    } else {
+        error
+    }
+}
+
 /// Starts the threads of one process, all on the same memory.
 #[derive(Clone)]
 pub(super) struct Launcher {
@@ -92,13 +105,14 @@ impl Launcher {
         if let Some(memory) = instance.get_memory(&mut store, "memory") {
             store.data_mut().memory = Some(LinearMemory::Private(memory));
         }
-        match argument {
+        let result = match argument {
             None => instance.get_typed_func(&mut store, "_start")?.call_async(&mut store, ()).await,
             Some(argument) => {
                 let start = instance.get_typed_func(&mut store, "wasi_thread_start")?;
                 start.call_async(&mut store, (id, argument)).await
             }
-        }
+        };
+        result.map_err(|error| with_managed_cause(error, &mut store))
     }
 
     fn import_memory(&self, store: &mut Store<Guest>, ty: MemoryType) -> wasmtime::Result<Extern> {

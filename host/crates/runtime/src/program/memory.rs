@@ -40,8 +40,13 @@ impl Guest {
 impl ResourceLimiter for Guest {
     fn memory_growing(&mut self, current: usize, desired: usize, _maximum: Option<usize>) -> Result<bool> {
         let limit = self.thread().kernel().limits.memory_bytes;
-        self.memory_bytes = self.memory_bytes.saturating_add(desired - current);
-        if self.memory_bytes > limit { Err(Stop::memory_limit(limit).into()) } else { Ok(true) }
+        let used = self.memory_bytes.saturating_add(desired - current);
+        // A garbage-collected heap survives a refusal, so the refused size must not count.
+        if used > limit {
+            return Err(Stop::memory_limit(limit).into());
+        }
+        self.memory_bytes = used;
+        Ok(true)
     }
 
     fn memory_grow_failed(&mut self, error: wasmtime::Error) -> Result<()> {

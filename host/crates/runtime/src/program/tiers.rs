@@ -9,7 +9,7 @@ use anyhow::{Result, anyhow, bail};
 use super::command::Command;
 use super::engines::sandbox;
 use super::rewrite;
-use crate::sandbox::{Cache, Tier, shortage};
+use crate::sandbox::{Cache, Tier, proposals, shortage};
 
 /// The number of events on which baseline code loses about the time that optimizing a Go program takes.
 const BREAK_EVEN_EVENTS: u64 = 80_000;
@@ -77,7 +77,12 @@ impl Tiers {
 
 fn compile(cache: &Cache, wasm: &[u8], tier: Tier, has_threads: bool) -> Result<Command> {
     let sandbox = sandbox(tier, has_threads)?;
-    let explain = |error| shortage::explain(&error).map_or_else(|| invalid(&error), anyhow::Error::msg);
+    let explain = |error| {
+        // A failure of the baseline tier is never shown.
+        let features = (tier == Tier::Optimized).then(|| sandbox.engine().get_wasm_features());
+        let unsupported = || Some(format!("this module {}", proposals::unsupported(wasm, features?)?));
+        shortage::explain(&error).or_else(unsupported).map_or_else(|| invalid(&error), anyhow::Error::msg)
+    };
     Command::link(sandbox, cache.module(sandbox.engine(), wasm).map_err(explain)?)
 }
 

@@ -28,7 +28,7 @@ use wasmtime::{Engine, Module, Strategy};
 use self::artefact::Artefact;
 use self::eviction::{evict, is_artefact, is_key};
 use super::functions::Functions;
-use super::{engine, go};
+use super::{Sandbox, engine, go};
 
 /// Enough for some thousand Rust plugins, or ten in Python.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
@@ -143,6 +143,11 @@ impl Cache {
     }
 }
 
+/// Whether a component is in the cache, compiled for this sandbox.
+pub fn is_compiled(cache: &Cache, sandbox: &Sandbox, component: &[u8]) -> bool {
+    cache.contains(sandbox.engine(), component)
+}
+
 /// Calls `compiler` with the optimized form of `wasm`, if it has one. An error refers to the original.
 ///
 /// The call has its own thread pool. The caller holds locks, for which the workers of a shared pool may be waiting.
@@ -251,7 +256,6 @@ fn artefacts(dir: &Path) -> io::Result<impl Iterator<Item = PathBuf>> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::engine::Sandbox;
     use super::*;
 
     const A: &[u8] = b"(component)";

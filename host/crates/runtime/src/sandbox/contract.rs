@@ -6,7 +6,7 @@ use std::fmt;
 
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, ComponentNamedList, InstancePre, Lift, Lower};
-use wasmtime::{Engine, Result};
+use wasmtime::{Engine, Result, WasmFeatures};
 
 use super::cache::Cache;
 use super::engine::Sandbox;
@@ -57,7 +57,15 @@ impl Contract {
     /// Compiles a component, or takes it from the cache.
     pub fn compile(&self, sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Component, Rejected> {
         self.check_magic(wasm)?;
-        cache.component(sandbox.engine(), wasm).map_err(|error| self.reject_invalid("component", &error))
+        cache.component(sandbox.engine(), wasm).map_err(|error| {
+            let unsupported = self.reject_unsupported(wasm, sandbox.engine().get_wasm_features());
+            unsupported.unwrap_or_else(|| self.reject_invalid("component", &error))
+        })
+    }
+
+    /// Names the proposals that a valid file needs beyond `supported`, if there are any.
+    pub(crate) fn reject_unsupported(&self, wasm: &[u8], supported: WasmFeatures) -> Option<Rejected> {
+        super::proposals::unsupported(wasm, supported).map(|reason| Rejected(format!("this file {reason}")))
     }
 
     /// Says what a file is, by its first bytes, if it is not a component.

@@ -92,6 +92,14 @@ impl Sandbox {
     }
 }
 
+/// An engine for plugins that compiles with Winch. `None` on platforms where the tests do not cover Winch.
+pub fn baseline_sandbox() -> Option<Sandbox> {
+    let mut config = config();
+    // Winch's frames are larger, so this is twice the default.
+    config.strategy(Strategy::Winch).max_wasm_stack(1 << 20);
+    cfg!(target_arch = "x86_64").then(|| Sandbox::with(&config).ok())?
+}
+
 /// An engine for one compilation, which gives what this one accepts.
 pub(super) fn compiler(engine: &Engine, functions: Arc<dyn CacheStore>) -> wasmtime::Result<Engine> {
     let mut config = engine.config().clone();

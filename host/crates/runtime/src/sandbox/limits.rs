@@ -1,15 +1,16 @@
 //! What a guest may use up. Every limit traps with a message that names it.
 
+use std::fmt;
 use std::time::Duration;
 
-use wasmtime::{ResourceLimiter, bail};
+use wasmtime::{ResourceLimiter, bail, format_err};
 
-use super::shortage;
+use super::{heap, shortage};
 
 /// Bounds on one guest.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Bytes of linear memory, all memories together.
+    /// Bytes of all linear memories and the garbage-collected heap together.
     pub memory_bytes: usize,
     /// How long one event may take, in CPU time; checked every 20 ms.
     pub event_timeout: Duration,
@@ -32,16 +33,66 @@ pub(super) struct Meter {
     /// Bytes that the current call may use beyond the limit.
     pub(super) headroom: usize,
     pub(super) is_exceeded: bool,
+    /// The size of the latest growth that was allowed.
+    last_growth: usize,
+    /// Why the latest growth failed, if it did. A guest survives this if a collection frees enough of its heap.
+    refusal: Option<Refusal>,
 }
+
+enum Refusal {
+    Limit,
+    System,
+}
+
+/// A linear memory would exceed the limit, which has this many bytes.
+#[derive(Debug)]
+struct OverLimit(usize);
+
+impl fmt::Display for OverLimit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let limit = match self.0 >> 20 {
+            0 => format!("{} bytes", self.0),
+            mib => format!("{mib} MiB"),
+        };
+        write!(f, "the plugin needs more than its memory limit of {limit} (--max-memory)")
+    }
+}
+
+impl std::error::Error for OverLimit {}
 
 impl Meter {
     pub(super) fn new(limits: &Limits) -> Meter {
-        Meter { memory_limit: limits.memory_bytes, memory_used: 0, headroom: 0, is_exceeded: false }
+        Meter {
+            memory_limit: limits.memory_bytes,
+            memory_used: 0,
+            headroom: 0,
+            is_exceeded: false,
+            last_growth: 0,
+            refusal: None,
+        }
     }
 
-    /// Bytes of linear memory.
+    /// Bytes of linear memory and garbage-collected heap.
     pub(super) fn memory_used(&self) -> usize {
         self.memory_used
+    }
+
+    /// Records whether the limit ended the guest. For an exhausted heap, returns the cause, which wasmtime has discarded.
+    pub(super) fn note_failure(&mut self, error: &wasmtime::Error) -> Option<wasmtime::Error> {
+        if !heap::is_exhausted(error) {
+            self.is_exceeded |= error.is::<OverLimit>();
+            return None;
+        }
+        if matches!(self.refusal, Some(Refusal::System)) {
+            return Some(format_err!("{}", shortage::NO_MEMORY));
+        }
+        self.is_exceeded = true;
+        Some(format_err!("{}; {}", OverLimit(self.memory_limit), heap::OVERHEAD))
+    }
+
+    /// Whether the guest goes on although the limit has kept its heap from growing.
+    pub(super) fn is_heap_at_limit(&self) -> bool {
+        matches!(self.refusal, Some(Refusal::Limit))
     }
 }
 
@@ -54,19 +105,18 @@ impl ResourceLimiter for Meter {
     ) -> wasmtime::Result<bool> {
         let used = self.memory_used - current + desired;
         if used > self.memory_limit.saturating_add(self.headroom) && desired > current {
-            self.is_exceeded = true;
-            let limit = match self.memory_limit >> 20 {
-                0 => format!("{} bytes", self.memory_limit),
-                mib => format!("{mib} MiB"),
-            };
-            bail!("the plugin needs more than its memory limit of {limit} (--max-memory)");
+            self.refusal = Some(Refusal::Limit);
+            return Err(OverLimit(self.memory_limit).into());
         }
-        self.memory_used = used;
+        (self.memory_used, self.last_growth, self.refusal) = (used, desired - current, None);
         Ok(true)
     }
 
     fn memory_grow_failed(&mut self, error: wasmtime::Error) -> wasmtime::Result<()> {
-        shortage::fail_on_refusal(error)
+        shortage::fail_on_refusal(error).inspect_err(|_| {
+            self.memory_used -= std::mem::take(&mut self.last_growth);
+            self.refusal = Some(Refusal::System);
+        })
     }
 
     fn table_grow_failed(&mut self, error: wasmtime::Error) -> wasmtime::Result<()> {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use wasmtime::component::{ComponentNamedList, Instance, InstancePre, Lift, Lower, TypedFunc};
-use wasmtime::{Result, Store};
+use wasmtime::{Result, Store, WasmBacktrace};
 
 #[cfg(target_os = "linux")]
 use super::crowd;
@@ -12,12 +12,14 @@ use super::engine;
 use super::limits::Limits;
 use super::state::State;
 use super::surroundings::Surroundings;
-use super::{Trap, trap};
+use super::{Trap, heap, shortage, trap};
 
 /// An instance. After a [`Trap`] it must not be called again.
 pub struct Running<H: Surroundings + ?Sized> {
     store: Store<State<H>>,
     limits: Limits,
+    /// The number of calls until [`heap::keep_headroom`] is due.
+    calls_until_heap_check: usize,
     /// Its memories, if it is one of a crowd.
     #[cfg(target_os = "linux")]
     memories: Vec<std::sync::Arc<crowd::Memory>>,
@@ -48,13 +50,17 @@ impl<H: Surroundings + ?Sized> Running<H> {
                 let running = Running {
                     store,
                     limits,
+                    calls_until_heap_check: heap::MIN_EVENTS,
                     #[cfg(target_os = "linux")]
                     memories,
                 };
                 Ok((running, found))
             }
             Err(error) => {
-                let trap = trap(&mut store, &error, &limits);
+                let mut trap = trap(&mut store, &error, &limits);
+                if error.is::<WasmBacktrace>() {
+                    trap.reason += " (during start-up, in the module's `_initialize` or `_start`)";
+                }
                 Err((trap, store.into_data().take_host()))
             }
         }
@@ -62,6 +68,10 @@ impl<H: Surroundings + ?Sized> Running<H> {
 
     /// Runs one call within the limits.
     pub fn enter<R>(&mut self, call: impl FnOnce(&mut Store<State<H>>) -> Result<R>) -> Result<R, Trap> {
+        self.calls_until_heap_check -= 1;
+        if self.calls_until_heap_check == 0 {
+            self.calls_until_heap_check = heap::keep_headroom(&mut self.store);
+        }
         self.store.data_mut().deadline.restart(self.limits.event_timeout);
         self.store.set_epoch_deadline(1);
         self.store.data_mut().words().clear();
@@ -86,7 +96,7 @@ impl<H: Surroundings + ?Sized> Running<H> {
         self.limits.event_timeout = event_timeout;
     }
 
-    /// How much linear memory it has.
+    /// The size of its linear memories and its garbage-collected heap.
     pub fn memory_bytes(&self) -> usize {
         self.store.data().memory_bytes()
     }
@@ -110,7 +120,15 @@ fn trap<H: Surroundings + ?Sized>(
 ) -> Trap {
     store.data_mut().flush_streams();
     let words = std::mem::take(store.data_mut().words());
-    trap::of_error(error, &words, limits.event_timeout, store)
+    let cause = store.data_mut().meter.note_failure(error);
+    let mut trap = trap::of_error(error, &words, limits.event_timeout, &mut *store);
+    let state = store.data();
+    if let Some(cause) = cause {
+        trap.reason = shortage::explain(&cause).unwrap_or_else(|| cause.to_string());
+    } else if state.deadline.has_expired && state.meter.is_heap_at_limit() {
+        trap.reason += "; its garbage-collected heap is nearly full, so also consider raising --max-memory";
+    }
+    trap
 }
 
 /// A function of an exported interface.

@@ -15,7 +15,7 @@ use super::{LastWords, Level, Origin, Surroundings, TrapCause};
 pub struct State<H: ?Sized> {
     /// Absent only while it is lent out, within one import.
     host: Option<Box<H>>,
-    meter: Meter,
+    pub(super) meter: Meter,
     pub(super) deadline: Deadline,
     streams: Streams,
     /// It has been told that it cannot sleep.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use wasmtime::{AsContextMut, Mutability, Trap as TrapCode, Val, WasmBacktrace, WasmCoreDump};
 
-use super::shortage;
+use super::{exception, shortage};
 use crate::interface::{LastWords, Told, Trap, backtrace};
 
 /// The guest asked for its end: `exit` of WASI.
@@ -36,15 +36,23 @@ pub(super) fn of_error(
     error: &wasmtime::Error,
     said: &LastWords,
     event_timeout: Duration,
-    store: impl AsContextMut,
+    mut store: impl AsContextMut,
 ) -> Trap {
     if let Some(reason) = shortage::explain(error) {
         return Trap::new(reason);
     }
     let Told { reason, frames } = said.tell();
-    let seen = Seen::of(error, store);
+    let seen = Seen::of(error, &mut store);
     let is_failure = matches!(seen, Seen::Exit { is_success: false });
     let reason = match reason {
+        words if exception::is_uncaught(error) => {
+            match exception::message(store.as_context_mut()).or(words) {
+                Some(message) => format!("uncaught exception: {message}"),
+                None => {
+                    "uncaught exception without a message; catch it in the handler, and log it".to_owned()
+                }
+            }
+        }
         // With frames it is how the runtime of a language ends its program.
         Some(words) if matches!(seen, Seen::Abort) || is_failure && !frames.is_empty() => words,
         words if is_failure => match words.or_else(|| said.last_remark()) {

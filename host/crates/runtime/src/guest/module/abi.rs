@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use wasmparser::types::{EntityType, TypesRef};
-use wasmparser::{ValType, Validator, WasmFeatures};
+use wasmparser::{CompositeInnerType, ValType, Validator, WasmFeatures};
 use wit_parser::abi::{AbiVariant, WasmType};
 use wit_parser::{Resolve, WorldItem};
 
@@ -27,6 +27,8 @@ pub(super) struct Items {
     pub imports: Vec<(String, String, String)>,
     /// Types by name.
     pub exports: BTreeMap<String, String>,
+    /// Whether it defines a struct or array type of WasmGC.
+    pub is_managed: bool,
 }
 
 impl Items {
@@ -36,7 +38,15 @@ impl Items {
         let types = types.as_ref();
         let imports = types.core_imports().into_iter().flatten();
         let exports = types.core_exports().into_iter().flatten();
+        let mut defined =
+            (0..types.core_type_count_in_module()).map(|index| types.core_type_at_in_module(index));
         Ok(Items {
+            is_managed: defined.any(|id| {
+                matches!(
+                    types[id].composite_type.inner,
+                    CompositeInnerType::Struct(_) | CompositeInnerType::Array(_)
+                )
+            }),
             imports: imports
                 .map(|(module, name, ty)| (module.into(), name.into(), text(types, ty)))
                 .collect(),

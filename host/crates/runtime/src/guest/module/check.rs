@@ -7,6 +7,7 @@ use wasi_preview1_component_adapter_provider::{
 };
 
 use super::abi::{Abi, Function, Items, MEMORY, REALLOC, is_compatible};
+use super::startup::INITIALIZERS;
 use super::{Embedded, lists};
 use crate::guest::contract::CONTRACT;
 use crate::sandbox::contract::split;
@@ -16,6 +17,9 @@ const MAX_PROBLEMS: usize = 20;
 
 /// The prefix of the component model's newer naming scheme, which `wasm-tools` also accepts.
 const STANDARD: &str = "cm32p2|";
+
+const FOR_JAVASCRIPT: &str =
+    "; it needs a JavaScript engine, so build the module for WASI (Kotlin: wasm-wasi)";
 
 /// What a matching module uses of the interface.
 #[derive(Default)]
@@ -77,7 +81,8 @@ fn check_exports(abi: &Abi, items: &Items, embedded: &Embedded, usage: &mut Usag
         }
         expected.extend([(name.to_owned(), ty), (standard.to_owned(), ty)]);
     }
-    expected.insert("_initialize".to_owned(), "(func)");
+    let initializer = INITIALIZERS.into_iter().find(|name| items.exports.contains_key(*name));
+    expected.insert(initializer.unwrap_or("_start").to_owned(), "(func)");
     let mut absent = Vec::new();
     for function in &abi.exports {
         let Some(name) = find_export(items, function) else {
@@ -180,6 +185,8 @@ fn advice(module: &str, name: &str) -> &'static str {
             "; in AssemblyScript, replace it with the `--use` option of asc"
         }
         ("env", "memory") => "; export the memory instead",
+        ("js_code" | "dart2wasm", _) => FOR_JAVASCRIPT,
+        _ if module.starts_with("wasm:js-") => FOR_JAVASCRIPT,
         _ if module.starts_with("wasi:") => " unless the module embeds a world that imports it",
         _ => "",
     }

@@ -1,10 +1,12 @@
 //! Turns a core WebAssembly module into a plugin component, so that any toolchain that emits WebAssembly can write a plugin.
 //!
 //! The module's world is derived from what it imports and exports. `abi` lists the names and signatures that `wit/node.wit`
-//! allows, and `check` compares a module with them.
+//! allows, and `check` compares a module with them. `startup` makes its start-up code run, and `wasi` adapts a managed module.
 
 mod abi;
 mod check;
+mod startup;
+mod wasi;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -14,7 +16,7 @@ use wasi_preview1_component_adapter_provider::{
     WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER,
 };
 use wasm_encoder::{ExportSection, RawSection};
-use wasmparser::{Parser, Payload};
+use wasmparser::{Parser, Payload, WasmFeatures};
 use wit_component::{ComponentEncoder, StringEncoding, embed_component_metadata};
 use wit_parser::Resolve;
 
@@ -27,6 +29,10 @@ use crate::sandbox::contract::{WASI_COMMAND, WORKLOAD, split};
 /// The text of `wit/node.wit`.
 pub const WIT: &str = include_str!("../../../../../../wit/node.wit");
 
+/// The features that cannot be the reason why a module is no plugin. The interface needs an unshared 32-bit memory.
+const CONVERTIBLE: WasmFeatures =
+    WasmFeatures::WASM3.difference(WasmFeatures::THREADS).difference(WasmFeatures::MEMORY64);
+
 /// [`WIT`] under another version. A component keeps the version that its SDK names, and within 0.1 the interface only grows.
 pub fn wit_at(version: &str) -> String {
     let (before, package) = WIT.split_once("package glomers:node@").expect("the contract has a package");
@@ -36,9 +42,13 @@ pub fn wit_at(version: &str) -> String {
 
 /// Makes a component of a module with `component-type` sections. Imports of WASI preview 1 are adapted to WASI 0.2.
 pub fn wrap(module: &[u8]) -> Result<Vec<u8>> {
+    wrap_with(module, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER)
+}
+
+fn wrap_with(module: &[u8], adapter: &[u8]) -> Result<Vec<u8>> {
     ComponentEncoder::default()
         .module(module)?
-        .adapter(WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, WASI_SNAPSHOT_PREVIEW1_REACTOR_ADAPTER)?
+        .adapter(WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME, adapter)?
         .validate(true)
         .encode()
 }
@@ -51,7 +61,8 @@ pub fn to_component(wasm: &[u8]) -> Result<Cow<'_, [u8]>, Rejected> {
     let items = Items::of(wasm).map_err(|error| CONTRACT.reject_invalid("module", &error))?;
     let unusable = |error: anyhow::Error| {
         let reason = format!("{error:#}").replace(char::is_control, " ");
-        CONTRACT.found(format!("this core module cannot be converted ({reason})"))
+        let other = || CONTRACT.found(format!("this core module cannot be converted ({reason})"));
+        CONTRACT.reject_unsupported(wasm, CONVERTIBLE).unwrap_or_else(other)
     };
     let embedded = Embedded::of(wasm).map_err(unusable)?;
     let version = version(&items, &embedded)?;
@@ -63,10 +74,11 @@ pub fn to_component(wasm: &[u8]) -> Result<Cow<'_, [u8]>, Rejected> {
         } else if items.exports.contains_key("_start") && !mismatch.has_plugin_exports {
             CONTRACT.found(WASI_COMMAND)
         } else {
-            Rejected::with_details(mismatch.describe(&abi))
+            let details = || Rejected::with_details(mismatch.describe(&abi));
+            CONTRACT.reject_unsupported(wasm, CONVERTIBLE).unwrap_or_else(details)
         }
     })?;
-    convert(wasm, version, &usage, &embedded).map(Cow::Owned).map_err(unusable)
+    convert(wasm, &items, version, &usage, &embedded).map(Cow::Owned).map_err(unusable)
 }
 
 /// The world in a module's `component-type` sections, which binding generators write. It is empty if there are none.
@@ -115,20 +127,26 @@ fn version<'a>(items: &'a Items, embedded: &'a Embedded) -> Result<&'a str, Reje
 }
 
 /// Embeds a world with the interfaces that the module's own world lacks, and wraps the result.
-fn convert(module: &[u8], version: &str, usage: &Usage, embedded: &Embedded) -> Result<Vec<u8>> {
+fn convert(
+    module: &[u8],
+    items: &Items,
+    version: &str,
+    usage: &Usage,
+    embedded: &Embedded,
+) -> Result<Vec<u8>> {
     let imports = usage.imports.iter().filter(|name| !lists(&embedded.imports, name));
     let exports = usage.exports.iter().filter(|name| !lists(&embedded.exports, name));
     let imports = imports.map(|name| format!("import {name}; "));
-    let items: String = imports.chain(exports.map(|name| format!("export {name}; "))).collect();
-    let mut module = rename_exports(module, &usage.renames)?;
-    if !items.is_empty() {
+    let missing: String = imports.chain(exports.map(|name| format!("export {name}; "))).collect();
+    let mut module = rename_exports(&startup::gather(module)?, &usage.renames)?;
+    if !missing.is_empty() {
         let mut resolve = Resolve::default();
-        let text = format!("{}\nworld core-module {{ {items}}}\n", wit_at(version));
+        let text = format!("{}\nworld core-module {{ {missing}}}\n", wit_at(version));
         let package = resolve.push_str("node.wit", &text)?;
         let world = resolve.select_world(&[package], Some("core-module"))?;
         embed_component_metadata(&mut module, &resolve, world, embedded.encoding)?;
     }
-    wrap(&module)
+    if items.is_managed { wrap_with(&module, &wasi::stateless_adapter(items)?) } else { wrap(&module) }
 }
 
 fn rename_exports(module: &[u8], renames: &BTreeMap<String, String>) -> Result<Vec<u8>> {

@@ -142,13 +142,15 @@ pub fn is_program(path: &Path) -> bool {
     }
 }
 
-/// Whether these bytes are a core module that exports `_start`.
+/// Whether these bytes are a core module that exports `_start`, and not the functions of a plugin.
 fn is_command(wasm: &[u8]) -> bool {
     let mut payloads = wasmparser::Parser::new(0).parse_all(wasm).map_while(Result::ok);
     wasmparser::Parser::is_core_wasm(wasm)
         && payloads.any(|payload| match payload {
             wasmparser::Payload::ExportSection(exports) => {
-                exports.into_iter().map_while(Result::ok).any(|export| export.name == "_start")
+                let names = || exports.clone().into_iter().map_while(Result::ok).map(|export| export.name);
+                names().any(|name| name == "_start")
+                    && !names().any(|name| name == "node_init" || name.contains("glomers:node/"))
             }
             _ => false,
         })
