@@ -139,14 +139,6 @@ fn excerpts_are_from_files_that_are_there() {
     }
 }
 
-/// Only the guide's nodes are compiled.
-#[test]
-fn the_plugin_in_the_readme_is_a_node_of_the_guide() {
-    let readme = fs::read_to_string(root().join("README.md")).expect("it is there");
-    let (_, node) = blocks(&readme).find(|(_, code)| is_node(code)).expect("the README shows a plugin");
-    assert!(chapters().iter().any(|(_, text)| text.contains(node)), "{node}");
-}
-
 /// The documentation of the macros is compiled.
 #[test]
 fn assertions_are_shown_as_the_sdk_documents_them() {

@@ -18,7 +18,7 @@ include!(concat!(env!("OUT_DIR"), "/nodes.rs"));
 /// In the place of the component's exports: the entrance to one node.
 #[macro_export]
 macro_rules! export {
-    ($handler:ty) => {
+    ($handler:ty $(, migrate)?) => {
         pub(super) fn init(context: super::Introduction) -> ::core::result::Result<(), String> {
             <sdk::wasm::Component<$handler> as super::node::Guest>::init(context)
         }
