@@ -6,12 +6,12 @@
  *
  *     static cJSON *save(void) {
  *         if (glomers_outstanding() > 0) return NULL;
- *         return cJSON_CreateNumber(sum);
+ *         return glomers_create_int64(sum);
  *     }
  *
  *     static const char *load(const glomers_context *context, uint32_t version, const cJSON *state) {
- *         sum = cJSON_GetNumberValue(state);
- *         return NULL;
+ *         if (version != VERSION) return "its state has an older version, which this plugin does not convert";
+ *         return glomers_get_int64(state, &sum) ? NULL : "its state is not an integer";
  *     }
  *
  *     GLOMERS_MIGRATION(VERSION, save, load)
@@ -30,7 +30,8 @@
 typedef cJSON *glomers_save(void);
 
 /* Starts the node with what a predecessor saved, in place of glomers_init. Never called with a version above the plugin's
- * own. Returns NULL, or the reason why it cannot take over; then the predecessor keeps running. */
+ * own. It must convert or refuse an older one: the host trusts the result. Returns NULL, or the reason why it cannot take
+ * over; then the predecessor keeps running. */
 typedef const char *glomers_load(const glomers_context *context, uint32_t version, const cJSON *state);
 
 /* `version` is to be increased whenever the form of the saved state changes. */
@@ -43,6 +44,15 @@ typedef const char *glomers_load(const glomers_context *context, uint32_t versio
         return glomers_load_state(version, load, node_id, node_ids, node_count, settings, setting_count,               \
                                   saved_version, bytes, length);                                                       \
     }
+
+/* Numbers that keep all 64 bits. A state is refused if it has NaN, an infinity, or a double from 2^53 to 2^64, which may
+ * be a rounded integer. */
+cJSON *glomers_create_int64(int64_t number);
+cJSON *glomers_create_uint64(uint64_t number);
+
+/* Read an integer exactly. They return false, and leave `number` alone, if `value` is NULL, not an integer or out of range. */
+bool glomers_get_int64(const cJSON *value, int64_t *number);
+bool glomers_get_uint64(const cJSON *value, uint64_t *number);
 
 /* What the macro uses. */
 contract_saving *glomers_save_state(uint32_t version, glomers_save *save);

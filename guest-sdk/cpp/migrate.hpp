@@ -8,6 +8,7 @@
  *     }
  *
  *     std::string load(const Context &context, std::uint32_t version, const json &state) {
+ *         if (version != 1) return "its state has an older version, which this plugin does not convert";
  *         sum = state.get<std::int64_t>();
  *         return "";
  *     }
@@ -18,7 +19,8 @@
  *
  * `save` returns what a successor has to know, or nothing: not yet. It changes nothing and sends nothing. `load` starts the
  * node with that, in place of `init`; it never gets a newer version than the plugin's own. It returns the reason why it
- * cannot take over, or an empty string. After a reason, or when it dies, the predecessor keeps running.
+ * cannot take over, or an empty string. After a reason, or when it dies, the predecessor keeps running. It must convert or
+ * refuse an older version: the host trusts the result. A state with NaN, an infinity or invalid UTF-8 is refused.
  *
  * Lambdas cannot be handed over, only what they know. So a plugin either waits until none is outstanding, as here, while
  * the host holds requests back for up to 5 s. Or its state says what is under way, and `load` starts that again; the

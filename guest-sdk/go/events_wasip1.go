@@ -56,6 +56,7 @@ func whyNot(id string, ids, pairs []string, begin func() error) string {
 		running.settings = append(running.settings, setting{pairs[i], pairs[i+1]})
 	}
 	declareAll()
+	running.recordDefaults()
 	isStarting, failure := true, ""
 	go func() {
 		err := begin()

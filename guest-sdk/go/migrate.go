@@ -29,6 +29,10 @@ import (
 //
 //	n.Migrate(2, &s.state)
 //
+// A swap is refused, with the field's path, if JSON would drop or alter a part of the state: an unexported field, an atomic
+// type or a sync.Map, two fields with one JSON name, invalid UTF-8, or an interface that holds a type which decoding does not
+// produce, such as an int. To reset a field in a swap, tag it `json:"-"`. Locks, loggers, a [Node] and a [KV] need no tag.
+//
 // A node is swapped when it is at rest: no handler is under way, no goroutine that one has started, and no function waits that
 // was given to [Node.RPC] or [Node.AfterFunc]. Until then requests are held back, for up to 5 s. What never ends has to be
 // started by [Node.Background]. Requests that wait for an answer stay open: a [Message] in the state can be answered by the

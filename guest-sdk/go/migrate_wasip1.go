@@ -1,7 +1,6 @@
 package glomers
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"runtime"
@@ -60,6 +59,17 @@ func isAtRest() bool {
 	return promised.Load() == 0 && int64(runtime.NumGoroutine()) == 2+residents.Load()+int64(idleWorkers())
 }
 
+// recordDefaults notes what main has put into the state, before the node starts.
+func (n *Node) recordDefaults() {
+	if n.state == nil {
+		return
+	}
+	_, _ = unnoticed(func() ([]byte, error) {
+		n.defaults = defaultsOf(n.state)
+		return nil, nil
+	})
+}
+
 // save returns the state for a successor, or nil while the node is not at rest.
 func (n *Node) save() ([]byte, error) {
 	if n.state == nil {
@@ -68,7 +78,7 @@ func (n *Node) save() ([]byte, error) {
 	if !isAtRest() {
 		return nil, nil
 	}
-	return unnoticed(func() ([]byte, error) { return json.Marshal(n.state) })
+	return unnoticed(func() ([]byte, error) { return marshalState(n.state, n.defaults) })
 }
 
 // load takes over what a predecessor has saved.

@@ -52,8 +52,9 @@ type Node struct {
 	inspect  func() any
 
 	// What a successor gets, if there can be one, and which form it has.
-	state   any
-	version int
+	state    any
+	version  int
+	defaults defaults
 
 	hasStarted bool
 	background []func() // to be run when it has started

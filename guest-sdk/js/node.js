@@ -132,6 +132,9 @@ export const node = {
    * longer be loaded as they are. `convert` makes today's form of another one, or returns `undefined` if it does not know
    * it; then the old plugin keeps running.
    *
+   * `load` gets plain JSON values. It must convert maps, sets, dates, class instances and infinities back, as in
+   * `new Map(saved.offsets)`, or the swap is refused. A class with private fields needs a `toJSON` method.
+   *
    * The swap waits until what messages have set off is over: handlers, calls and timers. Intervals, what `init` has started,
    * and what {@link node.resident} runs end with the plugin, so what they must not forget belongs in the state.
    * @param {{ version: number, save: () => unknown, load: (state: any) => void,

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from . import fidelity
 from .body import decode, plain
 
 Save = Callable[[], Any]
@@ -35,16 +36,47 @@ class Migration:
         if state is None:
             raise Refused(f"{self.save.__name__} returned None")
         try:
-            return _encode(state).encode()
-        except Exception as error:
-            error.add_note(f"in the value that {self.save.__name__} returned")
-            raise
+            text = _encode(state)
+        except (TypeError, ValueError) as error:
+            found = fidelity.first_unwritable(state, "state") or error
+            advice = f"convert it in {self.save.__name__}, and back in on_load"
+            raise Refused(f"the state cannot be written as JSON: {found}; {advice}") from error
+        try:
+            notes = list(fidelity.notes_on([state], []))
+        except ValueError as error:
+            raise Refused(str(error)) from error
+        return (text + fidelity.attach(notes)).encode()
 
     def take_over(self, saved: bytes, version: int) -> None:
         """Loads the state of a predecessor."""
         if self.load is None:
             raise Refused("it has no node.on_load")
+        initial = self._initial_notes()
         self.load(self._current(decode(saved.decode()), version))
+        # A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
+        self._verify(fidelity.attached_to(saved) if version == self.version else [], initial)
+
+    def _initial_notes(self) -> list[fidelity.Note]:
+        """The types that this version starts with. They also cover a predecessor that attaches no notes."""
+        if self.save is None:
+            return []
+        try:
+            # An empty tuple is a common placeholder for a list.
+            return [note for note in fidelity.notes_on([self.save()], []) if note.kind != "tuple"]
+        except Exception:
+            # The function may rely on what `on_load` creates.
+            return []
+
+    def _verify(self, inherited: list[fidelity.Note], initial: list[fidelity.Note]) -> None:
+        """Refuses the swap if `on_load` has left a noted value in its JSON form."""
+        if self.save is None or not (inherited or initial):
+            return
+        state = self.save()
+        if fidelity.first_loss(state, inherited) and fidelity.restore_tuples(state, inherited):
+            # Some of the changed containers may have been copies.
+            state = self.save()
+        if loss := fidelity.first_loss(state, inherited + initial):
+            raise Refused(loss)
 
     def _current(self, state: Any, version: int) -> Any:
         """A state in the form of today."""

@@ -93,8 +93,9 @@ class Node:
     def on_save(self, *, version: int) -> Callable[[Save], Save]:
         """Makes a function return the state for a successor, and so lets the plugin be swapped while the node runs, for
         another version or another algorithm that understands its state. A state is anything that JSON can hold; a set
-        becomes a sorted list. The version counts the forms of the state: increase it when older ones can no longer be
-        loaded as they are.
+        becomes a sorted list, a tuple a list, and a key a string. `on_load` must convert these back, or the swap is
+        refused; only tuples inside a list or a dict are restored without that. The version counts the forms of the
+        state: increase it when older ones can no longer be loaded as they are.
 
         The swap waits until all tasks are over, those of handlers and those they have started. What `on_start` has
         started and what was spawned as resident ends with the plugin, so what it must not forget belongs in the state."""

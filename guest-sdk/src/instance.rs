@@ -50,7 +50,7 @@ impl<S: Handler> Instance<S> {
         if !self.node.runtime().executor.is_at_rest() {
             return Ok(None);
         }
-        migrate::save(&*self.node.state()).map(Some)
+        migrate::save(self.node.runtime(), &*self.node.state()).map(Some)
     }
 
     /// What the node shows of its state, as JSON. To be asked between events.

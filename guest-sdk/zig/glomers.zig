@@ -59,8 +59,10 @@
 //!             return if (glomers.outstanding() > 0) null else node.heard;
 //!         }
 //!
-//!         /// Called in place of `init`. After an error the predecessor keeps running.
-//!         pub fn load(node: *Node, _: glomers.Context, _: u32, state: glomers.Json) !void {
+//!         /// Called in place of `init`. After an error the predecessor keeps running. It must convert or refuse an
+//!         /// older version: the host trusts the result. The node can keep what `state.parse` returns.
+//!         pub fn load(node: *Node, _: glomers.Context, saved_version: u32, state: glomers.Json) !void {
+//!             if (saved_version != version) return error.UnknownVersion;
 //!             node.* = .{ .heard = try state.parse(u64) };
 //!         }
 //!     };
@@ -287,6 +289,8 @@ pub const frame = struct {
     pub const declareAssertions = assertions.declareAll;
     pub const endEvent = memory.endEvent;
     pub const exhausted = memory.exhausted;
+    pub const firstLoss = @import("fidelity.zig").firstLoss;
+    pub const is_loading = &memory.is_loading;
     pub const waiting_calls = &calls;
     pub const waiting_timers = &timers;
 };

@@ -2,6 +2,7 @@
 
 const std = @import("std");
 
+const fidelity = @import("fidelity.zig");
 const memory = @import("memory.zig");
 
 /// How deep a value may be to be parsed: a `std.json.Value` is written with a call for each level. No protocol comes near
@@ -13,10 +14,17 @@ pub const Json = struct {
     text: []const u8,
 
     /// Reads it as a `T`, by the rules of `std.json`; fields that `T` lacks are ignored. Lives as long as the event.
+    /// In `migration.load` it is allocated with `gpa` instead, so the node can keep it.
     pub fn parse(json: Json, comptime T: type) !T {
         if (try json.isDeeperThan(max_depth)) return error.NestedTooDeeply;
-        const options: std.json.ParseOptions = .{ .ignore_unknown_fields = true };
-        return std.json.parseFromSliceLeaky(T, memory.arena, json.text, options);
+        const is_kept = memory.is_loading;
+        const options: std.json.ParseOptions = .{
+            .ignore_unknown_fields = true,
+            .allocate = if (is_kept) .alloc_always else .alloc_if_needed,
+        };
+        var value = try std.json.parseFromSliceLeaky(T, if (is_kept) memory.gpa else memory.arena, json.text, options);
+        if (is_kept) fidelity.reserveCapacities(T, &value);
+        return value;
     }
 
     /// The `type` of a body, if it has one. Stops there, which is early in most bodies.
@@ -48,11 +56,12 @@ pub const Json = struct {
         return false;
     }
 
-    pub fn jsonParse(_: std.mem.Allocator, source: *std.json.Scanner, _: std.json.ParseOptions) !Json {
+    pub fn jsonParse(allocator: std.mem.Allocator, source: *std.json.Scanner, options: std.json.ParseOptions) !Json {
         _ = try source.peekNextTokenType();
         const start = source.cursor;
         try source.skipValue();
-        return .{ .text = source.input[start..source.cursor] };
+        const text = source.input[start..source.cursor];
+        return .{ .text = if (options.allocate == .alloc_always) try allocator.dupe(u8, text) else text };
     }
 
     pub fn jsonStringify(json: Json, out: *std.json.Stringify) !void {

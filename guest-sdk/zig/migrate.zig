@@ -21,6 +21,10 @@ export fn @"glomers:node/migrate@0.1.1#save"() *const abi.Saving {
 fn saving() abi.Saving {
     const state = @call(.never_inline, migration.save, .{&this.node}) catch |err|
         return .{ .is_error = true, .outcome = .{ .reason = .of(@errorName(err)) } };
+    if (if (state) |ready| glomers.frame.firstLoss(ready) else null) |loss| {
+        const reason = std.mem.concat(glomers.arena, u8, &.{ "state", loss }) catch glomers.frame.exhausted();
+        return .{ .is_error = true, .outcome = .{ .reason = .of(reason) } };
+    }
     const text = if (state) |ready| glomers.Json.of(ready).text else "";
     return .{ .outcome = .{ .saved = .{
         .is_ready = state != null,
@@ -45,6 +49,8 @@ export fn @"glomers:node/migrate@0.1.1#load"(
     glomers.frame.declareAssertions();
     const context = this.contextOf(node_id[0..node_id_len], node_ids[0..node_count], settings[0..setting_count]);
     const state: glomers.Json = .{ .text = bytes[0..len] };
+    glomers.frame.is_loading.* = true;
+    defer glomers.frame.is_loading.* = false;
     @call(.never_inline, migration.load, .{ &this.node, context, version, state }) catch |err| {
         const reason = std.fmt.allocPrint(glomers.gpa, "its state cannot be read: {s}", .{@errorName(err)});
         return this.started(reason catch glomers.frame.exhausted());

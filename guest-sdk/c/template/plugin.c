@@ -2,9 +2,10 @@
  * {{name}}: an echo node. Describe your algorithm and its guarantees here.
  */
 #include "glomers.h"
+#include "migrate.h"
 
 /* The node's state. */
-static unsigned long heard;
+static uint64_t heard;
 
 /* The state that reports, invariants and tests see. */
 static cJSON *state(void) {
@@ -36,3 +37,24 @@ const char *glomers_init(const glomers_context *context) {
     glomers_log(GLOMERS_INFO, "%s is one of %zu nodes", context->node_id, context->node_count);
     return NULL;
 }
+
+/* A hot swap passes the state to the new plugin. Save and load every variable that you add. To rename or remove a field,
+ * increase the version and convert the older one in `load`. */
+enum { VERSION = 1 };
+
+static cJSON *save(void) {
+    if (glomers_outstanding() > 0) return NULL; /* Callbacks cannot be saved, so the swap waits for them. */
+    cJSON *saved = cJSON_CreateObject();
+    cJSON_AddItemToObject(saved, "heard", glomers_create_uint64(heard));
+    return saved;
+}
+
+static const char *load(const glomers_context *context, uint32_t version, const cJSON *saved) {
+    if (version != VERSION) return "its state has an older version, which `load` does not convert";
+    const char *failure = glomers_init(context);
+    if (failure != NULL) return failure;
+    if (!glomers_get_uint64(cJSON_GetObjectItemCaseSensitive(saved, "heard"), &heard)) return "its state lacks `heard`";
+    return NULL;
+}
+
+GLOMERS_MIGRATION(VERSION, save, load)

@@ -2,6 +2,7 @@
  * {{name}}: an echo node. Describe your algorithm and its guarantees here.
  */
 #include "glomers.hpp"
+#include "migrate.hpp"
 
 using namespace glomers;
 
@@ -13,12 +14,33 @@ static json state() { return {{"heard", heard}}; }
 
 GLOMERS_INSPECT(state)
 
+static std::string init(const Context &context) {
+    log(Level::info, context.node_id + " is one of " + std::to_string(context.node_ids.size()) + " nodes");
+    return "";
+}
+
+/* A hot swap passes the state to the new plugin. Save and load every variable that you add. To rename or remove a field,
+ * increase the version and convert the older one in `load`. */
+constexpr std::uint32_t state_version = 1;
+
+static std::optional<json> save() {
+    if (outstanding() > 0) return std::nullopt; /* Lambdas cannot be saved, so the swap waits for them. */
+    return json{{"heard", heard}};
+}
+
+static std::string load(const Context &context, std::uint32_t version, const json &saved) {
+    if (version != state_version) return "its state has an older version, which `load` does not convert";
+    if (!saved.is_object()) return "its state is not an object";
+    if (std::string failure = init(context); !failure.empty()) return failure;
+    heard = saved.value("heard", heard);
+    return "";
+}
+
+GLOMERS_MIGRATION(state_version, save, load)
+
 Plugin glomers::plugin() {
     Plugin plugin;
-    plugin.init = [](const Context &context) {
-        log(Level::info, context.node_id + " is one of " + std::to_string(context.node_ids.size()) + " nodes");
-        return std::string();
-    };
+    plugin.init = init;
     /* Add one handler for each message type. Calls, timers and the key-value services take lambdas. */
     plugin.on["echo"] = [](const Message &message) {
         if (!message.body.contains("echo")) return message.request.fail(malformed_request, "missing field `echo`");

@@ -1,10 +1,11 @@
 //! `{{name}}`: an echo node. Describe your algorithm and its guarantees here.
 
-use guest_sdk::{Context, Handler, Inspect, Json, Node, Origin, Result};
+use guest_sdk::{Context, Handler, Inspect, Json, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// The node's state. Reports and invariants see it as JSON.
-#[derive(Default, Serialize)]
+/// The node's state. Reports and invariants see it as JSON, and a hot swap passes it to the new plugin.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
 struct State {
     heard: u64,
 }
@@ -44,7 +45,12 @@ impl Handler for State {
 
 impl Inspect for State {}
 
-guest_sdk::export!(State, inspect);
+impl Migrate for State {
+    /// A new field needs no new version. To rename or remove one, increase this and implement `convert`.
+    const VERSION: u32 = 1;
+}
+
+guest_sdk::export!(State, inspect, migrate);
 
 #[cfg(test)]
 mod tests {

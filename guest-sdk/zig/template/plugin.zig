@@ -19,6 +19,26 @@ pub fn inspect(node: *const Node) glomers.Json {
     return .of(.{ .heard = node.heard });
 }
 
+/// A hot swap passes the state to the new plugin. List every field that you add in `Saved`, `save` and `load`. To rename or
+/// remove one, increase the version and convert the older one in `load`.
+pub const migration = struct {
+    pub const version = 1;
+
+    const Saved = struct { heard: u64 = 0 };
+
+    pub fn save(node: *const Node) !?Saved {
+        if (glomers.outstanding() > 0) return null; // Callbacks cannot be saved, so the swap waits for them.
+        return .{ .heard = node.heard };
+    }
+
+    pub fn load(node: *Node, context: glomers.Context, saved_version: u32, state: glomers.Json) !void {
+        if (saved_version != version) return error.UnknownVersion;
+        const saved = try state.parse(Saved);
+        try node.init(context);
+        node.heard = saved.heard;
+    }
+};
+
 /// Add one function for each message type. Calls, timers and the key-value services take callbacks.
 pub const on = struct {
     pub fn echo(node: *Node, message: glomers.Message, body: struct { echo: glomers.Json }) !void {

@@ -62,6 +62,11 @@
 //! [`Migrate::resume`] starts their successors. So what must not be forgotten belongs in the state, not in a task.
 //! Requests whose answers were [deferred](crate::Origin::defer) stay open: a [`Deferred`](crate::Deferred) in the state
 //! is saved with it.
+//!
+//! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a `Some(None)`. To
+//! reset a field in a swap, mark it `#[serde(skip)]`.
+
+mod nulls;
 
 use std::sync::Arc;
 
@@ -123,12 +128,18 @@ pub struct Saved {
     pub bytes: Vec<u8>,
 }
 
-pub(crate) fn save<S: Migrate>(state: &S) -> Result<Saved> {
+pub(crate) fn save<S: Migrate>(runtime: &Arc<Runtime>, state: &S) -> Result<Saved> {
     // A buffer that grows by doubling can take three times the size of the state.
     let mut bytes = Vec::with_capacity(json_bytes(state));
     serde_json::to_writer(&mut bytes, state)
         .map_err(|error| Error::new(ErrorCode::Crash, format!("the state cannot be saved: {error}")))?;
-    Ok(Saved { version: S::VERSION, bytes })
+    let saved = Saved { version: S::VERSION, bytes };
+    // A custom `Deserialize` may restore such values, so reading the state back decides.
+    let nulls = nulls::count(state);
+    if nulls > 0 && !load::<S>(runtime, &saved).is_ok_and(|copy| nulls::count(&copy) >= nulls) {
+        return Err(Error::new(ErrorCode::Crash, nulls::first(state).unwrap_or_default()));
+    }
+    Ok(saved)
 }
 
 pub(crate) fn load<S: Migrate>(runtime: &Arc<Runtime>, saved: &Saved) -> Result<S> {
@@ -136,7 +147,11 @@ pub(crate) fn load<S: Migrate>(runtime: &Arc<Runtime>, saved: &Saved) -> Result<
         .map_err(|_| Error::new(ErrorCode::MalformedRequest, "its state cannot be read: it is not text"))?;
     let _loading = Loading::begin(runtime);
     if saved.version == S::VERSION {
-        from_saved(text)
+        from_saved(text).map_err(|error| {
+            let advice = "give a new field a serde default; for another form or another plugin's state, \
+                          change `Migrate::VERSION` and implement `convert`";
+            Error::new(error.code, format!("{}; {advice}", error.text))
+        })
     } else {
         S::convert(&runtime.context, saved.version, text)
     }

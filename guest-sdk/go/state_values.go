@@ -1,0 +1,178 @@
+package glomers
+
+// This file finds the values in a state that a successor would read back differently.
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode/utf8"
+	"unsafe"
+)
+
+// valueError is a problem with a value. Its path is collected from the inside out, so a correct state builds no paths.
+type valueError struct {
+	steps   []string
+	problem string
+}
+
+func (e *valueError) Error() string {
+	steps := slices.Clone(e.steps)
+	slices.Reverse(steps)
+	return "state" + strings.Join(steps, "") + e.problem
+}
+
+func (e *valueError) within(format string, step any) *valueError {
+	e.steps = append(e.steps, fmt.Sprintf(format, step))
+	return e
+}
+
+// valueCheck is one walk through a state.
+type valueCheck struct {
+	// The pointers that main has put into interface values. json.Unmarshal decodes into these.
+	prepared map[unsafe.Pointer]bool
+	// Whether this walk fills prepared.
+	isPreparing bool
+	types       typeCheck
+	plans       map[checkedType]*plan
+}
+
+// plan says how to walk the values of one type. Reflection on types is too slow to repeat for each value.
+type plan struct {
+	isOpaque bool
+	// Whether UnmarshalJSON decides what the interface values below become.
+	unmarshalsItself bool
+	fields           []reflect.StructField
+}
+
+func newValueCheck(prepared map[unsafe.Pointer]bool) *valueCheck {
+	return &valueCheck{prepared: prepared, types: typeCheck{}, plans: map[checkedType]*plan{}}
+}
+
+func (c *valueCheck) planOf(v reflect.Value) *plan {
+	key := checkedType{v.Type(), v.CanAddr()}
+	if known := c.plans[key]; known != nil {
+		return known
+	}
+	t := key.Type
+	made := &plan{
+		isOpaque:         holdsNoData(t) || marshalsItself(t, key.isAddressable),
+		unmarshalsItself: reflect.PointerTo(t).Implements(reflect.TypeFor[json.Unmarshaler]()),
+	}
+	switch t.Kind() {
+	case reflect.Struct:
+		made.fields = slices.DeleteFunc(slices.Collect(t.Fields()), func(field reflect.StructField) bool {
+			isVisible := field.IsExported() || isEmbeddedStruct(field) || field.Type.Kind() == reflect.Chan
+			return !isVisible || isSkipped(field)
+		})
+	case reflect.Slice, reflect.Array:
+		made.isOpaque = made.isOpaque || isExact(t.Elem())
+	case reflect.Map:
+		made.isOpaque = made.isOpaque || (isExact(t.Key()) && isExact(t.Elem()))
+	}
+	c.plans[key] = made
+	return made
+}
+
+// isExact reports whether a type is a boolean or an integer, which JSON never changes.
+func isExact(t reflect.Type) bool { return t.Kind() <= reflect.Uintptr }
+
+// checkValue returns the first problem below a value. The value must not be cyclic.
+func (c *valueCheck) checkValue(v reflect.Value, isConverted bool) *valueError {
+	if isExact(v.Type()) {
+		return nil
+	}
+	plan := c.planOf(v)
+	if plan.isOpaque {
+		return nil
+	}
+	isConverted = isConverted || plan.unmarshalsItself
+	switch v.Kind() {
+	case reflect.String:
+		if !utf8.ValidString(v.String()) {
+			return &valueError{problem: " is not valid UTF-8, so it would be altered: use []byte"}
+		}
+	case reflect.Float32, reflect.Float64:
+		if number := v.Float(); math.IsNaN(number) || math.IsInf(number, 0) {
+			return &valueError{problem: fmt.Sprintf(" is %v, which JSON cannot hold: use a finite number or a nil pointer", number)}
+		}
+	case reflect.Chan:
+		if v.Len() > 0 && v.Type().Elem().Size() > 0 {
+			return &valueError{problem: " is a channel whose buffered values would be lost: use a slice, " + skipAdvice}
+		}
+	case reflect.Pointer:
+		if !v.IsNil() {
+			return c.checkValue(v.Elem(), isConverted)
+		}
+	case reflect.Interface:
+		if !v.IsNil() {
+			return c.checkDynamic(v.Elem(), isConverted)
+		}
+	case reflect.Slice, reflect.Array:
+		for i := range v.Len() {
+			if err := c.checkValue(v.Index(i), isConverted); err != nil {
+				return err.within("[%d]", i)
+			}
+		}
+	case reflect.Map:
+		for entry := v.MapRange(); entry.Next(); {
+			key := entry.Key()
+			if key.Kind() == reflect.String && !utf8.ValidString(key.String()) {
+				return &valueError{problem: " has a key that is not valid UTF-8, so it would be altered: encode the keys"}
+			}
+			if err := c.checkValue(entry.Value(), isConverted); err != nil {
+				return err.within("[%#v]", key)
+			}
+		}
+	case reflect.Struct:
+		for i := range plan.fields {
+			field := &plan.fields[i]
+			if err := c.checkValue(v.Field(field.Index[0]), isConverted); err != nil {
+				return err.within(".%s", field.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkDynamic checks the content of an interface value, whose type the successor cannot know.
+func (c *valueCheck) checkDynamic(v reflect.Value, isConverted bool) *valueError {
+	t := v.Type()
+	if t.Kind() == reflect.Pointer && c.isPreparing {
+		c.prepared[v.UnsafePointer()] = true
+	}
+	isPrepared := t.Kind() == reflect.Pointer && c.prepared[v.UnsafePointer()]
+	if isDecodedType(t) {
+		return c.checkValue(v, isConverted)
+	}
+	if !isPrepared && !isConverted && !c.isPreparing {
+		return &valueError{problem: fmt.Sprintf(" holds a value of type %s in an interface, which would come back as "+
+			"another type: declare a concrete type, or json.RawMessage", t)}
+	}
+	if err := c.types.check(t, false, ""); err != nil && !c.isPreparing {
+		return &valueError{problem: err.Error()}
+	}
+	return c.checkValue(v, isConverted)
+}
+
+// isDecodedType reports whether decoding into an interface value can produce this type.
+func isDecodedType(t reflect.Type) bool {
+	switch t {
+	case reflect.TypeFor[bool](), reflect.TypeFor[string](), reflect.TypeFor[[]any](), reflect.TypeFor[map[string]any]():
+		return true
+	case reflect.TypeFor[float64]():
+		return !useNumber
+	default:
+		return useNumber && t == reflect.TypeFor[json.Number]()
+	}
+}
+
+// isNonFinite reports whether json.Marshal failed because of a NaN or an infinity.
+func isNonFinite(err error) bool {
+	unsupported, ok := errors.AsType[*json.UnsupportedValueError](err)
+	return ok && unsupported.Value.CanFloat()
+}

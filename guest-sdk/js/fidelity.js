@@ -1,0 +1,241 @@
+/*
+ * Verifies that a swap preserves the values in a state which JSON replaces: maps, sets, class instances, NaN and so on.
+ *
+ * `load` gets plain JSON values, and the plugin converts them back. To check that it did, the predecessor notes where its state
+ * has such values, and the successor looks at the same places in its own state after `load`.
+ *
+ * The notes follow the JSON text as one line of spaces and tabs, so every other SDK and release reads the state as before.
+ */
+
+/** @typedef {(string | null)[]} Path Names of members. `null` stands for all members or elements. */
+
+/** @typedef {[path: Path, kind: string, becomes: string, count: number]} Note Values that JSON turns into another type. */
+
+const LANGUAGE = 'js';
+
+/** An object with more members is a collection: they share one path. */
+const MAX_FIELDS = 32;
+
+/** The keys of a longer array take too long to list. */
+const MAX_LISTED_LENGTH = 1000;
+
+/** JSON.stringify allows more, but a successor could not parse it. This also ends the walk through a cycle. */
+const MAX_DEPTH = 544;
+
+/** Stands for `undefined` in an array, which becomes null. As the value of a member, it is the same as no member. */
+const HOLE = Symbol('undefined');
+
+/** Classes whose contents JSON cannot see, so that no `load` can restore them. */
+const OPAQUE = [WeakMap, WeakSet, ArrayBuffer, DataView, Error];
+
+/** The declaration of a private instance field, as esbuild prints it. */
+const PRIVATE_FIELD = /^\s*(#[^\s=;(]+)(?: =|;)/m;
+
+/**
+ * The notes on all values at a path, and below them. Throws if something cannot be saved at all.
+ * @param {any[]} values
+ * @param {Path} path
+ * @param {Note[]} [notes] the list to extend
+ * @returns {Note[]}
+ */
+export function notesOn(values, path, notes = []) {
+  if (path.length > MAX_DEPTH) throw new Error(`${nameOf(path.slice(0, 8))} is nested too deeply`);
+  /** @type {Map<string, Note>} */
+  const byKind = new Map();
+  /** @type {Set<string>} */
+  const names = new Set();
+  const containers = [];
+  let isCollection = false;
+  for (const value of values) {
+    if (typeof value === 'string' || Number.isFinite(value)) continue;
+    const kind = kindOf(value);
+    const written = kind === undefined ? value : writtenFor(value);
+    if (kind !== undefined) {
+      const becomes = jsonTypeOf(written);
+      let note = byKind.get(`${kind} ${becomes}`);
+      if (note === undefined) {
+        refuseUnwritable(value, kind, path);
+        note = [path, kind, becomes, 0];
+        byKind.set(`${kind} ${becomes}`, note);
+        notes.push(note);
+      }
+      note[3]++;
+    }
+    if (!isContainer(written)) continue;
+    containers.push(written);
+    if (isList(written)) refuseProperties(written, path);
+    isCollection ||= isList(written) || names.size > MAX_FIELDS;
+    if (!isCollection) for (const name of Object.keys(written)) names.add(name);
+  }
+  for (const step of isCollection || names.size > MAX_FIELDS ? [null] : names) {
+    notesOn(childrenOf(containers, step), [...path, step], notes);
+  }
+  return notes;
+}
+
+/**
+ * The whitespace that carries notes behind a JSON text.
+ * @param {Note[]} notes
+ * @returns {string}
+ */
+export function attach(notes) {
+  if (notes.length === 0) return '';
+  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes]));
+  const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
+  return `\n${bits.replaceAll('0', ' ').replaceAll('1', '\t')}`;
+}
+
+/**
+ * The notes behind a saved state. Another SDK's notes, and ordinary whitespace, count as none.
+ * @param {string} text
+ * @returns {Note[]}
+ */
+export function attachedTo(text) {
+  const bits = text.slice(text.trimEnd().length + 1).replaceAll(' ', '0').replaceAll('\t', '1');
+  const bytes = Uint8Array.from(bits.match(/[01]{8}/g) ?? [], (byte) => Number.parseInt(byte, 2));
+  try {
+    const [language, notes] = JSON.parse(new TextDecoder().decode(bytes));
+    return language === LANGUAGE ? notes : [];
+  } catch {
+    return [];
+  }
+}
+
+/**
+ * Describes the first noted value that a loaded state has only in its JSON form.
+ * @param {unknown} state
+ * @param {Note[]} notes
+ * @returns {string | undefined}
+ */
+export function firstLoss(state, notes) {
+  for (const [path, kind, becomes, count] of notes) {
+    let values = [state];
+    for (const step of path) values = childrenOf(values.map(writtenFor).filter(isContainer), step);
+    const plain = values.filter((value) => kindOf(value) === undefined);
+    if (values.length - plain.length < count && plain.some((value) => jsonTypeOf(value) === becomes)) {
+      return `${nameOf(path)} has changed from ${kind} to a JSON ${becomes}: convert it back in \`load\``;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * What a value is, if JSON does not bring it back as such.
+ * @param {any} value
+ * @returns {string | undefined}
+ */
+function kindOf(value) {
+  if (value === HOLE) return 'undefined';
+  if (typeof value === 'number') return Number.isFinite(value) ? undefined : String(value);
+  if (typeof value === 'bigint') return 'BigInt';
+  if (typeof value === 'function' || typeof value === 'symbol') return typeof value;
+  if (typeof value !== 'object' || value === null) return undefined;
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype === null && JSON.isRawJSON(value)) {
+    const number = JSON.parse(value.rawJSON);
+    const isAltered = typeof number === 'number' && String(number) !== value.rawJSON && Math.abs(number) >= 2 ** 53;
+    return isAltered ? 'an exact number (see useExactNumbers)' : undefined;
+  }
+  if (prototype !== null && prototype !== Object.prototype && prototype !== Array.prototype) {
+    return value.constructor?.name || 'a class instance';
+  }
+  return typeof value.toJSON === 'function' ? 'an object with toJSON' : undefined;
+}
+
+/**
+ * What JSON.stringify writes in place of a value.
+ * @param {any} value
+ * @returns {any}
+ */
+function writtenFor(value) {
+  return typeof value?.toJSON === 'function' ? value.toJSON() : value;
+}
+
+/**
+ * @param {any} written
+ * @returns {string}
+ */
+function jsonTypeOf(written) {
+  if (isContainer(written)) return isList(written) ? 'array' : 'object';
+  if (Number.isFinite(written) || JSON.isRawJSON(written)) return 'number';
+  return typeof written === 'string' || typeof written === 'boolean' ? typeof written : 'null';
+}
+
+/**
+ * @param {unknown} written
+ * @returns {boolean}
+ */
+function isContainer(written) {
+  return typeof written === 'object' && written !== null && !JSON.isRawJSON(written);
+}
+
+/**
+ * @param {unknown} written
+ * @returns {boolean}
+ */
+function isList(written) {
+  return Array.isArray(written) || written instanceof Map || written instanceof Set;
+}
+
+/**
+ * @param {any[]} containers
+ * @param {string | null} step
+ * @returns {any[]}
+ */
+function childrenOf(containers, step) {
+  const children = [];
+  for (const container of containers) {
+    if (step !== null) {
+      if (!isList(container)) children.push(Object.hasOwn(container, step) ? container[step] : undefined);
+    } else if (isList(container)) {
+      for (const element of container) children.push(element === undefined ? HOLE : element);
+    } else {
+      for (const member of Object.values(container)) children.push(member);
+    }
+  }
+  return children;
+}
+
+/**
+ * @param {any} value
+ * @param {string} kind
+ * @param {Path} path
+ * @returns {void}
+ */
+function refuseUnwritable(value, kind, path) {
+  if (typeof value.toJSON === 'function') return;
+  const name = nameOf(path);
+  if (typeof value === 'bigint') throw new Error(`${name} is a BigInt: save it as a string, and convert it back in \`load\``);
+  if (typeof value !== 'object') return;
+  if (path.length === 0 && typeof value.then === 'function') throw new Error('`save` must return the state, not a promise');
+  if (OPAQUE.some((opaque) => value instanceof opaque)) {
+    throw new Error(`${name} has class ${kind}, whose contents JSON cannot see: convert it in \`save\`, or leave it out`);
+  }
+  for (let prototype = Object.getPrototypeOf(value); prototype !== null; prototype = Object.getPrototypeOf(prototype)) {
+    const field = PRIVATE_FIELD.exec(String(prototype.constructor))?.[1];
+    if (field !== undefined) {
+      throw new Error(`${name}.${field} is private, so it would be lost: give ${kind} a toJSON method that returns what to keep`);
+    }
+  }
+}
+
+/**
+ * Refuses an array, a map or a set that also has named properties, as after `map[key] = value`.
+ * @param {any} list
+ * @param {Path} path
+ * @returns {void}
+ */
+function refuseProperties(list, path) {
+  if (list.length > MAX_LISTED_LENGTH) return;
+  const last = Object.keys(list).at(-1);
+  if (last === undefined || (Array.isArray(list) && String(Number(last) >>> 0) === last)) return;
+  throw new Error(`${nameOf([...path, last])} is a property of an array, a map or a set, so it would be lost: use an object`);
+}
+
+/**
+ * @param {Path} path
+ * @returns {string}
+ */
+function nameOf(path) {
+  return `state${path.map((step) => (step === null ? '[*]' : `.${step}`)).join('')}`;
+}

@@ -1,0 +1,174 @@
+"""Verifies that a swap preserves the types in a state which JSON replaces: sets, tuples, keys that are not strings, subclasses.
+
+`on_load` gets plain JSON values, and the plugin converts them back. To check that it did, the predecessor notes where its state
+has such types, and the successor looks at the same places in its own state after `on_load`.
+
+The notes follow the JSON text as one line of spaces and tabs, so every other SDK and release reads the state as before.
+"""
+
+import json
+import math
+from collections import Counter
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from .body import Body
+
+type Step = str | None
+"""The name of a member, or `None` for all members or elements."""
+
+_ARRAYS: tuple[type, ...] = (list, tuple, set, frozenset)
+_SCALARS: frozenset[type] = frozenset({str, int, float, bool, type(None)})
+_PLAIN: frozenset[type] = _SCALARS | {list, dict, Body}
+
+_MAX_FIELDS: int = 32
+"""A dict with more keys is a collection: its members share one path."""
+
+_LANGUAGE: str = "python"
+_TO_BLANKS: dict[int, int] = str.maketrans("01", " \t")
+_TO_BITS: bytes = bytes.maketrans(b" \t", b"01")
+
+
+class Note(NamedTuple):
+    """A number of values at one path that JSON turns into another type."""
+
+    path: list[Step]
+    kind: str
+    """The name of their type, or `keys` for dict keys that are not strings."""
+    becomes: str
+    """The name of the type that `on_load` gets."""
+    number: int
+
+
+def notes_on(values: list[Any], path: list[Step]) -> Iterator[Note]:
+    """The notes on all values at a path, and below them. Raises `ValueError` if two keys would merge."""
+    kinds = Counter(map(type, values))
+    if kinds.keys() <= _SCALARS:
+        return
+    for kind, number in kinds.items():
+        if kind not in _PLAIN:
+            yield Note(path, kind.__name__, _decoded(kind), number)
+    dicts = [value for value in values if isinstance(value, dict)]
+    if number := _count_special_keys(dicts):
+        _refuse_merging_keys(dicts, path)
+        yield Note(path, "keys", "str", number)
+    names = dict.fromkeys(key for members in dicts for key in members)
+    has_arrays = any(issubclass(kind, _ARRAYS) for kind in kinds)
+    is_collection = has_arrays or number > 0 or len(names) > _MAX_FIELDS
+    steps: list[Step] = [None] if is_collection else list(names)
+    for step in steps:
+        yield from notes_on(_children(values, step), [*path, step])
+
+
+def attach(notes: list[Note]) -> str:
+    """The whitespace that carries notes behind a JSON text."""
+    if not notes:
+        return ""
+    data = json.dumps([_LANGUAGE, notes], separators=(",", ":")).encode()
+    return "\n" + f"{int.from_bytes(data):0{8 * len(data)}b}".translate(_TO_BLANKS)
+
+
+def attached_to(saved: bytes) -> list[Note]:
+    """The notes behind a saved state. Another SDK's notes, and ordinary whitespace, count as none."""
+    bits = saved[len(saved.rstrip(b" \t")) :].translate(_TO_BITS)
+    try:
+        language, notes = json.loads(int(bits, 2).to_bytes(len(bits) // 8))
+        return [Note(*note) for note in notes] if language == _LANGUAGE else []
+    except (ValueError, TypeError, OverflowError):
+        return []
+
+
+def restore_tuples(state: Any, notes: list[Note]) -> bool:
+    """Turns lists back into tuples where all were tuples. This reaches those that the plugin keeps inside a list or a dict.
+    Returns whether it changed anything."""
+    is_changed = False
+    # Inner tuples come first, while their parents can still be changed.
+    for note in reversed(notes):
+        if note.kind != "tuple" or not note.path:
+            continue
+        if sum(isinstance(value, _ARRAYS) for value in _select(state, note.path)) != note.number:
+            continue
+        step = note.path[-1]
+        for parent in _select(state, note.path[:-1]):
+            members = parent.items() if isinstance(parent, dict) else enumerate(parent if isinstance(parent, list) else ())
+            for key, value in members:
+                if type(value) is list and step in (None, key):
+                    parent[key] = tuple(value)
+                    is_changed = True
+    return is_changed
+
+
+def first_loss(state: Any, notes: list[Note]) -> str | None:
+    """Describes the first noted type that a loaded state has only in its JSON form."""
+    for note in notes:
+        values = _select(state, note.path)
+        if note.kind == "keys":
+            dicts = [value for value in values if isinstance(value, dict)]
+            if _count_special_keys(dicts) < note.number and any(type(key) is str for members in dicts for key in members):
+                return (
+                    f"{_name(note.path)} had keys that are not strings, and JSON has made them strings: "
+                    "convert them back in on_load, as in {int(key): value for key, value in saved.items()}"
+                )
+            continue
+        kinds = Counter(map(type, values))
+        kept = sum(number for kind, number in kinds.items() if kind not in _PLAIN)
+        if kept < note.number and any(kind in _PLAIN and kind.__name__ == note.becomes for kind in kinds):
+            return f"{_name(note.path)} has changed from {note.kind} to {note.becomes}: convert it back in on_load"
+    return None
+
+
+def first_unwritable(value: Any, path: str, ancestors: frozenset[int] = frozenset()) -> str | None:
+    """Describes the first value that JSON cannot hold. This is slow, so it is only for explaining a failure."""
+    if id(value) in ancestors:
+        return f"{path} contains itself"
+    if isinstance(value, float) and not math.isfinite(value):
+        return f"{path} is {value}"
+    if not isinstance(value, (dict, *_ARRAYS)):
+        return None if isinstance(value, tuple(_SCALARS)) else f"{path} has type {type(value).__name__}"
+    ancestors |= {id(value)}
+    for key, member in value.items() if isinstance(value, dict) else enumerate(value):
+        if not isinstance(key, tuple(_SCALARS)):
+            return f"{path} has a key of type {type(key).__name__}"
+        if found := first_unwritable(member, f"{path}[{key!r}]", ancestors):
+            return found
+    return None
+
+
+def _decoded(kind: type) -> str:
+    return next((base.__name__ for base in (dict, str, int, float) if issubclass(kind, base)), "list")
+
+
+def _count_special_keys(dicts: list[dict[Any, Any]]) -> int:
+    return sum(type(key) is not str for members in dicts for key in members)
+
+
+def _refuse_merging_keys(dicts: list[dict[Any, Any]], path: list[Step]) -> None:
+    for members in dicts:
+        if not any(isinstance(key, str) for key in members):
+            continue
+        for key in members:
+            if not isinstance(key, str) and (name := json.dumps(key)) in members:
+                raise ValueError(f"{_name(path)} has the keys {key!r} and {name!r}, which JSON would merge: use one key type")
+
+
+def _children(values: list[Any], step: Step) -> list[Any]:
+    if step is not None:
+        return [value[step] for value in values if isinstance(value, dict) and step in value]
+    children: list[Any] = []
+    for value in values:
+        if isinstance(value, dict):
+            children.extend(value.values())
+        elif isinstance(value, _ARRAYS):
+            children.extend(value)
+    return children
+
+
+def _select(state: Any, path: list[Step]) -> list[Any]:
+    values = [state]
+    for step in path:
+        values = _children(values, step)
+    return values
+
+
+def _name(path: list[Step]) -> str:
+    return "state" + "".join("[*]" if step is None else f"[{step!r}]" for step in path)
