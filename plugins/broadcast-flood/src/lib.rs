@@ -36,6 +36,9 @@ struct Flood {
     neighbours: Vec<String>,
     /// What has been sent to whom and not been acknowledged.
     untold: BTreeSet<(String, JsonKey)>,
+    /// Whether the state was converted from that of `broadcast`, so that the disk does not have it yet.
+    #[serde(skip)]
+    is_converted: bool,
 }
 
 #[derive(Deserialize)]
@@ -70,7 +73,7 @@ impl Handler for Flood {
         context.settings.expect_only(&[])?;
         let others = context.node_ids.iter().filter(|name| **name != context.node_id);
         let neighbours = others.cloned().collect();
-        Ok(Flood { values: BTreeSet::new(), neighbours, untold: BTreeSet::new() })
+        Ok(Flood { values: BTreeSet::new(), neighbours, untold: BTreeSet::new(), is_converted: false })
     }
 
     /// Goes on where the disk says.
@@ -108,11 +111,53 @@ impl Handler for Flood {
     }
 }
 
-/// `broadcast` can take over this form.
+/// This plugin and `broadcast`, whose state has version 2, convert each other's state.
 impl Migrate for Flood {
     const VERSION: u32 = 1;
 
+    /// `broadcast` keeps no topology, and its peers may lack any value, so every value is sent to all other nodes.
+    fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct Broadcast {
+            replication: Replication,
+        }
+        #[derive(Deserialize)]
+        struct Replication {
+            replica: Replica,
+        }
+        #[derive(Deserialize)]
+        struct Replica {
+            log: Log,
+        }
+        #[derive(Deserialize)]
+        struct Log {
+            #[serde(alias = "by_position")]
+            entries: BTreeMap<u64, Entry>,
+        }
+        #[derive(Deserialize)]
+        struct Entry {
+            part: JsonKey,
+        }
+        if version != 2 {
+            return Err(guest_sdk::unknown_version::<Self>(version));
+        }
+        let Broadcast { replication } = guest_sdk::from_saved(saved)?;
+        let mut flood = Flood { is_converted: true, ..Flood::init(context)? };
+        for Entry { part } in replication.replica.log.entries.into_values() {
+            flood.untold.extend(flood.neighbours.iter().map(|name| (name.clone(), part.clone())));
+            flood.values.insert(part);
+        }
+        Ok(flood)
+    }
+
     fn resume(node: &Node<Self>) {
+        if node.state().is_converted {
+            let stored = node.state().store(&node.disk());
+            stored.unwrap_or_else(|error| panic!("the converted state cannot be stored: {error}"));
+            let syncing = node.clone();
+            node.spawn(async move { syncing.disk().sync().await });
+        }
         tell_untold(node);
     }
 }
@@ -136,6 +181,13 @@ impl Inspect for Flood {
 guest_sdk::export!(Flood, inspect, migrate);
 
 impl Flood {
+    fn store(&self, disk: &Disk) -> Result<(), DiskError> {
+        let mut batch = disk.batch();
+        self.values.iter().for_each(|value| batch.write(format!("{VALUES}{value}"), value));
+        self.untold.iter().for_each(|untold| batch.write(untold_key(&untold.0, &untold.1), untold));
+        batch.write_all()
+    }
+
     fn restore(&mut self, disk: &Disk) -> Result<(), DiskError> {
         self.values = disk.scan(VALUES)?.into_iter().map(|(_, value)| value).collect();
         self.untold = disk.scan(UNTOLD)?.into_iter().map(|(_, untold)| untold).collect();

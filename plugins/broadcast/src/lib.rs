@@ -96,15 +96,21 @@ impl Migrate for Broadcast {
 
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         /// What `broadcast-flood` knows. What it still had to tell whom does not matter here: every peer is told everything.
+        /// All fields are listed, so that another plugin's state with the same version is refused.
         #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
         struct Flood {
             values: Vec<JsonKey>,
+            #[serde(rename = "neighbours")]
+            _neighbours: serde::de::IgnoredAny,
+            #[serde(rename = "untold")]
+            _untold: serde::de::IgnoredAny,
         }
         if version != 1 {
             return Err(guest_sdk::unknown_version::<Self>(version));
         }
         let mut broadcast = Broadcast::init(context)?;
-        let Flood { values } = guest_sdk::from_saved(saved)?;
+        let Flood { values, .. } = guest_sdk::from_saved(saved)?;
         values.into_iter().for_each(|value| broadcast.replication.inherit(value));
         Ok(broadcast)
     }
