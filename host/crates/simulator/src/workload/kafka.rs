@@ -136,7 +136,7 @@ impl Kafka {
             next_crash_ms: 0,
             sent: Offsets::new(),
             polled: Offsets::new(),
-            commits: Commits::new(options.concurrency),
+            commits: Commits::new(options.concurrency, options.nodes.len()),
             is_renewed: vec![false; options.concurrency],
             uncommitted: None,
         }

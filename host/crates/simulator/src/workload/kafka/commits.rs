@@ -8,10 +8,17 @@ use crate::checker::verdict::{Finding, seconds};
 /// How many warnings are told.
 const TOLD: usize = 8;
 
+/// How long a commit may take to reach the other nodes. No challenge requires a replica to be current, and many gossip once a second.
+const LAG_NS: u64 = 2_000_000_000;
+
 /// All commits of a run, each key for itself, and the questions that are open.
 pub(super) struct Commits {
     /// Counts requests and acknowledgements, as a clock.
     now: u64,
+    /// When the latest operation ended.
+    time_ns: u64,
+    /// The number of nodes. Workers are assigned to them in turn.
+    nodes: usize,
     /// Those that the last word of may still be, for each key.
     current: BTreeMap<String, Vec<Commit>>,
     /// The highest offset of each key that anybody tried to commit.
@@ -29,14 +36,34 @@ pub(super) struct Commits {
 /// One commit of one key.
 struct Commit {
     offset: i64,
+    node: usize,
     began: u64,
+    began_ns: u64,
     acknowledged: Option<u64>,
+    /// When every node must know of it.
+    due_ns: Option<u64>,
+}
+
+impl Commit {
+    /// Whether `node` must know of it at this time.
+    fn is_due(&self, node: Option<usize>, time_ns: u64) -> bool {
+        (node == Some(self.node) && self.acknowledged.is_some())
+            || self.due_ns.is_some_and(|due| due <= time_ns)
+    }
+
+    /// Whether `node` had to know of it before `later` began.
+    fn precedes(&self, later: &Commit, node: Option<usize>) -> bool {
+        (node == Some(self.node) && self.acknowledged.is_some_and(|acknowledged| acknowledged < later.began))
+            || self.is_due(None, later.began_ns)
+    }
 }
 
 impl Commits {
-    pub fn new(workers: usize) -> Commits {
+    pub fn new(workers: usize, nodes: usize) -> Commits {
         Commits {
             now: 0,
+            time_ns: 0,
+            nodes: nodes.max(1),
             current: BTreeMap::new(),
             highest: Offsets::new(),
             pending: vec![None; workers],
@@ -51,7 +78,14 @@ impl Commits {
     pub fn begin(&mut self, worker: usize, offsets: &Offsets) {
         self.now += 1;
         for (key, offset) in offsets {
-            let commit = Commit { offset: *offset, began: self.now, acknowledged: None };
+            let commit = Commit {
+                offset: *offset,
+                node: worker % self.nodes,
+                began: self.now,
+                began_ns: self.time_ns,
+                acknowledged: None,
+                due_ns: None,
+            };
             self.current.entry(key.clone()).or_default().push(commit);
             for floor in self.asked.iter_mut().flatten().filter_map(|asked| asked.get_mut(key)?.as_mut()) {
                 *floor = (*floor).min(*offset);
@@ -61,25 +95,29 @@ impl Commits {
         self.pending[worker] = Some((self.now, offsets.clone()));
     }
 
-    /// A worker's commit is acknowledged: whatever was acknowledged before it began is no more the last word.
+    /// A worker's commit is acknowledged. [`place`](Self::place) follows, with the time.
     pub fn acknowledge(&mut self, worker: usize) {
         self.now += 1;
-        let Some((began, offsets)) = self.pending[worker].take() else { return };
+        let Some((began, offsets)) = &self.pending[worker] else { return };
         for key in offsets.keys() {
-            let Some(commits) = self.current.get_mut(key) else { continue };
-            commits.retain(|commit| commit.acknowledged.is_none_or(|acknowledged| acknowledged > began));
-            for commit in commits.iter_mut().filter(|commit| commit.began == began) {
+            if let Some(commit) = find(&mut self.current, key, *began) {
                 commit.acknowledged = Some(self.now);
             }
         }
     }
 
-    /// A worker asks for the committed offsets of these keys.
+    /// A worker asks for the committed offsets of these keys. Its node must know the commits that it acknowledged itself, and those
+    /// that any node acknowledged at least [`LAG_NS`] ago.
     pub fn ask<'k>(&mut self, worker: usize, keys: impl Iterator<Item = &'k str>) {
-        let floor = |key: &str| {
-            let commits = self.current.get(key)?;
-            let is_known = commits.iter().any(|commit| commit.acknowledged.is_some());
-            commits.iter().map(|commit| commit.offset).min().filter(|_| is_known)
+        let (node, time_ns) = (Some(worker % self.nodes), self.time_ns);
+        let mut floor = |key: &str| {
+            let commits = self.current.get_mut(key)?;
+            if let Some(everywhere) = commits.iter().rfind(|commit| commit.is_due(None, time_ns)) {
+                let began_ns = everywhere.began_ns;
+                commits.retain(|commit| !commit.is_due(None, began_ns));
+            }
+            let latest = commits.iter().rfind(|commit| commit.is_due(node, time_ns))?;
+            commits.iter().filter(|commit| !commit.precedes(latest, node)).map(|commit| commit.offset).min()
         };
         self.asked[worker] = Some(keys.map(|key| (key.to_owned(), floor(key))).collect());
     }
@@ -115,6 +153,14 @@ impl Commits {
 
     /// A worker's operation is over, and so it is known which one it was.
     pub fn place(&mut self, worker: usize, completion: &Op) {
+        self.time_ns = completion.time_ns;
+        if let Some((began, offsets)) = self.pending[worker].take() {
+            for key in offsets.keys() {
+                if let Some(commit) = find(&mut self.current, key, began) {
+                    commit.due_ns = commit.acknowledged.map(|_| self.time_ns.saturating_add(LAG_NS));
+                }
+            }
+        }
         for text in self.unplaced[worker].drain(..) {
             if self.warnings.len() == TOLD {
                 self.more += 1;
@@ -132,5 +178,46 @@ impl Commits {
             Finding::overall(Anomaly::ImpossibleCommit, text)
         });
         self.warnings.iter().cloned().chain(more)
+    }
+}
+
+fn find<'c>(current: &'c mut BTreeMap<String, Vec<Commit>>, key: &str, began: u64) -> Option<&'c mut Commit> {
+    current.get_mut(key)?.iter_mut().rfind(|commit| commit.began == began)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn complete(commits: &mut Commits, worker: usize, ms: u64) {
+        let text = format!(r#"{{"type":"ok","process":{worker},"f":"poll","time":{}}}"#, ms * 1_000_000);
+        commits.place(worker, &Op::from_value(Value::from_json(&text).unwrap(), 0).unwrap());
+    }
+
+    /// Whether a reply at `ms` is suspicious, after worker 0 of node 0 committed 5 at 0 s and 9 at 3 s.
+    fn is_suspicious(worker: usize, ms: u64, listed: &str) -> bool {
+        let mut commits = Commits::new(4, 2);
+        for (offset, ms) in [(5, 0), (9, 3_000)] {
+            complete(&mut commits, 3, ms);
+            commits.begin(0, &Offsets::from([("k".to_owned(), offset)]));
+            commits.acknowledge(0);
+            complete(&mut commits, 0, ms);
+        }
+        complete(&mut commits, 3, ms);
+        commits.ask(worker, ["k"].into_iter());
+        commits.answer(worker, &Value::from_json(listed).unwrap());
+        complete(&mut commits, worker, ms);
+        commits.warnings().count() > 0
+    }
+
+    #[test]
+    fn another_node_may_lag_briefly_but_not_for_long() {
+        assert!(!is_suspicious(1, 4_900, r#"{"k":5}"#) && !is_suspicious(1, 5_100, r#"{"k":9}"#));
+        assert!(is_suspicious(1, 5_100, r#"{"k":5}"#) && is_suspicious(1, 3_001, "{}"));
+    }
+
+    #[test]
+    fn the_node_that_acknowledged_a_commit_may_not_lag() {
+        assert!(is_suspicious(2, 3_001, r#"{"k":5}"#) && !is_suspicious(2, 3_001, r#"{"k":9}"#));
     }
 }

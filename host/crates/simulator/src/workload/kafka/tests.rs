@@ -343,7 +343,7 @@ fn committed_offsets_that_cannot_be_right_are_warnings() {
 
 #[test]
 fn of_commits_at_the_same_time_any_may_be_the_last() {
-    let mut commits = commits::Commits::new(3);
+    let mut commits = commits::Commits::new(3, 1);
     commits.begin(0, &offsets([("9", 5)]));
     commits.begin(1, &offsets([("9", 7)]));
     commits.acknowledge(0);
@@ -362,7 +362,7 @@ fn of_commits_at_the_same_time_any_may_be_the_last() {
     let text =
         "at 0.001 s, process 2 received committed offset 7 for key \"9\", but 9 had already been committed";
     assert_eq!(told(&mut commits, r#"{"9":7}"#), [text]);
-    let mut untouched = commits::Commits::new(3);
+    let mut untouched = commits::Commits::new(3, 1);
     assert!(told(&mut untouched, r#"{"9":0}"#).is_empty() && told(&mut untouched, "{}").is_empty());
     assert!(told(&mut untouched, r#"{"9":1}"#)[0].ends_with("but no offset had been committed"));
 }
