@@ -386,7 +386,8 @@ pub(super) fn table(rows: &[Row]) -> Table {
             Cell::new(row.title),
             Cell::new(&row.plugin),
             Cell::new(verdict).fg(color).add_attribute(Attribute::Bold),
-            Cell::new(figures.join(", ")),
+            // One metric per line keeps the table narrow enough for a CI log.
+            Cell::new(figures.join("\n")),
             Cell::new(wall.unwrap_or_default()).set_alignment(CellAlignment::Right),
         ]);
     }
