@@ -7,11 +7,12 @@ use anyhow::{Result, ensure};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand};
 use comfy_table::{Table, presets};
+use glomers_drivers::cluster::status::last_swap;
 
 use super::nats::Nats;
 use super::terminal::{note, say};
 use crate::cluster::runtime;
-use crate::cluster::status::{self, Status};
+use crate::cluster::status::{self, Report};
 use crate::protocol::quote;
 
 /// Show the status of a cluster that runs over NATS.
@@ -26,7 +27,7 @@ enum Command {
     Status(StatusArguments),
 }
 
-/// List each node's plugin, uptime, message counts and state.
+/// List each node's plugin, last hot swap, uptime, message counts and state.
 ///
 /// The exit status is 1 if a node is not responding, is running twice or is unhealthy, or if nodes disagree
 /// about --nodes. The reasons are printed to standard error.
@@ -50,8 +51,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         "no node of the cluster {} is responding; check --cluster and --nats",
         names.cluster()
     );
-    let statuses = || found.iter().map(|report| &report.status);
-    let processes = |node: &str| -> Vec<_> { statuses().filter(|status| status.node == node).collect() };
+    let processes = |node: &str| -> Vec<_> { found.iter().filter(|one| one.status.node == node).collect() };
     if json {
         for status in &found {
             say(&serde_json::to_string(status)?)?;
@@ -59,7 +59,17 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     } else {
         let mut table = Table::new();
         table.load_style(presets::NOTHING).set_header([
-            "node", "plugin", "version", "up", "server", "received", "sent", "lost", "memory", "state",
+            "node",
+            "plugin",
+            "version",
+            "up",
+            "server",
+            "received",
+            "sent",
+            "lost",
+            "memory",
+            "last swap",
+            "state",
         ]);
         for node in status::members(&found) {
             table.add_rows(processes(node).into_iter().map(row));
@@ -68,6 +78,12 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
             }
         }
         say(&table.to_string())?;
+        for report in &found {
+            if let Some(swap) = last_swap(report).filter(|swap| swap.outcome != "swapped") {
+                let line = format!("{}: last swap {}: {}", report.status.node, swap.outcome, swap.text);
+                say(&line.replace(char::is_control, " "))?;
+            }
+        }
     }
     let problems = status::problems(&found);
     for problem in &problems {
@@ -76,7 +92,8 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     Ok(if problems.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn row(status: &Status) -> Vec<String> {
+fn row(report: &Report) -> Vec<String> {
+    let status = &report.status;
     let [received, sent, lost] = status.messages.map(|count| count.to_string());
     vec![
         status.node.clone(),
@@ -88,6 +105,7 @@ fn row(status: &Status) -> Vec<String> {
         sent,
         lost,
         ByteSize(status.memory as u64).to_string(),
+        last_swap(report).map_or_else(|| "none".to_owned(), |swap| quote(&swap.outcome)),
         status.state.as_ref().map(|state| quote(state.get())).unwrap_or_default(),
     ]
 }

@@ -115,9 +115,9 @@ pub(super) struct Running {
 
     /// Hot swap the plugin whenever its file changes.
     ///
-    /// The old version hands its state to the new one, so no state is lost. If the new version is
-    /// incompatible or rejects the state, the old one keeps running. SIGHUP triggers a swap with or without
-    /// this flag.
+    /// The old version hands its state to the new one. If the new version rejects the state or would lose
+    /// part of it, the old one keeps running. If it crashes soon after the swap, the node rolls back. SIGHUP
+    /// triggers a swap with or without this flag.
     #[arg(long)]
     watch: bool,
 

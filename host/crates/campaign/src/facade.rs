@@ -74,6 +74,7 @@ impl Subject {
                 plugin: Plugin::clone(plugin),
                 successor: successor.as_deref().cloned(),
                 setup: setup.clone(),
+                protects_swaps: true,
             }),
             Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),
             Subject::SimulatedProgram { name, program } => Arc::new(ProgramSubject {

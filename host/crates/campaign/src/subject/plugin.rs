@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::{Capabilities, Source, Subject};
 use crate::bench::Test;
 use crate::bench::cluster::Cluster;
-use crate::bench::simulated::{Setup, SimulatedCluster};
+use crate::bench::simulated::{Setup, SimulatedCluster, protect_swaps};
 use crate::campaign::{Loader, Request};
 use crate::guest::Plugin;
 use crate::trial::scenario::PluginName;
@@ -38,6 +38,8 @@ pub struct PluginSubject {
     pub successor: Option<Plugin>,
     /// How nodes are set up.
     pub setup: Setup,
+    /// Whether nodes verify their swaps and roll back. It is false for swap model 1.
+    pub protects_swaps: bool,
 }
 
 impl Source for PluginSource {
@@ -62,7 +64,8 @@ impl Source for PluginSource {
         let (plugin, name) = load_plugin(&self.0, nodes, loader)?;
         let successor = spec.successor().map(load_other).transpose()?;
         let setup = Setup { log_level: request.log_level, ..spec.setup() };
-        Ok(Arc::new(PluginSubject { name, plugin, successor, setup }))
+        let protects_swaps = spec.swap_model != Some(1);
+        Ok(Arc::new(PluginSubject { name, plugin, successor, setup, protects_swaps }))
     }
 }
 
@@ -81,7 +84,10 @@ impl Subject for PluginSubject {
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
         let (mut setup, nodes) = (self.setup.clone(), &test.options.nodes);
         setup.settings.extend_from_slice(&test.variation.settings);
-        let cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed);
+        let mut cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed);
+        if self.protects_swaps && self.successor.is_some() {
+            protect_swaps(&mut cluster);
+        }
         Box::new(
             cluster.with_versions(&test.variation.versions, nodes).with_successor(self.successor.as_ref()),
         )

@@ -61,10 +61,17 @@ fn give_back_memory() {
     }
 }
 
+/// The swap model of new runs.
+const SWAP_MODEL: u8 = 2;
+
 impl Keeping {
     /// Stores runs of `spec` in `store`, with reports. `file` is the plugin or program under test.
     pub fn new(store: &Path, spec: &TestSpec, file: &Path, plugin: Option<PluginName>) -> Keeping {
         let name = file.file_name().unwrap_or_default().to_string_lossy();
+        let mut spec = spec.clone();
+        if spec.successor().is_some() {
+            spec.swap_model.get_or_insert(SWAP_MODEL);
+        }
         Keeping {
             store: store.to_owned(),
             subject: name.trim_end_matches(".wasm").to_owned(),

@@ -36,6 +36,8 @@ pub(super) struct Metrics {
     event: Histogram,
     service: Histograms,
     memory: Gauge,
+    plugin: Family<Vec<(&'static str, String)>, Gauge>,
+    swaps: Family<Vec<(&'static str, String)>, Counter>,
 }
 
 impl Metrics {
@@ -65,7 +67,22 @@ impl Metrics {
             Unit::Bytes,
             memory.clone(),
         );
-        Metrics { registry: Arc::new(registry), received, sent, lost, connections, event, service, memory }
+        let (plugin, swaps) = (Family::default(), Family::default());
+        let plugin_help = "The running version of the plugin, and the outcome of the last hot swap";
+        registry.register("plugin", plugin_help, plugin.clone());
+        registry.register("swaps", "Hot swaps, by outcome", swaps.clone());
+        let registry = Arc::new(registry);
+        Metrics { registry, received, sent, lost, connections, event, service, memory, plugin, swaps }
+    }
+
+    /// Records the running version at startup, or after a swap with this outcome.
+    pub fn set_version(&self, version: &str, outcome: Option<&str>) {
+        let last_swap = outcome.unwrap_or("none").to_owned();
+        self.plugin.clear();
+        self.plugin.get_or_create(&vec![("version", version.to_owned()), ("last_swap", last_swap)]).set(1);
+        if let Some(outcome) = outcome {
+            self.swaps.get_or_create(&vec![("outcome", outcome.to_owned())]).inc();
+        }
     }
 
     pub fn received(&self, from: Party) {

@@ -27,11 +27,13 @@ use super::metrics::{self, Metrics};
 use super::names::Names;
 use super::namesake;
 use super::services::{self, Answer, Services};
+use super::status::LastSwap;
 use super::status::Plugin;
 use super::wire::{self, Wire};
 use super::{Member, Options};
 use crate::guest::{self, Level};
 use crate::node::{Environment, Node};
+use crate::node::{running_version, take_swap_event};
 use crate::process::{self, End, Fatal, Process, Reload, Stop, finish_syncs, fire, swap};
 use crate::protocol::{Envelope, is_client};
 
@@ -62,6 +64,7 @@ pub(super) async fn serve(
     let (client, mut events) =
         options.access.stay_connected(&format!("{} {}", member.cluster, member.node)).await?;
     let (metrics, health) = (Metrics::new(), Health::default());
+    metrics.set_version(&options.plugin.version, None);
     if let Some(address) = &options.http {
         Endpoint { client: client.clone(), metrics: metrics.clone(), health: health.clone() }
             .listen(address)
@@ -100,6 +103,7 @@ pub(super) async fn serve(
         health,
         reload,
         plugin: options.plugin,
+        last_swap: None,
         began: Instant::now(),
         trouble: String::new(),
     };
@@ -136,6 +140,7 @@ struct Server {
     health: Health,
     reload: Reload,
     plugin: Plugin,
+    last_swap: Option<LastSwap>,
     began: Instant,
     /// What was told last of a connection that does not work.
     trouble: String,
@@ -281,8 +286,10 @@ impl Server {
         }
         finish_syncs(&mut self.node)?;
         fire(&mut self.node)?;
-        if let Some(Ok(_)) = self.node.take_swap() {
-            self.plugin.refresh();
+        while let Some(event) = take_swap_event(&mut self.node) {
+            self.plugin.set_version(running_version(&self.node));
+            let swap = self.last_swap.insert(LastSwap::of(event));
+            self.metrics.set_version(&self.plugin.version, Some(&swap.outcome));
         }
         Ok(())
     }

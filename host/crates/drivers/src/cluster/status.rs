@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 
 use super::membership::describe_conflict;
 use super::names::Names;
+use crate::node::SwapEvent;
 
 /// How long nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -61,18 +62,52 @@ pub struct Report {
     pub status: Status,
     /// The reasons why the node is unhealthy; empty if it is healthy.
     pub problems: Vec<String>,
+    /// The outcome of the last hot swap, if there was one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_swap: Option<LastSwap>,
+}
+
+/// The outcome of a hot swap.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct LastSwap {
+    /// `swapped`, `unverified`, `refused` or `rolled-back`. It is text, because a newer node may know further outcomes.
+    pub outcome: String,
+    /// The details, or the reason for a failure.
+    pub text: String,
+}
+
+impl LastSwap {
+    pub(super) fn of(event: SwapEvent) -> LastSwap {
+        let (outcome, text) = match event {
+            SwapEvent::Swapped { text, warning: None } => ("swapped", text),
+            SwapEvent::Swapped { warning: Some(warning), .. } => ("unverified", warning),
+            SwapEvent::Refused(reason) => ("refused", reason),
+            SwapEvent::RolledBack { trap, .. } => ("rolled-back", trap.reason),
+        };
+        LastSwap { outcome: outcome.to_owned(), text }
+    }
+}
+
+/// The outcome of a node's last hot swap. A public field of [`Report`] would become part of the released API.
+pub fn last_swap(report: &Report) -> Option<&LastSwap> {
+    report.last_swap.as_ref()
 }
 
 impl Report {
+    pub(super) fn new(status: Status, problems: Vec<String>, last_swap: Option<LastSwap>) -> Report {
+        Report { status, problems, last_swap }
+    }
+
     /// Parses twice, because serde cannot read a raw value through `flatten`.
     fn parse(payload: &[u8]) -> serde_json::Result<Report> {
         #[derive(Deserialize)]
-        struct Problems {
+        struct Additions {
             #[serde(default)]
             problems: Vec<String>,
+            last_swap: Option<LastSwap>,
         }
-        let Problems { problems } = serde_json::from_slice(payload)?;
-        Ok(Report { status: serde_json::from_slice(payload)?, problems })
+        let Additions { problems, last_swap } = serde_json::from_slice(payload)?;
+        Ok(Report { status: serde_json::from_slice(payload)?, problems, last_swap })
     }
 }
 
@@ -106,15 +141,13 @@ pub fn problems(reports: &[Report]) -> Vec<String> {
 impl Plugin {
     /// A plugin by its file, which holds these bytes.
     pub fn new(path: PathBuf, wasm: &[u8]) -> Plugin {
-        let version = blake3::hash(wasm).to_hex()[..12].to_owned();
-        Plugin { path: crate::process::anchored(&path), version }
+        let mut plugin = Plugin { path: crate::process::anchored(&path), version: String::new() };
+        plugin.set_version(blake3::hash(wasm));
+        plugin
     }
 
-    /// Looks at the file again.
-    pub(super) fn refresh(&mut self) {
-        if let Ok(wasm) = std::fs::read(&self.path) {
-            *self = Plugin::new(std::mem::take(&mut self.path), &wasm);
-        }
+    pub(super) fn set_version(&mut self, hash: blake3::Hash) {
+        self.version = hash.to_hex()[..12].to_owned();
     }
 
     pub(super) fn name(&self) -> String {

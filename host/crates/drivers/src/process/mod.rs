@@ -6,12 +6,13 @@ mod environment;
 mod rehearsal;
 mod reload;
 mod stop;
+mod subprocess;
 mod turn;
 mod wake;
 mod watch;
 
 use crate::guest::{Limits, Plugin};
-use crate::node::{Node, Timeouts};
+use crate::node::{Node, Protection, Timeouts, new_node};
 
 pub use self::disk::has_disk;
 pub use self::environment::{Data, Log, LogFormat, Process};
@@ -49,7 +50,8 @@ pub enum End {
 /// A node that waits for `init`; none if its plugin died, which has been reported.
 pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
     let process = Process::new(options.log, options.data);
-    match Node::new(plugin, process, options.limits, options.timeouts, options.settings) {
+    let protection = Protection::Subprocess(subprocess::run);
+    match new_node(plugin, process, options.limits, options.timeouts, options.settings, protection) {
         Ok(node) => Some((node, options.reload)),
         Err(trap) => {
             Process::new(options.log, Data::default()).report("", "during startup", &trap);

@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::Options;
 use crate::guest::{Level, Origin, Plugin};
 use crate::node::disk::{Disk, Memory};
-use crate::node::{Environment, Node, Otherwise, Timeouts};
+use crate::node::{Environment, Node, Otherwise, SwapEvent, Timeouts, take_swap_event};
 use crate::protocol::Envelope;
 
 const INIT: &str = r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#;
@@ -38,7 +38,10 @@ fn obstacle(plugin: &Plugin, options: &Options) -> Option<String> {
     let mut node = Node::new(plugin, environment, options.limits, timeouts, options.settings.clone()).ok()?;
     node.receive(0, &Envelope::new("c0", "n1", INIT).ok()?).ok()?;
     match node.swap(0, plugin, Otherwise::Refuse) {
-        Ok(()) => node.take_swap()?.err(),
+        Ok(()) => match take_swap_event(&mut node)? {
+            SwapEvent::Refused(reason) => Some(reason),
+            SwapEvent::Swapped { .. } | SwapEvent::RolledBack { .. } => None,
+        },
         Err(trap) => Some(format!("it crashed while saving its state: {trap}")),
     }
 }

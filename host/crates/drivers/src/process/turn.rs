@@ -3,8 +3,8 @@
 use super::disk::Stored;
 use super::environment::Process;
 use super::reload::Reload;
-use crate::guest::{Level, Trap};
-use crate::node::{Environment, Node};
+use crate::guest::Trap;
+use crate::node::{Environment, Node, refuse_swap};
 
 /// How a plugin died, and what the node was doing.
 pub(crate) type Fatal = (String, Trap);
@@ -15,7 +15,7 @@ pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<(), Fata
         None => return Ok(()),
         Some(Ok(plugin)) => plugin,
         Some(Err(error)) => {
-            node.log(Level::Error, &format!("hot swap failed, so the old plugin keeps running: {error:#}"));
+            refuse_swap(node, format!("{error:#}"));
             return Ok(());
         }
     };

@@ -89,6 +89,17 @@ impl<H: Host> Guest<H> {
         predecessor.host = self.host;
     }
 
+    /// Gives the host back to the predecessor without ending this guest, which must not be called until it replaces the other.
+    pub(crate) fn lend_host(mut self, predecessor: &mut Guest<H>) -> Guest<H> {
+        predecessor.host = self.host.take();
+        self
+    }
+
+    /// Ends this instance, and continues with a successor that has lent it the host.
+    pub(crate) fn replace_instance(&mut self, successor: Guest<H>) {
+        *self = Guest { host: self.host.take(), ..successor };
+    }
+
     /// The limit that ended this guest, if one did.
     pub(crate) fn exceeded_limit(&mut self) -> Option<TrapCause> {
         self.running.state().exceeded_limit()

@@ -51,12 +51,15 @@ impl<E: Environment> Node<E> {
     /// [received](Node::receive), after [`Node::receive_gathered`].
     pub fn gather(&mut self, now_ns: u64, message: &Envelope<'_>) -> bool {
         let Envelope { src, body, fields, .. } = message;
-        let is_ordinary = matches!(self.phase, Phase::Running) && self.pending.is_none();
+        // A recording needs single events, so that a rollback repeats only the one that crashed.
+        let is_ordinary = matches!(self.phase, Phase::Running)
+            && self.versions.pending.is_none()
+            && self.versions.recording.is_none();
         if !is_ordinary || !self.guest.takes_batches() || fields.in_reply_to.is_some() || fields.is("init") {
             return false;
         }
         self.set_now(now_ns);
-        let request = self.guest.host().open_request(src, fields.msg_id.clone(), now_ns);
+        let request = self.core().open_request(src, fields.msg_id.clone(), now_ns);
         self.batch.push(Message { src, request, body });
         true
     }

@@ -140,9 +140,26 @@ impl Calls {
         }
         self.timers_given += 1;
         let (timer, deadline) = (self.timers_given, deadline_ns(now_ns, after_ms.max(1)));
-        self.timers.insert(timer, deadline);
-        self.alarms.insert((deadline, Alarm::Timer(timer)));
+        self.put_timer(timer, deadline);
         Ok(timer)
+    }
+
+    /// Adds a timer whose number has been given out.
+    pub fn put_timer(&mut self, timer: u64, deadline_ns: u64) {
+        self.timers.insert(timer, deadline_ns);
+        self.alarms.insert((deadline_ns, Alarm::Timer(timer)));
+    }
+
+    pub fn timer_deadline_ns(&self, timer: u64) -> Option<u64> {
+        self.timers.get(&timer).copied()
+    }
+
+    /// Removes a call or a sync, so that no guest gets its outcome.
+    pub fn withdraw(&mut self, call: u64) {
+        if let Some(Open { deadline_ns, .. }) = self.calls.remove(&call) {
+            self.alarms.remove(&(deadline_ns, Alarm::Call(call)));
+            self.alarms.remove(&(deadline_ns, Alarm::Sync(call)));
+        }
     }
 
     pub fn cancel_timer(&mut self, timer: u64) {

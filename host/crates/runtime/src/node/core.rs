@@ -1,6 +1,7 @@
 //! The part of a node that the guest's [`imports`] can reach: what was sent, and what waits for an outcome.
 
 mod imports;
+mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -150,9 +151,8 @@ impl<E: Environment> Core<E> {
 
     /// The guest is dead: takes back what the fatal event sent, and tells everyone who waits for an answer.
     pub(super) fn last_words(&mut self, event: Mark, reason: &str) {
-        self.outbox.rewind(event);
-        let mut requests = std::mem::take(&mut self.requests);
-        self.answered.drain(..).for_each(|(number, request)| requests.put_back(number, request));
+        self.undo_messages(event);
+        let requests = std::mem::take(&mut self.requests);
         self.disappoint(&requests, reason);
     }
 
@@ -182,6 +182,7 @@ impl<E: Environment> Core<E> {
     /// Goes back to what waited for an outcome, and to what was sent, before a guest that could not take over.
     pub(super) fn restore(&mut self, event: Mark, outstanding: Outstanding) {
         self.outbox.rewind(event);
+        self.answered.clear();
         self.calls.restore(outstanding.calls);
         self.requests = outstanding.requests;
     }

@@ -1,8 +1,6 @@
 //! Messages that came too early: before `init`, or while a swap waits for the guest. They are delivered in their order,
 //! each with the time at which it came.
 
-use crate::protocol::Envelope;
-
 /// Bytes of bodies that may wait.
 const MAX_BYTES: usize = 64 << 20;
 
@@ -23,14 +21,13 @@ pub(super) struct Waiting {
 
 impl Inbox {
     /// Keeps a message, or returns false if too much is waiting already.
-    pub fn keep(&mut self, message: &Envelope<'_>, arrived_ns: u64) -> bool {
-        let bytes = self.bytes + message.body.len();
+    pub fn keep(&mut self, src: &str, body: &str, arrived_ns: u64) -> bool {
+        let bytes = self.bytes + body.len();
         if bytes > MAX_BYTES {
             return false;
         }
         self.bytes = bytes;
-        let (src, body) = (message.src.to_string(), message.body.to_owned());
-        self.messages.push(Waiting { src, body, arrived_ns });
+        self.messages.push(Waiting { src: src.to_owned(), body: body.to_owned(), arrived_ns });
         true
     }
 

@@ -7,13 +7,14 @@ mod batch;
 mod calls;
 mod core;
 mod environment;
+mod event;
 mod holding;
 mod inbox;
 mod init;
 mod outbox;
+mod recorder;
 mod requests;
 mod showing;
-mod successor;
 mod swap;
 #[cfg(test)]
 mod tests;
@@ -21,25 +22,31 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::guest::{Guest, Level, Limits, Message, Origin, Plugin, Trap, TrapCause};
+use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use crate::protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
 
 use self::batch::Batch;
 use self::calls::Due;
 use self::core::Core;
 pub use self::environment::{Environment, Timeouts};
+use self::event::Event;
 use self::holding::Holding;
 use self::inbox::{Inbox, Waiting};
 use self::init::{Init, held_once, with_context};
 use self::outbox::Mark;
 pub use self::outbox::Outbox;
+use self::recorder::Recorder;
 pub use self::showing::SHOWING;
-pub use self::swap::{Handover, Otherwise, Swapped};
+use self::swap::Versions;
+pub use self::swap::{
+    Handover, Otherwise, Protection, Subprocess, SwapEvent, Swapped, refuse_swap, running_version,
+    take_swap_event,
+};
 pub use crate::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
 /// A node of a cluster: a guest and the bookkeeping around it.
 pub struct Node<E: Environment> {
-    guest: Guest<Core<E>>,
+    guest: Guest<Recorder<E>>,
     settings: Vec<(String, String)>,
     /// All nodes of the cluster, as JSON, as `init` has named them.
     node_ids: Arc<str>,
@@ -47,9 +54,7 @@ pub struct Node<E: Environment> {
     phase: Phase,
     /// Messages that the guest will get together.
     batch: Batch,
-    pending: Option<Box<swap::Pending>>,
-    /// The outcome of the last swap, until the driver takes it.
-    swapped: Option<Result<Swapped, String>>,
+    versions: Versions,
     /// Whether the guest's state was too large to be shown. It takes long to find out, so it is not asked for again.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
@@ -63,6 +68,32 @@ enum Phase {
     Running,
 }
 
+/// [`Node::new`] with a choice of how swaps are protected. It is not a method, which would become part of the released API.
+pub fn new_node<E: Environment>(
+    plugin: &Plugin,
+    environment: E,
+    limits: Limits,
+    timeouts: Timeouts,
+    settings: Vec<(String, String)>,
+    protection: Protection,
+) -> Result<Node<E>, Trap> {
+    let Timeouts { cluster_wait, request_timeout } = timeouts;
+    let versions = Versions::new(plugin, protection);
+    let tape = versions.recording.is_some().then(Box::default);
+    let recorder = Recorder { core: Core::new(environment, request_timeout), tape };
+    Ok(Node {
+        guest: Guest::new(plugin, recorder, limits)?,
+        settings,
+        node_ids: "[]".into(),
+        cluster_wait,
+        phase: Phase::Waiting(Inbox::default()),
+        batch: Batch::default(),
+        versions,
+        is_too_large: false,
+        has_trapped_in_inspect: false,
+    })
+}
+
 impl<E: Environment> Node<E> {
     /// Instantiates a plugin. The node waits for `init`.
     pub fn new(
@@ -72,36 +103,26 @@ impl<E: Environment> Node<E> {
         timeouts: Timeouts,
         settings: Vec<(String, String)>,
     ) -> Result<Node<E>, Trap> {
-        let Timeouts { cluster_wait, request_timeout } = timeouts;
-        let guest = Guest::new(plugin, Core::new(environment, request_timeout), limits)?;
-        let phase = Phase::Waiting(Inbox::default());
-        Ok(Node {
-            guest,
-            settings,
-            node_ids: "[]".into(),
-            cluster_wait,
-            phase,
-            batch: Batch::default(),
-            pending: None,
-            swapped: None,
-            is_too_large: false,
-            has_trapped_in_inspect: false,
-        })
+        new_node(plugin, environment, limits, timeouts, settings, Protection::InProcess)
+    }
+
+    fn core(&mut self) -> &mut Core<E> {
+        &mut self.guest.host().core
     }
 
     /// The node's name; empty before `init`.
     pub fn id(&mut self) -> &str {
-        &self.guest.host().id
+        &self.core().id
     }
 
     /// Messages this node has sent. The driver takes them out and clears it.
     pub fn outbox(&mut self) -> &mut Outbox {
-        &mut self.guest.host().outbox
+        &mut self.core().outbox
     }
 
     /// The world as this node sees it.
     pub fn environment(&mut self) -> &mut E {
-        &mut self.guest.host().environment
+        &mut self.core().environment
     }
 
     /// How much linear memory the guest has.
@@ -111,12 +132,12 @@ impl<E: Environment> Node<E> {
 
     /// Whether a client waits for an answer of this node.
     pub fn is_awaited(&mut self) -> bool {
-        self.guest.host().requests.oldest_of_clients_ns().is_some()
+        self.core().requests.oldest_of_clients_ns().is_some()
     }
 
     /// Tells whoever sent a request that the node takes none any more.
     pub fn turn_away(&mut self, request: &Envelope<'_>) {
-        let text = format!("{} is shutting down", self.guest.host().id);
+        let text = format!("{} is shutting down", self.core().id);
         self.reply_unavailable(request, &text);
     }
 
@@ -128,7 +149,7 @@ impl<E: Environment> Node<E> {
 
     /// Logs a line of the host's own, in this node's name.
     pub fn log(&mut self, level: Level, text: &str) {
-        self.guest.host().log_line(level, Origin::Host, text);
+        self.core().log_line(level, Origin::Host, text);
     }
 
     /// Why the plugin has trapped, if it has and the cause has a name.
@@ -143,7 +164,7 @@ impl<E: Environment> Node<E> {
 
     /// The latest reply of the guest that was not sent.
     pub fn dropped_reply(&mut self) -> Option<&DroppedReply> {
-        self.guest.host().last_dropped.as_ref()
+        self.core().last_dropped.as_ref()
     }
 
     /// How many messages wait for an `init` that has not come.
@@ -156,7 +177,7 @@ impl<E: Environment> Node<E> {
 
     /// When [`Node::fire`] has something to do next, on the clock of the `now` it is given.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
-        let host = self.guest.host();
+        let host = &self.guest.host().core;
         let alarm_ns = match &self.phase {
             Phase::Holding(holding) => Some(holding.until_ns),
             _ => host.calls.next_alarm_ns().into_iter().chain(host.next_expiry_ns()).min(),
@@ -186,7 +207,7 @@ impl<E: Environment> Node<E> {
     /// What was written before this call of `disk.sync` lasts.
     pub fn synced(&mut self, now_ns: u64, call: u64) -> Result<(), Trap> {
         self.set_now(now_ns);
-        let host = self.guest.host();
+        let host = self.core();
         host.calls.synced(host.now_ns, call);
         self.fire(now_ns)
     }
@@ -210,20 +231,19 @@ impl<E: Environment> Node<E> {
     }
 
     fn fire_alarms(&mut self, now_ns: u64) -> Result<(), Trap> {
-        while let Some(due) = self.guest.host().calls.pop_due(now_ns) {
-            self.event(|guest| match due {
-                Due::Timer(timer) => guest.on_timer(timer),
-                Due::Synced(call) => guest.on_reply(call, Ok("null")),
+        while let Some(due) = self.core().calls.pop_due(now_ns) {
+            self.run(match due {
+                Due::Timer(timer) => Event::Timer(timer),
+                Due::Synced(call) => Event::Synced(call),
                 Due::Unanswered(call, dest) => {
                     let text = format!("no answer from {dest} in time");
-                    let failure = calls::failure(ErrorCode::TIMEOUT, &text);
-                    guest.on_reply(call, Err(&failure))
+                    Event::Reply { call, outcome: Err(calls::failure(ErrorCode::TIMEOUT, &text)) }
                 }
             })?;
         }
         // After the timers, in which a guest may have answered at the last moment.
-        while let Some(request) = self.guest.host().forget_expired() {
-            self.event(|guest| guest.on_expired(request))?;
+        while let Some(request) = self.core().forget_expired() {
+            self.run(Event::Expired(request))?;
         }
         Ok(())
     }
@@ -233,9 +253,9 @@ impl<E: Environment> Node<E> {
         if fields.is("init") {
             return self.init(message, fields);
         }
-        let arrived_ns = self.guest.host().now_ns;
+        let arrived_ns = self.core().now_ns;
         let Phase::Waiting(inbox) = &mut self.phase else { return Ok(()) };
-        if inbox.keep(message, arrived_ns) {
+        if inbox.keep(&message.src, message.body, arrived_ns) {
             return Ok(());
         }
         let text = format!("dropped a message from {}: too many messages arrived before init", message.src);
@@ -253,18 +273,18 @@ impl<E: Environment> Node<E> {
                 let stamp = fields.msg_id.as_ref().map_or(Stamp::None, Stamp::Reply);
                 let text = format!("malformed init: {error}");
                 let refusal = calls::error_body(ErrorCode::MALFORMED_REQUEST.0, &text);
-                let posted = self.guest.host().outbox.post(&message.dest, src, &refusal, stamp);
+                let posted = self.core().outbox.post(&message.dest, src, &refusal, stamp);
                 debug_assert!(posted.is_ok(), "an error body is an object");
                 return Ok(());
             }
         };
-        let host = self.guest.host();
+        let host = self.core();
         host.id = init.node_id.as_str().into();
         let now_ns = host.now_ns;
         let request = host.open_request(src, fields.msg_id.clone(), now_ns);
         let before = host.outbox.mark();
         let settings = std::mem::take(&mut self.settings);
-        self.guest.host().calls.begin_life(src);
+        self.core().calls.begin_life(src);
         let started = with_context(&init.node_id, &init.node_ids, &settings, |context| {
             self.event(|guest| {
                 let started = guest.init(context)?;
@@ -274,10 +294,13 @@ impl<E: Environment> Node<E> {
         self.node_ids = held_once(json::field(message.body, "node_ids").expect("it has just been read"));
         self.settings = settings;
         started?;
-        if let Some(request) = request {
-            self.guest.host().close_request(request);
+        if let Some(tape) = &mut self.guest.host().tape {
+            tape.commit();
         }
-        let said = self.guest.host().outbox.split_off(before);
+        if let Some(request) = request {
+            self.core().close_request(request);
+        }
+        let said = self.core().outbox.split_off(before);
         self.answer(src, fields.msg_id, r#"{"type":"init_ok"}"#);
         let wait_ns = core::nanos(self.cluster_wait);
         let holding = Phase::Holding(Box::new(Holding::new(now_ns, wait_ns)));
@@ -298,6 +321,13 @@ impl<E: Environment> Node<E> {
         let mut waiting = inbox.iter();
         while let Some(Waiting { src, body, arrived_ns }) = waiting.next() {
             let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
+            // An earlier message may have started a rollback.
+            if let Some(pending) = &mut self.versions.pending
+                && fields.in_reply_to.is_none()
+                && pending.held.keep(src, body, *arrived_ns)
+            {
+                continue;
+            }
             if let Err(trap) = self.dispatch(src, body, fields, *arrived_ns) {
                 self.disappoint(waiting, &trap.reason);
                 return Err(trap);
@@ -308,7 +338,7 @@ impl<E: Environment> Node<E> {
 
     /// Tells those whose messages have not been delivered that the guest is dead.
     fn disappoint<'w>(&mut self, waiting: impl Iterator<Item = &'w Waiting>, reason: &str) {
-        let host = self.guest.host();
+        let host = self.core();
         for Waiting { src, body, arrived_ns } in waiting {
             let msg_id = Body::scan(body).ok().and_then(|fields| fields.msg_id);
             host.open_request(src, msg_id, *arrived_ns);
@@ -321,31 +351,30 @@ impl<E: Environment> Node<E> {
             return self.settle(call, src, body, &fields);
         }
         if fields.is("init") {
-            let reason = format!("this node is already initialised as {}", self.guest.host().id);
+            let reason = format!("this node is already initialised as {}", self.core().id);
             self.log(Level::Warn, &format!("second init from {src}: {reason}"));
             self.refuse(src, fields.msg_id, ErrorCode::ABORT, &reason);
             return Ok(());
         }
-        let request = self.guest.host().open_request(src, fields.msg_id, arrived_ns);
-        self.event(|guest| guest.on_message(Message { src, request, body }))
+        let request = self.core().open_request(src, fields.msg_id, arrived_ns);
+        self.run(Event::Message { src: src.into(), request, body: body.into() })
     }
 
     /// An answer: to the call it belongs to, or to nobody.
     fn settle(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) -> Result<(), Trap> {
-        let Some(kind) = self.guest.host().calls.close(call) else {
+        let Some(kind) = self.core().calls.close(call) else {
             self.log(
                 Level::Debug,
                 &format!("dropped a late or unexpected reply from {src}: in_reply_to {call}"),
             );
             return Ok(());
         };
-        let outcome = kind.outcome(body, fields);
-        self.event(|guest| guest.on_reply(call, outcome.as_ref().copied()))
+        self.run(Event::Reply { call, outcome: kind.outcome(body, fields).map(Into::into) })
     }
 
     /// Notes the time of the event that comes.
     fn set_now(&mut self, now_ns: u64) {
-        self.guest.host().now_ns = match &self.phase {
+        self.guest.host().core.now_ns = match &self.phase {
             Phase::Holding(holding) => holding.since_ns,
             _ => now_ns,
         };
@@ -354,14 +383,14 @@ impl<E: Environment> Node<E> {
     /// If the node holds: keeps what it has sent since the mark, except what is for clients.
     fn hold_since(&mut self, mark: Mark) {
         if matches!(self.phase, Phase::Holding(_)) {
-            let said = self.guest.host().outbox.split_off(mark);
+            let said = self.core().outbox.split_off(mark);
             self.say(&said);
         }
     }
 
     /// Sends what the guest has said, or as much of it as may be sent now.
     fn say(&mut self, said: &Outbox) {
-        let outbox = &mut self.guest.host().outbox;
+        let outbox = &mut self.guest.host().core.outbox;
         let Phase::Holding(holding) = &mut self.phase else { return outbox.append(said, |_| true) };
         if !holding.send_or_keep(said, outbox) {
             self.log(
@@ -382,32 +411,47 @@ impl<E: Environment> Node<E> {
     /// The cluster is up, or there is no more waiting for it: what was held is sent, and the guest's time goes on.
     fn end_holding(&mut self, now_ns: u64) {
         let Phase::Holding(holding) = std::mem::replace(&mut self.phase, Phase::Running) else { return };
-        let host = self.guest.host();
+        let host = self.core();
         host.now_ns = now_ns;
         host.calls.postpone(now_ns.saturating_sub(holding.since_ns));
         holding.release(&mut host.outbox);
     }
 
-    /// Runs one event of the guest. An event that traps has no effects but the node's last words.
-    fn event(&mut self, event: impl FnOnce(&mut Guest<Core<E>>) -> Result<(), Trap>) -> Result<(), Trap> {
-        let mark = self.guest.host().begin_event();
-        let result = event(&mut self.guest);
-        if let Err(trap) = &result {
-            self.guest.host().last_words(mark, &trap.reason);
-            // What came before `init`, or during a swap.
-            let early = match &mut self.phase {
-                Phase::Waiting(inbox) => std::mem::take(inbox),
-                _ => Inbox::default(),
-            };
-            let held = self.pending.take().map(|pending| pending.held).unwrap_or_default();
-            self.disappoint(early.iter().chain(held.iter()), &trap.reason);
+    /// Delivers an event. If it traps, the node rolls back or ends.
+    #[inline]
+    fn run(&mut self, event: Event<'_>) -> Result<(), Trap> {
+        let mark = self.core().begin_event();
+        if let Err(trap) = event.deliver(&mut self.guest) {
+            return self.recover(mark, trap, event);
         }
-        result
+        if self.versions.recording.is_some() {
+            self.record(event);
+        }
+        Ok(())
+    }
+
+    /// Runs a call into the guest that is never rolled back.
+    fn event(&mut self, event: impl FnOnce(&mut Guest<Recorder<E>>) -> Result<(), Trap>) -> Result<(), Trap> {
+        let mark = self.core().begin_event();
+        event(&mut self.guest).map_err(|trap| self.die(mark, trap))
+    }
+
+    /// Ends the node. The event that began at `mark` has no effects, and every open request gets error 13.
+    fn die(&mut self, mark: Mark, trap: Trap) -> Trap {
+        self.core().last_words(mark, &trap.reason);
+        // What came before `init`, or during a swap.
+        let early = match &mut self.phase {
+            Phase::Waiting(inbox) => std::mem::take(inbox),
+            _ => Inbox::default(),
+        };
+        let held = self.versions.pending.take().map(|pending| pending.held).unwrap_or_default();
+        self.disappoint(early.iter().chain(held.iter()), &trap.reason);
+        trap
     }
 
     fn answer(&mut self, dest: &str, msg_id: Option<MsgId>, body: &str) {
         let stamp = msg_id.as_ref().map_or(Stamp::None, Stamp::Reply);
-        self.guest.host().post(dest, body, stamp).expect("the host's own bodies are objects");
+        self.core().post(dest, body, stamp).expect("the host's own bodies are objects");
     }
 
     fn refuse(&mut self, dest: &str, msg_id: Option<MsgId>, code: ErrorCode, text: &str) {

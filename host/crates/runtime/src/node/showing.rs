@@ -3,6 +3,7 @@
 use crate::guest::Trap;
 use crate::protocol::{json, quote};
 
+use super::event::Event;
 use super::{Environment, Node, Phase};
 
 /// Bytes of JSON that a guest may show. It need not write a longer state to its end.
@@ -23,32 +24,39 @@ impl<E: Environment> Node<E> {
         if self.is_too_large {
             return Ok(Some(TOO_LARGE.to_owned()));
         }
-        let (mut shown, mut has_trapped) = (None, false);
-        self.guest.host().show();
-        let event = self.event(|guest| {
-            let state = guest.state();
-            has_trapped = state.is_err();
-            let state = state.map_err(|trap| match guest.host().has_acted_in_inspect {
-                true => trap,
-                false => Trap { reason: format!("{} (in {SHOWING})", trap.reason), ..trap },
-            })?;
-            let Some(text) = state.filter(|text| text != "null") else { return Ok(()) };
-            if text.len() > MAX_SHOWN {
-                shown = Some(TOO_LARGE.to_owned());
-                return Ok(());
-            }
-            json::check_value(&text).map_err(|error| {
-                Trap::new(format!(
-                    "`inspect.state` returned a state that is not JSON ({error}): {}",
-                    quote(&text)
-                ))
-            })?;
-            shown = Some(text);
-            Ok(())
+        self.core().show();
+        let mark = self.core().begin_event();
+        let state = self.guest.state();
+        self.has_trapped_in_inspect = state.is_err();
+        self.core().is_shown = false;
+        let state = state.map_err(|trap| match self.core().has_acted_in_inspect {
+            true => trap,
+            false => Trap { reason: format!("{} (in {SHOWING})", trap.reason), ..trap },
         });
-        self.guest.host().is_shown = false;
-        self.has_trapped_in_inspect = has_trapped;
-        self.is_too_large = shown.as_deref() == Some(TOO_LARGE);
-        event.map(|()| shown)
+        match state.and_then(checked) {
+            Ok(shown) => {
+                self.record(Event::Inspect);
+                self.is_too_large = shown.as_deref() == Some(TOO_LARGE);
+                Ok(shown)
+            }
+            Err(trap) => {
+                self.recover(mark, trap, Event::Inspect)?;
+                self.has_trapped_in_inspect = false;
+                let now_ns = self.core().now_ns;
+                self.continue_swap(now_ns).map(|()| None)
+            }
+        }
     }
+}
+
+/// The state to show for the result of `inspect.state`.
+fn checked(state: Option<String>) -> Result<Option<String>, Trap> {
+    let Some(text) = state.filter(|text| text != "null") else { return Ok(None) };
+    if text.len() > MAX_SHOWN {
+        return Ok(Some(TOO_LARGE.to_owned()));
+    }
+    json::check_value(&text).map_err(|error| {
+        Trap::new(format!("`inspect.state` returned a state that is not JSON ({error}): {}", quote(&text)))
+    })?;
+    Ok(Some(text))
 }

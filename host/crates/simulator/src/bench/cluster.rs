@@ -43,6 +43,15 @@ pub enum Output<'a> {
     Assertion(Said),
 }
 
+/// A problem with a swap that the node survived. [`Output`] is released, and cannot gain a variant.
+#[derive(Debug)]
+pub enum SwapIncident {
+    /// The swap was done, but the host cannot confirm that all of the state arrived.
+    Unverified(String),
+    /// The new version crashed, and the previous one took over again.
+    RolledBack(Death, Option<TrapCause>),
+}
+
 /// How a node died.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Death {
@@ -134,6 +143,11 @@ pub trait Cluster {
 
     /// Hands over what has come out of nodes, in order, with the node's index.
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>));
+
+    /// Takes the incidents of swaps since the last [`Cluster::drain`], with their nodes.
+    fn take_swap_incidents(&mut self) -> Vec<(usize, SwapIncident)> {
+        Vec::new()
+    }
 
     /// Waits until a time, or until something comes out of a node before; returns what time it is then.
     fn wait(&mut self, until_ns: u64) -> u64;

@@ -7,6 +7,7 @@ mod fault_coverage;
 mod inside;
 mod nodes;
 mod replication;
+mod swaps;
 mod watched;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -156,7 +157,9 @@ impl Results {
         let (assertions, invariants) = (Assertions::of(run), Invariants::of(run));
         let liveness = run.recovery.as_ref().map(LivenessResult::of);
         let recovered = liveness.as_ref().map_or(Valid::True, |liveness| liveness.valid);
-        let inside = Valid::worst([assertions.valid, invariants.valid, recovered]);
+        let no_swap = swaps::none_succeeded(test, run);
+        let swapped = if no_swap.is_some() { Valid::Unknown } else { Valid::True };
+        let inside = Valid::worst([assertions.valid, invariants.valid, recovered, swapped]);
         let valid = Valid::worst([stats.total.valid, availability.valid, nodes.valid, checked.valid, inside]);
         let (misdeeds, oddities): (Vec<_>, Vec<_>) =
             nodes.offences.iter().partition(|offence| is_all_strict && offence.is_invalid_if_strict);
@@ -170,8 +173,10 @@ impl Results {
         let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
         let is_relevant = |finding: &&Finding| !finding.which.as_deref().is_some_and(is_incidental);
         violations.extend(stats.violations().iter().filter(is_relevant).cloned());
-        let offences =
-            offence_findings(&oddities).chain(nodes.refusals()).chain(fault_coverage::warning(test, run));
+        let offences = offence_findings(&oddities)
+            .chain(nodes.refusals())
+            .chain(swaps::unverified(run))
+            .chain(fault_coverage::warning(test, run));
         let exceptions = Exceptions::of(history);
         let mut warnings: Vec<Finding> =
             offences.chain(exceptions.findings(history)).chain(checked.warnings.iter().cloned()).collect();
@@ -186,7 +191,7 @@ impl Results {
         });
         let doubt =
             (valid == Valid::True).then(|| doubt::of(test, run, workload, &stats, &errors, &warnings));
-        let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true));
+        let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true)).chain(no_swap);
         let unjudged =
             unjudged.chain(liveness.iter().flat_map(|liveness| liveness.unjudged.clone())).collect();
         Results {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::Rng;
 use smol_str::SmolStr;
 
-use super::cluster::{Cluster, Death, Delivery, Output, Written};
+use super::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
 use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
 use super::log::{Line, Log};
@@ -14,7 +14,10 @@ use super::random::{Seed, Stream};
 use super::versions::Versions;
 use crate::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use crate::node::disk::{Disk, DiskLimits};
-use crate::node::{DroppedReply, Environment, Node, OPERATOR, Otherwise, Timeouts};
+use crate::node::{
+    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, Timeouts, new_node,
+    take_swap_event,
+};
 use crate::protocol::{Envelope, quote};
 use crate::sandbox::shortage::Watch;
 
@@ -117,6 +120,9 @@ pub struct SimulatedCluster<'p> {
     /// The plugin that an upgrade installs.
     upgrade: Option<&'p Plugin>,
     setup: Setup,
+    protection: Protection,
+    /// The incidents that the event loop has not taken yet, with their nodes.
+    swap_incidents: Vec<(usize, SwapIncident)>,
     seed: Seed,
     nodes: Vec<Slot>,
     /// Nodes that have something to hand over, in the order in which they got it.
@@ -170,6 +176,11 @@ impl Simulated {
     }
 }
 
+/// Makes the nodes verify their swaps and roll back, as real nodes do. It is not a method, which would become released API.
+pub fn protect_swaps(cluster: &mut SimulatedCluster<'_>) {
+    cluster.protection = Protection::Replay;
+}
+
 impl<'p> SimulatedCluster<'p> {
     /// A cluster of so many nodes, none of them started.
     pub fn new(plugin: &'p Plugin, count: usize, setup: Setup, seed: Seed) -> Self {
@@ -181,6 +192,8 @@ impl<'p> SimulatedCluster<'p> {
             initial: Vec::new(),
             upgrade: None,
             setup,
+            protection: Protection::Legacy,
+            swap_incidents: Vec::new(),
             seed,
             nodes,
             busy: Vec::new(),
@@ -217,9 +230,20 @@ impl<'p> SimulatedCluster<'p> {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
         }
-        let swap = running.take_swap().map(|swap| swap.map(|swapped| swapped.to_string()));
-        slot.runs_successor |= matches!(swap, Some(Ok(_)));
-        slot.swap = swap.or(slot.swap.take());
+        while let Some(event) = take_swap_event(running) {
+            match event {
+                SwapEvent::Swapped { text, warning } => {
+                    (slot.runs_successor, slot.swap) = (true, Some(Ok(text)));
+                    self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
+                }
+                SwapEvent::Refused(reason) => slot.swap = Some(Err(reason)),
+                SwapEvent::RolledBack { trap, cause } => {
+                    slot.runs_successor = false;
+                    self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
+                    self.busy.push(node);
+                }
+            }
+        }
         let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
         slot.note_shortage(shortage);
         if slot.death.is_some() || slot.swap.is_some() || !is_quiet {
@@ -257,12 +281,13 @@ impl Cluster for SimulatedCluster<'_> {
         let upgrade = self.upgrade.filter(|_| slot.is_upgraded);
         let initial = self.initial.get(node).copied().flatten();
         let shortage = Watch::start();
-        match Node::new(
+        match new_node(
             successor.or(upgrade).or(initial).unwrap_or(self.plugin),
             environment,
             self.setup.limits,
             timeouts,
             self.setup.settings.clone(),
+            self.protection,
         ) {
             Ok(running) => slot.node = Some(running),
             Err(trap) => {
@@ -350,6 +375,10 @@ impl Cluster for SimulatedCluster<'_> {
             }
             take(node, Output::Death(death));
         }
+    }
+
+    fn take_swap_incidents(&mut self) -> Vec<(usize, SwapIncident)> {
+        std::mem::take(&mut self.swap_incidents)
     }
 
     fn wait(&mut self, until_ns: u64) -> u64 {

@@ -50,7 +50,10 @@ impl migrate::Guest for Puppet {
             "hang" => loop {
                 std::hint::black_box(());
             },
-            _ if saved.version == VERSION => Ok(()),
+            _ if saved.version == VERSION => {
+                keep(Keep { state: state.into_owned(), ..Keep::default() });
+                Ok(())
+            }
             _ => Err(format!("version {} is not known", saved.version)),
         }
     }

@@ -80,7 +80,8 @@ impl Server {
             memory: self.node.memory_bytes(),
             state: state.and_then(|state| RawValue::from_string(state).ok()),
         };
-        let mut report = Report { status, problems: self.health.lock().problems(Instant::now()) };
+        let problems = self.health.lock().problems(Instant::now());
+        let mut report = Report::new(status, problems, self.last_swap.clone());
         let mut text = serde_json::to_vec(&report).expect("it is JSON");
         if text.len() > self.client.max_payload() {
             report.status.state = to_raw_value("the state is larger than the NATS server's max_payload").ok();

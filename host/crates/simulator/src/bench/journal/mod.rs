@@ -46,6 +46,8 @@ pub struct Journal {
     // The fields below are here because `Run` cannot gain a field compatibly.
     /// The cause of each of the run's crashes.
     pub(super) crash_causes: Vec<Option<TrapCause>>,
+    /// The node, the time and the warning of each swap whose state was not verified.
+    pub(super) swap_warnings: Vec<(String, u64, String)>,
     /// The situations that the run reached during its load, if it measured coverage.
     #[doc(hidden)]
     pub visits: Vec<Visit>,

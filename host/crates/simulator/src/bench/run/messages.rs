@@ -4,7 +4,7 @@ use super::nodes::{Life, Node, Nodes};
 use super::world::World;
 use super::{Incidents, Loop};
 use crate::bench::clients::Clients;
-use crate::bench::cluster::{Delivery, Output};
+use crate::bench::cluster::{Delivery, Output, SwapIncident};
 use crate::bench::decisions::planner::Observation;
 use crate::bench::inspection::assertions::Outcome;
 use crate::bench::inspection::turns::Cause;
@@ -60,6 +60,18 @@ impl Loop<'_> {
             }
             let state = || cluster.inspect(node, world.now_ns);
             incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
+        }
+        for (node, incident) in cluster.take_swap_incidents() {
+            match incident {
+                SwapIncident::Unverified(text) => {
+                    world.journal.swap_warnings.push((names[node].clone(), world.now_ns, text));
+                }
+                SwapIncident::RolledBack(mut death, cause) => {
+                    death.reason += " (in the new version; the node rolled back to the old one)";
+                    world.journal.crash_causes.push(cause);
+                    incidents.crashed(&names[node], world.now_ns, death);
+                }
+            }
         }
         for (node, call) in syncs {
             self.plan_sync(node, call, cause);

@@ -1,9 +1,8 @@
-//! A swap of a node's guest, as data: what was asked for, and what came of it. `successor` carries it out.
+//! The request for a swap and its outcome, as data.
 
 use std::fmt;
 
-use super::inbox::Inbox;
-use crate::guest::Plugin;
+use crate::guest::{Trap, TrapCause};
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
@@ -16,13 +15,25 @@ pub enum Otherwise {
     StartCold,
 }
 
-/// A swap that has been asked for and has not been carried out.
-pub(super) struct Pending {
-    pub plugin: Plugin,
-    pub otherwise: Otherwise,
-    pub began_ns: u64,
-    /// Requests that came meanwhile.
-    pub held: Inbox,
+/// A step in the history of a node's versions.
+#[derive(Clone, Debug)]
+pub enum SwapEvent {
+    /// The new version took over.
+    Swapped {
+        /// The log's description of the swap.
+        text: String,
+        /// Why the host cannot confirm that all of the state arrived.
+        warning: Option<String>,
+    },
+    /// The old version keeps running, for this reason.
+    Refused(String),
+    /// A new version crashed during its probation, and the previous one has taken over again.
+    RolledBack {
+        /// The crash.
+        trap: Trap,
+        /// The limit that caused it, if one did.
+        cause: Option<TrapCause>,
+    },
 }
 
 /// A swap that has been carried out.

@@ -1,0 +1,73 @@
+//! An input of the guest, as data. The node delivers it, and can keep it for a replay or for another version.
+
+use std::borrow::Cow;
+
+use crate::guest::{Failure, Guest, Host, Message, Trap};
+
+/// One call into the guest after it has started.
+#[derive(Clone)]
+pub(super) enum Event<'a> {
+    Message {
+        src: Cow<'a, str>,
+        request: Option<u64>,
+        body: Cow<'a, str>,
+    },
+    Reply {
+        call: u64,
+        outcome: Result<Cow<'a, str>, Failure>,
+    },
+    Synced(u64),
+    Timer(u64),
+    Expired(u64),
+    /// These two must not change the state, but they can change the guest's memory, so a replay repeats them.
+    Inspect,
+    Save,
+}
+
+impl Event<'_> {
+    #[inline]
+    pub fn deliver<H: Host>(&self, guest: &mut Guest<H>) -> Result<(), Trap> {
+        match self {
+            Event::Message { src, request, body } => {
+                guest.on_message(Message { src, request: *request, body })
+            }
+            Event::Reply { call, outcome } => guest.on_reply(*call, outcome.as_deref()),
+            Event::Synced(call) => guest.on_reply(*call, Ok("null")),
+            Event::Timer(timer) => guest.on_timer(*timer),
+            Event::Expired(request) => guest.on_expired(*request),
+            Event::Inspect => guest.state().map(drop),
+            Event::Save => guest.save_with_headroom().map(drop),
+        }
+    }
+
+    /// Whether it can change the guest's state.
+    pub fn is_input(&self) -> bool {
+        !matches!(self, Event::Inspect | Event::Save)
+    }
+
+    /// The approximate memory that a stored copy takes.
+    pub fn bytes(&self) -> usize {
+        size_of::<Event<'_>>()
+            + match self {
+                Event::Message { src, body, .. } => src.len() + body.len(),
+                Event::Reply { outcome: Ok(body), .. } => body.len(),
+                Event::Reply { outcome: Err(failure), .. } => failure.text.len(),
+                _ => 0,
+            }
+    }
+
+    pub fn into_owned(self) -> Event<'static> {
+        let own = |text: Cow<'_, str>| Cow::Owned(text.into_owned());
+        match self {
+            Event::Message { src, request, body } => {
+                Event::Message { src: own(src), request, body: own(body) }
+            }
+            Event::Reply { call, outcome } => Event::Reply { call, outcome: outcome.map(own) },
+            Event::Synced(call) => Event::Synced(call),
+            Event::Timer(timer) => Event::Timer(timer),
+            Event::Expired(request) => Event::Expired(request),
+            Event::Inspect => Event::Inspect,
+            Event::Save => Event::Save,
+        }
+    }
+}
