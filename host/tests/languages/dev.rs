@@ -7,6 +7,7 @@ use std::process::{Command, Output};
 use rustix::process::Signal;
 
 use super::http::get;
+use super::modules::{assembled, example};
 use super::process::Process;
 use super::support::{call, host_ok, new_project};
 
@@ -147,6 +148,24 @@ fn a_project_is_watched_again_after_its_path_was_replaced() {
     work.hear("cannot");
     work.hear(&write("outer/project/current", 15));
     work.hear(&write("outer/project/current", 16));
+}
+
+#[test]
+fn a_module_is_tested_whenever_it_is_written() {
+    let correct = example("", "");
+    let dir = assembled(&correct);
+    let mut dev = Command::new(env!("CARGO_BIN_EXE_host"));
+    dev.args(["dev", "node.wasm", "-w", "unique-ids"]).current_dir(dir.path());
+    let file = dir.path().join("node.wasm");
+    let mut work = Work { source: file.clone(), text: String::new(), dev: Process::start(&mut dev) };
+    work.hear("node: all pass");
+    let wrong = correct.replace("(call $random)", "(i64.const 0)");
+    for (text, verdict) in
+        [(&*wrong, "node: 0 of 1 pass"), ("(module)", "does not implement"), (&correct, "node: all pass")]
+    {
+        fs::write(&file, wat::parse_str(text).unwrap()).unwrap();
+        work.hear(verdict);
+    }
 }
 
 #[test]

@@ -1,7 +1,11 @@
 //! Core modules as plugins: the manual's examples, every naming scheme, and the errors for a module that does not fit.
 
+mod managed;
+mod starting;
+
 use std::fs;
 use std::path::Path;
+use std::process::Output;
 
 use wit_bindgen_core::wit_parser::Resolve;
 
@@ -27,7 +31,7 @@ fn run_commands(dir: &Path, commands: &str) {
 }
 
 /// The example in the text format, with further imports and other fields.
-fn example(imports: &str, fields: &str) -> String {
+pub(super) fn example(imports: &str, fields: &str) -> String {
     let text = blocks("wat").remove(0);
     let body = text.trim().strip_prefix("(module").unwrap().strip_suffix(')').unwrap();
     format!("(module {imports} {body} {fields})")
@@ -38,17 +42,27 @@ fn with_plain_names(text: &str) -> String {
 }
 
 /// A directory with the module as `node.wasm`.
-fn assembled(text: &str) -> tempfile::TempDir {
+pub(super) fn assembled(text: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("node.wasm"), wat::parse_str(text).unwrap()).unwrap();
     dir
 }
 
-fn verdict(dir: &Path, flags: &str) -> Option<i32> {
+fn test(dir: &Path, flags: &str) -> Output {
     let line = format!("test -w unique-ids --plugin node.wasm --time-limit 2 --rate 20 --seed 1 {flags}");
-    let output = host(dir, &line.split_whitespace().collect::<Vec<_>>());
-    eprintln!("{}", String::from_utf8_lossy(&output.stderr));
+    host(dir, &line.split_whitespace().collect::<Vec<_>>())
+}
+
+fn verdict(dir: &Path, flags: &str) -> Option<i32> {
+    let output = test(dir, flags);
+    eprintln!("{}", printed(&output));
     output.status.code()
+}
+
+/// Both streams as one line, because a verdict wraps its text.
+fn printed(output: &Output) -> String {
+    let streams = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes)).join(" ");
+    streams.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 #[test]
@@ -109,7 +123,9 @@ fn optional_interfaces_and_their_cleanup_have_plain_names() {
     assert_eq!(verdict(dir.path(), swap), Some(0));
     assert!(host_ok(dir.path(), &["inspect", "node.wasm"]).contains("glomers:node/migrate@0.1.1"));
     let trapping = format!(r#"{migrate} (func (export "cabi_post_migrate_save") (param i32) unreachable)"#);
-    assert_eq!(verdict(assembled(&with_plain_names(&example("", &trapping))).path(), swap), Some(1));
+    let output = test(assembled(&with_plain_names(&example("", &trapping))).path(), swap);
+    assert_eq!(output.status.code(), Some(2), "{output:?}");
+    assert!(printed(&output).contains("`save` crashed"), "{output:?}");
 }
 
 #[test]
