@@ -43,6 +43,7 @@ mod promises;
 mod rare_states;
 mod readiness;
 mod reruns;
+mod rollback;
 mod sabotage;
 mod schedules;
 #[path = "../support/servers.rs"]
@@ -57,6 +58,8 @@ mod targets;
 mod timelines;
 #[path = "../support/tools.rs"]
 mod tools;
+#[path = "../support/unstable.rs"]
+mod unstable;
 mod user_files;
 mod verdicts;
 mod why;

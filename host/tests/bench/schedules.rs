@@ -233,7 +233,7 @@ fn a_swap_that_did_not_happen_is_told() {
         ("", "had no effect: there is no plugin to swap to; add `--nemesis swap=FILE` to `test`"),
         (
             "--nemesis swap=unique-ids",
-            "valid, as expected; 3 swaps were refused, the first: n1 was not swapped at 1.000 s: ",
+            "no swap succeeded, so the new plugin is untested: the new plugin refused",
         ),
     ] {
         let text = format!(

@@ -103,8 +103,8 @@ fn a_successor_that_does_not_understand_the_state_changes_nothing_and_is_told() 
     let run = test(
         "-w g-set --plugin g-set --nemesis swap=unique-ids --time-limit 10 --nemesis-interval 1 --seed 3",
     );
-    assert_eq!(run.status(), 0, "{}{}", run.stdout(), run.stderr());
-    assert_eq!(done(&run), 0);
+    assert_eq!(run.status(), 2, "{}{}", run.stdout(), run.stderr());
+    assert_eq!((done(&run), &run.results()["workload"]["valid?"]), (0, &true.into()));
     let told = "the new plugin refused to take over: its state cannot be read";
     assert!(run.stdout().contains(told), "{}", run.stdout());
 }
@@ -114,7 +114,7 @@ fn a_version_that_was_refused_does_not_run_after_a_crash_either() {
     let words = "--node-count 1 --nemesis kill,swap=unique-ids --nemesis-interval 3 --time-limit 15 --rate 5";
     for seed in 1..=5 {
         let run = test(&format!("-w broadcast --plugin broadcast {words} --seed {seed} --no-report"));
-        assert_eq!((run.status(), done(&run)), (0, 0), "seed {seed}: {}", run.stdout());
+        assert_eq!((run.status(), done(&run)), (2, 0), "seed {seed}: {}", run.stdout());
         assert!(!run.stdout().contains("not-supported"), "seed {seed}: {}", run.stdout());
     }
 }
@@ -142,7 +142,7 @@ fn a_cold_swap_loses_what_the_node_alone_knew_and_the_bench_says_so() {
     let words = "-w broadcast --plugin saboteur --nemesis swap=saboteur --node-count 1 --time-limit 10 \
                  --nemesis-interval 1 --rate 50 --seed 3";
     let refused = test(words);
-    assert_eq!((refused.status(), done(&refused)), (0, 0), "{}", refused.stdout());
+    assert_eq!((refused.status(), done(&refused)), (2, 0), "{}", refused.stdout());
     let cold = test(&format!("{words} --swap-fresh"));
     assert_eq!(cold.status(), 1, "{}", cold.stdout());
     assert!(done(&cold) > 0);

@@ -14,7 +14,7 @@ use super::conversation::{after_load, host, plugin};
 use super::http::get;
 use super::process::{PATIENCE, Process, output};
 use super::servers::{self, Servers};
-use super::tools;
+use super::{tools, unstable};
 
 impl Servers {
     /// A `host` that finds them.
@@ -130,6 +130,29 @@ fn a_node_takes_up_a_new_version_of_its_plugin_while_it_serves() {
     fs::rename(&new, &file).unwrap();
     node.expect_logged("swapped the plugin");
     assert!(server.call("n1", r#"{"type":"read"}"#).0.contains("[7]"));
+}
+
+#[test]
+fn status_and_metrics_show_the_running_version_after_a_rollback() {
+    let Some(program) = tools::nats() else { return };
+    let server = Servers::start(program, 1);
+    let folder = tempfile::tempdir().unwrap();
+    let (file, new) = (folder.path().join("plugin.wasm"), folder.path().join("new"));
+    let http = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    fs::write(&file, unstable::version('A')).unwrap();
+    let mut node = server.node("n1", &file, &["--watch", "--http", &http]);
+    fs::write(&new, unstable::version('B')).unwrap();
+    fs::rename(&new, &file).unwrap();
+    node.expect_logged("swapped the plugin");
+    for number in 1..=13 {
+        assert!(server.call("n1", r#"{"type":"generate"}"#).0.contains(&format!(r#""n1-{number}""#)));
+    }
+    let version = &blake3::hash(&unstable::version('A')).to_hex()[..12];
+    let status = String::from_utf8(output(&mut server.host(&["cluster", "status"])).stdout).unwrap();
+    assert!(status.contains(version) && status.contains("n1: last swap rolled-back: panicked"), "{status}");
+    let metrics = get(&format!("http://{http}/metrics"));
+    let gauge = format!(r#"glomers_plugin{{version="{version}",last_swap="rolled-back"}} 1"#);
+    assert!(metrics.contains(&gauge) && metrics.contains(r#"swaps_total{outcome="swapped"} 1"#), "{metrics}");
 }
 
 #[test]

@@ -29,3 +29,5 @@ mod startup;
 mod swap;
 #[path = "../support/tools.rs"]
 mod tools;
+#[path = "../support/unstable.rs"]
+mod unstable;

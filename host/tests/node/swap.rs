@@ -10,6 +10,7 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 use super::conversation::{Node, host, plugin};
+use super::unstable;
 
 /// A node whose plugin is a file of its own.
 struct Watched {
@@ -36,6 +37,21 @@ impl Watched {
         node.say(r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1","n2"],"msg_id":1}}"#);
         node.expect(r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_reply_to":1}}"#);
         Watched { node, file, versions: 0, _directory: directory }
+    }
+
+    /// A node that runs a version of `unstable`, and has generated one ID.
+    fn unstable(letter: char, arguments: &[&str]) -> Watched {
+        let prepare = |root: &Path| fs::write(root.join("plugin.wasm"), unstable::version(letter)).unwrap();
+        let mut watched =
+            Watched::start_at("puppet", "plugin.wasm", &[&["--watch"], arguments].concat(), prepare);
+        watched.expect_id(1);
+        watched
+    }
+
+    #[track_caller]
+    fn expect_id(&mut self, number: u64) {
+        self.node.request(2, r#"{"type":"generate"}"#);
+        self.node.expect_reply(&format!(r#"{{"type":"generate_ok","id":"n1-{number}","in_reply_to":2}}"#));
     }
 
     /// Puts a new version of a plugin in the file's place: the same with another custom section.
@@ -308,4 +324,42 @@ fn flooding_nodes_become_hub_and_leaves_with_all_their_values() {
     // Hub and leaves talk to each other as well.
     let answer = r#"{"type":"read_ok","messages":[17],"in_reply_to":4}"#;
     assert!((0..100).any(|_| watched.node.hear().contains(answer)), "no answer among a hundred messages");
+}
+
+#[test]
+fn a_version_that_crashes_is_rolled_back_and_no_id_is_repeated_or_skipped() {
+    let mut watched = Watched::unstable('A', &[]);
+    watched.replace_with(&unstable::version('B'));
+    watched.node.expect_logged("swapped the plugin");
+    (2..20).for_each(|number| watched.expect_id(number));
+    watched.node.expect_logged("the node rolled back and the old plugin keeps running: panicked");
+    watched.node.signal(Signal::HUP);
+    watched.node.expect_logged("this file crashed and was rolled back");
+    watched.expect_id(20);
+}
+
+#[test]
+fn a_save_that_crashes_or_loops_leaves_the_node_running() {
+    for (letter, reason) in [('E', "`save` crashed: panicked"), ('F', "`save` did not return within 300ms")] {
+        let mut watched = Watched::unstable(letter, &["--event-timeout", "300ms"]);
+        watched.replace_with(&unstable::version('A'));
+        watched
+            .node
+            .expect_logged(&format!("keeps running: the running plugin cannot save its state: {reason}"));
+        watched.expect_id(2);
+    }
+}
+
+#[test]
+fn a_state_of_more_than_half_the_memory_limit_is_swapped_only_if_it_fits() {
+    for (megabytes, outcome) in [(3, "swapped the plugin"), (9, "memory limit of 16 MiB (--max-memory)")] {
+        let mut watched = Watched::unstable('A', &["--max-memory", "16MiB"]);
+        let grown = format!(r#"{{"type":"grow_ok","megabytes":{megabytes},"in_reply_to":3}}"#);
+        watched.node.request(3, &format!(r#"{{"type":"grow","megabytes":{megabytes}}}"#));
+        watched.node.expect_reply(&grown);
+        watched.node.signal(Signal::HUP);
+        watched.node.expect_logged(outcome);
+        watched.node.request(3, r#"{"type":"grow","megabytes":0}"#);
+        watched.node.expect_reply(&grown);
+    }
 }

@@ -300,7 +300,9 @@ impl Results {
     pub fn is_telling(&self) -> bool {
         let by_f = &self.stats.by_f;
         let succeeded = by_f.values().filter(|counts| counts.ok_count > 0).count();
-        self.valid == Valid::True || (self.workload.valid == Valid::True && succeeded >= by_f.len().min(2))
+        let lacks_swap = self.unjudged.iter().any(|finding| finding.kind == Anomaly::SwapRefused);
+        self.valid == Valid::True
+            || (self.workload.valid == Valid::True && succeeded >= by_f.len().min(2) && !lacks_swap)
     }
 
     /// A figure of the workload's own result, by its path.

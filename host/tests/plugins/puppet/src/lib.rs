@@ -32,6 +32,8 @@ mod bindings {
 
 struct Puppet;
 
+static FRAGILE: [u8; 19] = *b"puppet-is-fragile=0";
+
 /// One thing to do. `request` is the one that came with the message, unless another is named.
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case", tag = "do")]
@@ -123,6 +125,11 @@ enum Deed {
     },
     /// Decides what the next `save` says.
     Keep(migration::Keep),
+    /// Does nothing, unless a test has changed the digit of [`FRAGILE`] in the built file. Then it performs `first` and panics.
+    Fragile {
+        #[serde(default)]
+        first: Vec<Deed>,
+    },
 }
 
 #[derive(Deserialize)]
@@ -218,6 +225,11 @@ fn perform(deed: Deed, request: Option<u64>, body: &str) {
         Deed::DiskSync => call = Some(disk::sync()),
         Deed::Show { state, first } => shown::show(state, first),
         Deed::Keep(keep) => migration::keep(keep),
+        Deed::Fragile { .. } if std::hint::black_box(&FRAGILE)[18] == b'0' => {}
+        Deed::Fragile { first } => {
+            first.into_iter().for_each(|deed| perform(deed, request, body));
+            panic!("this version is fragile");
+        }
         Deed::Misdeed { name } => tell(json!({"misdeed": name, "result": misdeeds::attempt(&name)})),
     }
     if let Some(call) = call {

@@ -5,6 +5,7 @@ mod calls;
 mod expiry;
 mod holding;
 mod inspect;
+mod rollback;
 mod swap;
 
 use std::collections::VecDeque;
@@ -69,12 +70,17 @@ fn load(wasm: &[u8]) -> Plugin {
 
 fn puppet() -> &'static Plugin {
     static PUPPET: OnceLock<Plugin> = OnceLock::new();
-    PUPPET.get_or_init(|| {
+    PUPPET.get_or_init(|| load(puppet_file()))
+}
+
+fn puppet_file() -> &'static Vec<u8> {
+    static FILE: OnceLock<Vec<u8>> = OnceLock::new();
+    FILE.get_or_init(|| {
         let place = tempfile::tempdir().expect("a directory");
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/plugins/puppet");
         let built =
             glomers_toolchains::toolchains::one(&source, Some(place.path())).expect("the puppet compiles");
-        load(&std::fs::read(built.wasm).expect("it can be read"))
+        std::fs::read(built.wasm).expect("it can be read")
     })
 }
 

@@ -7,18 +7,18 @@ const NOT_SWAPPED: &str = "n1 ERROR host: hot swap failed, so the old plugin kee
 
 impl Driven {
     #[track_caller]
-    fn swap(&mut self, plugin: &Plugin, otherwise: Otherwise) {
+    pub(super) fn swap(&mut self, plugin: &Plugin, otherwise: Otherwise) {
         self.drive(|node, now_ns| node.swap(now_ns, plugin, otherwise)).expect("the guest lives");
     }
 
     /// Decides what the puppet says to `save`.
     #[track_caller]
-    fn keep(&mut self, kept: &str) {
+    pub(super) fn keep(&mut self, kept: &str) {
         self.script(&format!(r#"{{"do":"keep",{kept}}}"#));
     }
 
     #[track_caller]
-    fn expect_load(&mut self, state: &str) {
+    pub(super) fn expect_load(&mut self, state: &str) {
         self.expect_told(&format!(r#"{{"load":"n1","nodes":["n1","n2"],"state":"{state}"}}"#));
     }
 
@@ -30,7 +30,7 @@ impl Driven {
 
     /// The guest that was there before still answers, and the log says why.
     #[track_caller]
-    fn expect_not_swapped(&mut self, reason: &str) {
+    pub(super) fn expect_not_swapped(&mut self, reason: &str) {
         assert_eq!(self.node.take_swap(), Some(Err(reason.to_owned())));
         assert!(self.log().ends_with(&format!("{NOT_SWAPPED}{reason}\n")), "{}", self.log());
         self.script(r#"{"do":"send","dest":"n2","body":"{\"alive\":1}"}"#);

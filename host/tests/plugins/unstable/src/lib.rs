@@ -1,0 +1,151 @@
+//! Serves `broadcast` and `unique-ids` from memory alone, so that a stale state loses values or repeats IDs.
+//!
+//! One build gives several versions: a test replaces the letter in [`VERSION`] in the built file.
+//!
+//! | letter | behaviour |
+//! |---|---|
+//! | `A` | correct |
+//! | `B` | panics after a random number of events, in the middle of an event that changes its state |
+//! | `C` | like `B`, but `save` returns the state that it loaded |
+//! | `D` | panics on the reply of a key-value service, while it is busy |
+//! | `E` | panics in `save` |
+//! | `F` | loops in `save` |
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use guest_sdk::{Context, Handler, Migrate, Node, Origin, Result};
+use serde::{Deserialize, Serialize, Serializer};
+
+static VERSION: [u8; 18] = *b"unstable-version=A";
+
+fn version() -> u8 {
+    std::hint::black_box(&VERSION)[17]
+}
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+struct Data {
+    values: BTreeSet<u64>,
+    generated: u64,
+    ballast: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(from = "Data")]
+struct Unstable {
+    data: Data,
+    stale: Option<Data>,
+    events_left: u64,
+}
+
+impl From<Data> for Unstable {
+    fn from(data: Data) -> Unstable {
+        Unstable { stale: (version() == b'C').then(|| data.clone()), data, events_left: 0 }
+    }
+}
+
+impl Serialize for Unstable {
+    fn serialize<S: Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
+        assert!(version() != b'E', "save is broken");
+        while version() == b'F' {}
+        self.stale.as_ref().unwrap_or(&self.data).serialize(serializer)
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Request {
+    Topology {},
+    Broadcast {
+        message: u64,
+    },
+    Gossip {
+        values: BTreeSet<u64>,
+    },
+    Read,
+    Generate,
+    /// Adds this many strings of 1 MB to the state.
+    Grow {
+        megabytes: usize,
+    },
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "snake_case")]
+enum Response {
+    TopologyOk,
+    BroadcastOk,
+    GossipOk,
+    ReadOk { messages: BTreeSet<u64> },
+    GenerateOk { id: String },
+    GrowOk { megabytes: usize },
+}
+
+impl Unstable {
+    fn count_event(&mut self) {
+        if matches!(version(), b'B' | b'C') {
+            self.events_left = self.events_left.checked_sub(1).expect("this version is broken");
+        }
+    }
+}
+
+impl Handler for Unstable {
+    type Request = Request;
+    type Response = Response;
+
+    fn init(_: &Context) -> Result<Self> {
+        Ok(Unstable::default())
+    }
+
+    fn start(node: &Node<Self>) {
+        node.state().events_left = node.random() % 12;
+        let gossip = node.clone();
+        node.spawn_resident(async move {
+            loop {
+                gossip.sleep(Duration::from_secs(1)).await;
+                let values = gossip.state().data.values.clone();
+                for peer in gossip.peers().filter(|_| !values.is_empty()) {
+                    gossip.send(peer, &Request::Gossip { values: values.clone() });
+                }
+                gossip.state().count_event();
+            }
+        });
+    }
+
+    async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
+        if version() == b'D' && matches!(request, Request::Generate) {
+            node.lin_kv().write("key", 1).await?;
+            panic!("this version cannot handle a reply");
+        }
+        let mut state = node.state();
+        let data = &mut state.data;
+        let response = match request {
+            Request::Topology {} => Response::TopologyOk,
+            Request::Broadcast { message } => {
+                data.values.insert(message);
+                Response::BroadcastOk
+            }
+            Request::Gossip { values } => {
+                data.values.extend(values);
+                Response::GossipOk
+            }
+            Request::Read => Response::ReadOk { messages: data.values.clone() },
+            Request::Generate => {
+                data.generated += 1;
+                Response::GenerateOk { id: format!("{}-{}", node.id(), data.generated) }
+            }
+            Request::Grow { megabytes } => {
+                data.ballast.extend((0..megabytes).map(|_| "x".repeat(1_000_000)));
+                Response::GrowOk { megabytes: data.ballast.len() }
+            }
+        };
+        state.count_event();
+        Ok(response)
+    }
+}
+
+impl Migrate for Unstable {
+    const VERSION: u32 = 1;
+}
+
+guest_sdk::export!(Unstable, migrate);
