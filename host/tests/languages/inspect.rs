@@ -4,6 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
+use super::modules::{assembled, example};
 use super::support::{guest, host, host_ok, root, when_installed};
 
 #[test]
@@ -56,6 +57,21 @@ fn a_file_that_does_not_fit_is_shown_as_far_as_it_can_be_read_and_why() {
     }
     let text = String::from_utf8(host(place.path(), &["inspect", "x.wasm"]).stdout).unwrap();
     assert!(text.contains("wasi:sockets/tcp@0.2.0 (traps when called)"), "{text}");
+}
+
+#[test]
+fn the_language_of_the_wasi_adapter_is_not_that_of_the_plugin() {
+    let import = r#"(import "wasi_snapshot_preview1" "proc_exit" (func (param i32)))"#;
+    // AssemblyScript writes no producers section.
+    for (producers, is_rust) in [("", false), (r#"(@producers (language "Rust" ""))"#, true)] {
+        let dir = assembled(&example(import, producers));
+        host_ok(dir.path(), &["build", "node.wasm"]);
+        for file in ["node.wasm", "plugins/node.wasm"] {
+            let text = host_ok(dir.path(), &["inspect", file]);
+            assert!(text.contains("wasi:cli/exit"), "{text}");
+            assert_eq!(text.contains("Rust (language)"), is_rust, "{text}");
+        }
+    }
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //! cost. Whether it fits is not decided here; see [`super::Plugin::load`].
 
 use serde::Serialize;
-use wasmparser::{DataKind, KnownCustom, MemoryType, Name, Operator, Parser, Payload, TypeRef, ValType};
+use wasi_preview1_component_adapter_provider::WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME;
+use wasmparser::{DataKind, KnownCustom, MemoryType, Operator, Parser, Payload, TypeRef, ValType};
 
 use crate::sandbox::contract::split;
 use crate::sandbox::wasi;
@@ -72,10 +73,13 @@ impl Anatomy {
     fn read(&mut self, wasm: &[u8]) -> wasmparser::Result<()> {
         let mut depth = 0usize;
         let mut module = Module::default();
+        // The adapter is the module that exports what an earlier module imports from WASI preview 1.
+        let mut adapted = Vec::new();
         for payload in Parser::new(0).parse_all(wasm) {
             match payload? {
                 Payload::ModuleSection { .. } | Payload::ComponentSection { .. } => depth += 1,
                 Payload::End(_) => {
+                    adapted.append(&mut module.preview1_imports);
                     self.add(&std::mem::take(&mut module));
                     depth = depth.saturating_sub(1);
                 }
@@ -89,11 +93,16 @@ impl Anatomy {
                         self.export(export?.name.name);
                     }
                 }
-                Payload::CustomSection(section) => match section.as_known() {
-                    KnownCustom::Producers(producers) => module.producers.extend(producers_in(producers)?),
-                    KnownCustom::Name(names) => module.is_adapter |= names_adapter(names),
-                    _ => {}
-                },
+                Payload::ExportSection(exports) => {
+                    for export in exports {
+                        module.is_adapter |= adapted.contains(&export?.name.to_owned());
+                    }
+                }
+                Payload::CustomSection(section) => {
+                    if let KnownCustom::Producers(producers) = section.as_known() {
+                        module.producers.extend(producers_in(producers)?);
+                    }
+                }
                 other => module.read(other)?,
             }
         }
@@ -152,17 +161,12 @@ fn producers_in(fields: wasmparser::ProducersSectionReader<'_>) -> wasmparser::R
     Ok(producers)
 }
 
-/// Whether a name section is that of the adapter for WASI preview 1.
-fn names_adapter(names: wasmparser::NameSectionReader<'_>) -> bool {
-    let mut names = names.into_iter().map_while(Result::ok);
-    names.any(|name| matches!(name, Name::Module { name, .. } if name.contains("wasi_snapshot_preview1")))
-}
-
 /// What matters of a core module.
 #[derive(Default)]
 struct Module {
     producers: Vec<Producer>,
     is_adapter: bool,
+    preview1_imports: Vec<String>,
     memories: Vec<MemoryType>,
     imported_globals: usize,
     /// Where the first global begins, when it is a mutable `i32`: compilers keep the stack pointer there.
@@ -176,7 +180,11 @@ impl Module {
         match payload {
             Payload::ImportSection(imports) => {
                 for import in imports.into_imports() {
-                    self.imported_globals += usize::from(matches!(import?.ty, TypeRef::Global(_)));
+                    let import = import?;
+                    self.imported_globals += usize::from(matches!(import.ty, TypeRef::Global(_)));
+                    if import.module == WASI_SNAPSHOT_PREVIEW1_ADAPTER_NAME {
+                        self.preview1_imports.push(import.name.to_owned());
+                    }
                 }
             }
             Payload::MemorySection(memories) => {
