@@ -118,10 +118,15 @@ fn build_baselines() -> PathBuf {
     directory.join("examples")
 }
 
-/// A plugin of the tree.
+/// A plugin of the tree, with its optimized code in the cache. A node would leave a large plugin on baseline code.
 fn plugin(name: &str) -> Contestant {
     let command = [env!("CARGO_BIN_EXE_host"), "--plugin", name].map(str::to_owned);
-    Contestant::new(&format!("{name}.wasm"), command.to_vec())
+    let contestant = Contestant::new(&format!("{name}.wasm"), command.to_vec());
+    let mut inspect = Command::new(env!("CARGO_BIN_EXE_host"));
+    inspect.args(["inspect", name]).env("GLOMERS_CACHE", contestant.cache.path());
+    let output = inspect.output().expect("the host runs");
+    assert!(output.status.success(), "cannot compile {name}: {output:?}");
+    contestant
 }
 
 /// The names of `echo` in other languages than Rust.
