@@ -4,8 +4,8 @@ import { describe, log } from './console.js';
 import { connect } from './contract.js';
 import { RpcError } from './errors.js';
 import { warnOfFrozenValues } from './frozen.js';
-import { resume, save } from './migrate.js';
-import { expire, receive, start, state } from './node.js';
+import { resume, save, startFresh } from './migrate.js';
+import { expire, receive, state } from './node.js';
 import { Promise, runJobs } from './promise.js';
 import { enter } from './resident.js';
 import { fire } from './timers.js';
@@ -51,7 +51,7 @@ function begin(work) {
 
 export const node = {
   init(context) {
-    begin(() => start(context));
+    begin(() => startFresh(context));
   },
 
   onMessage(message) {

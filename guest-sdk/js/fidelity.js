@@ -13,6 +13,9 @@
 
 const LANGUAGE = 'js';
 
+/** @type {(value: unknown) => boolean} TypeScript does not declare this function yet. */
+export const isRawJson = /** @type {any} */ (JSON).isRawJSON;
+
 /** An object with more members is a collection: they share one path. */
 const MAX_FIELDS = 32;
 
@@ -76,28 +79,29 @@ export function notesOn(values, path, notes = []) {
 /**
  * The whitespace that carries notes behind a JSON text.
  * @param {Note[]} notes
+ * @param {string[][]} fields the fields that this version starts with
  * @returns {string}
  */
-export function attach(notes) {
-  if (notes.length === 0) return '';
-  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes]));
+export function attach(notes, fields) {
+  if (notes.length === 0 && fields.length === 0) return '';
+  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes, fields]));
   const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
   return `\n${bits.replaceAll('0', ' ').replaceAll('1', '\t')}`;
 }
 
 /**
- * The notes behind a saved state. Another SDK's notes, and ordinary whitespace, count as none.
+ * The notes and fields behind a saved state. Another SDK's notes, and ordinary whitespace, count as none.
  * @param {string} text
- * @returns {Note[]}
+ * @returns {[Note[], string[][]]}
  */
 export function attachedTo(text) {
   const bits = text.slice(text.trimEnd().length + 1).replaceAll(' ', '0').replaceAll('\t', '1');
   const bytes = Uint8Array.from(bits.match(/[01]{8}/g) ?? [], (byte) => Number.parseInt(byte, 2));
   try {
-    const [language, notes] = JSON.parse(new TextDecoder().decode(bytes));
-    return language === LANGUAGE ? notes : [];
+    const [language, notes, fields] = JSON.parse(new TextDecoder().decode(bytes));
+    return language === LANGUAGE ? [notes, fields] : [[], []];
   } catch {
-    return [];
+    return [[], []];
   }
 }
 
@@ -131,7 +135,7 @@ function kindOf(value) {
   if (typeof value === 'function' || typeof value === 'symbol') return typeof value;
   if (typeof value !== 'object' || value === null) return undefined;
   const prototype = Object.getPrototypeOf(value);
-  if (prototype === null && JSON.isRawJSON(value)) {
+  if (prototype === null && isRawJson(value)) {
     const number = JSON.parse(value.rawJSON);
     const isAltered = typeof number === 'number' && String(number) !== value.rawJSON && Math.abs(number) >= 2 ** 53;
     return isAltered ? 'an exact number (see useExactNumbers)' : undefined;
@@ -157,7 +161,7 @@ function writtenFor(value) {
  */
 function jsonTypeOf(written) {
   if (isContainer(written)) return isList(written) ? 'array' : 'object';
-  if (Number.isFinite(written) || JSON.isRawJSON(written)) return 'number';
+  if (Number.isFinite(written) || isRawJson(written)) return 'number';
   return typeof written === 'string' || typeof written === 'boolean' ? typeof written : 'null';
 }
 
@@ -166,7 +170,7 @@ function jsonTypeOf(written) {
  * @returns {boolean}
  */
 function isContainer(written) {
-  return typeof written === 'object' && written !== null && !JSON.isRawJSON(written);
+  return typeof written === 'object' && written !== null && !isRawJson(written);
 }
 
 /**

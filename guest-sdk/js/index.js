@@ -41,7 +41,7 @@
  *
  *     node.inspect(() => ({ value })); // what `host` shows of the node's state
  *
- *     node.migrate({ version: 1, save: () => value, load: (saved) => { value = saved; } }); // for swaps while it runs
+ *     node.migrate({ version: 1, save: () => ({ value }), load: (saved) => { value = saved.value; } }); // for hot swaps
  *
  * `JSON.parse` rounds integers beyond 2^53. Where they matter, `message.text` has the body as it was written, and so has the
  * outcome of `node.call(dest, body, { asText: true })` and `seqKv.read(key, { asText: true })`:

@@ -3,11 +3,15 @@
  */
 import { isWaiting as isCalling } from './calls.js';
 import { attach, attachedTo, firstLoss, notesOn } from './fidelity.js';
+import { fieldsOf, renameCheck } from './fields.js';
 import { parse, stringify } from './json.js';
 import { isHandling, migration, start } from './node.js';
 import { residently } from './resident.js';
 import { isWaiting as isSleeping } from './timers.js';
 import { decode, encode } from './utf8.js';
+
+/** The fields that this version starts with. */
+let fields = [];
 
 /** What a successor has to know. `null` means not yet. */
 export function save() {
@@ -22,30 +26,53 @@ export function save() {
     if (/bigint/i.test(error?.message)) notesOn([state], []);
     throw error;
   }
-  return { version: migration.version, bytes: encode(text + attach(notesOn([state], []))) };
+  return { version: migration.version, bytes: encode(text + attach(notesOn([state], []), fields)) };
+}
+
+/** Starts the node without a predecessor. Returns what the handler of `init` returns. */
+export function startFresh(context) {
+  const started = start(context);
+  fields = fieldsOf(initialState());
+  return started;
 }
 
 /** Starts the node with the state of its predecessor. Returns what the handler of `init` returns. */
 export function resume(context, saved) {
   if (migration === undefined) throw new Error('it does not call node.migrate');
   const started = start(context);
+  const initial = initialState();
+  fields = fieldsOf(initial);
   const text = decode(saved.bytes);
   // A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
-  const notes = [...(saved.version === migration.version ? attachedTo(text) : []), ...initialNotes()];
+  const [inherited, inheritedFields] = saved.version === migration.version ? attachedTo(text) : [[], []];
+  const notes = [...inherited, ...initialNotes(initial)];
+  const firstRename = renameCheck(inheritedFields, initial, (value) => stringify(value, listed));
   residently(() => migration.load(current(parse(text), saved.version)));
-  const loss = notes.length > 0 ? firstLoss(migration.save(), notes) : undefined;
-  if (loss !== undefined) throw new Error(loss);
+  if (notes.length > 0 || firstRename !== undefined) {
+    const loaded = migration.save();
+    const loss = firstLoss(loaded, notes) ?? firstRename?.(loaded);
+    if (loss !== undefined) throw new Error(loss);
+  }
   return started;
 }
 
-/** The classes that this version starts with. They also cover a predecessor that attaches no notes. */
-function initialNotes() {
+/** The state directly after `init`, if it can be saved then. */
+function initialState() {
   try {
-    const state = migration.save();
+    return migration?.save();
+  } catch {
+    // `save` may rely on what `load` or a handler creates.
+    return undefined;
+  }
+}
+
+/** The classes that this version starts with. They also cover a predecessor that attaches no notes. */
+function initialNotes(state) {
+  try {
     stringify(state, listed); // Throws on a cycle.
     return notesOn([state], []).filter(([, , becomes]) => becomes !== 'null');
   } catch {
-    // `save` may rely on what `load` creates.
+    // The host's next `save` reports the problem.
     return [];
   }
 }

@@ -133,7 +133,8 @@ export const node = {
    * it; then the old plugin keeps running.
    *
    * `load` gets plain JSON values. It must convert maps, sets, dates, class instances and infinities back, as in
-   * `new Map(saved.offsets)`, or the swap is refused. A class with private fields needs a `toJSON` method.
+   * `new Map(saved.offsets)`, or the swap is refused. A class with private fields needs a `toJSON` method. `save` must
+   * change nothing: it is also called after `init` and after `load`, to detect a renamed field.
    *
    * The swap waits until what messages have set off is over: handlers, calls and timers. Intervals, what `init` has started,
    * and what {@link node.resident} runs end with the plugin, so what they must not forget belongs in the state.

@@ -43,12 +43,12 @@ Three more things help to test a node:
 
     @node.on_save(version=1)  # for swaps while it runs
     def save():
-        return value
+        return {"value": value}
 
     @node.on_load
     def load(saved):
         global value
-        value = saved
+        value = saved["value"]
 
 Modules are imported when the component is built, and there are no files later: put every `import` at the top. There is no
 node yet either: what needs one, such as its disk, belongs in `on_start`. So do random values and the time: at the top

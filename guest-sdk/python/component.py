@@ -37,7 +37,7 @@ class Node(exports.Node):
 
     def init(self, context: types.Context) -> None:
         with may_refuse("the node cannot start"):
-            node.start(context)
+            node.start_fresh(context)
         loop.turn()
 
     def on_message(self, message: types.Message) -> None:

@@ -9,15 +9,16 @@ The notes follow the JSON text as one line of spaces and tabs, so every other SD
 import json
 import math
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
 from .body import Body
+from .fields import Field
 
-type Step = str | None
+Step = str | None
 """The name of a member, or `None` for all members or elements."""
 
-_ARRAYS: tuple[type, ...] = (list, tuple, set, frozenset)
+_ARRAYS: tuple[type[Collection[Any]], ...] = (list, tuple, set, frozenset)
 _SCALARS: frozenset[type] = frozenset({str, int, float, bool, type(None)})
 _PLAIN: frozenset[type] = _SCALARS | {list, dict, Body}
 
@@ -60,22 +61,22 @@ def notes_on(values: list[Any], path: list[Step]) -> Iterator[Note]:
         yield from notes_on(_children(values, step), [*path, step])
 
 
-def attach(notes: list[Note]) -> str:
-    """The whitespace that carries notes behind a JSON text."""
-    if not notes:
+def attach(notes: list[Note], fields: list[Field]) -> str:
+    """The whitespace that carries notes, and the fields that this version starts with, behind a JSON text."""
+    if not notes and not fields:
         return ""
-    data = json.dumps([_LANGUAGE, notes], separators=(",", ":")).encode()
+    data = json.dumps([_LANGUAGE, notes, fields], separators=(",", ":")).encode()
     return "\n" + f"{int.from_bytes(data):0{8 * len(data)}b}".translate(_TO_BLANKS)
 
 
-def attached_to(saved: bytes) -> list[Note]:
-    """The notes behind a saved state. Another SDK's notes, and ordinary whitespace, count as none."""
+def attached_to(saved: bytes) -> tuple[list[Note], list[Field]]:
+    """The notes and fields behind a saved state. Another SDK's notes, and ordinary whitespace, count as none."""
     bits = saved[len(saved.rstrip(b" \t")) :].translate(_TO_BITS)
     try:
-        language, notes = json.loads(int(bits, 2).to_bytes(len(bits) // 8))
-        return [Note(*note) for note in notes] if language == _LANGUAGE else []
+        language, notes, fields = json.loads(int(bits, 2).to_bytes(len(bits) // 8))
+        return ([Note(*note) for note in notes], fields) if language == _LANGUAGE else ([], [])
     except (ValueError, TypeError, OverflowError):
-        return []
+        return [], []
 
 
 def restore_tuples(state: Any, notes: list[Note]) -> bool:
@@ -123,7 +124,7 @@ def first_unwritable(value: Any, path: str, ancestors: frozenset[int] = frozense
         return f"{path} contains itself"
     if isinstance(value, float) and not math.isfinite(value):
         return f"{path} is {value}"
-    if not isinstance(value, (dict, *_ARRAYS)):
+    if not isinstance(value, dict) and not isinstance(value, _ARRAYS):
         return None if isinstance(value, tuple(_SCALARS)) else f"{path} has type {type(value).__name__}"
     ancestors |= {id(value)}
     for key, member in value.items() if isinstance(value, dict) else enumerate(value):

@@ -2,11 +2,12 @@
 
 import json
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from . import fidelity
 from .body import decode, plain
+from .fields import Field, RenameCheck, fields_of
 
 Save = Callable[[], Any]
 Load = Callable[[Any], None]
@@ -27,6 +28,7 @@ class Migration:
     save: Save | None = None
     load: Load | None = None
     convert: Convert | None = None
+    fields: list[Field] = field(default_factory=list)
 
     def saved(self) -> bytes:
         """The state as it is handed over."""
@@ -45,26 +47,40 @@ class Migration:
             notes = list(fidelity.notes_on([state], []))
         except ValueError as error:
             raise Refused(str(error)) from error
-        return (text + fidelity.attach(notes)).encode()
+        return (text + fidelity.attach(notes, self.fields)).encode()
 
     def take_over(self, saved: bytes, version: int) -> None:
         """Loads the state of a predecessor."""
         if self.load is None:
             raise Refused("it has no node.on_load")
-        initial = self._initial_notes()
-        self.load(self._current(decode(saved.decode()), version))
+        initial = self.record_fields()
         # A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
-        self._verify(fidelity.attached_to(saved) if version == self.version else [], initial)
+        inherited, inherited_fields = fidelity.attached_to(saved) if version == self.version else ([], [])
+        notes = self._initial_notes(initial)
+        renames = RenameCheck(inherited_fields, initial)
+        self.load(self._current(decode(saved.decode()), version))
+        self._verify(inherited, notes)
+        if self.save is not None and renames.is_needed() and (rename := renames.first_rename(self.save())):
+            raise Refused(rename)
 
-    def _initial_notes(self) -> list[fidelity.Note]:
+    def record_fields(self) -> Any:
+        """Lists the fields that this version starts with. Returns its state, or `None` if that cannot be saved yet."""
+        try:
+            state = None if self.save is None else self.save()
+        except Exception:
+            # The function may rely on what `on_load` or a handler creates.
+            return None
+        self.fields = fields_of(state, [])
+        return state
+
+    @staticmethod
+    def _initial_notes(state: Any) -> list[fidelity.Note]:
         """The types that this version starts with. They also cover a predecessor that attaches no notes."""
-        if self.save is None:
-            return []
         try:
             # An empty tuple is a common placeholder for a list.
-            return [note for note in fidelity.notes_on([self.save()], []) if note.kind != "tuple"]
-        except Exception:
-            # The function may rely on what `on_load` creates.
+            return [note for note in fidelity.notes_on([state], []) if note.kind != "tuple"]
+        except (ValueError, RecursionError):
+            # The host's next `save` reports the problem.
             return []
 
     def _verify(self, inherited: list[fidelity.Note], initial: list[fidelity.Note]) -> None:

@@ -95,7 +95,8 @@ class Node:
         another version or another algorithm that understands its state. A state is anything that JSON can hold; a set
         becomes a sorted list, a tuple a list, and a key a string. `on_load` must convert these back, or the swap is
         refused; only tuples inside a list or a dict are restored without that. The version counts the forms of the
-        state: increase it when older ones can no longer be loaded as they are.
+        state: increase it when older ones can no longer be loaded as they are. The function must change nothing: it is
+        also called after `on_start` and after `on_load`, to detect a renamed field.
 
         The swap waits until all tasks are over, those of handlers and those they have started. What `on_start` has
         started and what was spawned as resident ends with the plugin, so what it must not forget belongs in the state."""
@@ -156,6 +157,11 @@ class Node:
         self.peers = [name for name in self.ids if name != self.id]
         if self._start is not None:
             _residently(self._start)
+
+    def start_fresh(self, context: types.Context) -> None:
+        """Starts without a predecessor."""
+        self.start(context)
+        self._migration.record_fields()
 
     def resume(self, context: types.Context, saved: bytes, version: int) -> None:
         """Starts with the state of a predecessor."""

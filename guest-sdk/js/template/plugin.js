@@ -27,4 +27,11 @@ node.on('echo', ({ body }) => {
 
 // The state that reports and invariants see, and the state that a hot swap passes to the new plugin.
 node.inspect(() => ({ heard }));
-node.migrate({ version: 1, save: () => heard, load: (saved) => { heard = saved; } });
+// Save and load every variable that you add. To rename or remove a field, increase the version and add `convert`.
+node.migrate({
+  version: 1,
+  save: () => ({ heard }),
+  load(saved) {
+    heard = saved.heard ?? heard;
+  },
+});

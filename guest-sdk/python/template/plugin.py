@@ -28,12 +28,13 @@ def state() -> dict:
     return {"heard": heard}
 
 
+# Save and load every variable that you add. To rename or remove a field, increase the version and add `node.on_convert`.
 @node.on_save(version=1)
-def save() -> int:
-    return heard
+def save() -> dict:
+    return {"heard": heard}
 
 
 @node.on_load
-def load(saved: int) -> None:
+def load(saved: dict) -> None:
     global heard
-    heard = saved
+    heard = saved.get("heard", heard)

@@ -34,7 +34,7 @@ const TALK: &str = r#"
 
 /// A world that stands still.
 #[derive(Default)]
-struct Desk {
+pub struct Desk {
     /// Assertions, as the host hears of them.
     told: Vec<String>,
 }

@@ -40,6 +40,7 @@ mod remembering;
 mod repository;
 mod script_programs;
 mod starters;
+mod state_edits;
 mod support;
 mod swaps;
 #[path = "../support/tools.rs"]

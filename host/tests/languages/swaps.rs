@@ -6,7 +6,7 @@ use std::path::Path;
 use host::toolchains;
 use serde_json::Value;
 
-use super::support::{g_counter, host_ok, root, when_installed};
+use super::support::{g_counter, host, root, when_installed};
 
 /// The languages whose g-counter can be swapped.
 const SWAPPABLE: [&str; 6] = ["c", "cpp", "go", "zig", "js", "python"];
@@ -19,21 +19,24 @@ const VERSIONS: [(&str, &str); 4] = [
     ("zig", "pub const version = 1;"),
 ];
 
+const VALID: &str = "Everything looks good";
+
 /// Runs g-counter under load, every node of it swapped for `successor` again and again. Returns what became of each swap.
-fn roll(place: &Path, plugin: &Path, successor: &Path, seed: u32) -> Vec<Value> {
+fn roll(place: &Path, plugin: &Path, successor: &Path, seed: u32, verdict: &str) -> Vec<Value> {
     let nemesis = format!("partition,swap={}", successor.display());
     let plugin = plugin.display().to_string();
     let mut words = vec!["test", "-w", "g-counter", "--plugin", &plugin, "--nemesis", &nemesis];
     words.extend("--node-count 3 --rate 50 --time-limit 15 --nemesis-interval 2 --latency 10".split(' '));
     let seed = seed.to_string();
     words.extend(["--seed", &seed]);
-    swaps_of(place, &words)
+    swaps_of(place, &words, verdict)
 }
 
-/// Runs a test that has to pass. Returns what became of each swap.
-fn swaps_of(place: &Path, words: &[&str]) -> Vec<Value> {
-    let verdict = host_ok(place, words);
-    assert!(verdict.contains("Everything looks good"), "{verdict}");
+/// Runs a test whose output must contain `verdict`. Returns what became of each swap.
+fn swaps_of(place: &Path, words: &[&str], verdict: &str) -> Vec<Value> {
+    let output = host(place, words);
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(text.contains(verdict) && output.status.success() == (verdict == VALID), "{text}");
     let results = fs::read_to_string(place.join("store/latest/results.json")).unwrap();
     let mut results: Value = serde_json::from_str(&results).unwrap();
     let Value::Array(swaps) = results["nodes"]["swaps"].take() else { panic!("no swaps in {results}") };
@@ -47,7 +50,7 @@ fn nothing_acknowledged_is_lost_under_load_and_partitions() {
             let place = tempfile::tempdir().unwrap();
             let plugin = g_counter(language.name);
             for seed in 1..=5 {
-                let swaps = roll(place.path(), &plugin, &plugin, seed);
+                let swaps = roll(place.path(), &plugin, &plugin, seed, VALID);
                 let done = swaps.iter().filter(|swap| swap["done"] == true).count();
                 assert!(done > 0, "{}, seed {seed}: {swaps:?}", language.title);
             }
@@ -63,7 +66,7 @@ fn a_node_may_change_its_language() {
                 let place = tempfile::tempdir().unwrap();
                 let [c, other] = [c, other].map(|language| g_counter(language.name));
                 for (from, to) in [(&c, &other), (&other, &c)] {
-                    let swaps = roll(place.path(), from, to, 1);
+                    let swaps = roll(place.path(), from, to, 1, VALID);
                     assert!(
                         !swaps.is_empty() && swaps.iter().all(|swap| swap["done"] == true),
                         "{language}: {swaps:?}"
@@ -95,7 +98,8 @@ fn a_state_from_the_future_is_refused_in_one_line_and_the_old_guest_goes_on() {
             }
             assert_eq!(changed, 1, "{}", language.title);
             let later = toolchains::one(&later, Some(place.path())).expect("it compiles");
-            let swaps = roll(place.path(), &later.wasm, &g_counter(language.name), 1);
+            let verdict = "inconclusive: no swap succeeded";
+            let swaps = roll(place.path(), &later.wasm, &g_counter(language.name), 1, verdict);
             assert!(!swaps.is_empty());
             for swap in swaps {
                 let text = swap.to_string();
@@ -119,7 +123,7 @@ fn requests_that_wait_for_an_answer_are_handed_over_in_cpp() {
         let (plugin, nemesis) = (built.wasm.display().to_string(), format!("swap={}", built.wasm.display()));
         let mut words = vec!["test", "-w", "echo", "--plugin", &plugin, "--nemesis", &nemesis];
         words.extend("--node-count 3 --rate 100 --time-limit 10 --nemesis-interval 1 --seed 1".split(' '));
-        let swaps = swaps_of(place.path(), &words);
+        let swaps = swaps_of(place.path(), &words, VALID);
         assert!(swaps.iter().all(|swap| swap["done"] == true), "{swaps:?}");
         // An empty list has two bytes.
         assert!(

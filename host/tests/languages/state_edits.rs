@@ -1,0 +1,77 @@
+//! Ordinary edits of a plugin's state, in every SDK: a swap carries the state whole, or it is refused and the old version
+//! keeps running.
+//!
+//! Each language has one source, in which a line that starts with `-` belongs to the old version and one with `+` to the new.
+//! The setting `edit` selects the part of the state that is used. A node shows the sum of that part as a string.
+
+use std::fs;
+
+use host::guest::{Cache, Limits, Plugin, Sandbox};
+use host::node::{Node, Otherwise, Timeouts};
+use host::protocol::Envelope;
+use host::toolchains::Language;
+
+use super::handover::Desk;
+use super::support::{host_ok, new_project};
+
+super::each_language!(each_edit_is_carried_or_refused);
+
+const LARGE: &str = "9007199254740993";
+
+/// The edit, its languages (all if empty), the old version's sum, and the new version's sum or a part of the refusal.
+type Edit = (&'static str, &'static [&'static str], &'static str, Result<&'static str, &'static str>);
+
+const EDITS: [Edit; 10] = [
+    ("add", &[], "7", Ok("12")),
+    ("rename", &[], "7", Err("total")),
+    ("remove", &[], "16", Err("extra")),
+    ("foreign", &[], "7", Err("state")),
+    ("skip", &[], "16", Ok("7")),
+    ("large", &[], LARGE, Ok(LARGE)),
+    ("container", &["rust", "go", "js", "python"], "7", Ok("7")),
+    ("retyped", &["go", "js", "python"], "7", Err("state")),
+    ("merged-rename", &["js", "python"], "7", Err("no longer a field")),
+    ("private", &["js"], "7", Err("#total is private")),
+];
+
+const INIT: &[u8] =
+    br#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
+
+fn each_edit_is_carried_or_refused(language: &'static Language) {
+    let (file, source) = match language.name {
+        "rust" => ("src/lib.rs", include_str!("state_edits/rust.txt")),
+        "c" => ("plugin.c", include_str!("state_edits/c.txt")),
+        "cpp" => ("plugin.cpp", include_str!("state_edits/cpp.txt")),
+        "zig" => ("plugin.zig", include_str!("state_edits/zig.txt")),
+        "go" => ("plugin.go", include_str!("state_edits/go.txt")),
+        "js" => ("plugin.js", include_str!("state_edits/js.txt")),
+        _ => ("plugin.py", include_str!("state_edits/python.txt")),
+    };
+    let place = tempfile::tempdir().unwrap();
+    let project = new_project(place.path(), "edits", language.name);
+    let sandbox = Sandbox::new().unwrap();
+    let [old, new] = [('-', '+'), ('+', '-')].map(|(own, other)| {
+        let lines = source.lines().filter(|line| !line.starts_with(other));
+        let lines: Vec<_> = lines.map(|line| line.strip_prefix(own).unwrap_or(line)).collect();
+        fs::write(project.join(file), lines.join("\n")).unwrap();
+        host_ok(&project, &["build"]);
+        let wasm = fs::read(project.join("plugins/edits.wasm")).unwrap();
+        Plugin::load(&sandbox, &Cache::for_user(), &wasm).unwrap()
+    });
+    for (edit, languages, before, expected) in EDITS {
+        if !languages.is_empty() && !languages.contains(&language.name) {
+            continue;
+        }
+        let settings = vec![("edit".to_owned(), edit.to_owned())];
+        let mut node =
+            Node::new(&old, Desk::default(), Limits::default(), Timeouts::default(), settings).unwrap();
+        node.receive(0, &Envelope::parse(INIT).unwrap()).unwrap();
+        node.swap(0, &new, Otherwise::Refuse).unwrap();
+        let after = match (node.take_swap(), expected) {
+            (Some(Ok(_)), Ok(after)) => after,
+            (Some(Err(reason)), Err(part)) if reason.contains(part) => before,
+            (outcome, _) => panic!("{edit}: expected {expected:?}, got {outcome:?}"),
+        };
+        assert_eq!(node.inspect().unwrap().unwrap(), format!("\"{after}\""), "{edit}");
+    }
+}
