@@ -27,7 +27,9 @@ pub struct Ledger {
     pending: u64,
     writes: Progress,
     views: Progress,
-    /// Whether the last view is recent enough to answer from.
+    /// Whether the last view is recent enough to answer from. It is saved as false, because the timer that would
+    /// expire the view ends with the plugin.
+    #[serde(serialize_with = "serialize_false")]
     is_fresh: bool,
     /// Notified when something is wanted.
     #[serde(skip)]
@@ -35,6 +37,10 @@ pub struct Ledger {
     /// Notified when something is done.
     #[serde(skip)]
     pub progress: Notify,
+}
+
+fn serialize_false<S: serde::Serializer>(_: &bool, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_bool(false)
 }
 
 /// Consecutive actions of one kind, by number; the first is 1.

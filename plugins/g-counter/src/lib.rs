@@ -99,7 +99,7 @@ impl Handler for GCounter {
 impl Migrate for GCounter {
     const VERSION: u32 = 1;
 
-    /// The timer that would have expired the last view is gone.
+    /// An earlier release may have saved a fresh view, and the timer that would have expired it is gone.
     fn resume(node: &Node<Self>) {
         node.state().ledger.expire_view();
         Self::start(node);
