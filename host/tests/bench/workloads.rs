@@ -189,7 +189,7 @@ fn what_makes_no_sense_is_refused_in_a_line() {
     for (words, told) in [
         ("-w lock --plugin objects --option key=1", "--option key: lock has hold"),
         ("-w g-set --plugin g-set --option key=1", "g-set is a built-in"),
-        ("-w plugins/echo.wasm --plugin echo", "expected a WebAssembly component for glomers:workload@"),
+        ("-w plugins/clerk.wasm --plugin echo", "expected a WebAssembly component for glomers:workload@"),
         ("-w nowhere.wasm --plugin echo", "cannot find the workload nowhere.wasm"),
     ] {
         let refused = refused(words);
