@@ -45,6 +45,7 @@ pub enum Output<'a> {
 
 /// A problem with a swap that the node survived. [`Output`] is released, and cannot gain a variant.
 #[derive(Debug)]
+#[non_exhaustive]
 pub enum SwapIncident {
     /// The swap was done, but the host cannot confirm that all of the state arrived.
     Unverified(String),
