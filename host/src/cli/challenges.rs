@@ -18,6 +18,7 @@ mod selection;
 mod slots;
 mod solution;
 mod summary;
+mod toml_update;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};

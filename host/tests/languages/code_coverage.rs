@@ -169,3 +169,22 @@ fn coverage_is_refused_before_any_run_if_it_cannot_be_measured() {
             .contains("only Rust and Go are supported, and this plugin is written in Python")
     );
 }
+
+#[test]
+fn a_rust_file_without_cargo_has_coverage_and_its_copy_is_private() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let place = tempfile::tempdir().unwrap();
+    std::fs::write(place.path().join("node.rs"), "fn main() {\n    println!();\n}\n").unwrap();
+    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_host"));
+    command.args(words("test -w echo --program node.rs --coverage=out.lcov")).current_dir(place.path());
+    let output = command.env("GLOMERS_CACHE", place.path().join("cache")).output().unwrap();
+    let lcov =
+        std::fs::read_to_string(place.path().join("out.lcov")).unwrap_or_else(|_| panic!("{output:?}"));
+    assert!(lcov.contains("node.rs\n") && lcov.contains("DA:2,1"), "{lcov}");
+    let copies = place.path().join("cache/programs").read_dir().unwrap().map(|entry| entry.unwrap().path());
+    let copies: Vec<_> = copies.filter(|directory| directory.join("mirror").exists()).collect();
+    let is_private =
+        |directory: &std::path::PathBuf| directory.metadata().unwrap().permissions().mode() & 0o077 == 0;
+    assert!(!copies.is_empty() && copies.iter().all(is_private), "{copies:?}");
+}

@@ -191,6 +191,12 @@ fn saved_pins_take_precedence_and_keep_the_rest_of_the_file() {
             ["1 either.js pass", "3a broadcast.js pass", "3b broadcast.js pass"]
         );
         assert_eq!(repository.rows("3c", 1), ["3c broadcast.js invalid"]);
+        assert_eq!(saved.matches('\n').count(), saved.matches("\r\n").count(), "{saved:?}");
+
+        let unchanged = "# Mine.\n[challenges.3a]\n# It floods.\nprogram   = './broadcast.js'\n";
+        fs::write(repository.path().join("host.toml"), unchanged).unwrap();
+        repository.run_in(".", "3a --save", 0);
+        assert_eq!(fs::read_to_string(repository.path().join("host.toml")).unwrap(), unchanged);
     });
 }
 

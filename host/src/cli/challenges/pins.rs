@@ -1,14 +1,16 @@
 //! Reads and writes the `[challenges]` table of `host.toml`, which pins solutions to challenges.
 
 use std::ffi::OsString;
+use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
-use glomers_checker::input::read_text;
+use glomers_checker::input::text_of;
 use toml_edit::{Array, DocumentMut, InlineTable, Value};
 
 use super::list::{self, Challenge};
 use super::solution::Solution;
+use super::toml_update;
 use crate::cli::plugin::{from_here, is_bare_name};
 use crate::cli::project_file::{Pin, ProjectFile};
 use crate::toolchains::replace_file;
@@ -66,24 +68,34 @@ fn solution(pin: Pin, directory: &Path) -> Result<Solution> {
     })
 }
 
-/// Pins these challenges in `file`, which is in the working directory. Its other contents and comments stay.
+/// Pins these challenges in `file`, which is in the working directory. Unchanged pins, all comments, the line ends and a
+/// byte-order mark stay.
 pub(super) fn write(file: &Path, pinned: &[Pinned]) -> Result<()> {
     // This reports a damaged file with its line, and leaves it alone.
     ProjectFile::read(file)?;
-    let text = if file.exists() { read_text(file)? } else { String::new() };
-    let mut document: DocumentMut = text.parse()?;
-    let table = document.entry("challenges").or_insert_with(toml_edit::table);
-    for (challenge, solutions) in pinned {
-        let mut new = match &solutions[..] {
-            [only] => value(only),
-            several => Value::Array(several.iter().map(value).collect()),
-        };
-        if let Some(old) = table.get(challenge.id).and_then(|old| old.as_value()) {
-            *new.decor_mut() = old.decor().clone();
-        }
-        table[challenge.id] = new.into();
+    let before = std::path::absolute(file).ok().and_then(|file| read(&file).ok()).unwrap_or_default();
+    let is_unchanged = |(challenge, solutions): &Pinned| {
+        let is_same = |old: &[Solution]| value_of_all(old).to_string() == value_of_all(solutions).to_string();
+        before.iter().any(|(other, old)| other.id == challenge.id && is_same(old))
+    };
+    let changed: Vec<_> = pinned.iter().filter(|pin| !is_unchanged(pin)).collect();
+    if changed.is_empty() {
+        return Ok(());
     }
-    replace_file(file, document.to_string().as_bytes())
+    let original = if file.exists() { fs::read(file)? } else { Vec::new() };
+    let mut document: DocumentMut = text_of(&*original)?.parse()?;
+    let table = document.entry("challenges").or_insert_with(toml_edit::table);
+    for (challenge, solutions) in changed {
+        toml_update::replace(table, challenge.id, value_of_all(solutions));
+    }
+    replace_file(file, &toml_update::encode_like(&original, &document.to_string()))
+}
+
+fn value_of_all(solutions: &[Solution]) -> Value {
+    match solutions {
+        [only] => value(only),
+        several => Value::Array(several.iter().map(value).collect()),
+    }
 }
 
 fn value(solution: &Solution) -> Value {

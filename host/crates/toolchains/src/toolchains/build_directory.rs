@@ -27,6 +27,9 @@ impl BuildDirectory {
         let path = BuildDirectory::path_of(source)?;
         let lock = || -> std::io::Result<File> {
             fs::create_dir_all(&path)?;
+            // It holds copies of sources, which may lie in a directory that other users cannot enter.
+            #[cfg(unix)]
+            fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
             let lock = File::create(path.join("lock"))?;
             lock.lock()?;
             Ok(lock)

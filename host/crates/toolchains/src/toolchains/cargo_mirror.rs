@@ -90,7 +90,7 @@ impl Mirror {
             }
             update(&mirror.path(file), &bytes)?;
             #[cfg(unix)]
-            keep_executable(file, &mirror.path(file))?;
+            copy_permissions(file, &mirror.path(file))?;
         }
         mirror.follow_lock_file(&lock, &cache.join("mirrored.lock"))?;
         Ok(mirror)
@@ -220,17 +220,12 @@ impl Listing {
     }
 }
 
-/// A build script may run a script of the project.
+/// Gives a copy the permissions of its original. It stays writable, so that it can be updated.
 #[cfg(unix)]
-fn keep_executable(original: &Path, copy: &Path) -> std::io::Result<()> {
+fn copy_permissions(original: &Path, copy: &Path) -> std::io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
 
-    let mode = original.metadata()?.permissions().mode();
-    if mode & 0o100 == 0 {
-        Ok(())
-    } else {
-        fs::set_permissions(copy, fs::Permissions::from_mode(mode | 0o600))
-    }
+    fs::set_permissions(copy, fs::Permissions::from_mode(original.metadata()?.permissions().mode() | 0o600))
 }
 
 /// Whether a directory holds a tool's output. `store` and `target` are also ordinary names of modules.

@@ -27,8 +27,12 @@ pub(super) fn update(path: &Path, bytes: &[u8]) -> Result<()> {
 }
 
 /// Replaces a file in one step, so that a crash or a full disk leaves the old contents. Links and permissions are kept.
+/// A pipe or a device is written to instead.
 pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<()> {
     let replace = || -> io::Result<()> {
+        if path.exists() && !path.is_file() {
+            return fs::write(path, bytes);
+        }
         let path = fs::canonicalize(path).or_else(|_| std::path::absolute(path))?;
         let mut file = unfinished(0o666).tempfile_in(path.parent().unwrap_or(&path))?;
         file.write_all(bytes)?;

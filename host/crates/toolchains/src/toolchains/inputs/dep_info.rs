@@ -1,5 +1,6 @@
 //! Dependency files in Makefile syntax, as Cargo, rustc and Clang write them.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -12,8 +13,12 @@ use crate::toolchains::subprocess::run;
 /// The prerequisites of all rules. Cargo and rustc escape only spaces.
 pub(in crate::toolchains) fn prerequisites(rules: &str) -> Vec<PathBuf> {
     let rules = rules.replace("\\ ", "\0");
-    let lists = rules.lines().filter(|line| !line.starts_with("# ")).filter_map(|line| line.split_once(": "));
-    let words = lists.flat_map(|(_, list)| list.split(' ')).filter(|word| !word.is_empty());
+    // Each prerequisite also has an empty rule. If rustc writes no other output, it prints only those.
+    let lines = rules.lines().filter(|line| !line.starts_with("# "));
+    let lists =
+        lines.filter_map(|line| line.split_once(": ").map(|(_, list)| list).or(line.strip_suffix(':')));
+    let mut seen = BTreeSet::new();
+    let words = lists.flat_map(|list| list.split(' ')).filter(|word| !word.is_empty() && seen.insert(*word));
     words.map(|word| word.replace('\0', " ").into()).collect()
 }
 
@@ -44,5 +49,6 @@ mod tests {
     fn names_keep_their_spaces_and_comments_are_skipped() {
         let rules = "/a:\\ b/out: /é\\ #1/main.rs C:\\lib.rs\n\n/é\\ #1/main.rs:\n\n# env-dep:A=b: c\n";
         assert_eq!(prerequisites(rules), ["/é #1/main.rs", "C:\\lib.rs"].map(PathBuf::from));
+        assert_eq!(prerequisites("a\\ b.rs:\nc.rs:\n"), ["a b.rs", "c.rs"].map(PathBuf::from));
     }
 }
