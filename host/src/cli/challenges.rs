@@ -189,9 +189,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             .map(|challenge| lessons::explain(challenge, arguments.hint.into()));
         return say(&texts.collect::<Vec<_>>().join("\n\n")).map(|()| ExitCode::SUCCESS);
     }
-    if let Err(error) = junit::begin(arguments.junit.as_deref(), SUITE) {
-        return Ok(status::failed(BAD_ARGUMENTS, &error));
-    }
+    let report = match junit::Report::begin(arguments.junit.as_deref(), SUITE) {
+        Ok(report) => report,
+        Err(error) => return Ok(status::failed(BAD_ARGUMENTS, &error)),
+    };
     if arguments.build {
         let is_needed = |dir: &Path| CHALLENGES.iter().any(|challenge| dir.ends_with(challenge.plugin));
         part_of_workspace(Path::new("."), toolchains::Profile::Draft, &is_needed)?;
@@ -202,7 +203,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     };
     let cases = summary.cases();
     if !cases.is_empty() {
-        junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
+        report.finish(&cases, &|| summary.inputs())?;
     }
     if arguments.json {
         say(&summary.json()?)?;

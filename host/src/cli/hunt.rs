@@ -6,31 +6,33 @@ use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan};
+use glomers_campaign::targets;
 use glomers_campaign::trial::Trial;
+use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
 use glomers_simulator::bench::nemesis::{Fault, Requirement, describe};
 use indicatif::ProgressBar;
 
 use super::code_coverage::CodeCoverage;
 use super::host_test;
 use super::host_test::coverage::Coverage;
-use super::host_test::smaller::{ShrinkPrinter, counted};
-use super::junit::{self, Case};
+use super::host_test::smaller::ShrinkPrinter;
+use super::junit::{self, Case, Report};
 use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::{self, note, say};
 use super::units::duration;
 use crate::bench::Test;
-use crate::bench::results::Results;
-use crate::checker::{Problem, Valid};
+use crate::checker::Problem;
 use crate::protocol::HOST;
 use crate::report::findings;
 use crate::search::hunt::{Found, Shard, Tally};
 use crate::trial::Outcome;
 use crate::trial::scenario::Scenario;
 use crate::trial::spec::shell::quoted;
+use glomers_report::report::findings::counted;
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host hunt";
@@ -42,7 +44,7 @@ const SUITE: &str = "host hunt";
 /// reported once, with a shrunk counterexample, and a summary shows what the search covered. Ctrl-C stops
 /// the search and keeps its results.
 ///
-/// Exit status: 0 nothing found, 1 violation found, 2 every run inconclusive, 254 bad arguments, 255 error.
+/// Exit status: 0 nothing found, 1 violation found, 2 no verdict, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Time limit for the search, including shrinking.
@@ -87,11 +89,11 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
-    let (flags, plan, code) = match prepare(arguments) {
+    let (flags, plan, code, report) = match prepare(arguments) {
         Ok(ready) => ready,
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
-    let hunt = || hunt(arguments, &flags, &plan, code.as_ref());
+    let hunt = || hunt(arguments, &flags, &plan, code.as_ref(), report);
     let done = match arguments.jobs {
         None => hunt(),
         Some(jobs) => match rayon::ThreadPoolBuilder::new().num_threads(jobs.into()).build() {
@@ -99,14 +101,19 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
             Err(error) => Err(error.into()),
         },
     };
-    let done = done.and_then(|status| code.as_ref().map_or(Ok(()), CodeCoverage::report).map(|()| status));
+    let done =
+        done.and_then(|status| code.as_ref().map_or(Ok(()), |code| code.report(&flags)).map(|()| status));
     done.unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
 }
 
 /// The flags with what a hunt adds to them, the plan that they describe, and what measures its code coverage.
-fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<CodeCoverage>)> {
+fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<CodeCoverage>, Report)> {
     let test = &arguments.test;
-    test.check_program()?;
+    ensure!(
+        test.targets.is_empty(),
+        "--target applies only to `{HOST} test`; add --seeds there to check many runs"
+    );
+    test.check_subject()?;
     let others = [
         ("--schedule", !test.schedule.is_empty()),
         ("--seeds", test.seeds.is_some()),
@@ -119,14 +126,14 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<
             "{flag} applies only to `{HOST} test`: a hunt generates its own runs; limit their number with --runs"
         );
     }
-    junit::begin(test.junit.as_deref(), SUITE)?;
+    let report = Report::begin(test.junit.as_deref(), SUITE)?;
     let plan = test.plan(Goal::Hunt)?;
     let mut flags = host_test::Arguments { spec: plan.spec.clone(), ..test.clone() };
     flags.spec.process_model = test.spec.process_model;
     let code = CodeCoverage::prepare(&flags, &plan.trial)?;
     flags.coverage = None;
     flags.warn_ignored_by(&format!("{HOST} hunt"));
-    Ok((flags, plan, code))
+    Ok((flags, plan, code, report))
 }
 
 fn hunt(
@@ -134,6 +141,7 @@ fn hunt(
     flags: &host_test::Arguments,
     plan: &Plan,
     code: Option<&CodeCoverage>,
+    report: Report,
 ) -> Result<ExitCode> {
     let &Arguments { budget, runs, events, first, shard, .. } = arguments;
     let budget = budget.unwrap_or_else(|| super::shrink::default_budget(plan));
@@ -163,14 +171,14 @@ fn hunt(
     let Printer { bar, coverage, details, .. } = printer.into_inner().unwrap_or_else(PoisonError::into_inner);
     bar.finish_and_clear();
     let hunt = hunt?;
-    junit::write(flags.junit.as_deref(), SUITE, &cases(arguments, &hunt, details))?;
+    report.finish(&cases(arguments, &hunt, details), &|| flags.inputs())?;
     if flags.json {
         say(&json(&hunt).to_string())?;
     } else {
         say(&summary(&hunt, &plan.trial))?;
         say(&format!("{}  replay any run: {}", coverage.told(), one_run(flags, "N")))?;
     }
-    Ok(status::of(hunt.valid()))
+    Ok(status::of_verdict(hunt.verdict()))
 }
 
 /// Prints the events of a hunt, and collects what the summary needs.
@@ -229,12 +237,12 @@ impl Printer<'_> {
                 note(format!("cannot save the files of seed {seed}: {error:#}"));
                 return Ok(());
             }
-            (Event::CorpusReplayed(scenario, results), ..) if self.flags.json => {
-                note(corpus_verdict(scenario, results));
+            (Event::CorpusReplayed(scenario, criteria, run), ..) if self.flags.json => {
+                note(corpus_verdict(scenario, criteria, run));
                 return Ok(());
             }
             _ if self.flags.json => return Ok(()),
-            (Event::CorpusReplayed(scenario, results), ..) => corpus_verdict(scenario, results),
+            (Event::CorpusReplayed(scenario, criteria, run), ..) => corpus_verdict(scenario, criteria, run),
             (Event::OtherShards(runs), _, Some(corpus)) if !is_quiet => {
                 format!("{} also records {} by other shards", corpus.display(), counted(runs as usize, "run"))
             }
@@ -267,13 +275,15 @@ impl Printer<'_> {
 }
 
 /// How the replay of a corpus scenario compares with its expectation.
-fn corpus_verdict(scenario: &Scenario, results: &Results) -> String {
-    let expected = scenario.header.expect.as_deref().filter(|expected| *expected != "valid");
-    let verdict = match (expected, scenario.header.is_met_by(results)) {
-        (None, true) => "valid, as expected".to_owned(),
-        (None, false) => format!("expected valid, got {}", results.reason()),
-        (Some(expected), true) => format!("{expected} still reproduces"),
-        (Some(expected), false) => {
+fn corpus_verdict(scenario: &Scenario, criteria: &Criteria, run: &RunResult) -> String {
+    let results = &run.outcome.results;
+    let verdict = match (run.verdict, criteria.expected_anomaly()) {
+        (Verdict::Unknown | Verdict::NotRun, _) => format!("no verdict: {}", results.reason()),
+        (Verdict::Missed, _) => format!("missed {}", targets::named(&criteria.missed(results))),
+        (verdict, None) if verdict.is_pass() => "valid, as expected".to_owned(),
+        (_, None) => format!("expected valid, got {}", results.reason()),
+        (Verdict::Expected, Some(expected)) => format!("{expected} still reproduces"),
+        (_, Some(expected)) => {
             format!("{expected} no longer reproduces; if the bug is fixed, change `expect` to `valid`")
         }
     };
@@ -285,7 +295,7 @@ fn json(hunt: &HuntSummary) -> serde_json::Value {
     let finding = |Found { problem, candidate, run, events, .. }: &Found| serde_json::json!({"problem": problem.to_string(), "seed": candidate.test.seed.0, "branches": branches(&candidate.test), "runs": run, "events": events});
     let findings: Vec<_> = hunt.findings.iter().map(finding).collect();
     serde_json::json!({
-        "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
+        "verdict": hunt.verdict(), "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
     })
@@ -328,9 +338,8 @@ fn evidence(indent: &str, outcome: &Outcome, problem: &Problem) -> String {
 /// Why the hunt is inconclusive, if it is, followed by the causes that the first run shows.
 fn why_inconclusive(hunt: &HuntSummary) -> Vec<String> {
     let Some(inconclusive) = &hunt.inconclusive else { return Vec::new() };
-    let prefix = if hunt.runs == 0 { "" } else { "every run was inconclusive: " };
     let causes = inconclusive.causes.iter().map(|line| format!("    {line}"));
-    [format!("{prefix}{}", inconclusive.reason)].into_iter().chain(causes).collect()
+    [inconclusive.reason.clone()].into_iter().chain(causes).collect()
 }
 
 /// The command that does a run of the hunt by itself.
@@ -354,11 +363,11 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let tried = &trial.test.faults;
     let (tally, runs, wall) = (&hunt.tally, hunt.runs, hunt.search_time.as_secs_f64());
     let runs_told = |count: u64| counted(count as usize, "run");
-    let wrong = match hunt.valid() {
-        Valid::Unknown => "inconclusive".to_owned(),
-        Valid::True => "no violations found".to_owned(),
-        Valid::False if tally.invalid == 0 => "no new violations".to_owned(),
-        Valid::False => format!("{} invalid", tally.invalid),
+    let wrong = match hunt.verdict() {
+        verdict if verdict.is_pass() => "no violations found".to_owned(),
+        verdict if !verdict.is_failure() => "inconclusive".to_owned(),
+        _ if tally.invalid == 0 => "no new violations".to_owned(),
+        _ => format!("{} invalid", tally.invalid),
     };
     let events = tally.events as f64 / 1e6;
     let before = match tally.runs == runs {

@@ -3,14 +3,23 @@
 use std::io;
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
+use glomers_campaign::targets;
+use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
-use crate::bench::results::Results;
+use super::output_file::{Format, Inputs, OutputFile};
+use crate::bench::Test;
 use crate::checker::Valid;
 use crate::report::findings;
-use crate::toolchains::replace_file;
+
+const FORMAT: Format = Format {
+    flag: "--junit",
+    name: "a JUnit report",
+    extensions: &["xml"],
+    matches: |head| head.starts_with('<') && head.contains("<testsuite"),
+};
 
 /// One `<testcase>`.
 pub(super) struct Case {
@@ -18,6 +27,17 @@ pub(super) struct Case {
     pub seconds: f64,
     /// `None` if it passed.
     pub problem: Option<Problem>,
+}
+
+impl Case {
+    /// The case of one seed's run.
+    pub fn of_seed(criteria: &Criteria, test: &Test, run: &RunResult, replay: &str) -> Case {
+        Case {
+            name: format!("{} seed {}", test.workload, test.seed),
+            seconds: run.outcome.wall.as_secs_f64(),
+            problem: Problem::of(criteria, test, run, replay),
+        }
+    }
 }
 
 /// Why a case did not pass.
@@ -33,16 +53,30 @@ pub(super) struct Problem {
 }
 
 impl Problem {
-    /// The problem of a run, unless it is valid.
-    pub fn of(results: &Results, replay: &str) -> Option<Problem> {
-        let finding = results.gravest().or(results.unjudged.first());
-        let details = results.explanation().into_iter().map(|line| findings::line("", line));
-        (results.valid != Valid::True).then(|| Problem {
-            is_failure: results.valid == Valid::False,
-            kind: finding.map_or_else(|| "unknown".to_owned(), |finding| finding.problem().to_string()),
-            message: results.reason(),
-            details: format!("{}replay: {replay}", details.collect::<String>()),
-        })
+    /// The problem of a run, unless it passed.
+    pub fn of(criteria: &Criteria, test: &Test, run: &RunResult, replay: &str) -> Option<Problem> {
+        let (verdict, results) = (run.verdict, &run.outcome.results);
+        let explanation = || results.explanation().into_iter().map(|line| findings::line("", line)).collect();
+        let (kind, message, details) = match verdict {
+            _ if verdict.is_pass() => return None,
+            Verdict::Missed => {
+                let lines = targets::explain(&criteria.targets, test, &run.outcome);
+                ("missed".to_owned(), lines[0].clone(), lines.join("\n") + "\n")
+            }
+            Verdict::Unexpected => {
+                let expected = criteria.expect.as_deref().unwrap_or_default();
+                let actual = if results.valid == Valid::True { "valid".to_owned() } else { results.reason() };
+                ("unexpected".to_owned(), format!("expected {expected}, got {actual}"), explanation())
+            }
+            _ => {
+                let finding = results.gravest().or(results.unjudged.first());
+                let kind =
+                    finding.map_or_else(|| "unknown".to_owned(), |finding| finding.problem().to_string());
+                (kind, results.reason(), explanation())
+            }
+        };
+        let details = format!("{details}replay: {replay}");
+        Some(Problem { is_failure: verdict.is_failure(), kind, message, details })
     }
 
     /// A case that has no verdict.
@@ -51,20 +85,45 @@ impl Problem {
     }
 }
 
-/// Replaces the file with a report that says the command has not finished. A bad path then fails before the work is done, and
-/// CI never reads the results of an earlier command.
-pub(super) fn begin(file: Option<&Path>, suite: &str) -> Result<()> {
-    let problem =
-        Problem::error("unfinished", "the command ended without a result; see its output".to_owned());
-    write(file, suite, &[Case { name: suite.to_owned(), seconds: 0.0, problem: Some(problem) }])
+/// The report of a command, with one suite. It writes nothing unless `--junit` names a file.
+pub(super) struct Report {
+    /// `None` once the results are written.
+    file: Option<OutputFile>,
+    suite: &'static str,
 }
 
-/// Writes a report with one suite, if a file is wanted.
-pub(super) fn write(file: Option<&Path>, suite: &str, cases: &[Case]) -> Result<()> {
-    let Some(file) = file else { return Ok(()) };
-    let context = || format!("cannot write {}; pass another path to --junit", file.display());
-    std::fs::create_dir_all(file.parent().unwrap_or(Path::new(""))).with_context(context)?;
-    replace_file(file, &document(suite, cases)?).with_context(context)
+impl Report {
+    /// Opens the file, so that a bad path fails before the work is done. An earlier report is replaced by one that says that the
+    /// command has not finished, so CI never reads old results.
+    pub fn begin(path: Option<&Path>, suite: &'static str) -> Result<Report> {
+        let report = Report { file: path.map(|path| OutputFile::open(path, &FORMAT)).transpose()?, suite };
+        if report.file.as_ref().is_some_and(OutputFile::is_disposable) {
+            report.write_unfinished()?;
+        }
+        Ok(report)
+    }
+
+    /// Writes the results.
+    pub fn finish(mut self, cases: &[Case], inputs: Inputs<'_>) -> Result<()> {
+        self.file.take().map_or(Ok(()), |file| file.write(&document(self.suite, cases)?, inputs))
+    }
+
+    fn write_unfinished(&self) -> Result<()> {
+        let problem =
+            Problem::error("unfinished", "the command ended without a result; see its output".to_owned());
+        let cases = [Case { name: self.suite.to_owned(), seconds: 0.0, problem: Some(problem) }];
+        self.file.as_ref().map_or(Ok(()), |file| file.write(&document(self.suite, &cases)?, &Vec::new))
+    }
+}
+
+/// A stream gets exactly one document.
+impl Drop for Report {
+    fn drop(&mut self) {
+        if self.file.as_ref().is_some_and(OutputFile::is_stream) {
+            // The command is already ending with an error.
+            let _ = self.write_unfinished();
+        }
+    }
 }
 
 fn document(suite: &str, cases: &[Case]) -> io::Result<Vec<u8>> {

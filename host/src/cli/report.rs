@@ -1,6 +1,7 @@
 //! `host report`: the report of a stored run, rebuilt from its files, or of any history that `host check` reads.
 
 use std::ffi::OsStr;
+use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -217,7 +218,11 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
         return show(&folder.join(edn::HISTORY), arguments);
     }
     let page = match &arguments.output {
-        Some(file) => check::page::write_page(&recording, file)?,
+        Some(file) => {
+            let inputs =
+                || fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+            check::page::write_page(&recording, file, &inputs)?
+        }
         None => while_saying("writing the report", || page::write(&recording, &folder))
             .with_context(|| format!("cannot write the report to {}", folder.display()))?,
     };

@@ -11,12 +11,12 @@ use comfy_table::{ColumnConstraint, Table, presets};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::host_test::smaller::counted;
 use super::terminal::{fitted, note, say};
 use crate::protocol::HOST;
 use crate::report::recording::About;
 use crate::report::removal::remove_run;
 use crate::report::store;
+use glomers_report::report::findings::counted;
 
 /// List stored runs and their verdicts, or delete old runs.
 ///

@@ -2,6 +2,8 @@
 
 use std::process::ExitCode;
 
+use glomers_campaign::verdict::Verdict;
+
 use super::terminal::note;
 use crate::checker::Valid;
 
@@ -17,7 +19,17 @@ pub(super) const INTERNAL_ERROR: u8 = 255;
 /// Ctrl-C came before there was a verdict, as a shell tells it.
 pub(super) const INTERRUPTED: u8 = 130;
 
-/// The status that tells a verdict.
+/// The status of a command that ran tests.
+pub(super) fn of_verdict(verdict: Verdict) -> ExitCode {
+    match verdict {
+        Verdict::Expected | Verdict::Valid | Verdict::Unproven => ExitCode::SUCCESS,
+        Verdict::Unknown => ExitCode::from(UNKNOWN),
+        Verdict::NotRun => ExitCode::from(INTERNAL_ERROR),
+        Verdict::Missed | Verdict::Unexpected | Verdict::Invalid => ExitCode::from(INVALID),
+    }
+}
+
+/// The status of a command that checked a history.
 pub(super) fn of(valid: Valid) -> ExitCode {
     match valid {
         Valid::True => ExitCode::SUCCESS,

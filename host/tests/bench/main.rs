@@ -16,6 +16,7 @@ mod durability;
 mod environment;
 mod faults;
 mod foreign_text;
+mod front_ends;
 mod guide;
 mod hunting;
 mod inspection;

@@ -161,8 +161,6 @@ fn a_schedule_that_misses_its_target_fails_in_junit_and_against_its_expectation(
     assert!(String::from_utf8_lossy(&runs.unwrap().stdout).contains("valid, but missed msgs-per-op"));
     let library =
         host::Simulation::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../plugins/broadcast-flood.wasm"));
-    library
-        .store(first.store.path())
-        .scenarios(stored.to_str().unwrap())
-        .expect("the library ignores targets");
+    let error = library.store(first.store.path()).scenarios(stored.to_str().unwrap()).unwrap_err();
+    assert!(error.to_string().contains("missed target: msgs-per-op"), "{error}");
 }

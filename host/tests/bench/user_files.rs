@@ -54,3 +54,57 @@ fn man_replaces_only_its_own_pages() {
     );
     assert_eq!(fs::read_to_string(page).unwrap(), text);
 }
+
+#[test]
+fn an_output_flag_never_replaces_an_input_or_another_kind_of_file() {
+    let dir = tempfile::tempdir().unwrap();
+    host(dir.path(), TEST);
+    fs::copy(dir.path().join("store/latest/schedule.json"), dir.path().join("scenario.xml")).unwrap();
+    fs::write(dir.path().join("pom.xml"), "<?xml version=\"1.0\"?>\n<project/>").unwrap();
+    fs::write(dir.path().join("main.go"), "package main").unwrap();
+    for (command, file) in [
+        ("test --schedule store/latest/schedule.json --junit", "store/latest/schedule.json"),
+        ("test --schedule scenario.xml --store other --junit", "scenario.xml"),
+        ("hunt -w echo --plugin echo --runs 1 --junit", "main.go"),
+        ("challenges 1 --plugin echo --junit", "pom.xml"),
+        ("test -w echo --plugin echo --coverage", "main.go"),
+        ("report store/latest --output", "store/latest/history.jsonl"),
+        ("report store/latest/history.jsonl -w echo --output", "store/latest/history.jsonl"),
+    ] {
+        let before = fs::read(dir.path().join(file)).unwrap();
+        let run = host(dir.path(), &format!("{command} {file}"));
+        let stderr = String::from_utf8_lossy(&run.stderr);
+        assert!(
+            run.status.code() >= Some(254) && stderr.contains("pass another path to"),
+            "{command}: {stderr}"
+        );
+        assert!(fs::read(dir.path().join(file)).unwrap() == before, "{command}");
+    }
+}
+
+#[test]
+fn an_output_replaces_an_earlier_one_and_a_file_that_is_meant_for_it() {
+    let dir = tempfile::tempdir().unwrap();
+    for (file, old) in [("empty", ""), ("old.xml", "old"), ("report.txt", "<testsuites name=\"old\"/>")] {
+        fs::write(dir.path().join(file), old).unwrap();
+        assert!(host(dir.path(), &format!("{TEST} --junit {file}")).status.success(), "{file}");
+        let report = fs::read_to_string(dir.path().join(file)).unwrap();
+        assert!(report.contains(r#"tests="1" failures="0" errors="0""#), "{report}");
+    }
+}
+
+#[test]
+fn a_pipe_gets_one_report_even_if_the_command_fails() {
+    let dir = tempfile::tempdir().unwrap();
+    let pipe = dir.path().join("pipe");
+    assert!(Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    for (flags, errors) in [("--test-count 2", 0), ("--target read-max-ms=1", 1)] {
+        let report = std::thread::scope(|scope| {
+            let reader = scope.spawn(|| fs::read_to_string(&pipe).unwrap());
+            host(dir.path(), &format!("{TEST} {flags} --junit pipe"));
+            reader.join().unwrap()
+        });
+        assert_eq!(report.matches("<?xml").count(), 1, "{report}");
+        assert!(report.contains(&format!(r#"errors="{errors}""#)) && !pipe.is_file(), "{report}");
+    }
+}

@@ -6,7 +6,9 @@ pub mod debug;
 pub mod facade;
 pub mod simulation;
 pub mod subject;
+pub mod targets;
 pub mod trial;
+pub mod verdict;
 
 use glomers_checker::{checker, history};
 use glomers_processes::processes;

@@ -12,7 +12,7 @@ use indicatif::ProgressBar;
 use super::assignment::Claim;
 use super::list::{BUSY, CHALLENGES, Challenge, MAIN, Series};
 use super::partitions::Pattern;
-use super::row::{Row, Verdict};
+use super::row::{Grade, Row};
 use super::run::Run;
 use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
@@ -67,31 +67,31 @@ impl Grader<'_> {
         challenge: &'static Challenge,
         solution: &Solution,
         claim: Claim,
-        earlier: &[Verdict],
+        earlier: &[Grade],
     ) -> Result<Row> {
-        let mut since_pass = earlier.iter().copied().skip_while(|verdict| *verdict != Verdict::Pass);
+        let mut since_pass = earlier.iter().copied().skip_while(|verdict| *verdict != Grade::Pass);
         let has_passed = since_pass.next().is_some();
-        match since_pass.find(|verdict| ![Verdict::Pass, Verdict::Missed].contains(verdict)) {
-            Some(Verdict::NotStarted) => {
-                return Ok(Row::without_run(challenge, None, Verdict::NotStarted));
+        match since_pass.find(|verdict| ![Grade::Pass, Grade::Missed].contains(verdict)) {
+            Some(Grade::NotStarted) => {
+                return Ok(Row::without_run(challenge, None, Grade::NotStarted));
             }
             Some(_) => {
-                return Ok(Row::without_run(challenge, Some(solution), Verdict::Skipped));
+                return Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
             }
             None => {}
         }
         let row = self.run_challenge(challenge, solution)?;
         // The first part has the same bug, unless the program only works in a larger cluster.
-        if !has_passed && !earlier.is_empty() && row.verdict > Verdict::Missed {
-            return Ok(Row::without_run(challenge, Some(solution), Verdict::Skipped));
+        if !has_passed && !earlier.is_empty() && row.verdict > Grade::Missed {
+            return Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
         }
         let is_unclaimed = match claim {
             Claim::Stated => false,
             Claim::Inferred => has_passed && row.shown.as_ref().is_some_and(|run| run.is_solitary),
             Claim::Borrowed => true,
         };
-        Ok(if is_unclaimed && row.verdict != Verdict::Pass {
-            Row::without_run(challenge, None, Verdict::NotStarted)
+        Ok(if is_unclaimed && row.verdict != Grade::Pass {
+            Row::without_run(challenge, None, Grade::NotStarted)
         } else {
             row
         })
@@ -108,13 +108,13 @@ impl Grader<'_> {
             });
             let start = move || _ = start.send(());
             let row = self.grade_main(challenge, solution, spec, &start);
-            match row.as_ref().is_ok_and(|row| row.verdict == Verdict::Pass) {
+            match row.as_ref().is_ok_and(|row| row.verdict == Grade::Pass) {
                 true => start(),
                 false => has_failed.store(true, Relaxed),
             }
             drop(start);
             let (row, further) = (row?, further.join().expect("a run does not panic"));
-            Ok(if row.verdict == Verdict::Pass { row.with_further(&further?) } else { row })
+            Ok(if row.verdict == Grade::Pass { row.with_further(&further?) } else { row })
         })
     }
 
@@ -129,10 +129,10 @@ impl Grader<'_> {
         let (exact, role) = (challenge.exact_spec(), Role::Main(on_head_start));
         let runs = self.run_main(challenge, solution, spec, role)?;
         let mut row = Row::of(challenge, solution, &runs);
-        let mut failures = runs.iter().filter(|run| run.verdict > Verdict::Missed).peekable();
+        let mut failures = runs.iter().filter(|run| run.verdict > Grade::Missed).peekable();
         if *spec != exact && failures.peek().is_some() && failures.all(|run| run.has_only_slow_polls()) {
             let again = Row::of(challenge, solution, &self.run_main(challenge, solution, &exact, role)?);
-            row = if again.verdict == Verdict::Pass {
+            row = if again.verdict == Grade::Pass {
                 again.despite("with 1 ms of latency, polls time out and messages are never read", &row)
             } else {
                 row
@@ -162,7 +162,7 @@ impl Grader<'_> {
         let runs = self.slots.map(&jobs, |(at, job)| {
             let is_needed = || *at < first_failure.load(Relaxed) && !has_failed.load(Relaxed);
             let run = self.run(challenge, job, solution, Role::Further(&is_needed));
-            if run.as_ref().is_some_and(|run| run.verdict > Verdict::Missed) {
+            if run.as_ref().is_some_and(|run| run.verdict > Grade::Missed) {
                 first_failure.fetch_min(*at, Relaxed);
             }
             run
@@ -181,10 +181,10 @@ impl Grader<'_> {
         for job in jobs(&[Series { seeds: NEAR_MISS_SEEDS, ..MAIN }], solution, spec)?.iter().skip(1) {
             let Some(run) = self.run(missed.of, job, solution, role) else { continue };
             match Row::of(missed.of, solution, &[run]) {
-                row if row.verdict == Verdict::Pass => {
+                row if row.verdict == Grade::Pass => {
                     return Ok(row.despite("it is at the limit, and other seeds miss a target", &missed));
                 }
-                row if row.verdict > Verdict::Missed => return Ok(row),
+                row if row.verdict > Grade::Missed => return Ok(row),
                 _ => {}
             }
         }

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 
 use super::assignment::{Claim, Entry};
 use super::grader::Grader;
-use super::row::{Row, Verdict};
+use super::row::{Grade, Row};
 use super::selection::{Selection, Work};
 use super::slots::Slots;
 use super::solution::Solution;
@@ -59,7 +59,7 @@ impl Pipeline {
         let grader = &Grader { seeds, slots, bar, interrupt, memory: Default::default() };
         let graded = thread::scope(|scope| {
             let (builds, are_built) = Promise::new();
-            let started = RefCell::new(Vec::<(Entry, Awaited<Verdict>, _)>::new());
+            let started = RefCell::new(Vec::<(Entry, Awaited<Grade>, _)>::new());
             let submit = |entry: &Entry| {
                 let Some(solution) = entry.runnable().cloned() else { return };
                 let mut started = started.borrow_mut();
@@ -81,7 +81,7 @@ impl Pipeline {
             builds.keep(());
             let mut threads = started.into_inner().into_iter().map(|(.., thread)| thread);
             let row = |entry: &Entry| match (&entry.solution, &entry.obstacle) {
-                (None, _) => Ok(Row::without_run(entry.challenge, None, Verdict::NotStarted)),
+                (None, _) => Ok(Row::without_run(entry.challenge, None, Grade::NotStarted)),
                 (Some(solution), Some(obstacle)) => Ok(Row::blocked(entry.challenge, solution, obstacle)),
                 (Some(_), None) => {
                     let row = threads.next().expect("each entry that can run was submitted").join();
@@ -102,7 +102,7 @@ impl Pipeline {
         grader: &Grader<'_>,
         entry: &Entry,
         solution: &Solution,
-        earlier: &[Awaited<Verdict>],
+        earlier: &[Awaited<Grade>],
         are_built: &Awaited<()>,
     ) -> Result<Row> {
         if solution.is_native() {

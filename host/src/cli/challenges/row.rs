@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use comfy_table::{Attribute, Cell, CellAlignment, Color, Table, presets};
+use glomers_campaign::verdict::{Verdict, is_limitation};
 use serde::Serialize;
 
 use super::assignment::Obstacle;
@@ -10,25 +11,24 @@ use super::list::Challenge;
 use super::run::{Run, replay};
 use super::solution::Solution;
 use crate::bench::random::Seed;
-use crate::bench::readiness::Failure;
 use crate::bench::results::Results;
+use crate::checker::Anomaly;
 use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Valid};
-use crate::cli::figure::Figure;
 use crate::cli::host_test;
 use crate::cli::host_test::coverage::Coverage;
 use crate::cli::junit::{self, Case};
 use crate::cli::project_file;
 use crate::protocol::HOST;
 use crate::report::findings;
+use glomers_campaign::targets::Figure;
 
 /// A metric below this multiple of its target may meet the target in another run.
 const NEAR_MISS: f64 = 1.05;
 
-/// The verdict on a challenge. Those of runs are ordered from best to worst.
+/// The grade of a challenge. Those of runs are ordered from best to worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(super) enum Verdict {
+pub(super) enum Grade {
     /// No solution claims the challenge.
     NotStarted,
     /// The solution failed an earlier part, and does not claim this one.
@@ -59,7 +59,7 @@ pub(super) struct Row {
     title: &'static str,
     /// The solution's name, whatever its kind.
     plugin: String,
-    pub verdict: Verdict,
+    pub verdict: Grade,
     /// The worst over the runs with the challenge's own flags.
     figures: Vec<Metric>,
     /// Why it does not pass.
@@ -102,37 +102,39 @@ impl Metric {
     }
 }
 
-impl Verdict {
-    pub fn of(results: &Results) -> Verdict {
-        match (results.valid, &results.doubt) {
-            (Valid::True, None) => Verdict::Pass,
-            (Valid::True, Some(_)) => Verdict::Unproven,
-            (Valid::Unknown, _) => Verdict::Unknown,
-            (Valid::False, _) => Verdict::Invalid,
+impl Grade {
+    pub fn of(results: &Results) -> Grade {
+        match Verdict::of(results) {
+            Verdict::Expected | Verdict::Valid => Grade::Pass,
+            Verdict::Unproven => Grade::Unproven,
+            // `NotRun` is the grade of a solution that does not build.
+            Verdict::Unknown | Verdict::NotRun => Grade::Unknown,
+            Verdict::Missed => Grade::Missed,
+            Verdict::Unexpected | Verdict::Invalid => Grade::Invalid,
         }
     }
 
     /// Whether a solution was meant to be tested.
     pub fn is_graded(self) -> bool {
-        self >= Verdict::Pass
+        self >= Grade::Pass
     }
 
     fn word(self) -> (&'static str, Color) {
         match self {
-            Verdict::NotStarted => ("not started", Color::DarkGrey),
-            Verdict::Skipped => ("skipped", Color::DarkGrey),
-            Verdict::Pass => ("pass", Color::Green),
-            Verdict::Missed => ("missed", Color::Red),
-            Verdict::Unproven => ("unproven", Color::Yellow),
-            Verdict::Unknown => ("unknown", Color::Yellow),
-            Verdict::Invalid => ("INVALID", Color::Red),
-            Verdict::NotRun => ("not run", Color::Yellow),
+            Grade::NotStarted => ("not started", Color::DarkGrey),
+            Grade::Skipped => ("skipped", Color::DarkGrey),
+            Grade::Pass => ("pass", Color::Green),
+            Grade::Missed => ("missed", Color::Red),
+            Grade::Unproven => ("unproven", Color::Yellow),
+            Grade::Unknown => ("unknown", Color::Yellow),
+            Grade::Invalid => ("INVALID", Color::Red),
+            Grade::NotRun => ("not run", Color::Yellow),
         }
     }
 }
 
 impl Row {
-    pub fn without_run(challenge: &'static Challenge, solution: Option<&Solution>, verdict: Verdict) -> Row {
+    pub fn without_run(challenge: &'static Challenge, solution: Option<&Solution>, verdict: Grade) -> Row {
         Row {
             of: challenge,
             solution: solution.cloned(),
@@ -162,7 +164,7 @@ impl Row {
         };
         let mut lines = text.lines();
         let (reason, evidence) = (lines.next().map(str::to_owned), indented(lines));
-        Row { reason, evidence, ..Row::without_run(challenge, Some(solution), Verdict::NotRun) }
+        Row { reason, evidence, ..Row::without_run(challenge, Some(solution), Grade::NotRun) }
     }
 
     /// Grades the runs whose metrics count.
@@ -172,7 +174,7 @@ impl Row {
         let figures =
             targets.chain(challenge.metrics.iter().map(|figure| Metric::of(*figure, None, runs))).collect();
         let verdict_of = |run: &&Arc<Run>| match run.misses.contains_key(challenge.id) {
-            true => run.verdict.max(Verdict::Missed),
+            true => run.verdict.max(Grade::Missed),
             false => run.verdict,
         };
         // Of equals the first, which has the lowest seed.
@@ -189,7 +191,7 @@ impl Row {
     /// Adds the runs that must be valid, and whose metrics do not count.
     pub fn with_further(mut self, runs: &[Arc<Run>]) -> Row {
         self.wall_seconds += wall_seconds(runs);
-        if let Some(failed) = runs.iter().find(|run| run.verdict > Verdict::Missed) {
+        if let Some(failed) = runs.iter().find(|run| run.verdict > Grade::Missed) {
             return Row { verdict: failed.verdict, ..self }.showing(failed);
         }
         if let Some(run) = runs.iter().find(|run| run.misses.contains_key(self.challenge)) {
@@ -205,8 +207,8 @@ impl Row {
     /// Takes the reason and the replay command from a run that has this row's verdict.
     fn showing(mut self, run: &Arc<Run>) -> Row {
         (self.reason, self.evidence) = match (self.verdict, run.misses.get(self.challenge)) {
-            (Verdict::Pass, _) => (None, Vec::new()),
-            (Verdict::Missed, Some(lines)) => {
+            (Grade::Pass, _) => (None, Vec::new()),
+            (Grade::Missed, Some(lines)) => {
                 (lines.first().cloned(), indented(lines.iter().skip(1).map(String::as_str)))
             }
             _ => (Some(run.results.reason()), run.evidence.clone()),
@@ -228,7 +230,7 @@ impl Row {
         let is_near = |metric: &Metric| {
             metric.below.is_none_or(|below| metric.value.is_some_and(|value| value < below * NEAR_MISS))
         };
-        self.verdict == Verdict::Missed && self.figures.iter().all(is_near)
+        self.verdict == Grade::Missed && self.figures.iter().all(is_near)
     }
 
     /// Adds a warning about `failed`, an earlier attempt at the same challenge.
@@ -260,7 +262,7 @@ impl Row {
             .chain(replay);
         let details = lines.collect::<Vec<_>>().join("\n");
         let problem = self.reason.as_ref().map(|reason| junit::Problem {
-            is_failure: matches!(self.verdict, Verdict::Invalid | Verdict::Missed),
+            is_failure: matches!(self.verdict, Grade::Invalid | Grade::Missed),
             kind: self.verdict.word().0.to_lowercase().replace(' ', "-"),
             message: reason.clone(),
             details,
@@ -285,13 +287,13 @@ impl Row {
                 .then(|| format!("{subject} passes, but:\n  {}", self.warnings.join("\n  ")));
         };
         let what = match &self.shown {
-            Some(run) if is_unsupported(&run.results) => "has no verdict".to_owned(),
+            Some(run) if is_limitation(&run.results) => "has no verdict".to_owned(),
             Some(run) => format!("failed{}", run.series.circumstances),
             None => "was not run".to_owned(),
         };
         let mut text = match earlier.iter().find(|other| self.has_cause_of(other)) {
             // Its targets are its own.
-            Some(other) if self.verdict == Verdict::Missed => findings::line(
+            Some(other) if self.verdict == Grade::Missed => findings::line(
                 "",
                 &format!("{subject} {what}: {reason}; the run is that of {}", other.challenge),
             ),
@@ -327,10 +329,6 @@ fn wall_seconds(runs: &[Arc<Run>]) -> f64 {
     runs.iter().map(|run| run.wall_seconds).sum()
 }
 
-fn is_unsupported(results: &Results) -> bool {
-    results.aborted.as_ref().is_some_and(|aborted| matches!(aborted.failure, Failure::Unsupported { .. }))
-}
-
 fn indented<'t>(lines: impl Iterator<Item = &'t str>) -> Vec<String> {
     lines.map(|line| findings::line("      ", line).trim_end().to_owned()).collect()
 }
@@ -338,7 +336,7 @@ fn indented<'t>(lines: impl Iterator<Item = &'t str>) -> Vec<String> {
 /// What nodes of valid runs did that no correct one does, or what a client did not understand. `host test` tells more.
 fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
     let mut coverage = Coverage::default();
-    for results in runs.iter().filter(|run| run.verdict == Verdict::Pass).map(|run| &run.results) {
+    for results in runs.iter().filter(|run| run.verdict == Grade::Pass).map(|run| &run.results) {
         coverage.runs += 1;
         let is_grave = |warning: &&Finding| {
             warning.is_strict
@@ -355,7 +353,7 @@ pub(super) fn remarks(rows: &[Row]) -> Vec<String> {
     let is_repeated = |at: usize| {
         let is_same =
             |other: &Row| (&other.reason, &other.evidence) == (&rows[at].reason, &rows[at].evidence);
-        rows[at].verdict == Verdict::NotRun && rows[..at].iter().any(is_same)
+        rows[at].verdict == Grade::NotRun && rows[..at].iter().any(is_same)
     };
     (0..rows.len())
         .filter(|at| !is_repeated(*at))

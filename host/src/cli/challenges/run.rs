@@ -7,18 +7,18 @@ use glomers_simulator::bench::log;
 use glomers_simulator::bench::strategies::Budget;
 
 use super::list::{Challenge, Series};
-use super::row::Verdict;
+use super::row::Grade;
 use crate::bench::readiness::Failure;
 use crate::bench::results::Results;
 use crate::bench::{Progress, Strict, Test};
 use crate::checker::verdict::{Finding, seconds};
 use crate::checker::{Anomaly, Valid};
-use crate::cli::figure::Figure;
 use crate::cli::host_test;
-use crate::cli::targets::{self, Target};
 use crate::protocol::HOST;
 use crate::report::findings;
 use crate::trial::Outcome;
+use glomers_campaign::targets::Figure;
+use glomers_campaign::targets::{self, Target};
 
 /// A run that completes less than one in this many of the requested operations has stalled.
 const STALLED_SHARE: f64 = 10.0;
@@ -32,7 +32,7 @@ pub(super) struct Run {
     /// Its flags, with the seed.
     pub test: host_test::Arguments,
     /// `Missed` if it was cut short. Otherwise targets do not affect it, because challenges with different targets share a run.
-    pub verdict: Verdict,
+    pub verdict: Grade,
     pub results: Results,
     /// How long it took, without waiting for other runs.
     pub wall_seconds: f64,
@@ -60,7 +60,7 @@ impl Run {
             (outcome.results, arguments.spec.strict) = (strict, Some(Strict::Answers));
         }
         let Outcome { run, results, .. } = &outcome;
-        let verdict = if is_cut_short { Verdict::Missed } else { Verdict::of(results) };
+        let verdict = if is_cut_short { Grade::Missed } else { Grade::of(results) };
         let explain = |challenge: &&Challenge| {
             let targets: Vec<_> =
                 challenge.targets.iter().filter(|target| !is_cut_short || is_cost(target)).copied().collect();
@@ -71,7 +71,7 @@ impl Run {
             }));
             (challenge.id, lines)
         };
-        let misses = challenges.iter().filter(|_| verdict <= Verdict::Missed).map(explain);
+        let misses = challenges.iter().filter(|_| verdict <= Grade::Missed).map(explain);
         let is_solitary = test.options.nodes.len() > 1
             && results.net.servers.msg_count == 0
             && results.aborted.is_none()
@@ -81,7 +81,7 @@ impl Run {
             series,
             test: arguments,
             verdict,
-            evidence: if verdict > Verdict::Missed { evidence(&outcome) } else { Vec::new() },
+            evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },
             misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
             is_solitary,
             wall_seconds: outcome.wall.as_secs_f64(),
@@ -91,7 +91,7 @@ impl Run {
 
     /// The value of a metric. A run that was cut short has measured only its cost.
     pub fn figure(&self, figure: Figure) -> f64 {
-        if self.verdict == Verdict::Missed && figure.is_time() {
+        if self.verdict == Grade::Missed && figure.is_time() {
             f64::INFINITY
         } else {
             figure.of(&self.results)
@@ -114,7 +114,7 @@ impl Run {
     pub fn stall(&self) -> Option<String> {
         let (spec, count) = (&self.test.spec, self.results.stats.total.count);
         let wanted = spec.rate * spec.time_limit;
-        (self.verdict == Verdict::Pass && spec.nemesis.is_none() && (count as f64) < wanted / STALLED_SHARE).then(|| {
+        (self.verdict == Grade::Pass && spec.nemesis.is_none() && (count as f64) < wanted / STALLED_SHARE).then(|| {
             format!(
                 "the clients completed only {count} of about {wanted:.0} operations, because replies were slow; look for a lock that is \
                  held across an RPC, or for one RPC per item"

@@ -1,12 +1,12 @@
 //! The rows of one command, and what follows from them: the text, the JUnit cases, the pins and the exit status.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 
 use super::assignment::Claim;
 use super::pins::{self, Pinned};
-use super::row::{self, Row, Verdict};
+use super::row::{self, Grade, Row};
 use super::selection::Selection;
 use crate::cli::junit::{self, Case};
 use crate::cli::terminal::{fitted, say};
@@ -33,7 +33,7 @@ impl Summary {
     }
 
     pub fn has_passed(&self) -> bool {
-        self.counted().next().is_some() && self.counted().all(|row| row.verdict == Verdict::Pass)
+        self.counted().next().is_some() && self.counted().all(|row| row.verdict == Grade::Pass)
     }
 
     pub(super) fn json(&self) -> Result<String> {
@@ -59,7 +59,7 @@ impl Summary {
         }
         let mut graded = self.selection.entries.iter().zip(&self.rows);
         let is_doubtful =
-            |row: &Row| row.verdict > Verdict::Pass && row.shown.is_some() && row.of.part() > Some('a');
+            |row: &Row| row.verdict > Grade::Pass && row.shown.is_some() && row.of.part() > Some('a');
         if let Some((_, row)) = graded.find(|(entry, row)| entry.claim == Claim::Inferred && is_doubtful(row))
         {
             notes.push(format!(
@@ -69,7 +69,7 @@ impl Summary {
                 project_file::NAME
             ));
         }
-        if let Some(row) = self.counted().find(|row| row.verdict == Verdict::NotStarted) {
+        if let Some(row) = self.counted().find(|row| row.verdict == Grade::NotStarted) {
             let id = row.of.id;
             notes.push(format!(
                 "found no solution to {id}; pass --program PATH, or start one: {HOST} new --challenge {id}"
@@ -88,11 +88,16 @@ impl Summary {
         self.counted().map(case).collect()
     }
 
+    /// The files that the graded solutions were built from.
+    pub(super) fn inputs(&self) -> Vec<PathBuf> {
+        self.rows.iter().filter_map(|row| row.shown.as_ref()).flat_map(|run| run.test.inputs()).collect()
+    }
+
     /// The test that shows the first failure, or else the first test, and whether it is invalid.
     pub fn shown_test(&self) -> Option<(host_test::Arguments, bool)> {
         let ran = || self.rows.iter().filter_map(|row| Some((row, row.shown.as_ref()?)));
-        let (row, run) = ran().find(|(row, _)| row.verdict != Verdict::Pass).or_else(|| ran().next())?;
-        Some((run.test.clone(), row.verdict == Verdict::Invalid))
+        let (row, run) = ran().find(|(row, _)| row.verdict != Grade::Pass).or_else(|| ran().next())?;
+        Some((run.test.clone(), row.verdict == Grade::Invalid))
     }
 
     /// Pins each challenge that has a solution.

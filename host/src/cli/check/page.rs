@@ -1,7 +1,5 @@
 //! `host report` for a history that `host test` did not write: checks it, and draws what there is.
 
-use std::fs::File;
-use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
@@ -11,6 +9,7 @@ use super::input::Input;
 use super::judge::Judge;
 use super::maelstrom::MaelstromRun;
 use crate::checker::Checked;
+use crate::cli::output_file::{Format, Inputs, OutputFile};
 use crate::cli::terminal::note;
 use crate::history::{Recorded, Value};
 use crate::protocol::HOST;
@@ -18,6 +17,13 @@ use crate::report::imported::Imported;
 use crate::report::page;
 use crate::report::recording::Recording;
 use crate::trial::spec::shell;
+
+const FORMAT: Format = Format {
+    flag: "--output",
+    name: "an HTML page",
+    extensions: &["html", "htm"],
+    matches: |head| head.starts_with("<!doctype html"),
+};
 
 /// Writes the report of the history at `path`, and returns where it is. `judge` is the one that `-w` names.
 pub(in crate::cli) fn write(
@@ -46,21 +52,15 @@ pub(in crate::cli) fn write(
     let recording = imported.into_recording(recorded.history)?;
     let beside = || if path.is_dir() { path.join(page::NAME) } else { path.with_added_extension("html") };
     let file = output.map_or_else(beside, Path::to_owned);
-    let is_input =
-        dunce::canonicalize(&file).is_ok_and(|file| dunce::canonicalize(&input.file).ok() == Some(file));
-    ensure!(!is_input, "{} is the history itself; pass another --output", file.display());
-    write_page(&recording, &file)
+    write_page(&recording, &file, &|| vec![input.file.clone()])
 }
 
 /// Writes only the page of a recording, and returns its full path.
-pub(in crate::cli) fn write_page(recording: &Recording, file: &Path) -> Result<PathBuf> {
-    let write = || {
-        let mut out = BufWriter::new(File::create(file)?);
-        page::write_to(recording, &mut out)?;
-        out.flush()?;
-        std::path::absolute(file)
-    };
-    write().with_context(|| format!("cannot write {}; choose another file with --output", file.display()))
+pub(in crate::cli) fn write_page(recording: &Recording, file: &Path, inputs: Inputs<'_>) -> Result<PathBuf> {
+    let (output, mut page) = (OutputFile::open(file, &FORMAT)?, Vec::new());
+    page::write_to(recording, &mut page)?;
+    output.write(&page, inputs)?;
+    Ok(std::path::absolute(file)?)
 }
 
 fn describe(

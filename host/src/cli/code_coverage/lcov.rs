@@ -1,6 +1,14 @@
 //! Code coverage as an lcov tracefile. A count is 1 for code that ran and 0 for code that did not.
 
 use super::FileCoverage;
+use crate::cli::output_file::Format;
+
+pub(super) const FORMAT: Format = Format {
+    flag: "--coverage",
+    name: "an lcov file",
+    extensions: &["lcov", "info"],
+    matches: |head| head.starts_with("tn:") || head.starts_with("sf:"),
+};
 
 pub(super) fn text(files: &[FileCoverage<'_>]) -> String {
     files.iter().flat_map(record).map(|line| line + "\n").collect()

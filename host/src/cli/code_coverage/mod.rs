@@ -6,11 +6,11 @@ mod summary;
 
 use std::any::Any;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use glomers_campaign::subject::Subject;
 use glomers_campaign::subject::plugin::PluginSubject;
 use glomers_campaign::subject::program::ProgramSubject;
@@ -19,6 +19,7 @@ use glomers_runtime::coverage::was_hit;
 use glomers_toolchains::toolchains::coverage::program_for;
 
 use super::host_test::Arguments;
+use super::output_file::OutputFile;
 use super::plugin;
 use super::terminal::{note, say, while_saying};
 use crate::bench::Test;
@@ -27,7 +28,6 @@ use crate::checker::Valid;
 use crate::guest::Cache;
 use crate::program::Executable;
 use crate::toolchains::coverage::{self, Probes, SourceFile};
-use crate::toolchains::replace_file;
 use crate::trial::{self, Outcome};
 
 /// The name of the lcov file in the store.
@@ -37,7 +37,7 @@ const DEFAULT_FILE: &str = "coverage.lcov";
 pub(super) struct CodeCoverage {
     instrumented: Trial,
     probes: Probes,
-    lcov: PathBuf,
+    lcov: OutputFile,
     is_quiet: bool,
     runs: AtomicU64,
     /// Runs that went differently on the build with probes.
@@ -60,7 +60,7 @@ impl CodeCoverage {
     pub fn prepare(arguments: &Arguments, trial: &Trial) -> Result<Option<CodeCoverage>> {
         let Some(file) = &arguments.coverage else { return Ok(None) };
         let lcov = file.clone().unwrap_or_else(|| arguments.store.join(DEFAULT_FILE));
-        check_destination(&lcov).with_context(|| format!("cannot write coverage to {}", lcov.display()))?;
+        let lcov = OutputFile::open(&lcov, &lcov::FORMAT)?;
         let (subject, probes) = instrument(trial).context("cannot measure --coverage")?;
         for path in &probes.skipped {
             note(format_args!(
@@ -92,15 +92,15 @@ impl CodeCoverage {
     }
 
     /// Writes the lcov file and prints the summary.
-    pub fn report(&self) -> Result<()> {
+    pub fn report(&self, arguments: &Arguments) -> Result<()> {
         let files: Vec<_> = self.probes.files.iter().map(FileCoverage::of).collect();
         let (runs, diverged) = (self.runs.load(Relaxed), self.diverged.load(Relaxed));
         if !self.is_quiet {
             say(&format!("\n{}", summary::text(&files, runs)))?;
         }
-        replace_file(&self.lcov, lcov::text(&files).as_bytes())?;
+        self.lcov.write(lcov::text(&files).as_bytes(), &|| arguments.inputs())?;
         if !self.is_quiet {
-            say(&format!("  lcov file: {}", self.lcov.display()))?;
+            say(&format!("  lcov file: {}", self.lcov.path().display()))?;
         }
         if diverged > 0 {
             note(format_args!(
@@ -139,16 +139,6 @@ impl FileCoverage<'_> {
     fn functions_run(&self) -> usize {
         self.functions.iter().filter(|(.., has_run)| *has_run).count()
     }
-}
-
-/// Fails before any run if the file cannot be written, and leaves an existing file as it is.
-fn check_destination(file: &Path) -> Result<()> {
-    ensure!(!file.is_dir(), "it is a directory; pass the name of a file");
-    let file = std::path::absolute(file)?;
-    let directory = file.parent().unwrap_or(&file);
-    std::fs::create_dir_all(directory)?;
-    tempfile::tempfile_in(directory)?;
-    Ok(())
 }
 
 /// The subject of `trial`, built with probes.

@@ -1,8 +1,8 @@
 //! Code coverage for the terminal: totals, a row for each file, and the functions that never ran.
 
 use super::FileCoverage;
-use crate::cli::host_test::smaller::counted;
 use crate::cli::plugin::from_here;
+use glomers_report::report::findings::counted;
 
 /// The most files, functions, and ranges of lines in one file that are shown. The lcov file has all.
 const MAX_FILES: usize = 20;

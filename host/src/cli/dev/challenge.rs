@@ -4,16 +4,14 @@ use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
 use glob::Pattern;
-use glomers_toolchains::toolchains::Inputs;
-use glomers_toolchains::toolchains::program::inputs_of;
 
 use super::project::Wanted;
 use super::{Arguments, Round, clear, watch};
 use crate::cli::challenges::list::{self, Challenge};
 use crate::cli::challenges::{foreign_extensions, grade_own};
+use crate::cli::program;
 use crate::cli::project_file::{self, ProjectFile};
 use crate::cli::terminal::{note, say, while_saying};
-use crate::cli::{host_test, plugin, program};
 use crate::protocol::HOST;
 use crate::toolchains;
 
@@ -44,17 +42,6 @@ pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> R
     watch(arguments, || (sources.clone(), files.clone()), |round| grade(round, challenges))
 }
 
-/// The files that the solution of a test was built from.
-fn inputs_of_subject(test: &host_test::Arguments) -> Option<Inputs> {
-    match &test.program {
-        Some(program) => inputs_of(&dunce::canonicalize(program).ok()?),
-        None => {
-            let component = plugin::find(test.plugin.as_ref()?).ok()?;
-            Inputs::recorded(&dunce::canonicalize(toolchains::source_of(&component)?).ok()?)
-        }
-    }
-}
-
 fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()> {
     program::forget_builds();
     let summary = grade_own(challenges, round.arguments.program.as_deref(), round.interrupt.ends_runs());
@@ -63,7 +50,7 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     }
     clear();
     let summary = summary?;
-    if let Some(inputs) = summary.shown_test().and_then(|(test, _)| inputs_of_subject(&test)) {
+    if let Some(inputs) = summary.shown_test().and_then(|(test, _)| test.build_inputs()) {
         round.changes.follow(inputs);
     }
     summary.print()?;

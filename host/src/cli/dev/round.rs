@@ -16,11 +16,9 @@ use crate::bench::random::Seed;
 use crate::bench::results::Results;
 use crate::checker::verdict::seconds;
 use crate::checker::{Problem, Valid};
-use crate::cli::figure::Figure;
 use crate::cli::host_test;
 use crate::cli::host_test::replay::replay;
 use crate::cli::host_test::scenarios::{self, Ready};
-use crate::cli::host_test::smaller::counted;
 use crate::guest::TrapCause;
 use crate::protocol::HOST;
 use crate::report::recording::Recording;
@@ -29,7 +27,10 @@ use crate::search::MAX_EVENTS;
 use crate::search::counterexample::{what_is_wrong, why_large};
 use crate::search::shrink::Candidate;
 use crate::trial::Outcome;
-use crate::trial::scenario::{self, Header};
+use crate::trial::scenario;
+use glomers_campaign::targets::{self, Figure};
+use glomers_campaign::verdict::{RunResult, Verdict};
+use glomers_report::report::findings::counted;
 
 /// How long a failure is made smaller. The next change ends it too.
 const SHRINKING: Duration = Duration::from_secs(10);
@@ -76,18 +77,24 @@ struct Job {
     replay_flags: String,
     plan: Plan,
     seeds: Vec<Seed>,
-    /// What a scenario expects.
-    header: Header,
 }
 
 /// What came of a seed.
 struct Ran {
     seed: Seed,
+    verdict: Verdict,
     results: Results,
     /// When it was ended because nodes talked on and on, in nanoseconds since the load began.
     endless_ns: Option<u64>,
     /// Whether a node died because it did not return.
     is_hanging: bool,
+}
+
+impl Ran {
+    /// Whether it passed, and not only because too little happened.
+    fn is_proven(&self) -> bool {
+        self.verdict < Verdict::Unproven
+    }
 }
 
 /// The run that is worth a look: the first that fails, or else the first.
@@ -107,7 +114,7 @@ impl Rounds {
                 if interrupt.is_there() {
                     return Ok(None);
                 }
-                let wrong: Vec<&Ran> = runs.iter().filter(|ran| !job.is_content_with(ran)).collect();
+                let wrong: Vec<&Ran> = runs.iter().filter(|ran| !ran.is_proven()).collect();
                 let has_passed = wrong.is_empty();
                 let told = if has_passed {
                     self.figures(&job.words, &runs)
@@ -116,7 +123,7 @@ impl Rounds {
                 };
                 all.push(Tested { words: job.words.clone(), has_passed, told });
                 let is_hanging = wrong.iter().any(|ran| ran.is_hanging);
-                let worth_a_look = runs.iter().position(|ran| has_passed || !job.is_content_with(ran));
+                let worth_a_look = runs.iter().position(|ran| has_passed || !ran.is_proven());
                 if shown.as_ref().is_none_or(|shown| shown.has_passed && !has_passed) {
                     let ran = runs.swap_remove(worth_a_look.unwrap_or_default());
                     shown = Some(Shown { job, ran, has_passed });
@@ -167,12 +174,14 @@ impl Rounds {
         let test = trial.test_of(ran.seed);
         let mut outcome = trial.run_as(&test, &mut |_| {});
         let is_shown = |problem: &Problem| {
-            !has_passed && outcome.results.valid == Valid::False && why_large(problem).is_none()
+            ran.verdict > Verdict::Missed
+                && outcome.results.valid == Valid::False
+                && why_large(problem).is_none()
         };
         let problem = what_is_wrong(&outcome).filter(is_shown);
         let Some(problem) = problem else {
             trial.look_inside(&test, &mut outcome);
-            let text = if has_passed { String::new() } else { job.reason(&outcome) };
+            let text = if has_passed { String::new() } else { job.reason(&test, ran.verdict, &outcome) };
             let about = keeping.about(&test, ran.seed, job.replay(ran.seed), &outcome.run);
             let results = serde_json::to_string_pretty(&outcome.results)?;
             return Ok(Explained { text, recording: Some(Recording::of(about, outcome.run, results)) });
@@ -207,23 +216,15 @@ impl Job {
                 replay_flags: flags.replay_flags(),
                 plan,
                 seeds,
-                header: Header::default(),
             }]);
         }
         let scenario = |path: &PathBuf| -> Result<Job> {
-            let Ready { scenario, arguments, mut plan } = scenarios::prepare(flags, path)?;
+            let Ready { arguments, mut plan, .. } = scenarios::prepare(flags, path)?;
             plan.trial.test.given_up = interrupt.ends_runs();
             let (words, seeds) = (path.display().to_string(), vec![plan.trial.test.seed]);
             let mut single = flags.clone();
             single.schedule = vec![words.clone()];
-            Ok(Job {
-                words,
-                flags: arguments,
-                replay_flags: single.replay_flags(),
-                plan,
-                seeds,
-                header: scenario.header,
-            })
+            Ok(Job { words, flags: arguments, replay_flags: single.replay_flags(), plan, seeds })
         };
         scenario::paths(&flags.schedule)?.iter().map(scenario).collect()
     }
@@ -232,31 +233,29 @@ impl Job {
     fn run(&self, interrupt: &Interrupt) -> Vec<Ran> {
         let trial = &self.plan.trial;
         let run = |seed: Seed| {
-            let ends_at_crash = self.header.expect.as_ref().is_none_or(|expected| expected == "valid");
+            let ends_at_crash = self.plan.criteria.expected_anomaly().is_none();
             let test = Test { max_events: MAX_EVENTS, ends_at_crash, ..trial.test_of(seed) };
-            let Outcome { run, results, .. } = trial.run_as(&test, &mut |_| {});
+            let RunResult { outcome: Outcome { run, results, .. }, verdict } =
+                Campaign::new(&self.plan).run(&test, &mut |_| {});
             let is_endless = run.events >= MAX_EVENTS;
             let is_hanging = run.crash_by(TrapCause::EventTimeout).is_some();
             let endless_ns = is_endless.then(|| run.ended_ns.saturating_sub(run.load_began_ns));
-            Ran { seed, results, endless_ns, is_hanging }
+            Ran { seed, verdict, results, endless_ns, is_hanging }
         };
         let seeds = self.seeds.clone().into_par_iter();
         seeds.filter_map(|seed| (!interrupt.is_there()).then(|| run(seed))).collect()
     }
 
-    fn is_content_with(&self, ran: &Ran) -> bool {
-        let is_doubtful = self.header.expect.is_none() && ran.results.doubt.is_some();
-        ran.endless_ns.is_none() && !is_doubtful && self.header.is_met_by(&ran.results)
-    }
-
     /// What is wrong, in a few words, and with which seeds.
     fn failure(&self, wrong: &[&Ran], count: usize) -> String {
-        let Ran { results, endless_ns, .. } = wrong[0];
-        let what = match (endless_ns, results.gravest(), &self.header.expect) {
-            (Some(_), ..) => "Message storm",
-            (None, Some(finding), _) => finding.kind.title(),
-            (None, None, Some(_)) => "Unexpected verdict",
-            (None, None, None) => results.doubt.as_deref().unwrap_or("Unknown verdict"),
+        let Ran { verdict, results, endless_ns, .. } = wrong[0];
+        let missed = format!("Missed {}", targets::named(&self.plan.criteria.missed(results)));
+        let what = match (verdict, results.gravest()) {
+            _ if endless_ns.is_some() => "Message storm",
+            (Verdict::Missed, _) => &missed,
+            (_, Some(finding)) => finding.kind.title(),
+            (Verdict::Unexpected, None) => "Unexpected verdict",
+            (_, None) => results.doubt.as_deref().unwrap_or("Unknown verdict"),
         };
         if count == 1 {
             return what.to_owned();
@@ -276,9 +275,17 @@ impl Job {
         )
     }
 
-    /// Why a run that shows nothing wrong does not pass: it could not begin, could not be judged, or should have gone wrong.
-    fn reason(&self, outcome: &Outcome) -> String {
-        match (&outcome.results.aborted, &self.header.expect) {
+    /// Why a run that shows nothing wrong does not pass: it could not start or be checked, missed a target, or should have failed.
+    fn reason(&self, test: &Test, verdict: Verdict, outcome: &Outcome) -> String {
+        let criteria = &self.plan.criteria;
+        match (&outcome.results.aborted, &criteria.expect) {
+            _ if verdict == Verdict::Missed => {
+                format!(
+                    "{}\n  replay: {}\n",
+                    targets::explain(&criteria.targets, test, outcome).join("\n    "),
+                    self.replay(test.seed)
+                )
+            }
             (Some(aborted), _) => format!("{}\n{}", abort::headline(aborted), abort::details(aborted)),
             (None, Some(expected)) if outcome.results.valid == Valid::True => {
                 format!("{}: expected {expected}, but the run is valid", self.words)

@@ -120,7 +120,7 @@ impl Subject {
             }
             Subject::Program { typed, .. } => (test.plugin, test.program) = (None, Some(typed.clone())),
         }
-        test.check_program()
+        test.check_subject()
     }
 }
 

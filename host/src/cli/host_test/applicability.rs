@@ -1,6 +1,6 @@
 //! Rejects or warns about options that do not apply to the way a test is run.
 
-use anyhow::{Result, ensure};
+use anyhow::Result;
 use glomers_campaign::campaign::reset_disk;
 
 use super::Arguments;
@@ -9,17 +9,8 @@ use crate::protocol::HOST;
 use crate::trial::spec::{Ignored, TestOptions};
 
 impl Arguments {
-    /// Checks the flags for a command such as `host hunt`, which accepts those of `host test` but has no targets.
-    pub(in crate::cli) fn check_program(&self) -> Result<()> {
-        ensure!(
-            self.targets.is_empty(),
-            "--target applies only to `{HOST} test`; add --seeds there to check many runs"
-        );
-        self.check_subject()
-    }
-
     /// Rejects plugin options that are passed for a program, along with a scenario or a project's list of tests.
-    pub(super) fn check_subject(&self) -> Result<()> {
+    pub(in crate::cli) fn check_subject(&self) -> Result<()> {
         self.request().map_or(Ok(()), |request| request.check_plugin_options())
     }
 

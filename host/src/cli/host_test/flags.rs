@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 use crate::bench::random::Seed;
 use crate::cli::plugin::LogLevel;
 use crate::cli::report;
-use crate::cli::targets::Target;
 use crate::cli::workload::WorkloadName;
 use crate::trial::spec::{OptionSet, Options, Schema, TestSpec, notation};
+use glomers_campaign::targets::Target;
 
 /// Run a cluster under load and faults, and check the history.
 ///

@@ -1,44 +1,50 @@
 //! What `host test` says: progress, verdict, where the files are, how to do the same again, and what else was asked for.
 
 use std::io::{self, BufWriter, IsTerminal, Write};
+use std::path::Path;
 
 use anyhow::Result;
-use glomers_campaign::campaign::Plan;
-use glomers_campaign::trial::Trial;
+use glomers_campaign::campaign::{Campaign, Plan};
+use glomers_campaign::targets::{self, Target};
+use glomers_campaign::verdict::{RunResult, Verdict};
 use indicatif::ProgressBar;
+use serde_json::json;
 
 use super::Arguments;
-use super::smaller::counted;
-use crate::bench::random::Seed;
 use crate::bench::{Progress, Test, log};
 use crate::checker::Valid;
+use crate::cli::report;
 use crate::cli::terminal::{bar, note, say, while_saying};
-use crate::cli::{report, targets};
 use crate::protocol::{HOST, printable};
 use crate::report::recording::Recording;
 use crate::report::trace::{self, Shown};
 use crate::report::{abort, findings, verdict};
 use crate::search::counterexample::{what_is_wrong, why_large};
+use crate::trial::Kept;
 use crate::trial::spec::shell::quoted;
-use crate::trial::{Kept, Outcome};
+use glomers_report::report::findings::counted;
 use glomers_report::report::targets::results_json;
 
-/// Stores a run and prints its verdict. Returns `None` if it could not begin, and `False` if it is valid but missed a target.
+/// Stores a run and prints its verdict. `scenario` is the file that it replays, if any.
 pub(super) fn keep_and_tell(
     arguments: &Arguments,
     plan: &Plan,
-    seed: Seed,
+    test: &Test,
     replay: &str,
-    mut outcome: Outcome,
-) -> Result<Option<Valid>> {
-    let Plan { trial, keeping, .. } = plan;
-    let test = &trial.test_of(seed);
+    RunResult { mut outcome, verdict }: RunResult,
+    scenario: Option<&Path>,
+) -> Result<()> {
+    let Plan { trial, criteria, keeping, .. } = plan;
     while_saying("capturing node state", || trial.look_inside(test, &mut outcome));
     let (valid, aborted) = (outcome.results.valid, outcome.results.aborted.clone());
     let can_be_small = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
-    let measured = targets::measure(&arguments.targets, &outcome.results);
-    let missed = targets::failing(&arguments.targets, &outcome.results);
+    let measured = targets::measure(&criteria.targets, &outcome.results);
+    let missed = if verdict == Verdict::Missed { criteria.missed(&outcome.results) } else { Vec::new() };
     let json = arguments.json.then(|| results_json(&outcome.results, &measured)).transpose()?;
+    let json = match (json, scenario) {
+        (Some(results), Some(path)) => Some(scenario_json(path, verdict, &results)),
+        (json, _) => json,
+    };
     // A death has been told in the node's last words.
     let is_open = (valid != Valid::True || outcome.results.doubt.is_some()) && outcome.run.crashes.is_empty();
     let occasion = verdict::Occasion {
@@ -56,13 +62,12 @@ pub(super) fn keep_and_tell(
     let last_words = verdict::last_words(valid, outcome.results.doubt.as_deref());
     let (told, last_words) = match missed[..] {
         [] => (told, last_words),
-        _ if arguments.quiet || arguments.json => (told, targets::last_words(&missed)),
-        _ => (
-            with_explanation(&told, &targets::explain(&missed, test, &outcome)),
-            targets::last_words(&missed),
-        ),
+        _ if arguments.quiet || arguments.json => (told, last_words_of_miss(&missed)),
+        _ => {
+            (with_explanation(&told, &targets::explain(&missed, test, &outcome)), last_words_of_miss(&missed))
+        }
     };
-    let keep = || keeping.keep_with_targets(test, seed, replay.to_owned(), outcome, &measured);
+    let keep = || keeping.keep_with_targets(test, test.seed, replay.to_owned(), outcome, &measured);
     let kept = match while_saying("storing the run", keep) {
         Ok(kept) => kept,
         Err(error) => {
@@ -92,7 +97,7 @@ pub(super) fn keep_and_tell(
         if !arguments.quiet && !arguments.json {
             let _ = write!(io::stderr(), "{}{}", abort::details(aborted), places(&kept));
         }
-        return Ok(None);
+        return Ok(());
     }
     if !arguments.json {
         let next = match valid {
@@ -105,7 +110,7 @@ pub(super) fn keep_and_tell(
             Valid::False if !arguments.shrink && can_be_small => {
                 format!("  next: {HOST} shrink {}\n", quoted(&kept.folder.to_string_lossy()))
             }
-            Valid::True if arguments.shrink && !missed.is_empty() => {
+            _ if arguments.shrink && !missed.is_empty() => {
                 "  note: --shrink applies to anomalies, not to missed targets\n".to_owned()
             }
             _ => String::new(),
@@ -114,7 +119,18 @@ pub(super) fn keep_and_tell(
             if arguments.quiet { String::new() } else { format!("{told}{}{next}\n", places(&kept)) };
         say(&(details + &last_words))?;
     }
-    Ok(Some(if missed.is_empty() { valid } else { Valid::False }))
+    Ok(())
+}
+
+/// Adds the keys `schedule` and `verdict` to the start of a JSON object. With an expectation, `valid?` is not the verdict.
+pub(super) fn scenario_json(path: &Path, verdict: Verdict, object: &str) -> String {
+    let (path, verdict) = (json!(path.to_string_lossy()), json!(verdict));
+    object.replacen('{', &format!("{{\n  \"schedule\": {path},\n  \"verdict\": {verdict},"), 1)
+}
+
+/// The last line of a command whose runs are valid but missed these targets.
+pub(super) fn last_words_of_miss(missed: &[Target]) -> String {
+    format!("No anomalies found, but missed the {}. ಠ~ಠ", targets::named(missed))
 }
 
 /// Puts the explanation of missed targets below the first line of a verdict, where violations go.
@@ -145,12 +161,12 @@ pub(in crate::cli) fn tell_end(signal: &str) {
     note(format_args!("interrupted by {signal} before a verdict; all nodes have been killed"));
 }
 
-/// Runs a seed, and shows its progress on a terminal.
-pub(super) fn run_with_progress(arguments: &Arguments, trial: &Trial, seed: Seed) -> Outcome {
-    let bar = progress_bar(arguments, &trial.test);
-    let outcome = trial.run(seed, &mut |progress| advance(&bar, progress));
+/// Runs a test of the plan, and shows its progress on a terminal.
+pub(super) fn run_with_progress(arguments: &Arguments, plan: &Plan, test: &Test) -> RunResult {
+    let bar = progress_bar(arguments, &plan.trial.test);
+    let run = Campaign::new(plan).run(test, &mut |progress| advance(&bar, progress));
     bar.finish_and_clear();
-    outcome
+    run
 }
 
 /// A bar over the main phase on a terminal, and nothing elsewhere.

@@ -14,13 +14,13 @@ use glomers_runtime::program::ProcessModel;
 
 use super::Arguments;
 use crate::bench::processes;
-use crate::cli::figure::Figure;
 use crate::cli::terminal::note;
 use crate::cli::{self, plugin, project_file};
 use crate::guest::{Limits, Plugin};
 use crate::toolchains::program::{Native, Program};
 use crate::trial::spec::{TestSpec, shell};
 use crate::workload::Definition;
+use glomers_campaign::targets::{Figure, Target};
 
 impl Arguments {
     /// The plan that the command line describes.
@@ -31,7 +31,6 @@ impl Arguments {
             "--target msgs-per-op cannot count the messages that travel over NATS; remove --on nats"
         );
         let mut plan = Plan::new(self.request()?, goal, self)?;
-        self.targets.iter().try_for_each(|target| target.check(&plan.trial.test))?;
         plan.keeping.is_looked_at =
             self.log_stderr || self.log_net_send || self.log_net_recv || self.trace.trace;
         Ok(plan)
@@ -69,6 +68,7 @@ impl Arguments {
         };
         let mut request = Request::new(source, self.spec.clone(), &self.store);
         request.arguments.clone_from(&self.program_arguments);
+        request.targets.clone_from(&self.targets);
         (request.seed, request.log_level) = (self.seed, self.log_level.into());
         (request.inspect, request.has_report) = (self.inspect, !self.no_report);
         Ok(request)
@@ -118,8 +118,9 @@ impl Loader for Arguments {
         }
     }
 
-    fn scenario_spec(&self, flags: &str) -> Result<TestSpec> {
-        Ok(shell::parse::<Arguments>(flags)?.spec)
+    fn scenario_spec(&self, flags: &str) -> Result<(TestSpec, Vec<Target>)> {
+        let arguments: Arguments = shell::parse(flags)?;
+        Ok((arguments.spec.clone(), arguments.targets.clone()))
     }
 
     fn note(&self, text: &str) {

@@ -6,18 +6,21 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use glomers_campaign::campaign::{Goal, Plan};
+use glomers_campaign::targets;
+use glomers_campaign::verdict::{RunResult, Verdict};
+use serde_json::json;
 
 use super::flags::RunOptions;
 use super::replay::replay;
-use super::{Arguments, SUITE, output};
+use super::{Arguments, output};
 use crate::bench::nemesis::{Action, Episode};
 use crate::bench::random::Seed;
 use crate::bench::schedule::{Entry, Operation};
 use crate::bench::{Test, processes};
 use crate::checker::{Anomaly, Problem, Valid};
-use crate::cli::junit::{self, Case};
+use crate::cli::junit::{self, Case, Report};
 use crate::cli::terminal::{note, say};
-use crate::cli::{divergence, status, targets};
+use crate::cli::{divergence, status};
 use crate::protocol::HOST;
 use crate::report::{findings, store};
 use crate::search::counterexample::what_is_wrong;
@@ -40,129 +43,116 @@ pub(in crate::cli) struct Ready {
 impl Ready {
     /// What is wrong with its run: what the scenario expects, if it expects something, or else the gravest.
     pub fn problem(&self, outcome: &Outcome) -> Option<Problem> {
-        match self.scenario.header.expect.as_deref().filter(|expected| *expected != "valid") {
+        match self.plan.criteria.expected_anomaly() {
             Some(expected) => outcome.results.problem(expected),
             None => what_is_wrong(outcome),
         }
     }
 }
 
-/// Runs one schedule as any test, or several and sums up.
-pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    let mut cases = Vec::new();
-    let status = run_each(arguments, &mut cases)?;
-    junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
-    Ok(status)
-}
-
-/// The JUnit test case of a scenario's run.
-fn case(scenario: &Scenario, outcome: &Outcome, replay: &str) -> Case {
-    let actual = junit::Problem::of(&outcome.results, replay);
-    let problem = match &scenario.header.expect {
-        None => actual,
-        Some(_) if scenario.header.is_met_by(&outcome.results) => None,
-        Some(expected) => Some(junit::Problem {
-            is_failure: true,
-            kind: "unexpected".to_owned(),
-            message: format!(
-                "expected {expected}, got {}",
-                actual.as_ref().map_or("valid", |actual| &actual.message)
-            ),
-            details: actual.map_or_else(|| format!("replay: {replay}"), |actual| actual.details),
-        }),
-    };
-    Case { name: scenario.path.display().to_string(), seconds: outcome.wall.as_secs_f64(), problem }
-}
-
-fn run_each(arguments: &Arguments, cases: &mut Vec<Case>) -> Result<ExitCode> {
-    let paths = scenario::paths(&arguments.schedule)?;
-    if arguments.is_real_time() {
+/// Replays each schedule and prints its verdict, followed by a summary if there are several.
+pub(super) fn run(typed: &Arguments, report: Report) -> Result<ExitCode> {
+    let paths = scenario::paths(&typed.schedule)?;
+    if typed.is_real_time() {
         processes::end_on_signals(output::tell_end)?;
     }
-    let mut failures = 0;
+    let (mut verdicts, mut cases, mut tests) = (Vec::new(), Vec::new(), vec![typed.clone()]);
     for path in &paths {
-        let mut single = arguments.clone();
-        single.schedule = vec![path.display().to_string()];
-        let Ready { scenario, arguments, plan } = match prepare(arguments, path) {
-            Ok(ready) => ready,
-            Err(error) if paths.len() > 1 => {
-                note(format_args!("{error:#}"));
-                let problem = Some(junit::Problem::error("unreadable", format!("{error:#}")));
-                cases.push(Case { name: path.display().to_string(), seconds: 0.0, problem });
-                failures += 1;
-                continue;
+        let (verdict, case) = match prepare(typed, path) {
+            Ok(ready) => {
+                tests.push(ready.arguments.clone());
+                replay_one(typed, &ready, paths.len() == 1)?
             }
+            Err(error) if paths.len() > 1 => unreadable(typed, path, &format!("{error:#}"))?,
             Err(error) => return Err(error),
         };
-        let trial = &plan.trial;
-        let command = single.replay(trial.test.seed);
-        let mut outcome = output::run_with_progress(&arguments, trial, trial.test.seed);
-        tell_idle(&scenario, &trial.test, &outcome);
-        if trial.subject.is_deterministic() {
-            divergence::warn(&scenario, &outcome.run);
-        }
-        let mut case = case(&scenario, &outcome, &command);
-        if case.problem.is_none() && arguments.junit.is_some() {
-            case.problem = targets::junit_problem(&arguments.targets, &trial.test, &outcome, &command);
-        }
+        verdicts.push(verdict);
         cases.push(case);
-        let Some(expected) = &scenario.header.expect else {
-            let seed = trial.test.seed;
-            let valid = output::keep_and_tell(&arguments, &plan, seed, &command, outcome)?;
-            if paths.len() == 1 {
-                return Ok(valid.map_or(ExitCode::from(status::INTERNAL_ERROR), status::of));
-            }
-            failures += usize::from(valid != Some(Valid::True));
-            continue;
-        };
-        let missed = targets::failing(&arguments.targets, &outcome.results);
-        let is_met = scenario.header.is_met_by(&outcome.results) && missed.is_empty();
-        if paths.len() == 1 && shows_more(&arguments) {
-            output::keep_and_tell(&arguments, &plan, trial.test.seed, &command, outcome)?;
-            return Ok(status::of(Valid::from(is_met)));
-        }
-        if is_met {
-            let undone = outcome.results.is_merely_undone() && expected == "valid";
-            let undone = undone.then(|| format!("; the run proves little: {}", outcome.results.reason()));
-            let refused =
-                outcome.results.warnings.iter().filter(|warning| warning.kind == Anomaly::SwapRefused);
-            let refused: Vec<_> = refused.map(|warning| &*warning.text).collect();
-            let unswapped = match refused[..] {
-                [] => String::new(),
-                [one] => format!("; {one}"),
-                [first, ..] => format!("; {} swaps were refused, the first: {first}", refused.len()),
-            };
-            say(&format!(
-                "{}: {expected}, as expected{}{unswapped}",
-                path.display(),
-                undone.unwrap_or_default()
-            ))?;
-            if paths.len() == 1 && !arguments.quiet {
-                tell_expected(expected, path, &outcome)?;
-            }
-            continue;
-        }
-        failures += 1;
-        let unexpected = format!("{}: expected {expected}, got ", path.display());
-        let verdict = match outcome.results.valid {
-            Valid::True if expected == "valid" => output::indented(
-                &format!("{}: ", path.display()),
-                &targets::explain(&missed, &trial.test, &outcome),
-            ),
-            Valid::True => format!("{unexpected}valid\n"),
-            _ => findings::reason(&unexpected, &outcome.results, &outcome.run.history),
-        };
-        trial.look_inside(&trial.test, &mut outcome);
-        let measured = targets::measure(&arguments.targets, &outcome.results);
-        let kept =
-            plan.keeping.keep_with_targets(&trial.test, trial.test.seed, replay(path), outcome, &measured)?;
-        let files = kept.folder.display();
-        say(&format!("{verdict}  files: {files}\n  replay: {command}"))?;
     }
-    if paths.len() > 1 {
-        say(&format!("{} scenarios, {failures} not as expected", paths.len()))?;
+    if paths.len() > 1 && !typed.json {
+        let failures = verdicts.iter().filter(|verdict| verdict.is_failure()).count();
+        let open = match verdicts.iter().filter(|verdict| !verdict.is_pass()).count() - failures {
+            0 => String::new(),
+            count => format!(", {count} without a verdict"),
+        };
+        say(&format!("{} scenarios, {failures} not as expected{open}", paths.len()))?;
     }
-    Ok(status::of(if failures == 0 { Valid::True } else { Valid::False }))
+    report.finish(&cases, &|| tests.iter().flat_map(Arguments::inputs).collect())?;
+    Ok(status::of_verdict(verdicts.into_iter().max().unwrap_or(Verdict::Unknown)))
+}
+
+/// Reports one of several scenarios that cannot be read or built. The others still run.
+fn unreadable(typed: &Arguments, path: &Path, reason: &str) -> Result<(Verdict, Case)> {
+    note(reason);
+    if typed.json {
+        let object = serde_json::to_string_pretty(&json!({"reason": reason}))?;
+        say(&output::scenario_json(path, Verdict::NotRun, &object))?;
+    }
+    let problem = Some(junit::Problem::error("unreadable", reason.to_owned()));
+    Ok((Verdict::NotRun, Case { name: path.display().to_string(), seconds: 0.0, problem }))
+}
+
+fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdict, Case)> {
+    let Ready { scenario, arguments, plan } = ready;
+    let (path, test) = (&scenario.path, &plan.trial.test);
+    let mut single = typed.clone();
+    single.schedule = vec![path.display().to_string()];
+    let command = single.replay(test.seed);
+    let run = output::run_with_progress(arguments, plan, test);
+    tell_idle(scenario, test, &run.outcome);
+    if plan.trial.subject.is_deterministic() {
+        divergence::warn(scenario, &run.outcome.run);
+    }
+    let (verdict, problem) = (run.verdict, junit::Problem::of(&plan.criteria, test, &run, &command));
+    let case = Case { name: path.display().to_string(), seconds: run.outcome.wall.as_secs_f64(), problem };
+    match &plan.criteria.expect {
+        Some(expected) if !(arguments.json || is_only && shows_more(arguments)) => {
+            if verdict.is_pass() {
+                print_pass(expected, path, &run.outcome, is_only && !arguments.quiet)?;
+            } else {
+                print_failure(expected, ready, run, &command)?;
+            }
+        }
+        _ => output::keep_and_tell(arguments, plan, test, &command, run, Some(path))?,
+    }
+    Ok((verdict, case))
+}
+
+/// Prints that a scenario has its expected result.
+fn print_pass(expected: &str, path: &Path, outcome: &Outcome, with_violation: bool) -> Result<()> {
+    let undone = outcome.results.is_merely_undone() && expected == "valid";
+    let undone = undone.then(|| format!("; the run proves little: {}", outcome.results.reason()));
+    let refused = outcome.results.warnings.iter().filter(|warning| warning.kind == Anomaly::SwapRefused);
+    let refused: Vec<_> = refused.map(|warning| &*warning.text).collect();
+    let unswapped = match refused[..] {
+        [] => String::new(),
+        [one] => format!("; {one}"),
+        [first, ..] => format!("; {} swaps were refused, the first: {first}", refused.len()),
+    };
+    say(&format!("{}: {expected}, as expected{}{unswapped}", path.display(), undone.unwrap_or_default()))?;
+    if with_violation { tell_expected(expected, path, outcome) } else { Ok(()) }
+}
+
+/// Stores the run of a scenario that has not met its expectation, and prints why.
+fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -> Result<()> {
+    let (Plan { trial, criteria, keeping, .. }, path) = (&ready.plan, &ready.scenario.path);
+    let RunResult { mut outcome, verdict } = run;
+    let reason = |prefix: String| findings::reason(&prefix, &outcome.results, &outcome.run.history);
+    let text = match verdict {
+        Verdict::Missed => output::indented(
+            &format!("{}: ", path.display()),
+            &targets::explain(&criteria.targets, &trial.test, &outcome),
+        ),
+        _ if !verdict.is_failure() => reason(format!("{}: no verdict: ", path.display())),
+        _ if outcome.results.valid == Valid::True => {
+            format!("{}: expected {expected}, got valid\n", path.display())
+        }
+        _ => reason(format!("{}: expected {expected}, got ", path.display())),
+    };
+    trial.look_inside(&trial.test, &mut outcome);
+    let measured = targets::measure(&criteria.targets, &outcome.results);
+    let kept = keeping.keep_with_targets(&trial.test, trial.test.seed, replay(path), outcome, &measured)?;
+    say(&format!("{text}  files: {}\n  replay: {command}", kept.folder.display()))
 }
 
 /// Prints the violation that a scenario expects, if it expects one.
@@ -177,9 +167,8 @@ fn tell_expected(expected: &str, path: &Path, outcome: &Outcome) -> Result<()> {
 
 /// Whether more is wanted of a run than whether it is as expected.
 fn shows_more(options: &RunOptions) -> bool {
-    let RunOptions { json, trace, log_net_send, log_net_recv, log_stderr, open, .. } = options;
-    trace.trace
-        || [json, log_net_send, log_net_recv, log_stderr, open].into_iter().any(|is_wanted| *is_wanted)
+    let RunOptions { trace, log_net_send, log_net_recv, log_stderr, open, .. } = options;
+    trace.trace || [log_net_send, log_net_recv, log_stderr, open].into_iter().any(|is_wanted| *is_wanted)
 }
 
 // What commands take that do a run again. No doc comment: clap would show it in their help.

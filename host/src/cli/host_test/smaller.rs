@@ -6,6 +6,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use glomers_campaign::campaign::{Campaign, Event, Plan, SHRINK_TIME};
 use glomers_campaign::trial::Trial;
+use glomers_report::report::findings::counted;
 use glomers_search::search::shrink::Attempts;
 use indicatif::{ProgressBar, ProgressStyle};
 
@@ -101,11 +102,6 @@ fn tell(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Re
         say(&format!("\n{}", scenario.trim_end()))?;
     }
     Ok(())
-}
-
-/// So many of something.
-pub(in crate::cli) fn counted(count: usize, what: &str) -> String {
-    format!("{count} {what}{}", if count == 1 { "" } else { "s" })
 }
 
 fn told(size: Size) -> String {

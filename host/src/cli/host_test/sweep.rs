@@ -7,20 +7,21 @@ use std::time::Instant;
 
 use anyhow::Result;
 use glomers_campaign::campaign::{Campaign, Event, FIRST_SEED, FailedSeed, Plan, SweepOptions};
+use glomers_campaign::verdict::{RunResult, Verdict};
 
 use super::coverage::Coverage;
-use super::{Arguments, SUITE, output, smaller};
+use super::{Arguments, output, smaller};
 use crate::bench::Test;
 use crate::checker::Valid;
 use crate::cli::code_coverage::CodeCoverage;
-use crate::cli::junit::{self, Case};
+use crate::cli::junit::{self, Case, Report};
 use crate::cli::limit::Limit;
-use crate::cli::status::{self, INTERNAL_ERROR, INTERRUPTED};
-use crate::cli::targets::{self, Target};
+use crate::cli::status::{self, INTERRUPTED};
 use crate::cli::terminal::{bar, note, say};
-use crate::report::{abort, findings, verdict};
+use crate::report::verdict::last_words;
+use crate::report::{abort, findings};
 use crate::search::counterexample::why_large;
-use crate::trial::Outcome;
+use glomers_campaign::targets::{self, Target};
 
 /// Seeds that are named before the rest is counted.
 const NAMED: usize = 10;
@@ -31,8 +32,6 @@ struct Collected {
     coverage: Coverage,
     /// The JUnit test case of each failing seed.
     cases: BTreeMap<u64, Case>,
-    /// The targets that were missed, once per run.
-    missed: Vec<Target>,
 }
 
 /// Runs `seeds` seeds from the first on, tells of each kind of failure as soon as there is one, and sums up.
@@ -41,6 +40,7 @@ pub(super) fn run(
     plan: &Plan,
     seeds: u64,
     code: Option<&CodeCoverage>,
+    report: Report,
 ) -> Result<ExitCode> {
     let (trial, first) = (&plan.trial, arguments.seed.map_or(FIRST_SEED, |seed| seed.0));
     let began = Instant::now();
@@ -55,14 +55,13 @@ pub(super) fn run(
                 bar.inc(1);
             }
             Event::SeedValid(seed, results) => collect().coverage.add_fine(seed, results),
-            Event::SeedFailed { test, outcome, is_new } => {
-                let missed = targets::failing(&arguments.targets, &outcome.results);
-                let case = arguments.junit.is_some().then(|| (test.seed.0, case(arguments, test, outcome)));
+            Event::SeedFailed { test, run, is_new } => {
+                let case = || Case::of_seed(&plan.criteria, test, run, &arguments.replay(test.seed));
+                let case = arguments.junit.is_some().then(|| (test.seed.0, case()));
                 collect().cases.extend(case);
                 if is_new {
-                    bar.suspend(|| say(describe(test, outcome, &missed).trim_end()))?;
+                    bar.suspend(|| say(describe(plan, test, run).trim_end()))?;
                 }
-                collect().missed.extend(missed);
             }
             Event::NotStored(seed, error) => {
                 bar.suspend(|| note(format_args!("cannot save the files of seed {seed}: {error:#}")));
@@ -71,24 +70,14 @@ pub(super) fn run(
         }
         Ok(())
     };
-    let options = SweepOptions {
-        first,
-        count: seeds,
-        stops_at_first: false,
-        replay: &|seed| arguments.replay(seed),
-        measure: &|results| targets::measure(&arguments.targets, results),
-        missed: &|results| {
-            let missed = targets::failing(&arguments.targets, results);
-            (!missed.is_empty()).then(|| targets::named(&missed))
-        },
-    };
+    let options =
+        SweepOptions { first, count: seeds, stops_at_first: false, replay: &|seed| arguments.replay(seed) };
     let limit = Limit::until_interrupt()?;
     let sweep = Campaign::new(plan).reporting_to(&listener).interrupted_by(limit.interrupt()).sweep(&options);
     bar.finish_and_clear();
     let (sweep, wall) = (sweep?, began.elapsed().as_secs_f64());
     let failures = &sweep.failures;
-    let Collected { coverage, cases, missed } =
-        collected.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let Collected { coverage, cases } = collected.into_inner().unwrap_or_else(PoisonError::into_inner);
     let is_futile = coverage.runs > 0 && !sweep.is_conclusive && failures.is_empty();
     let mut cases: Vec<Case> = cases.into_values().collect();
     let problem = match (limit.is_interrupted(), is_futile) {
@@ -104,7 +93,7 @@ pub(super) fn run(
             format!("{} {others}seeds {first} to {}", trial.test.workload, first.wrapping_add(seeds - 1));
         cases.push(Case { name, seconds: wall, problem });
     }
-    junit::write(arguments.junit.as_deref(), SUITE, &cases)?;
+    report.finish(&cases, &|| arguments.inputs())?;
     if !arguments.quiet {
         let fine = match (is_futile, &trial.swarm) {
             (true, _) => "every run was inconclusive",
@@ -117,20 +106,19 @@ pub(super) fn run(
         let told = told + &coverage.told();
         say(told.trim_end())?;
     }
-    let futile = is_futile.then_some(Valid::Unknown);
-    let worst = Valid::worst(failures.iter().filter_map(|failure| failure.valid).chain(futile));
-    if worst != Valid::False && failures.iter().any(|failure| failure.valid.is_none()) {
-        return Ok(ExitCode::from(INTERNAL_ERROR));
+    let verdict = sweep.verdict();
+    if limit.is_interrupted() && verdict < Verdict::NotRun {
+        return Ok(ExitCode::from(INTERRUPTED));
     }
-    let is_missed = |target: &Target| missed.iter().any(|missed| missed.figure == target.figure);
-    let missed: Vec<_> = targets::in_force(&arguments.targets).copied().filter(is_missed).collect();
-    let has_failed = worst == Valid::False || !missed.is_empty();
-    if limit.is_interrupted() {
-        return Ok(if has_failed { status::of(Valid::False) } else { ExitCode::from(INTERRUPTED) });
+    if limit.is_interrupted() || verdict == Verdict::NotRun {
+        return Ok(status::of_verdict(verdict));
     }
-    if has_failed && worst != Valid::False {
-        say(&targets::last_words(&missed))?;
-        return Ok(status::of(Valid::False));
+    if verdict == Verdict::Missed {
+        let missed = || failures.iter().flat_map(|failure| &failure.missed);
+        let is_missed = |target: &Target| missed().any(|missed| missed.figure == target.figure);
+        let missed: Vec<_> = targets::in_force(&plan.criteria.targets).copied().filter(is_missed).collect();
+        say(&output::last_words_of_miss(&missed))?;
+        return Ok(status::of_verdict(verdict));
     }
     if let Some(failure) = sweep.clearest().filter(|_| !arguments.no_shrink && !arguments.quiet) {
         match failure.problem.as_ref().and_then(why_large) {
@@ -142,33 +130,26 @@ pub(super) fn run(
         }
         say("")?;
     }
-    say(&verdict::last_words(worst, coverage.doubt.as_ref().map(|(_, doubt)| &**doubt)))?;
-    Ok(status::of(worst))
-}
-
-/// The JUnit test case of a failing seed.
-fn case(arguments: &Arguments, test: &Test, outcome: &Outcome) -> Case {
-    let replay = arguments.replay(test.seed);
-    let problem = junit::Problem::of(&outcome.results, &replay)
-        .or_else(|| targets::junit_problem(&arguments.targets, test, outcome, &replay));
-    Case {
-        name: format!("{} seed {}", test.workload, test.seed),
-        seconds: outcome.wall.as_secs_f64(),
-        problem,
-    }
+    let valid = match verdict {
+        Verdict::Unknown => Valid::Unknown,
+        _ => Valid::from(verdict.is_pass()),
+    };
+    say(&last_words(valid, coverage.doubt.as_ref().map(|(_, doubt)| &**doubt)))?;
+    Ok(status::of_verdict(verdict))
 }
 
 /// Why a seed failed, with the evidence.
-fn describe(test: &Test, outcome: &Outcome, missed: &[Target]) -> String {
+fn describe(plan: &Plan, test: &Test, RunResult { outcome, verdict }: &RunResult) -> String {
     let (seed, results, history) = (test.seed, &outcome.results, &outcome.run.history);
-    match (&results.aborted, results.valid) {
+    match (&results.aborted, verdict) {
         (Some(aborted), _) => {
             format!("seed {seed}: {}\n{}", abort::headline(aborted), abort::details(aborted))
         }
-        (None, Valid::True) => {
-            output::indented(&format!("seed {seed}: "), &targets::explain(missed, test, outcome))
-        }
-        (None, Valid::False) => findings::reason(&format!("seed {seed}: INVALID: "), results, history),
+        (None, Verdict::Missed) => output::indented(
+            &format!("seed {seed}: "),
+            &targets::explain(&plan.criteria.targets, test, outcome),
+        ),
+        (None, Verdict::Invalid) => findings::reason(&format!("seed {seed}: INVALID: "), results, history),
         (None, _) => findings::reason(&format!("seed {seed}: unknown: "), results, history),
     }
 }
@@ -188,7 +169,7 @@ fn summary(
     if failures.is_empty() {
         return format!("{begin}, {fine}");
     }
-    let what = if failures.iter().all(|failure| failure.valid != Some(Valid::True)) {
+    let what = if failures.iter().all(|failure| failure.verdict != Verdict::Missed) {
         "not valid"
     } else {
         "failed"

@@ -7,9 +7,9 @@ use crate::bench::nemesis::Fault;
 use crate::bench::network::Distribution;
 use crate::checker::availability::Availability;
 use crate::cli::challenges::list::Challenge;
-use crate::cli::figure::Figure;
 use crate::protocol::HOST;
 use crate::trial::spec::{Concurrency, TestSpec};
+use glomers_campaign::targets::Figure;
 
 const PROTOCOL: &str = "A node reads messages from standard input and writes them to standard output, one JSON object \
     per line, with `src`, `dest` and `body`. The first message is `init`, which has the node's name in `node_id` and all \

@@ -13,8 +13,10 @@ use super::{Campaign, Event, Loader, Plan, Request};
 use crate::checker::{Problem, Valid};
 use crate::report::store;
 use crate::search::hunt::{Shard, Tally};
+use crate::targets;
 use crate::trial::scenario::Scenario;
 use crate::trial::spec::TestSpec;
+use crate::verdict::{Criteria, RunResult, Verdict};
 
 /// The extension of the files that say how far each shard has come. Every `.json` file is a scenario.
 const PROGRESS: &str = "progress";
@@ -48,6 +50,39 @@ struct Progress {
     shards: Option<u64>,
     #[serde(flatten)]
     tally: Tally,
+}
+
+/// What the scenarios of a corpus show about the subject of a hunt.
+#[derive(Default)]
+pub(super) struct ReplaySummary {
+    /// The anomalies that occur, and the targets that are missed.
+    pub failures: Vec<String>,
+    /// Why a scenario has no verdict, if one has none.
+    pub without_verdict: Option<String>,
+}
+
+impl ReplaySummary {
+    fn add(&mut self, file: &Path, criteria: &Criteria, run: &RunResult) {
+        let results = &run.outcome.results;
+        let gravest = results.gravest().filter(|_| results.valid == Valid::False);
+        let gravest = gravest.map(|finding| finding.problem().to_string());
+        match (run.verdict, criteria.expected_anomaly()) {
+            (Verdict::Expected, Some(anomaly)) => {
+                self.failures.extend(results.problem(anomaly).as_ref().map(Problem::to_string));
+            }
+            (verdict, _) if verdict.is_pass() => {}
+            (Verdict::Missed, _) => {
+                self.failures.push(format!("missed {}", targets::named(&criteria.missed(results))));
+            }
+            // The bug is fixed. Few operations succeed in a shrunk run.
+            (Verdict::Unexpected, Some(_)) if results.valid == Valid::True || results.is_merely_undone() => {}
+            _ if gravest.is_some() => self.failures.extend(gravest),
+            _ => {
+                let reason = || format!("{} has no verdict: {}", file.display(), results.reason());
+                self.without_verdict.get_or_insert_with(reason);
+            }
+        }
+    }
 }
 
 impl Corpus {
@@ -163,30 +198,28 @@ impl Corpus {
         Ok(Tally { next, ..before.tally })
     }
 
-    /// Replays every scenario on the subject of the hunt, until the deadline. Returns the anomalies that occur.
+    /// Replays every scenario on the subject of the hunt, until the deadline.
     pub fn replay(
         &self,
         campaign: &Campaign<'_>,
         loader: &dyn Loader,
         deadline: &Deadline,
-    ) -> Result<Vec<Problem>> {
+    ) -> Result<ReplaySummary> {
         let request = Request { spec: TestSpec::default(), ..campaign.plan.request.clone() };
-        let mut known = Vec::new();
+        let mut summary = ReplaySummary::default();
         for file in self.files("json")? {
             let scenario = Scenario::read(&file)?;
-            let trial = Plan::of_scenario(&scenario, request.clone(), loader)?.trial;
-            let results = trial.run_as(&deadline.bound(trial.test.clone()), &mut |_| {}).results;
+            let plan = Plan::of_scenario(&scenario, request.clone(), loader)?;
+            let run = Campaign::new(&plan).run(&deadline.bound(plan.trial.test.clone()), &mut |_| {});
             if deadline.has_cancelled() {
+                summary.without_verdict =
+                    Some("the hunt ended before it had replayed the corpus; raise --for".to_owned());
                 break;
             }
-            campaign.emit(Event::CorpusReplayed(&scenario, &results))?;
-            known.extend(match scenario.header.expect.as_deref().filter(|expected| *expected != "valid") {
-                Some(expected) => results.problem(expected),
-                None if scenario.header.is_met_by(&results) || results.valid != Valid::False => None,
-                None => results.gravest().map(|finding| finding.problem()),
-            });
+            campaign.emit(Event::CorpusReplayed(&scenario, &plan.criteria, &run))?;
+            summary.add(&file, &plan.criteria, &run);
         }
-        Ok(known)
+        Ok(summary)
     }
 
     /// Keeps a small run, in the place of a larger one that this hunt has written. Nothing else is ever overwritten: it may be a test

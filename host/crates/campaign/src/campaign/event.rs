@@ -14,6 +14,7 @@ use crate::search::hunt::{Found, Tally};
 use crate::search::shrink::Size;
 use crate::trial::Outcome;
 use crate::trial::scenario::Scenario;
+use crate::verdict::{Criteria, RunResult};
 
 /// A step of a campaign.
 #[derive(Clone, Copy)]
@@ -23,19 +24,19 @@ pub enum Event<'a> {
     RunFinished(&'a Test, &'a Outcome),
     /// A run of a sweep shows no anomaly. It may still miss a target.
     SeedValid(Seed, &'a Results),
-    /// A run of a sweep is not valid, or has missed a target.
+    /// A run of a sweep has not passed.
     SeedFailed {
         /// The test of the seed.
         test: &'a Test,
         /// Its run.
-        outcome: &'a Outcome,
+        run: &'a RunResult,
         /// Whether no other run has failed in this way yet.
         is_new: bool,
     },
     /// The corpus records this many runs by other shards.
     OtherShards(u64),
     /// A scenario of the corpus has been replayed.
-    CorpusReplayed(&'a Scenario, &'a Results),
+    CorpusReplayed(&'a Scenario, &'a Criteria, &'a RunResult),
     /// The corpus has been replayed, and the search begins.
     SearchStarted,
     /// A hunt has counted a run, with its assertions and warnings. Sent in seed order.

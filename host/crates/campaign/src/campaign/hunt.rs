@@ -2,7 +2,7 @@
 
 use std::mem;
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
@@ -13,10 +13,12 @@ use super::shrink::unshrunk;
 use super::{Campaign, Event, FIRST_SEED, Loader, Plan};
 use crate::bench::Test;
 use crate::bench::random::Seed;
-use crate::checker::{Problem, Valid};
+use crate::checker::Problem;
 use crate::counterexample::{Counterexample, Replay};
 use crate::search::MAX_EVENTS;
 use crate::search::hunt::{Found, Hunt, Shard, Tally, Wanted};
+use crate::trial::Outcome;
+use crate::verdict::{Verdict, is_limitation};
 
 /// The time limit for shrinking one finding.
 const SHRINK_TIME_PER_FINDING: Duration = Duration::from_secs(20);
@@ -65,11 +67,11 @@ pub struct HuntSummary {
     pub search_time: Duration,
     /// The new anomalies, in the order of their seeds.
     pub findings: Vec<Found>,
-    /// Set if the hunt proves nothing.
+    /// Set if the hunt cannot pass even without a finding.
     pub inconclusive: Option<Inconclusive>,
 }
 
-/// Why a hunt proves nothing.
+/// Why a hunt has no verdict.
 #[non_exhaustive]
 pub struct Inconclusive {
     /// The reason, in one line.
@@ -80,11 +82,11 @@ pub struct Inconclusive {
 
 impl HuntSummary {
     /// The verdict of the whole hunt.
-    pub fn valid(&self) -> Valid {
+    pub fn verdict(&self) -> Verdict {
         match (self.tally.known.is_empty(), &self.inconclusive) {
-            (false, _) => Valid::False,
-            (true, Some(_)) => Valid::Unknown,
-            (true, None) => Valid::True,
+            (false, _) => Verdict::Invalid,
+            (true, Some(_)) => Verdict::Unknown,
+            (true, None) => Verdict::Valid,
         }
     }
 }
@@ -95,19 +97,30 @@ impl Campaign<'_> {
         let deadline = Deadline::new(options.budget, &self.interrupt);
         let first = self.plan.request.seed.map_or(FIRST_SEED, |seed| seed.0);
         let (mut corpus, mut tally) = (None, Tally { next: first, ..Tally::default() });
+        let mut without_verdict = None;
         if let Some(folder) = &options.corpus {
             let opened;
             (opened, tally) = Corpus::open(self, folder, options.shard, tally)?;
-            for problem in opened.replay(self, loader, &deadline)? {
-                tally.known.entry(problem.to_string()).or_default();
+            let replays = opened.replay(self, loader, &deadline)?;
+            for failure in replays.failures {
+                tally.known.entry(failure).or_default();
             }
+            without_verdict = replays.without_verdict;
             corpus = Some(opened);
         }
         self.emit(Event::SearchStarted)?;
         let (runs_before, events_before) = (tally.runs, tally.events);
         let listener_error = OnceLock::new();
         let emit = |event: Event<'_>| drop(self.emit(event).map_err(|error| listener_error.set(error)));
-        let observer = |test: &_, outcome: &_| emit(Event::RunFinished(test, outcome));
+        // The lowest seed that reached a limitation of the simulator, and the reason.
+        let limitation = Mutex::new(None::<(u64, String)>);
+        let observer = |test: &Test, outcome: &Outcome| {
+            if is_limitation(&outcome.results) {
+                let mut lowest = limitation.lock().unwrap_or_else(PoisonError::into_inner);
+                *lowest = lowest.take().into_iter().chain([(test.seed.0, outcome.results.reason())]).min();
+            }
+            emit(Event::RunFinished(test, outcome));
+        };
         let mut hunt = Hunt::new(&self.plan.trial, tally).sharded(options.shard);
         hunt.observe(&observer);
         hunt.cancelled = deadline.cancelled.clone();
@@ -152,11 +165,18 @@ impl Campaign<'_> {
         listener_error.into_inner().map_or(Ok(()), Err)?;
         let runs = tally.runs - runs_before;
         let inconclusive = if is_futile(&tally) {
-            let reason = tally.why_futile.clone().unwrap_or_default();
+            let reason =
+                format!("every run was inconclusive: {}", tally.why_futile.clone().unwrap_or_default());
             Some(Inconclusive { reason, causes: self.causes(Seed(first), &deadline) })
         } else {
-            let reason = "the hunt ended before its first run did; raise --for".to_owned();
-            (runs == 0 && deadline.is_over()).then_some(Inconclusive { reason, causes: Vec::new() })
+            let no_run = (runs == 0 && deadline.is_over())
+                .then(|| "the hunt ended before its first run did; raise --for".to_owned());
+            let limitation = limitation.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let limitation = limitation.map(|(seed, reason)| format!("seed {seed} has no verdict: {reason}"));
+            no_run
+                .or(without_verdict)
+                .or(limitation)
+                .map(|reason| Inconclusive { reason, causes: Vec::new() })
         };
         for Wanted { problem, known, others } in wanted {
             if others.is_empty() || deadline.is_over() {

@@ -9,6 +9,7 @@ use glomers_toolchains::toolchains::program::{self as toolchain, Native};
 use crate::guest::{Limits, Plugin};
 use crate::processes;
 use crate::subject::program;
+use crate::targets::Target;
 use crate::trial::load;
 use crate::trial::spec::{TestSpec, stored};
 use crate::workload::Definition;
@@ -61,8 +62,8 @@ pub trait Loader {
         bail!("tests in real time need the command line")
     }
 
-    /// Parses the `test` string of a scenario.
-    fn scenario_spec(&self, flags: &str) -> Result<TestSpec> {
+    /// Parses the `test` string of a scenario into its options and targets.
+    fn scenario_spec(&self, flags: &str) -> Result<(TestSpec, Vec<Target>)> {
         Ok(stored::spec_of(flags)?)
     }
 

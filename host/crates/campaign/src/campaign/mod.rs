@@ -1,5 +1,5 @@
-//! The one way to run tests. [`Plan::new`] validates a [`Request`] and loads its subject. A [`Campaign`] then sweeps, hunts
-//! and shrinks. It writes the store and the corpus, reports through [`Event`]s, and never prints.
+//! The one way to run tests. [`Plan::new`] validates a [`Request`] and loads its subject. A [`Campaign`] then runs, replays,
+//! sweeps, hunts and shrinks. It decides each verdict, writes the store and the corpus, reports through [`Event`]s, and never prints.
 
 mod checks;
 mod corpus;
@@ -17,6 +17,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use anyhow::Result;
+
+use crate::bench::{Progress, Test};
+use crate::verdict::RunResult;
 
 pub use self::checks::reset_disk;
 pub use self::event::Event;
@@ -53,6 +56,13 @@ impl<'a> Campaign<'a> {
     /// Once `interrupt` is set, the campaign abandons the runs in progress, stores its best result and returns.
     pub fn interrupted_by(self, interrupt: Arc<AtomicBool>) -> Campaign<'a> {
         Campaign { interrupt, ..self }
+    }
+
+    /// Runs the plan's test, or a variant of it such as another seed, and judges the run. If the plan is a replay, the test follows
+    /// its schedule.
+    pub fn run(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> RunResult {
+        let outcome = self.plan.trial.run_as(test, progress);
+        RunResult { verdict: self.plan.criteria.judge(test, &outcome), outcome }
     }
 
     fn emit(&self, event: Event<'_>) -> Result<()> {

@@ -10,9 +10,11 @@ use super::{Loader, checks, hunt_defaults};
 use crate::bench::random::Seed;
 use crate::guest::Level;
 use crate::subject::{Source, Subject};
+use crate::targets::Target;
 use crate::trial::scenario::Scenario;
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, Trial};
+use crate::verdict::Criteria;
 
 /// What a front end asks for. Nothing in it has been checked.
 #[derive(Clone, Debug)]
@@ -24,6 +26,8 @@ pub struct Request {
     pub arguments: Vec<OsString>,
     /// The options of the test.
     pub spec: TestSpec,
+    /// The limits on the metrics of each run.
+    pub targets: Vec<Target>,
     /// The seed of the first run. A single test has a random one by default.
     pub seed: Option<Seed>,
     /// The lowest level of a plugin's log lines to keep.
@@ -43,6 +47,7 @@ impl Request {
             source,
             arguments: Vec::new(),
             spec,
+            targets: Vec::new(),
             seed: None,
             log_level: Level::Info,
             inspect: false,
@@ -71,6 +76,8 @@ pub struct Plan {
     pub spec: TestSpec,
     /// The test and its subject.
     pub trial: Trial,
+    /// What each run must do to pass.
+    pub criteria: Criteria,
     /// How its runs are stored.
     pub keeping: Keeping,
     pub(super) request: Request,
@@ -109,16 +116,24 @@ impl Plan {
                 || trial.declaration().is_none_or(|declaration| !declaration.invariants.is_empty()),
             "--invariant declared: the nodes declare no invariant when they start; pass an expression instead"
         );
+        request.targets.iter().try_for_each(|target| target.check(&trial.test))?;
+        let expect = match goal {
+            Goal::Replay(scenario) => scenario.header.expect.clone(),
+            Goal::Test | Goal::Hunt => None,
+        };
+        let criteria = Criteria { expect, targets: request.targets.clone(), ..Criteria::default() };
         let keeping = Keeping { has_report: request.has_report, ..trial.subject.keeping(&request, &spec) };
-        Ok(Plan { keeping, spec, trial, request })
+        Ok(Plan { criteria, keeping, spec, trial, request })
     }
 
     /// Plans a replay on the subject of `request`, whose options override those of the scenario.
     pub fn of_scenario(scenario: &Scenario, request: Request, loader: &dyn Loader) -> Result<Plan> {
         let stored = loader.scenario_spec(&scenario.header.test);
-        let stored = stored.with_context(|| format!("the flags of {}", scenario.path.display()))?;
+        let (stored, targets) =
+            stored.with_context(|| format!("the flags of {}", scenario.path.display()))?;
         let (spec, seed) = (stored.overlay(&request.spec)?, Some(Seed(scenario.header.seed)));
-        Plan::new(Request { spec, seed, ..request }, Goal::Replay(scenario), loader)
+        let targets = [targets, request.targets.clone()].concat();
+        Plan::new(Request { spec, targets, seed, ..request }, Goal::Replay(scenario), loader)
     }
 }
 

@@ -11,10 +11,10 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use super::deadline::Deadline;
 use super::{Campaign, Event, Plan};
 use crate::bench::random::Seed;
-use crate::bench::results::Results;
-use crate::checker::{Problem, Valid};
+use crate::checker::Problem;
 use crate::counterexample::why_large;
-use crate::report::targets::Measurement;
+use crate::targets::{self, Target};
+use crate::verdict::{Criteria, RunResult, Verdict};
 
 /// The number of stored runs per kind of failure. Their seeds reproduce the others.
 const STORED_PER_KIND: usize = 3;
@@ -33,23 +33,21 @@ pub struct SweepOptions<'a> {
     pub stops_at_first: bool,
     /// The command that repeats a seed.
     pub replay: &'a (dyn Fn(Seed) -> String + Sync),
-    /// The targets of a run, which are stored with it.
-    pub measure: &'a (dyn Fn(&Results) -> Vec<Measurement> + Sync),
-    /// The names of the targets that a run misses, if any.
-    pub missed: &'a (dyn Fn(&Results) -> Option<String> + Sync),
 }
 
-/// A seed whose run was not valid, or missed a target.
+/// A seed whose run did not pass.
 #[non_exhaustive]
 pub struct FailedSeed {
     /// The seed.
     pub seed: Seed,
-    /// The verdict. `None` if the run could not start.
-    pub valid: Option<Valid>,
+    /// The verdict.
+    pub verdict: Verdict,
     /// The name under which similar failures are grouped.
     pub kind: String,
     /// The anomaly, if there is one.
     pub problem: Option<Problem>,
+    /// The targets that fail the run.
+    pub missed: Vec<Target>,
     /// Why the run is not valid, in one line.
     pub reason: String,
     /// The number of operations.
@@ -71,9 +69,15 @@ pub struct SweepSummary {
 }
 
 impl SweepSummary {
+    /// The verdict on all seeds.
+    pub fn verdict(&self) -> Verdict {
+        let without_failures = if self.is_conclusive { Verdict::Valid } else { Verdict::Unknown };
+        self.failures.iter().map(|failure| failure.verdict).max().unwrap_or(without_failures)
+    }
+
     /// The invalid run that is best to shrink: wrong data before missing replies, then the shortest.
     pub fn clearest(&self) -> Option<&FailedSeed> {
-        let invalid = self.failures.iter().filter(|failure| failure.valid == Some(Valid::False));
+        let invalid = self.failures.iter().filter(|failure| failure.verdict == Verdict::Invalid);
         invalid.min_by_key(|failure| {
             let is = |is_weak: fn(&Problem) -> bool| failure.problem.as_ref().is_some_and(is_weak);
             let is_unavailability = is(|problem| problem.kind.is_mere_unavailability());
@@ -93,7 +97,7 @@ impl Campaign<'_> {
                 .filter(|_| !deadline.is_over())
                 .map(|offset| Seed(options.first.wrapping_add(offset)));
             seeds.try_for_each(|seed| self.run_seed(seed, options, &deadline, &summary))?;
-            let is_final = |failure: &FailedSeed| failure.valid != Some(Valid::Unknown);
+            let is_final = |failure: &FailedSeed| failure.verdict != Verdict::Unknown;
             if deadline.is_over() || options.stops_at_first && lock(&summary).failures.iter().any(is_final) {
                 break;
             }
@@ -110,42 +114,47 @@ impl Campaign<'_> {
         deadline: &Deadline,
         summary: &Mutex<SweepSummary>,
     ) -> Result<()> {
-        let Plan { trial, keeping, .. } = self.plan;
+        let Plan { trial, criteria, keeping, .. } = self.plan;
         let test = &trial.test_of(seed);
-        let mut outcome = trial.run_as(&deadline.bound(test.clone()), &mut |_| {});
+        let outcome = trial.run_as(&deadline.bound(test.clone()), &mut |_| {});
         if deadline.has_cancelled() {
             return Ok(());
         }
         self.emit(Event::RunFinished(test, &outcome))?;
-        let results = &outcome.results;
-        lock(summary).is_conclusive |= results.is_telling();
-        let missed = (options.missed)(results);
         // Some swarm configurations leave an operation no chance to succeed.
-        if results.valid == Valid::True || trial.swarm.is_some() && results.is_merely_undone() {
+        let criteria = Criteria { allows_unavailability: trial.swarm.is_some(), ..criteria.clone() };
+        let run = RunResult { verdict: criteria.judge(test, &outcome), outcome };
+        let (verdict, results) = (run.verdict, &run.outcome.results);
+        lock(summary).is_conclusive |= results.is_telling();
+        if verdict.is_pass() || verdict == Verdict::Missed {
             self.emit(Event::SeedValid(seed, results))?;
-            if missed.is_none() {
-                return Ok(());
-            }
+        }
+        if verdict.is_pass() {
+            return Ok(());
         }
         let problem = results.gravest().or(results.unjudged.first()).map(|finding| finding.problem());
-        let kind = missed
-            .map(|names| format!("missed {names}"))
-            .or_else(|| problem.as_ref().map(Problem::to_string));
+        let missed = if verdict == Verdict::Missed { criteria.missed(results) } else { Vec::new() };
         let mut failure = FailedSeed {
             seed,
-            valid: results.aborted.is_none().then_some(results.valid),
-            kind: kind.unwrap_or_else(|| "unknown".to_owned()),
+            verdict,
+            kind: match &problem {
+                _ if verdict == Verdict::Missed => format!("missed {}", targets::named(&missed)),
+                Some(problem) => problem.to_string(),
+                None => "unknown".to_owned(),
+            },
             problem,
+            missed,
             reason: results.aborted.as_ref().map_or_else(|| results.reason(), |aborted| aborted.reason()),
-            operations: outcome.run.history.requests().count(),
+            operations: run.outcome.run.history.requests().count(),
             folder: None,
         };
         let place =
             *lock(summary).kinds.entry(failure.kind.clone()).and_modify(|count| *count += 1).or_insert(1);
-        self.emit(Event::SeedFailed { test, outcome: &outcome, is_new: place == 1 })?;
+        self.emit(Event::SeedFailed { test, run: &run, is_new: place == 1 })?;
         if place <= STORED_PER_KIND {
+            let mut outcome = run.outcome;
             trial.look_inside(test, &mut outcome);
-            let targets = (options.measure)(&outcome.results);
+            let targets = targets::measure(&criteria.targets, &outcome.results);
             // Runs are stored one at a time, because they share the `latest` links.
             let _storing = lock(summary);
             match keeping.keep_with_targets(test, seed, (options.replay)(seed), outcome, &targets) {

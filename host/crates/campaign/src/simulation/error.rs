@@ -10,7 +10,7 @@ use crate::trial::spec::SpecError;
 /// or unwraps the error shows a readable counterexample.
 #[non_exhaustive]
 pub enum SimulationError {
-    /// A run was invalid, or a scenario did not have its expected result.
+    /// A run was invalid, or a scenario missed a target or did not have its expected result.
     Failed(Box<Failure>),
     /// No violation was found, but the runs prove nothing, for this reason.
     Inconclusive(String),

@@ -19,9 +19,11 @@ use crate::search::shrink::Candidate;
 use crate::subject::Source;
 use crate::subject::plugin::PluginSource;
 use crate::subject::program::ProgramSource;
+use crate::targets;
 use crate::trial::scenario::{self, Scenario};
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{SpecError, TestSpec};
+use crate::verdict::{RunResult, Verdict};
 
 pub use self::error::{Failure, SimulationError};
 
@@ -107,26 +109,21 @@ impl Simulation {
                     ["host test".to_owned(), format!("{} --seed {seed}", plan.spec), self.subject_flags()];
                 parts.join(" ")
             },
-            measure: &|_| Vec::new(),
-            missed: &|_| None,
         };
         let sweep = Campaign::new(&plan).sweep(&options)?;
-        let describe = |seed: Seed, reason: &str| format!("seed {seed}: {reason}");
-        for failure in &sweep.failures {
-            let seed = failure.seed;
-            match (failure.valid, &failure.problem) {
-                (None, _) => return Err(anyhow!(describe(seed, &failure.reason)).into()),
-                (Some(Valid::False), Some(problem)) => {
-                    let run = Candidate::of(&plan.trial.test_of(seed), &plan.trial.run(seed, &mut |_| {}));
-                    return fail(&plan, run, problem.clone());
-                }
-                _ => {}
+        let verdict = sweep.verdict();
+        let Some(failure) = sweep.failures.iter().find(|failure| failure.verdict == verdict) else {
+            let reason = "too few operations succeeded".to_owned();
+            return if verdict.is_pass() { Ok(()) } else { Err(SimulationError::Inconclusive(reason)) };
+        };
+        let seed = failure.seed;
+        match &failure.problem {
+            Some(problem) if verdict.is_failure() => {
+                let run = Candidate::of(&plan.trial.test_of(seed), &plan.trial.run(seed, &mut |_| {}));
+                fail(&plan, run, problem.clone())
             }
+            _ => Err(without_verdict(verdict, format!("seed {seed}: {}", failure.reason))),
         }
-        let unknown = sweep.failures.first().map(|failure| describe(failure.seed, &failure.reason));
-        let reason =
-            unknown.or_else(|| (!sweep.is_conclusive).then(|| "too few operations succeeded".to_owned()));
-        reason.map_or(Ok(()), |reason| Err(SimulationError::Inconclusive(reason)))
     }
 
     /// Tries up to `runs` runs with randomized options and faults, like `host hunt`, and shrinks the first finding.
@@ -142,7 +139,7 @@ impl Simulation {
         }
     }
 
-    /// Replays the scenario files that match a glob pattern and checks each against its `expect` field.
+    /// Replays the scenario files that match a glob pattern and checks each against its `expect` field and its targets.
     ///
     /// This simulation's subject and options override those in the files.
     pub fn scenarios(&self, pattern: &str) -> Result<(), SimulationError> {
@@ -152,22 +149,26 @@ impl Simulation {
     fn scenario(&self, path: PathBuf) -> Result<(), SimulationError> {
         let (request, scenario) = (self.request()?, Scenario::read(&path)?);
         let (header, overrides) = (&scenario.header, request.spec.to_string());
-        let trial = Plan::of_scenario(&scenario, request, &Files)?.trial;
-        let outcome = trial.run_as(&trial.test, &mut |_| {});
-        if header.is_met_by(&outcome.results) {
-            return Ok(());
-        }
-        let expected = header.expect.as_deref().unwrap_or("valid");
-        let actual = match outcome.results.valid {
-            Valid::True => "valid".to_owned(),
-            _ => outcome.results.reason(),
+        let plan = Plan::of_scenario(&scenario, request, &Files)?;
+        let RunResult { outcome, verdict } = Campaign::new(&plan).run(&plan.trial.test, &mut |_| {});
+        let (results, expected) = (&outcome.results, header.expect.as_deref().unwrap_or("valid"));
+        let description = match verdict {
+            _ if verdict.is_pass() => return Ok(()),
+            _ if !verdict.is_failure() => {
+                return Err(without_verdict(verdict, format!("{}: {}", path.display(), results.reason())));
+            }
+            Verdict::Missed => {
+                targets::explain(&plan.criteria.targets, &plan.trial.test, &outcome).join("\n  ")
+            }
+            _ if results.valid == Valid::True => format!("expected {expected}, got valid"),
+            _ => format!("expected {expected}, got {}", results.reason()),
         };
         let mut replay = vec![replay(&path), overrides, self.subject_flags()];
         replay.retain(|part| !part.is_empty());
         Err(SimulationError::Failed(Box::new(Failure {
             problem: what_is_wrong(&outcome),
             seed: header.seed,
-            description: format!("{}: expected {expected}, got {actual}", path.display()),
+            description: format!("{}: {description}", path.display()),
             replay: replay.join(" "),
             schedule: path,
         })))
@@ -185,6 +186,14 @@ impl Simulation {
             self.arguments.iter().map(|word| format!(" {}", quoted(&word.to_string_lossy()))).collect();
         let separator = if words.is_empty() { "" } else { " --" };
         format!("{flag} {}{separator}{words}", quoted(&path.to_string_lossy()))
+    }
+}
+
+/// The error for a verdict that is neither a pass nor a failure.
+fn without_verdict(verdict: Verdict, reason: String) -> SimulationError {
+    match verdict {
+        Verdict::NotRun => anyhow!(reason).into(),
+        _ => SimulationError::Inconclusive(reason),
     }
 }
 

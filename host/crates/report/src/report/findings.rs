@@ -78,6 +78,11 @@ pub fn violation(indent: &str, finding: &Finding, history: Option<&History>) -> 
     line(indent, &finding.headline()) + &evidence(finding, history)
 }
 
+/// A count with its noun, such as `2 nodes`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 /// `prefix` and the reason why a run is not valid or proves little, followed by the operations of its most serious violation and
 /// by the causes.
 pub fn reason(prefix: &str, results: &Results, history: &History) -> String {

@@ -4,6 +4,7 @@
 //! started at the committed offset, so new schedules always name it.
 
 use super::{SpecError, TestSpec, shell};
+use crate::targets::Target;
 
 const KAFKA_START: &str = "kafka-start";
 
@@ -35,16 +36,16 @@ pub(in crate::trial) fn flags_to_write(flags: &str) -> String {
     }
 }
 
-/// The test that the flags of a schedule describe. Targets are left out, because only the command line checks them.
-pub(crate) fn spec_of(flags: &str) -> Result<TestSpec, SpecError> {
+/// The test and the targets that the flags of a schedule describe.
+pub(crate) fn spec_of(flags: &str) -> Result<(TestSpec, Vec<Target>), SpecError> {
     #[derive(clap::Args)]
     struct Stored {
         #[command(flatten)]
         spec: TestSpec,
-        #[arg(long = "target")]
-        _targets: Vec<String>,
+        #[arg(long = "target", value_delimiter = ',')]
+        targets: Vec<Target>,
     }
-    shell::parse(flags).map(|stored: Stored| stored.spec)
+    shell::parse(flags).map(|stored: Stored| (stored.spec, stored.targets))
 }
 
 #[cfg(test)]

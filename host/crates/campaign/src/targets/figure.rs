@@ -6,7 +6,7 @@ use crate::bench::results::Results;
 
 /// A figure of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Figure {
+pub enum Figure {
     /// Messages between servers for each operation, as if all had succeeded: who refuses operations is no cheaper for it.
     MsgsPerOp,
     /// How long a value takes to be everywhere for good.

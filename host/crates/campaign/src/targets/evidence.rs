@@ -2,16 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::Target;
+use super::{Figure, Target};
 use crate::bench::journal::Happening;
 use crate::bench::{Run, Test};
 use crate::checker::verdict::seconds;
-use crate::cli::figure::Figure;
-use crate::cli::host_test::smaller::counted;
 use crate::history::Kind;
 use crate::protocol::{excerpt, is_client};
+use crate::report::findings::counted;
+use crate::report::traffic::{Arrival, Role, Spread, Trace, Traffic, TypeCount};
 use crate::trial::Outcome;
-use glomers_report::report::traffic::{Arrival, Role, Spread, Trace, Traffic, TypeCount};
 
 /// The hops get the lines that the rest leaves of these, but at least `MIN_HOP_LINES`.
 const MAX_LINES: usize = 15;

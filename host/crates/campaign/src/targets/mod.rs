@@ -1,6 +1,7 @@
 //! Performance targets: limits on the metrics of a run, and why a run missed them.
 
 mod evidence;
+mod figure;
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,18 +10,18 @@ use anyhow::{Result, anyhow, ensure};
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use super::figure::Figure;
-use super::junit;
 use crate::bench::Test;
 use crate::bench::results::Results;
-use crate::checker::Valid;
+use crate::report::targets::Measurement;
+use crate::report::traffic::spreads_values;
 use crate::trial::Outcome;
-use glomers_report::report::targets::Measurement;
-use glomers_report::report::traffic::spreads_values;
+
+pub use self::figure::Figure;
 
 /// A limit on a metric, written `msgs-per-op=20`.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Target {
+pub struct Target {
+    /// The metric.
     pub figure: Figure,
     /// The metric must be less than this.
     pub below: f64,
@@ -38,7 +39,7 @@ impl Target {
     }
 
     /// Fails if the test's workload does not have the metric.
-    pub fn check(&self, test: &Test) -> Result<()> {
+    pub(crate) fn check(&self, test: &Test) -> Result<()> {
         let name = test.workload.name();
         match self.figure {
             // Only a run shows whether a workload component has stable latencies.
@@ -64,26 +65,20 @@ impl Target {
 }
 
 /// The targets that count. A later limit on the same metric replaces an earlier one, so that a flag overrides a schedule.
-pub(super) fn in_force(targets: &[Target]) -> impl Iterator<Item = &Target> {
+pub fn in_force(targets: &[Target]) -> impl Iterator<Item = &Target> {
     let is_last = |at: usize| targets[at + 1..].iter().all(|later| later.figure != targets[at].figure);
     (0..targets.len()).filter(move |at| is_last(*at)).map(|at| &targets[at])
 }
 
 /// What `results.json` stores of the targets.
-pub(super) fn measure(targets: &[Target], results: &Results) -> Vec<Measurement> {
+pub fn measure(targets: &[Target], results: &Results) -> Vec<Measurement> {
     in_force(targets).map(|target| target.measure(results)).collect()
-}
-
-/// The targets that fail a run. There are none unless it is valid, because any other verdict matters more.
-pub(super) fn failing(targets: &[Target], results: &Results) -> Vec<Target> {
-    let is_failing = |target: &&Target| results.valid == Valid::True && target.is_missed(results);
-    in_force(targets).filter(is_failing).copied().collect()
 }
 
 /// Why a run missed its targets, as unindented lines for a terminal. Empty if it met them all.
 ///
 /// The first line names each missed target with the measured value. The other lines are the evidence.
-pub(super) fn explain(targets: &[Target], test: &Test, outcome: &Outcome) -> Vec<String> {
+pub fn explain(targets: &[Target], test: &Test, outcome: &Outcome) -> Vec<String> {
     let results = &outcome.results;
     let missed: Vec<_> = in_force(targets).filter(|target| target.is_missed(results)).copied().collect();
     if missed.is_empty() {
@@ -105,34 +100,13 @@ pub(super) fn explain(targets: &[Target], test: &Test, outcome: &Outcome) -> Vec
 }
 
 /// The metrics of missed targets, such as `target msgs-per-op`.
-pub(super) fn named(missed: &[Target]) -> String {
+pub fn named(missed: &[Target]) -> String {
     let names: Vec<_> = missed.iter().map(|target| target.figure.name()).collect();
     format!("{} {}", noun(missed), names.join(", "))
 }
 
 fn noun(targets: &[Target]) -> &'static str {
     if targets.len() == 1 { "target" } else { "targets" }
-}
-
-/// The last line of a command whose runs are valid but missed these targets.
-pub(super) fn last_words(missed: &[Target]) -> String {
-    format!("No anomalies found, but missed the {}. ಠ~ಠ", named(missed))
-}
-
-/// The JUnit failure of a valid run that missed a target.
-pub(super) fn junit_problem(
-    targets: &[Target],
-    test: &Test,
-    outcome: &Outcome,
-    replay: &str,
-) -> Option<junit::Problem> {
-    let lines = explain(&failing(targets, &outcome.results), test, outcome);
-    Some(junit::Problem {
-        is_failure: true,
-        kind: "missed".to_owned(),
-        message: lines.first()?.clone(),
-        details: format!("{}\nreplay: {replay}", lines.join("\n")),
-    })
 }
 
 impl fmt::Display for Target {
