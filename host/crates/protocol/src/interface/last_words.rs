@@ -1,5 +1,6 @@
-//! What a program wrote right before it died, and which part of it is the reason. Every language has a form of its own
-//! for that; these forms are known here and nowhere else. Of anything else the last line counts.
+//! Extracts the reason for a crash, and its stack frames, from a program's last output. It recognizes the formats of Go,
+//! Python, Rust and JavaScript, and otherwise uses the last non-empty record. The simulator's `log/exceptions.rs` has a
+//! separate parser, which finds exceptions anywhere in a node's log.
 
 use std::collections::VecDeque;
 
