@@ -42,6 +42,8 @@ pub(super) const PAGES: &[Page] = &[
     Page::new("", &[
         ("Test the bundled broadcast plugin under network partitions",
             "host test -w broadcast --plugin broadcast --nemesis partition"),
+        ("Grade the Gossip Glomers solutions in this repository",
+            "host challenges"),
         ("Run one node, as Maelstrom does",
             "host --plugin broadcast"),
     ])
