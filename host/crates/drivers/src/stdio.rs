@@ -1,8 +1,9 @@
 //! Driver: one node on standard input and output, in real time (spec §3.1, §4).
 //!
-//! One thread and one loop: wait for input or the next alarm, handle, write. All complete lines of a read are handled
-//! before one write, so batching costs no latency: nothing is held back while the node waits. A node that waits for
-//! nothing but input waits in `read`: two system calls a batch.
+//! One thread runs one loop: it waits for input or the next alarm, passes the events to the node, and writes the node's
+//! outbox. It handles all complete lines of a read and then writes once. This batching adds no latency, because no
+//! output is buffered while the loop waits. A node that is waiting only for input blocks in `read` instead of `poll`,
+//! so a batch costs two system calls.
 
 mod input;
 
@@ -24,7 +25,7 @@ use self::input::{Input, Line};
 #[doc(hidden)]
 pub use crate::process::{End, Load, Options, Process, Reload};
 
-/// Runs a node until end of input, SIGTERM or SIGINT, the end of its reader, or its plugin's death.
+/// Runs a node until its input ends, SIGTERM or SIGINT arrives, the reader closes standard output, or the plugin traps.
 pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
     let mut stop = Stop::on_signals()?;
     let Some((mut node, reload)) = process::start(plugin, options) else { return Ok(End::Trapped) };
@@ -35,7 +36,7 @@ pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
     }
 }
 
-/// The loop.
+/// The event loop.
 fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Result<End> {
     let mut input = Input::default();
     let mut woken = Woken::Alarm;
@@ -75,7 +76,7 @@ fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Resu
     }
 }
 
-/// Without an `init` a node does nothing, which looks like a node that has nothing to say.
+/// Warns about messages that are still queued for `init`. Otherwise the node would appear to have ignored them.
 fn tell_uninitialised(node: &mut Node<Process>) {
     let lost = match node.uninitialised() {
         0 => return,
@@ -89,7 +90,7 @@ fn tell_uninitialised(node: &mut Node<Process>) {
     node.log(Level::Warn, &text);
 }
 
-/// Hands every complete line to the node. A trap comes with what the node was doing.
+/// Passes every complete line to the node. An error holds the trap and describes what the node was doing.
 fn handle_lines(node: &mut Node<Process>, input: &mut Input) -> Result<(), Fatal> {
     let (mut gathered, mut now_ns) = (0..0, 0);
     while let Some(Line { number, text }) = input.next_line() {
@@ -126,7 +127,7 @@ fn on_line(number: u64, src: &str) -> String {
     format!("on input line {number}, from {src}")
 }
 
-/// Hands the guest what the node has gathered of these lines.
+/// Delivers the node's pending batch to the guest. `lines` are the batch's line numbers, for the error message.
 fn receive_gathered(node: &mut Node<Process>, lines: Range<u64>) -> Result<(), Fatal> {
     node.receive_gathered().map_err(|trap| {
         let occasion = match node.fatal_sender() {
@@ -137,7 +138,8 @@ fn receive_gathered(node: &mut Node<Process>, lines: Range<u64>) -> Result<(), F
     })
 }
 
-/// Before `init` a node is in no hurry, and need not watch its reader from another thread.
+/// Whether the loop can block in `read` instead of `poll`. That needs a second thread to notice when standard output is
+/// closed. Speed does not matter before `init`, so until then the loop polls and does not start that thread.
 fn waits_for_input_only(node: &mut Node<Process>, reload: &Reload) -> bool {
     // A disk can finish a sync, or fail, at any time.
     node.environment().stored().is_none()
@@ -154,7 +156,7 @@ enum Woken {
     Stop,
 }
 
-/// Waits for input, the next alarm, a new version of the plugin, a signal, or the end of the node's reader.
+/// Waits for input, the next alarm, the disk, a new version of the plugin, a signal, or a closed standard output.
 fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Woken> {
     let timeout = node.next_alarm_ns().map(|alarm_ns| {
         let wait_ns = alarm_ns.saturating_sub(node.environment().now_ns());
@@ -166,7 +168,7 @@ fn wait(node: &mut Node<Process>, stop: &Stop, reload: &Reload) -> io::Result<Wo
         PollFd::from_borrowed_fd(stop.signals(), PollFlags::IN),
         PollFd::from_borrowed_fd(rustix::stdio::stdout(), PollFlags::empty()),
         PollFd::from_borrowed_fd(reload.ready(), PollFlags::IN),
-        // Without a disk the same once more: it is never looked at.
+        // Without a disk, this slot repeats the previous descriptor. Its result is never read.
         PollFd::from_borrowed_fd(disk.unwrap_or(reload.ready()), PollFlags::IN),
     ];
     match poll(&mut fds, timeout.as_ref()) {

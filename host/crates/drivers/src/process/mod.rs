@@ -1,5 +1,5 @@
-//! What every node in a process of its own has, whichever way its messages come: the operating system's clock, a disk in a
-//! file, a log, new versions of its plugin, an end by signal. The drivers `stdio` and `cluster` bring the messages.
+//! The parts that the `stdio` and `cluster` drivers share to run a node in its own process: the system clock, a
+//! file-backed disk, the log, plugin reloading and signal handling. Each driver adds its own message transport.
 
 mod disk;
 mod environment;
@@ -26,13 +26,13 @@ pub(crate) use self::watch::anchored;
 pub struct Options {
     /// Bounds on the guest.
     pub limits: Limits,
-    /// How long to wait for what.
+    /// The timeouts for cluster startup and for client requests.
     pub timeouts: Timeouts,
     /// Settings for the plugin.
     pub settings: Vec<(String, String)>,
     /// Where the node's disk is.
     pub data: Data,
-    /// What is logged.
+    /// The logging options.
     pub log: Log,
     /// New versions of the plugin, for the node to switch to while it runs.
     pub reload: Reload,
@@ -41,13 +41,13 @@ pub struct Options {
 /// How a node ended.
 #[derive(Debug)]
 pub enum End {
-    /// End of input, a signal, or nobody reads its output any more.
+    /// The input ended, a signal arrived, or the reader closed the output.
     Finished,
     /// The plugin died. It has been reported on standard error.
     Trapped,
 }
 
-/// A node that waits for `init`; none if its plugin died, which has been reported.
+/// Creates a node that waits for `init`. If the plugin traps during startup, reports the trap and returns `None`.
 pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
     let process = Process::new(options.log, options.data);
     let protection = Protection::Subprocess(subprocess::run);

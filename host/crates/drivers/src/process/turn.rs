@@ -1,4 +1,4 @@
-//! What a node does between messages: it learns what its disk has written, fires its timers, and changes its plugin.
+//! A node's work between messages: it completes disk syncs, fires timers, and swaps its plugin.
 
 use super::disk::Stored;
 use super::environment::Process;
@@ -6,10 +6,10 @@ use super::reload::Reload;
 use crate::guest::Trap;
 use crate::node::{Environment, Node, refuse_swap};
 
-/// How a plugin died, and what the node was doing.
+/// A description of what the node was doing, and the trap that ended its plugin.
 pub(crate) type Fatal = (String, Trap);
 
-/// Switches to a new version of the plugin, or says why not.
+/// Switches to a new version of the plugin, or logs why it cannot.
 pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<(), Fatal> {
     let plugin = match reload.take() {
         None => return Ok(()),
@@ -23,7 +23,7 @@ pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<(), Fata
     node.swap(now_ns, &plugin, reload.otherwise).map_err(|trap| ("during a hot swap".to_owned(), trap))
 }
 
-/// Tells the node what lasts by now. A disk that fails ends it.
+/// Reports completed disk syncs to the node. A disk failure ends the node.
 pub(crate) fn finish_syncs(node: &mut Node<Process>) -> Result<(), Fatal> {
     let while_syncing = |trap| ("after a disk sync".to_owned(), trap);
     while let Some(done) = node.environment().stored().and_then(Stored::take_done) {
@@ -40,7 +40,7 @@ pub(crate) fn finish_syncs(node: &mut Node<Process>) -> Result<(), Fatal> {
     Ok(())
 }
 
-/// Does what is due by now.
+/// Fires the timers and timeouts that are due.
 pub(crate) fn fire(node: &mut Node<Process>) -> Result<(), Fatal> {
     if node.next_alarm_ns().is_none() {
         return Ok(());

@@ -9,18 +9,18 @@ use rustix::io::Errno;
 /// A line this long or longer is dropped: larger than any message, and small enough to hold.
 pub(super) const MAX_LINE: usize = 64 << 20;
 
-/// Room for one read, and for the batch of lines that is answered with one write.
+/// The initial buffer size. It bounds a read, and so the batch of lines whose replies share one write.
 const CHUNK: usize = 64 << 10;
 
-/// Bytes that have been read, and how far they have been looked at.
+/// A read buffer that splits its contents into lines.
 #[derive(Default)]
 pub(super) struct Input {
     buffer: Vec<u8>,
-    /// What has been read and not yet returned as a line.
+    /// The part of `buffer` that has been read but not yet returned as a line.
     filled: Range<usize>,
-    /// Up to here there is no line break in `filled`.
+    /// `filled` has no line break before this offset.
     searched: usize,
-    /// In the middle of a line that is too long.
+    /// Whether the rest of an overlong line is being discarded.
     skipping: bool,
     lines: u64,
     ended: bool,
@@ -35,8 +35,8 @@ pub(super) struct Line<'a> {
 }
 
 impl Input {
-    /// Reads what is there, once, or waits for it. Call it when no complete line is left. False if there is nothing and
-    /// the descriptor does not block, or after a signal.
+    /// Reads once, and blocks if no input is available. Call it when no complete line is left. Returns false if a
+    /// non-blocking descriptor has no input, or if a signal interrupted the read.
     pub fn read(&mut self, fd: BorrowedFd<'_>) -> io::Result<bool> {
         self.make_room();
         match rustix::io::read(fd, &mut self.buffer[self.filled.end..]) {
@@ -77,7 +77,7 @@ impl Input {
         }
     }
 
-    /// Drops what there is of a line that has become too long, and reports it once.
+    /// Discards the buffered part of an overlong line, and reports the line once.
     fn give_up_long_line(&mut self) -> Option<Line<'_>> {
         if self.skipping {
             self.filled.start = self.filled.end;

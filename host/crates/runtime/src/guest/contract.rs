@@ -9,7 +9,7 @@ use wasmtime::component::InstancePre;
 use super::types::{Answers, Context, Entry, Failure, Message, Saved};
 use crate::sandbox::{Contract, Rejected};
 
-/// What this host offers to nodes.
+/// The WIT package and version that this host implements for nodes.
 pub(super) const CONTRACT: Contract = Contract { package: "glomers:node", track: "0.1.", version: "0.1.1" };
 
 /// Names of the contract's interfaces as a component exports them.
@@ -36,7 +36,8 @@ impl From<BTreeMap<String, String>> for Exports {
     }
 }
 
-/// Checks the types of the exports, so that a misfit is found when a plugin is loaded and not when it is first called.
+/// Checks the types of the exports, so that a mismatch is found when a plugin is loaded and not when it is first
+/// called.
 pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports) -> Result<(), Rejected> {
     CONTRACT.check_export::<T, (Context<'_>,), (Result<(), String>,)>(pre, &exports.node, "init")?;
     CONTRACT.check_export::<T, (Message<'_>,), ()>(pre, &exports.node, "on-message")?;

@@ -1,5 +1,5 @@
-//! The functions that a guest imports from `wit/node.wit`, each of which calls its [`Host`]. Strings are read where
-//! they lie in the guest's memory.
+//! The functions that a guest imports from `wit/node.wit`, each of which calls its [`Host`]. Strings are read in place
+//! from the guest's memory.
 
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, Linker, WasmStr};
@@ -33,7 +33,7 @@ pub(super) fn link(
 
 type Cx<'a> = StoreContextMut<'a, State<dyn Host>>;
 
-/// Lends the host state to `act` together with the store, so that strings can be read where they lie in guest memory.
+/// Lends the host state to `act` together with the store, so that strings can be read in place from guest memory.
 fn with_host<R>(store: &mut Cx<'_>, act: impl FnOnce(&mut dyn Host, &Cx<'_>) -> Result<R>) -> Result<R> {
     let mut host = store.data_mut().take_host();
     let result = act(&mut *host, store);

@@ -17,13 +17,13 @@ const SAVE_HEADROOM: usize = 3;
 
 /// A running instance of a plugin. After a [`Trap`] it must not be called again.
 pub struct Guest<H> {
-    /// Absent only during an event, when the guest has it.
+    /// `None` during an event, when the instance's store owns the host, and while a successor has it.
     host: Option<Box<H>>,
     running: Running<dyn Host>,
     functions: Functions,
 }
 
-/// The guest's exports. The lifetimes stand for any: `TypedFunc` is covariant in its parameters.
+/// The guest's exports. `'static` stands for any lifetime, because `TypedFunc` is covariant in its parameters.
 struct Functions {
     init: TypedFunc<(Context<'static>,), (Result<(), String>,)>,
     on_message: TypedFunc<(Message<'static>,), ()>,
@@ -53,7 +53,7 @@ impl<H: Host> Guest<H> {
         Guest::around(plugin, Box::new(host), limits).map_err(|(trap, _)| trap)
     }
 
-    /// A fresh instance around a host, which comes back if that fails.
+    /// Creates an instance that owns `host`. On failure, returns the host with the trap.
     fn around(plugin: &Plugin, host: Box<H>, limits: Limits) -> Result<Guest<H>, (Trap, Box<H>)> {
         let find = |instance: &Instance, store: &mut _| Functions::find(instance, store, &plugin.exports);
         let started = Running::start(&plugin.pre, host, limits, find);
@@ -62,7 +62,7 @@ impl<H: Host> Guest<H> {
         Ok(Guest { host, running, functions })
     }
 
-    /// Runs one event of the guest, which has the host meanwhile.
+    /// Runs one event. The host moves into the instance's store for the duration of the call.
     fn enter<R>(
         &mut self,
         call: impl FnOnce(&mut Store<State<dyn Host>>) -> wasmtime::Result<R>,
@@ -84,7 +84,7 @@ impl<H: Host> Guest<H> {
         })
     }
 
-    /// Ends this guest and gives its host to the one it was to succeed.
+    /// Drops this guest and returns its host to the predecessor.
     pub fn give_back(self, predecessor: &mut Guest<H>) {
         predecessor.host = self.host;
     }
@@ -110,8 +110,8 @@ impl<H: Host> Guest<H> {
         self.functions.migrate.is_some()
     }
 
-    /// `migrate.save`: the state, nothing as yet, or the guest's reason not to. Ask only a guest that exports
-    /// `migrate`.
+    /// `migrate.save`. The inner result is the state, `None` if the guest is not ready yet, or the guest's reason for
+    /// refusing. Call it only if the guest exports `migrate`.
     pub fn save(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
         let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
         self.enter(|store| save.call(store, ())).map(|(result,)| result)
@@ -163,31 +163,32 @@ impl<H: Host> Guest<H> {
         self.functions.on_messages.is_some()
     }
 
-    /// `batch.on-messages`: what is still to be answered. Call it only if the guest exports that.
+    /// `batch.on-messages`. Returns the replies that the caller must still send. Call it only if the guest exports
+    /// `batch`.
     pub fn on_messages(&mut self, text: &str, messages: &[Entry]) -> Result<Answers, Trap> {
         let Some(on_messages) = self.functions.on_messages else { return Ok(Answers::default()) };
         self.enter(|store| on_messages.call(store, (text, messages))).map(|(answers,)| answers)
     }
 
-    /// `events.on-reply`. A guest that exports no `events` does not hear of it.
+    /// `events.on-reply`. Does nothing if the guest does not export `events`.
     pub fn on_reply(&mut self, call: u64, outcome: Result<&str, &Failure>) -> Result<(), Trap> {
         let Some(Events { on_reply, .. }) = self.functions.events else { return Ok(()) };
         self.enter(|store| on_reply.call(store, (call, outcome)))
     }
 
-    /// `events.on-timer`. A guest that exports no `events` does not hear of it.
+    /// `events.on-timer`. Does nothing if the guest does not export `events`.
     pub fn on_timer(&mut self, timer: u64) -> Result<(), Trap> {
         let Some(Events { on_timer, .. }) = self.functions.events else { return Ok(()) };
         self.enter(|store| on_timer.call(store, (timer,)))
     }
 
-    /// `expiry.on-expired`. A guest that exports no `expiry` does not hear of it.
+    /// `expiry.on-expired`. Does nothing if the guest does not export `expiry`.
     pub fn on_expired(&mut self, request: u64) -> Result<(), Trap> {
         let Some(on_expired) = self.functions.on_expired else { return Ok(()) };
         self.enter(|store| on_expired.call(store, (request,)))
     }
 
-    /// `inspect.state`, as JSON. A guest that exports no `inspect` shows nothing.
+    /// `inspect.state`, as JSON. Returns `None` if the guest does not export `inspect`.
     pub fn state(&mut self) -> Result<Option<String>, Trap> {
         let Some(state) = self.functions.state else { return Ok(None) };
         self.enter(|store| state.call(store, ())).map(|(text,)| Some(text))
@@ -203,13 +204,14 @@ impl<H: Host> Guest<H> {
         self.host.as_mut().expect("the guest has it only during an event")
     }
 
-    /// The guest's own refusal as the end of its node, with what it said before.
+    /// Turns the guest's refusal into a trap that ends the node. The trap includes any stack frames that the guest
+    /// printed.
     pub fn refusal(&mut self, reason: impl Into<String>) -> Trap {
         self.running.refusal(reason)
     }
 }
 
-/// A host that comes back from a guest, as what it was.
+/// Downcasts a host that was taken back from the store to its concrete type.
 fn own<H: Host>(host: Box<dyn Host>) -> Box<H> {
     let host: Box<dyn Any> = host;
     host.downcast().expect("a guest gives back what it got")

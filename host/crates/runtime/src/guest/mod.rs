@@ -1,6 +1,6 @@
-//! The algorithm of a node in its sandbox. A [`Plugin`] is a component that has been compiled and checked against the
-//! contract; a [`Guest`] is one running instance of it. Events go in through [`Guest`], effects come out through [`Host`];
-//! nothing else crosses.
+//! Runs a node's algorithm in its sandbox. A [`Plugin`] is a component that has been compiled and checked against the
+//! contract, which is the WIT interface in `wit/node.wit`. A [`Guest`] is one running instance of a plugin. Events
+//! enter through [`Guest`] and effects leave through [`Host`]; nothing else crosses the boundary.
 
 pub mod anatomy;
 mod contract;
@@ -19,7 +19,7 @@ pub use types::{
     Store,
 };
 
-// What everybody needs who runs guests.
+// Re-exported because all code that runs guests needs them.
 pub use crate::sandbox::{
     Cache, LastWords, Level, Limits, Origin, Rejected, Sandbox, Surroundings, Trap, TrapCause,
 };

@@ -32,7 +32,7 @@ impl Plugin {
         Ok(Plugin { pre, exports, digest: blake3::hash(wasm) })
     }
 
-    /// Whether its instances show what they hold.
+    /// Whether its instances expose their state through `inspect`.
     pub fn can_inspect(&self) -> bool {
         self.exports.inspect.is_some()
     }

@@ -1,5 +1,5 @@
-//! The types of `wit/node.wit`, as they cross between host and guest. What goes in is borrowed, so it is copied only
-//! once, into the guest's memory.
+//! The types of `wit/node.wit`, as they cross between host and guest. Arguments to the guest are borrowed, so they are
+//! copied only once, into the guest's memory.
 
 use wasmtime::component::{ComponentType, Lift, Lower};
 
@@ -33,55 +33,55 @@ impl Store {
     }
 }
 
-/// An error in both directions: `types.failure`.
+/// An error that the guest sends or receives: `types.failure`.
 #[derive(Clone, Debug, PartialEq, Eq, ComponentType, Lift, Lower)]
 #[component(record)]
 pub struct Failure {
-    /// By Maelstrom's table.
+    /// A Maelstrom error code.
     pub code: u32,
-    /// For people.
+    /// A human-readable description.
     pub text: String,
 }
 
-/// A message on its way in: `types.message`.
+/// An incoming message: `types.message`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub struct Message<'a> {
     /// The sender.
     pub src: &'a str,
-    /// Present when an answer is wanted.
+    /// The request's ID, if the sender expects a reply.
     pub request: Option<u64>,
-    /// The body as it stands.
+    /// The body, exactly as it was received.
     pub body: &'a str,
 }
 
-/// One of several messages: `batch.entry`.
+/// One message of a batch: `batch.entry`.
 #[derive(Clone, Copy, Debug, ComponentType, Lower)]
 #[component(record)]
 pub struct Entry {
-    /// Bytes of the sender's name.
+    /// The length of the sender's name, in bytes.
     pub src: u32,
-    /// Bytes of the body.
+    /// The length of the body, in bytes.
     pub body: u32,
-    /// Present when an answer is wanted.
+    /// The request's ID, if the sender expects a reply.
     pub request: Option<u64>,
 }
 
-/// One of several answers: `batch.answer`.
+/// One reply of a batch: `batch.answer`.
 #[derive(Clone, Copy, Debug, ComponentType, Lift)]
 #[component(record)]
 pub struct Answer {
-    /// What it answers.
+    /// The ID of the request that it replies to.
     pub request: u64,
-    /// Bytes of the body.
+    /// The length of the body, in bytes.
     pub body: u32,
 }
 
-/// Answers that are given together: `batch.answers`.
+/// The replies to a batch: `batch.answers`.
 #[derive(Clone, Debug, Default, ComponentType, Lift)]
 #[component(record)]
 pub struct Answers {
-    /// Their bodies, with nothing between them.
+    /// Their bodies, concatenated.
     pub text: String,
     /// All of them, in order.
     pub answers: Vec<Answer>,
@@ -105,8 +105,8 @@ pub struct Context<'a> {
 #[derive(Clone, Debug, PartialEq, Eq, ComponentType, Lift, Lower)]
 #[component(record)]
 pub struct Saved {
-    /// Which form the bytes have.
+    /// The version of the state's format.
     pub version: u32,
-    /// The state in that form.
+    /// The serialized state.
     pub bytes: Vec<u8>,
 }

@@ -1,4 +1,5 @@
-//! Messages that wait side by side go to the guest in one call: a call costs as much as handling a small message.
+//! Delivers messages that arrive together in one call, because a call into the guest costs as much as handling a small
+//! message.
 
 use wasmtime::Result;
 use wasmtime::error::Context;
@@ -8,16 +9,16 @@ use super::{Node, Phase};
 use crate::guest::{Answer, Answers, Entry, Host, Message, Trap};
 use crate::protocol::Envelope;
 
-/// More would save nothing, and all of them must be done in the time of one event.
+/// Larger batches would save no time, and a whole batch must finish within the time limit of one event.
 const MAX_MESSAGES: usize = 16;
 
-/// Long messages cost so much themselves that their calls do not matter.
+/// Batching does not help with long messages: the call overhead is negligible next to the cost of handling them.
 const MAX_BYTES: usize = 16 << 10;
 
 /// Messages for one call.
 #[derive(Default)]
 pub(super) struct Batch {
-    /// Of each the sender's name and the body.
+    /// Each message's sender and body, concatenated.
     pub text: String,
     pub entries: Vec<Entry>,
 }
@@ -33,7 +34,7 @@ impl Batch {
         self.entries.len() >= MAX_MESSAGES || self.text.len() >= MAX_BYTES
     }
 
-    /// The message, if there is one and no other.
+    /// The message, if the batch holds exactly one.
     pub fn only(&self) -> Option<Message<'_>> {
         let [Entry { src, request, .. }] = self.entries[..] else { return None };
         let (src, body) = self.text.split_at(src as usize);
@@ -47,8 +48,8 @@ impl Batch {
 }
 
 impl<E: Environment> Node<E> {
-    /// Takes a message that the guest may get together with others, and says whether it was one; all others are to be
-    /// [received](Node::receive), after [`Node::receive_gathered`].
+    /// Adds a message to the batch, or returns false if it cannot be batched. In that case, call
+    /// [`Node::receive_gathered`] and then pass the message to [`Node::receive`].
     pub fn gather(&mut self, now_ns: u64, message: &Envelope<'_>) -> bool {
         let Envelope { src, body, fields, .. } = message;
         // A recording needs single events, so that a rollback repeats only the one that crashed.
@@ -64,12 +65,12 @@ impl<E: Environment> Node<E> {
         true
     }
 
-    /// Whether [`Node::receive_gathered`] is due.
+    /// Whether the batch is full, so that the driver should call [`Node::receive_gathered`].
     pub fn has_gathered_enough(&self) -> bool {
         self.batch.is_full()
     }
 
-    /// Hands the guest what was gathered, which is one event: if it traps, none of it has an effect.
+    /// Delivers the batch to the guest as one event. If the guest traps, none of the messages has an effect.
     pub fn receive_gathered(&mut self) -> Result<(), Trap> {
         let batch = std::mem::take(&mut self.batch);
         let handled = match batch.only() {
@@ -86,13 +87,13 @@ impl<E: Environment> Node<E> {
         Ok(())
     }
 
-    /// After a trap in [`Node::receive_gathered`]: who sent the message that the guest died of, if it was alone.
+    /// After a trap in [`Node::receive_gathered`], the sender of the fatal message, if the batch held only one.
     pub fn fatal_sender(&self) -> Option<&str> {
         self.batch.only().map(|message| message.src)
     }
 }
 
-/// Sends the answers that a guest has given together.
+/// Sends the replies that the guest returned for a batch.
 fn give(answers: &Answers, host: &mut dyn Host) -> Result<()> {
     let mut rest = &answers.text[..];
     for Answer { request, body } in &answers.answers {

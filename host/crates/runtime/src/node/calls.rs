@@ -1,4 +1,4 @@
-//! Outstanding calls and timers, and what an answer means to the call it answers.
+//! Outstanding calls and timers, and the conversion of a reply into the outcome of its call.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -7,30 +7,30 @@ use rustc_hash::FxBuildHasher;
 use crate::guest::Failure;
 use crate::protocol::{Body, ErrorCode, Names, json, quote, write_error_body};
 
-/// Calls and timers a guest may have outstanding, each: far more than an algorithm needs, and little memory.
+/// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at little memory.
 const MAX_OUTSTANDING: usize = 1 << 20;
 
-/// Receivers of calls that are remembered by name; further ones are not told apart.
+/// The limit on interned destination names. A timeout message does not name a destination beyond this limit.
 const MAX_NAMES: usize = u16::MAX as usize;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
-/// Something that falls due.
+/// An event that is scheduled for a deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Alarm {
-    /// A call has waited long enough.
+    /// A call times out.
     Call(u64),
-    /// What was written lasts.
+    /// A disk sync has completed.
     Sync(u64),
     /// A timer fires.
     Timer(u64),
 }
 
-/// What the guest is to be told of something that fell due.
+/// An alarm that is due, with the data that the guest needs for it.
 pub(super) enum Due {
-    /// Nobody has answered a call: its number, and who was asked.
+    /// A call timed out. Holds the call's ID and its destination.
     Unanswered(u64, String),
-    /// What was written lasts.
+    /// A disk sync has completed.
     Synced(u64),
     /// A timer fires.
     Timer(u64),
@@ -49,20 +49,20 @@ pub(super) enum CallKind {
     KvCas,
     /// `ts_ok`, of which the guest gets `ts`.
     Timestamp,
-    /// No answer from anybody: the disk is done.
+    /// A disk sync, which the disk completes instead of a reply.
     Sync,
 }
 
-/// A call that waits. There may be a million.
+/// An outstanding call. There may be a million of these, so it is kept small.
 #[derive(Clone, Debug)]
 struct Open {
     deadline_ns: u64,
     kind: CallKind,
-    /// The number of whoever was asked; see [`MAX_NAMES`].
+    /// The index of the destination's interned name; see [`MAX_NAMES`].
     dest: u32,
 }
 
-/// The table of all that is outstanding. Numbers are given out once, in the order asked.
+/// All outstanding calls and timers. IDs are assigned in increasing order and never reused.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calls {
     calls: HashMap<u64, Open, FxBuildHasher>,
@@ -73,13 +73,14 @@ pub(super) struct Calls {
     timers_given: u64,
 }
 
-/// How many numbers a life of a node has for its calls before they could meet those of its next life.
+/// How many call IDs an incarnation of a node can use before they could collide with those of the next incarnation.
 const CALLS_OF_A_LIFE: u64 = 1 << 20;
 
 impl Calls {
-    /// Begins a life of the node. Answers to a former one may still be on their way, so its numbers must not come again.
-    /// Whoever sends `init` is a client that was never there before (spec §3.3), and so its number tells lives apart.
-    /// c0 and c1 never both begin one of the same node, and are who speaks in conversations: there calls count from 1.
+    /// Chooses the first call ID for a new incarnation of the node, that is, a start or restart. Replies to an earlier
+    /// incarnation may still be in flight, so its IDs must not be reused. Each `init` comes from a new client
+    /// (spec §3.3), so the client's number identifies the incarnation. For both c0 and c1, IDs start at 1: transcript
+    /// tests use these two clients, and they never both initialise the same node.
     pub fn begin_life(&mut self, client: &str) {
         let number = client.strip_prefix('c').and_then(|number| number.parse::<u32>().ok());
         self.calls_given = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_OF_A_LIFE;
@@ -107,14 +108,14 @@ impl Calls {
         Ok(call)
     }
 
-    /// Opens a call that waits for the disk, for as long as it takes.
+    /// Opens a call for a disk sync. It has no timeout.
     pub fn open_sync(&mut self) -> wasmtime::Result<u64> {
         let call = self.open("", u64::MAX, 0, CallKind::Sync)?;
         self.alarms.remove(&(u64::MAX, Alarm::Call(call)));
         Ok(call)
     }
 
-    /// What a call waited for lasts: it falls due.
+    /// Marks a disk sync as complete, which makes its alarm due.
     pub fn synced(&mut self, now_ns: u64, call: u64) {
         if let Some(Open { deadline_ns, kind: CallKind::Sync, .. }) = self.calls.get_mut(&call) {
             *deadline_ns = now_ns;
@@ -124,7 +125,7 @@ impl Calls {
 
     /// Closes a call because its answer is here; `None` if there is no such call (any more).
     pub fn close(&mut self, call: u64) -> Option<CallKind> {
-        // What waits for the disk waits for no message, whatever number one names.
+        // A message cannot complete a disk sync, even if its `in_reply_to` matches the sync's ID.
         if self.calls.get(&call).is_none_or(|open| open.kind == CallKind::Sync) {
             return None;
         }
@@ -144,7 +145,7 @@ impl Calls {
         Ok(timer)
     }
 
-    /// Adds a timer whose number has been given out.
+    /// Adds a timer under an ID that has already been assigned.
     pub fn put_timer(&mut self, timer: u64, deadline_ns: u64) {
         self.timers.insert(timer, deadline_ns);
         self.alarms.insert((deadline_ns, Alarm::Timer(timer)));
@@ -168,20 +169,20 @@ impl Calls {
         }
     }
 
-    /// Takes out all calls and timers. The numbers go on.
+    /// Removes and returns all calls and timers. The ID counters are not reset.
     pub fn take(&mut self) -> Calls {
         let empty =
             Calls { calls_given: self.calls_given, timers_given: self.timers_given, ..Calls::default() };
         std::mem::replace(self, empty)
     }
 
-    /// Goes back to these calls and timers. The numbers go on.
+    /// Restores earlier calls and timers. The ID counters keep their current values.
     pub fn restore(&mut self, earlier: Calls) {
         let (calls_given, timers_given) = (self.calls_given, self.timers_given);
         *self = Calls { calls_given, timers_given, ..earlier };
     }
 
-    /// Puts off all that falls due.
+    /// Postpones every deadline.
     pub fn postpone(&mut self, by_ns: u64) {
         let later = |deadline_ns: u64| deadline_ns.saturating_add(by_ns);
         self.calls.values_mut().for_each(|call| call.deadline_ns = later(call.deadline_ns));
@@ -194,7 +195,7 @@ impl Calls {
         self.alarms.first().map(|(deadline, _)| *deadline)
     }
 
-    /// Takes out what was due first, if anything is due.
+    /// Removes and returns the earliest alarm, if it is due.
     pub fn pop_due(&mut self, now_ns: u64) -> Option<Due> {
         let &(deadline, alarm) = self.alarms.first()?;
         if deadline > now_ns {
@@ -223,7 +224,7 @@ fn deadline_ns(now_ns: u64, after_ms: u32) -> u64 {
 }
 
 impl CallKind {
-    /// What the guest is told when this answer arrives.
+    /// Converts a reply into the outcome that the guest receives.
     pub fn outcome<'a>(self, body: &'a str, fields: &Body<'_>) -> Result<&'a str, Failure> {
         if fields.is("error") {
             return Err(failure_of(body));
@@ -234,7 +235,7 @@ impl CallKind {
             CallKind::KvWrite => expect_kind(body, fields, "write_ok").map(|()| "null"),
             CallKind::KvCas => expect_kind(body, fields, "cas_ok").map(|()| "null"),
             CallKind::Timestamp => field_of(body, fields, "ts_ok", "ts"),
-            // Whoever answers it has made the number up.
+            // No message is a real reply to a sync: its sender would have invented the ID.
             CallKind::Sync => Ok("null"),
         }
     }
@@ -250,7 +251,7 @@ pub(super) fn error_body(code: u32, text: &str) -> String {
     String::from_utf8(body).expect("written from strings")
 }
 
-/// Reads an error body. One without a usable code leaves the outcome open, as code 13 does.
+/// Parses an error body. A missing or invalid code becomes 13, which means that the outcome is unknown.
 fn failure_of(body: &str) -> Failure {
     let text = json::field(body, "text").and_then(|text| serde_json::from_str::<String>(text).ok());
     let code = json::field(body, "code").and_then(|code| code.parse().ok());

@@ -1,4 +1,4 @@
-//! The part of a node that the guest's [`imports`] can reach: what was sent, and what waits for an outcome.
+//! The part of a node that the guest's [`imports`] can access: the outbox, and pending calls, timers and requests.
 
 mod imports;
 mod undo;
@@ -18,54 +18,55 @@ use super::outbox::{Mark, Outbox};
 use super::requests::{Request, Requests};
 use super::{DropCause, DroppedReply};
 
-/// Requests that may wait for an answer. Beyond it the oldest is forgotten: its sender has given up long ago.
+/// The limit on pending requests. Beyond it the oldest is dropped, because its sender has long since timed out.
 const MAX_REQUESTS: usize = 1 << 20;
 
-/// Requests that are remembered as forgotten, to tell an answer that comes too late from a second one. Only the words of a
-/// warning depend on it.
+/// How many expired request IDs are kept, to distinguish a late reply from a duplicate. This affects only the wording
+/// of a warning.
 const MAX_FORGOTTEN: usize = 1 << 12;
 
-/// What the guest's imports can reach.
+/// The state that the guest's imports can access.
 pub(super) struct Core<E> {
     pub(super) environment: E,
     /// Empty before `init`.
     pub(super) id: SmolStr,
-    /// When the current event happened, on the driver's clock; while the node holds, when it began to.
+    /// The time of the current event, on the driver's clock. While the node holds its messages, the time at which
+    /// holding began.
     pub(super) now_ns: u64,
     pub(super) outbox: Outbox,
     pub(super) calls: Calls,
     pub(super) requests: Requests,
     requests_given: u64,
-    /// For how long clients' requests are remembered, if not for ever.
+    /// How long a client's request stays pending before it expires. `None` means no limit.
     request_timeout_ns: Option<u64>,
-    /// Clients' requests that were forgotten and have not been answered since.
+    /// The IDs of expired client requests that the guest has not replied to since.
     forgotten: BTreeSet<u64>,
-    /// How many answers were dropped, by the reason.
+    /// The number of dropped replies for each cause.
     dropped: BTreeMap<DropCause, u64>,
     pub(super) last_dropped: Option<DroppedReply>,
     event: Mark,
-    /// Requests that were answered in this event. If it is the guest's last, the answers are taken back.
+    /// The requests that the current event has replied to. If the event traps, they are reopened.
     answered: Vec<(u64, Request)>,
     event_log_bytes: usize,
     event_assertion_bytes: usize,
-    /// The guest is showing its state, and must cause nothing.
+    /// Whether `inspect.state` is running. It must have no side effects.
     pub(super) is_shown: bool,
-    /// Whether it then tried to cause an effect, which traps.
+    /// Whether the guest attempted a side effect during inspection, which traps.
     pub has_acted_in_inspect: bool,
-    /// The last number that the guest drew meanwhile.
+    /// The last random number that the guest drew during inspection.
     drawn_while_shown: u64,
-    /// Room to write a body of the host's own.
+    /// A reusable buffer for the bodies that the host builds.
     scratch: String,
 }
 
-/// All that waits for an outcome, on either side.
+/// The guest's outstanding calls and timers, and the requests that it has yet to reply to.
 pub(super) struct Outstanding {
     pub(super) calls: Calls,
     requests: Requests,
 }
 
 impl<E: Environment> Core<E> {
-    /// A `request_timeout` of zero is none.
+    /// A `request_timeout` of zero disables the timeout.
     pub(super) fn new(environment: E, request_timeout: Duration) -> Core<E> {
         let outbox = Outbox::default();
         Core {
@@ -99,7 +100,7 @@ impl<E: Environment> Core<E> {
         self.environment.log(&self.id, level, origin, text);
     }
 
-    /// Notes that a message wants an answer, if it does. It came at `arrived_ns`.
+    /// Registers a message as a pending request if it has a `msg_id`. Returns the request's ID.
     pub(super) fn open_request(&mut self, src: &str, msg_id: Option<MsgId>, arrived_ns: u64) -> Option<u64> {
         let msg_id = msg_id?;
         if self.requests.len() >= MAX_REQUESTS {
@@ -114,13 +115,13 @@ impl<E: Environment> Core<E> {
         self.requests.remove(request);
     }
 
-    /// When the next request is to be forgotten.
+    /// When the next client request expires.
     pub(super) fn next_expiry_ns(&self) -> Option<u64> {
         let timeout_ns = self.request_timeout_ns?;
         self.requests.oldest_of_clients_ns().map(|oldest_ns| oldest_ns.saturating_add(timeout_ns))
     }
 
-    /// Forgets the oldest request of a client, if nobody waits for its answer any more.
+    /// Removes the oldest client request if it has expired, and returns its ID.
     pub(super) fn forget_expired(&mut self) -> Option<u64> {
         let (number, request) = self.requests.pop_of_clients_until(self.expired_until_ns()?)?;
         self.forgotten.insert(number);
@@ -133,7 +134,7 @@ impl<E: Environment> Core<E> {
         Some(number)
     }
 
-    /// A client that sent a request then or earlier has given up.
+    /// Client requests that arrived at or before this time have expired.
     fn expired_until_ns(&self) -> Option<u64> {
         self.now_ns.checked_sub(self.request_timeout_ns?)
     }
@@ -149,14 +150,14 @@ impl<E: Environment> Core<E> {
         self.event
     }
 
-    /// The guest is dead: takes back what the fatal event sent, and tells everyone who waits for an answer.
+    /// After a trap, discards the messages of the fatal event and replies with error 13 to every pending request.
     pub(super) fn last_words(&mut self, event: Mark, reason: &str) {
         self.undo_messages(event);
         let requests = std::mem::take(&mut self.requests);
         self.disappoint(&requests, reason);
     }
 
-    /// Tells those who sent these requests that there will be no answer.
+    /// Replies with error 13 to each of these requests that has not expired.
     fn disappoint(&mut self, requests: &Requests, reason: &str) {
         let body = calls::error_body(ErrorCode::CRASH.0, reason);
         for request in requests.iter() {
@@ -169,17 +170,18 @@ impl<E: Environment> Core<E> {
         }
     }
 
-    /// A copy of all that waits for an outcome.
+    /// A copy of the pending calls, timers and requests.
     pub(super) fn outstanding(&self) -> Outstanding {
         Outstanding { calls: self.calls.clone(), requests: self.requests.clone() }
     }
 
-    /// Takes out all that waits for an outcome. Numbers that were given out are not given out again.
+    /// Removes and returns the pending calls, timers and requests. Their IDs are not reused.
     pub(super) fn take_outstanding(&mut self) -> Outstanding {
         Outstanding { calls: self.calls.take(), requests: std::mem::take(&mut self.requests) }
     }
 
-    /// Goes back to what waited for an outcome, and to what was sent, before a guest that could not take over.
+    /// After a new guest has failed to take over, restores the earlier calls, timers and requests, and rewinds the
+    /// outbox.
     pub(super) fn restore(&mut self, event: Mark, outstanding: Outstanding) {
         self.outbox.rewind(event);
         self.answered.clear();
@@ -187,19 +189,19 @@ impl<E: Environment> Core<E> {
         self.requests = outstanding.requests;
     }
 
-    /// Gives up what nobody can take over. Returns the number of requests among it.
+    /// Fails the pending requests when no guest can take them over. Returns their number.
     pub(super) fn abandon(&mut self, outstanding: &Outstanding, reason: &str) -> usize {
         self.disappoint(&outstanding.requests, reason);
         outstanding.requests.len()
     }
 
-    /// The guest is about to show its state.
+    /// Prepares for a call of `inspect.state`.
     pub(super) fn show(&mut self) {
         (self.is_shown, self.drawn_while_shown) = (true, 0);
     }
 }
 
-/// In nanoseconds, or the largest number if they do not fit.
+/// Converts a duration to nanoseconds, saturating at `u64::MAX`.
 pub(super) fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }

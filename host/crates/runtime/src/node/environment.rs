@@ -1,4 +1,4 @@
-//! What a driver brings along: clocks, random numbers, a place for the log, and how long to wait for what.
+//! What a driver supplies to a node: clocks, random numbers, a log, a disk and timeouts.
 
 use std::time::Duration;
 
@@ -15,11 +15,12 @@ pub trait Environment: 'static {
     fn random(&mut self) -> u64;
     /// Takes a log line. `node` is empty before `init`.
     fn log(&mut self, node: &str, level: Level, origin: Origin, text: &str);
-    /// The disk of the node with this name. Fails, in a line, if it cannot be opened; by default there is none.
+    /// The disk of the node with this name. Returns a one-line error if it cannot be opened. By default there is no
+    /// disk.
     fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {
         Err("its environment does not provide one".to_owned())
     }
-    /// Takes what the guest says of an assertion. By default a broken one is an error in the log, and that is all.
+    /// Receives an assertion that the guest declared or checked. The default only logs a failed assertion as an error.
     fn assert(&mut self, node: &str, assertion: &Assertion<'_>) {
         if assertion.is_broken() {
             self.log(node, Level::Error, Origin::Plugin, &format!("assertion failed: {assertion}"));
@@ -29,20 +30,20 @@ pub trait Environment: 'static {
     fn declare(&mut self, _body: &str) {}
 }
 
-/// How long a node waits for others, and they for it.
+/// How long a node waits for the cluster to start, and how long clients wait for the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// How long after `init` a node may have to wait until it knows that the cluster is up, by the first message that
-    /// is not `init`. What it sends to others is held until then. Zero: nothing is held.
+    /// The longest time after `init` that a node holds its messages to other nodes and services. The first message
+    /// other than `init` ends the wait, because it shows that the cluster is up. Zero disables holding.
     pub cluster_wait: Duration,
-    /// How long a client waits for an answer; then its request is forgotten. Zero: for ever.
+    /// How long a client waits for a reply. After that, its request expires. Zero means no limit.
     pub request_timeout: Duration,
 }
 
 impl Default for Timeouts {
-    /// Maelstrom gives its nodes 10 s to answer `init` (spec §4.1): after that all are there, or the test is off. Its
-    /// clients wait 5 s for an answer (spec §6.3), and one that comes later is fatal to its sender (spec §19.2); 100 ms
-    /// less leaves time for the way.
+    /// Maelstrom gives nodes 10 s to reply to `init` (spec §4.1); by then all nodes are up or the test is aborted. Its
+    /// clients wait 5 s for a reply (spec §6.3), and a later reply is fatal to the node that sends it (spec §19.2). The
+    /// request timeout is 100 ms shorter, to allow for the time in transit.
     fn default() -> Timeouts {
         Timeouts { cluster_wait: Duration::from_secs(10), request_timeout: Duration::from_millis(4900) }
     }

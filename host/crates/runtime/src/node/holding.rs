@@ -1,21 +1,22 @@
-//! Between `init` and the first sign that the cluster is up, a node keeps back what it sends to others.
+//! From `init` until the cluster is known to be up, a node holds back its messages to other nodes and services.
 //!
-//! Maelstrom starts nodes side by side and never again reads a node that has written to one that was not there yet
-//! (spec §19.1). Clients send no request before all nodes have answered `init`, and no node sends anything before that
-//! either if all of them hold; so the first message that is not `init` shows that everybody is there.
+//! Maelstrom starts nodes concurrently. If a node writes to a peer that does not exist yet, Maelstrom stops reading
+//! that node's output for good (spec §19.1). Clients send no request until all nodes have replied to `init`, and if
+//! every node holds its messages, no node sends one earlier either. So the first message other than `init` proves that
+//! all nodes are up.
 
 use super::outbox::Outbox;
 use crate::protocol::is_client;
 
-/// Bytes held for others. As much as one event may send: what `init` sends always fits, and only a node that is swapped
-/// again and again while it waits can lose anything.
+/// The limit on held bytes. It equals the output limit of one event, so the messages that `init` sends always fit. Only
+/// a node that is swapped repeatedly while it waits can lose messages.
 const MAX_HELD_BYTES: usize = 64 << 20;
 
-/// What waits until the cluster is up. The guest's timers and the timeouts of its calls stand still meanwhile.
+/// The messages that are held until the cluster is up. The guest's timers and call timeouts are paused meanwhile.
 pub(super) struct Holding {
-    /// Since when, which is the time as the guest's timers and calls see it.
+    /// When holding began. The guest's timers and calls see this as the current time.
     pub since_ns: u64,
-    /// When there is no point in waiting any longer.
+    /// When the node stops waiting and assumes that the cluster is up.
     pub until_ns: u64,
     messages: Outbox,
 }
@@ -25,7 +26,7 @@ impl Holding {
         Holding { since_ns: now_ns, until_ns: now_ns.saturating_add(wait_ns), messages: Outbox::default() }
     }
 
-    /// Sends what is for clients and keeps the rest. False if there was no room for the rest, which is lost.
+    /// Sends the messages to clients and holds the others. Returns false if those did not fit and were dropped.
     pub fn send_or_keep(&mut self, said: &Outbox, outbox: &mut Outbox) -> bool {
         outbox.append(said, is_client);
         let has_room = self.messages.bytes().len() + said.bytes().len() <= MAX_HELD_BYTES;
@@ -35,7 +36,7 @@ impl Holding {
         has_room
     }
 
-    /// Sends what was kept.
+    /// Sends the held messages.
     pub fn release(&self, outbox: &mut Outbox) {
         outbox.append(&self.messages, |_| true);
     }

@@ -1,7 +1,7 @@
-//! Messages that came too early: before `init`, or while a swap waits for the guest. They are delivered in their order,
-//! each with the time at which it came.
+//! A queue for messages that arrive before `init`, or while a swap waits for the guest. They are delivered in order,
+//! each with its original arrival time.
 
-/// Bytes of bodies that may wait.
+/// The limit on the total size of the queued bodies.
 const MAX_BYTES: usize = 64 << 20;
 
 /// Messages in the order in which they came.

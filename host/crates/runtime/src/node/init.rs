@@ -1,4 +1,4 @@
-//! What `init` says of the cluster: read, kept, and told to guests.
+//! Parses the `init` message, and passes its cluster membership to guests.
 
 use std::borrow::Cow;
 use std::cell::RefCell;
@@ -16,14 +16,14 @@ pub(super) struct Init<'m> {
     pub node_ids: Names<'m>,
 }
 
-/// Names as they stand in a text.
+/// Node IDs, borrowed from the message where possible.
 #[derive(Deserialize)]
 pub(super) struct Names<'m>(#[serde(borrow)] pub Vec<Name<'m>>);
 
 #[derive(Deserialize)]
 pub(super) struct Name<'m>(#[serde(borrow)] pub Cow<'m, str>);
 
-/// The names of all nodes, in memory once for all nodes of a simulated cluster: each of them is told the same.
+/// Interns the list of node IDs. All nodes of a simulated cluster receive the same list, so they share one copy.
 pub(super) fn held_once(names: &str) -> Arc<str> {
     thread_local! {
         static LAST: RefCell<Arc<str>> = RefCell::new("".into());
@@ -36,7 +36,7 @@ pub(super) fn held_once(names: &str) -> Arc<str> {
     })
 }
 
-/// What a guest is told of its place in the cluster.
+/// Calls `act` with the guest's context: its node ID, all node IDs, and its settings.
 pub(super) fn with_context<R>(
     node_id: &str,
     Names(node_ids): &Names<'_>,

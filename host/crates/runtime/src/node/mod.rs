@@ -1,7 +1,7 @@
-//! One node, sans I/O: `(now, message or alarm) → messages`. It numbers requests, matches answers, times calls out,
-//! runs timers and key-value operations, and hands everything else to the guest. It has no thread, no clock and no
-//! random source of its own: the drivers, `stdio` in real time and the bench in virtual time, bring those along as an
-//! [`Environment`] and drive the same code.
+//! One node, sans I/O: `(now, message or alarm) → messages`. The node numbers requests, matches replies to calls, times
+//! out calls, runs timers and key-value operations, and passes everything else to the guest. It has no thread, clock or
+//! random source. A driver supplies the clock and the randomness as an [`Environment`], so the same code runs under
+//! `stdio` in real time and in the simulator in virtual time.
 
 mod batch;
 mod calls;
@@ -48,22 +48,22 @@ pub use crate::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declarati
 pub struct Node<E: Environment> {
     guest: Guest<Recorder<E>>,
     settings: Vec<(String, String)>,
-    /// All nodes of the cluster, as JSON, as `init` has named them.
+    /// The `node_ids` of the `init` message, as JSON.
     node_ids: Arc<str>,
     cluster_wait: Duration,
     phase: Phase,
-    /// Messages that the guest will get together.
+    /// Messages to deliver to the guest in one call.
     batch: Batch,
     versions: Versions,
-    /// Whether the guest's state was too large to be shown. It takes long to find out, so it is not asked for again.
+    /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not retried.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
 }
 
 enum Phase {
-    /// Not initialised; what came before `init` waits here.
+    /// The node has not received `init`. Earlier messages are queued here.
     Waiting(Inbox),
-    /// Initialised; what it sends to others waits here until the cluster is up.
+    /// The node is initialised. Its messages to other nodes and services are held here until the cluster is up.
     Holding(Box<Holding>),
     Running,
 }
@@ -115,12 +115,12 @@ impl<E: Environment> Node<E> {
         &self.core().id
     }
 
-    /// Messages this node has sent. The driver takes them out and clears it.
+    /// Messages this node has sent. The driver transmits them and clears the outbox.
     pub fn outbox(&mut self) -> &mut Outbox {
         &mut self.core().outbox
     }
 
-    /// The world as this node sees it.
+    /// The environment that the driver supplied.
     pub fn environment(&mut self) -> &mut E {
         &mut self.core().environment
     }
@@ -130,12 +130,12 @@ impl<E: Environment> Node<E> {
         self.guest.memory_bytes()
     }
 
-    /// Whether a client waits for an answer of this node.
+    /// Whether a client is waiting for a reply from this node.
     pub fn is_awaited(&mut self) -> bool {
         self.core().requests.oldest_of_clients_ns().is_some()
     }
 
-    /// Tells whoever sent a request that the node takes none any more.
+    /// Rejects a request with error 11 because the node is shutting down.
     pub fn turn_away(&mut self, request: &Envelope<'_>) {
         let text = format!("{} is shutting down", self.core().id);
         self.reply_unavailable(request, &text);
@@ -147,7 +147,7 @@ impl<E: Environment> Node<E> {
         self.refuse(&request.src, Some(msg_id), ErrorCode::TEMPORARILY_UNAVAILABLE, reason);
     }
 
-    /// Logs a line of the host's own, in this node's name.
+    /// Writes a message from the host to this node's log.
     pub fn log(&mut self, level: Level, text: &str) {
         self.core().log_line(level, Origin::Host, text);
     }
@@ -175,7 +175,7 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// When [`Node::fire`] has something to do next, on the clock of the `now` it is given.
+    /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
         let host = &self.guest.host().core;
         let alarm_ns = match &self.phase {
@@ -185,15 +185,15 @@ impl<E: Environment> Node<E> {
         self.swap_deadline_ns().into_iter().chain(alarm_ns).min()
     }
 
-    /// Handles one message. After a trap the outbox holds the last words of this node (error 13 for every request
-    /// that waits for an answer), and the node must not be used again.
+    /// Handles one message. After a trap, the outbox holds an error 13 for every pending request, and the node must not
+    /// be used again.
     pub fn receive(&mut self, now_ns: u64, message: &Envelope<'_>) -> Result<(), Trap> {
         self.set_now(now_ns);
         let fields = message.fields.clone();
         match &self.phase {
             Phase::Running => {}
             Phase::Waiting(_) => return self.receive_early(message, fields),
-            // No sign of others: every node gets one, and this one its second.
+            // A second `init` does not show that the cluster is up, because every node receives an `init`.
             Phase::Holding(_) if fields.is("init") => {}
             Phase::Holding(_) => self.end_holding(now_ns),
         }
@@ -204,7 +204,7 @@ impl<E: Environment> Node<E> {
         self.continue_swap(now_ns)
     }
 
-    /// What was written before this call of `disk.sync` lasts.
+    /// Completes this call of `disk.sync`: the writes that preceded it are now durable.
     pub fn synced(&mut self, now_ns: u64, call: u64) -> Result<(), Trap> {
         self.set_now(now_ns);
         let host = self.core();
@@ -241,7 +241,7 @@ impl<E: Environment> Node<E> {
                 }
             })?;
         }
-        // After the timers, in which a guest may have answered at the last moment.
+        // Requests expire after the timers have fired, because a timer may still reply at the last moment.
         while let Some(request) = self.core().forget_expired() {
             self.run(Event::Expired(request))?;
         }
@@ -269,7 +269,7 @@ impl<E: Environment> Node<E> {
             Ok(init) => init,
             Err(error) => {
                 self.log(Level::Warn, &format!("malformed init from {src}: {error}"));
-                // Whom it was meant for is all that is known of this node's name.
+                // The node has no ID yet, so the error uses the message's `dest` as its sender.
                 let stamp = fields.msg_id.as_ref().map_or(Stamp::None, Stamp::Reply);
                 let text = format!("malformed init: {error}");
                 let refusal = calls::error_body(ErrorCode::MALFORMED_REQUEST.0, &text);
@@ -307,7 +307,7 @@ impl<E: Environment> Node<E> {
         let Phase::Waiting(early) = std::mem::replace(&mut self.phase, holding) else {
             unreachable!("init is handled only while waiting");
         };
-        // A node that is alone has nobody to wait for.
+        // A single-node cluster has no peers to wait for.
         let is_alone = init.node_ids.0.iter().all(|name| name.0 == init.node_id);
         if is_alone || !early.is_empty() || wait_ns == 0 {
             self.phase = Phase::Running;
@@ -316,7 +316,7 @@ impl<E: Environment> Node<E> {
         self.deliver(&early)
     }
 
-    /// Hands the guest what has waited for it.
+    /// Delivers queued messages to the guest.
     fn deliver(&mut self, inbox: &Inbox) -> Result<(), Trap> {
         let mut waiting = inbox.iter();
         while let Some(Waiting { src, body, arrived_ns }) = waiting.next() {
@@ -336,7 +336,7 @@ impl<E: Environment> Node<E> {
         Ok(())
     }
 
-    /// Tells those whose messages have not been delivered that the guest is dead.
+    /// After a trap, replies with error 13 to the requests that were queued but never delivered.
     fn disappoint<'w>(&mut self, waiting: impl Iterator<Item = &'w Waiting>, reason: &str) {
         let host = self.core();
         for Waiting { src, body, arrived_ns } in waiting {
@@ -360,7 +360,7 @@ impl<E: Environment> Node<E> {
         self.run(Event::Message { src: src.into(), request, body: body.into() })
     }
 
-    /// An answer: to the call it belongs to, or to nobody.
+    /// Delivers a reply as the outcome of its call. Drops the reply if that call is not open.
     fn settle(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) -> Result<(), Trap> {
         let Some(kind) = self.core().calls.close(call) else {
             self.log(
@@ -372,7 +372,7 @@ impl<E: Environment> Node<E> {
         self.run(Event::Reply { call, outcome: kind.outcome(body, fields).map(Into::into) })
     }
 
-    /// Notes the time of the event that comes.
+    /// Sets the time of the next event. The time does not advance in [`Phase::Holding`].
     fn set_now(&mut self, now_ns: u64) {
         self.guest.host().core.now_ns = match &self.phase {
             Phase::Holding(holding) => holding.since_ns,
@@ -380,7 +380,7 @@ impl<E: Environment> Node<E> {
         };
     }
 
-    /// If the node holds: keeps what it has sent since the mark, except what is for clients.
+    /// In [`Phase::Holding`], holds back the messages sent since `mark`, except those to clients.
     fn hold_since(&mut self, mark: Mark) {
         if matches!(self.phase, Phase::Holding(_)) {
             let said = self.core().outbox.split_off(mark);
@@ -388,7 +388,7 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// Sends what the guest has said, or as much of it as may be sent now.
+    /// Sends the guest's messages. In [`Phase::Holding`], sends only those to clients and holds the others.
     fn say(&mut self, said: &Outbox) {
         let outbox = &mut self.guest.host().core.outbox;
         let Phase::Holding(holding) = &mut self.phase else { return outbox.append(said, |_| true) };
@@ -408,7 +408,7 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// The cluster is up, or there is no more waiting for it: what was held is sent, and the guest's time goes on.
+    /// Sends the held messages and resumes the guest's timers, because the cluster is up or the wait has timed out.
     fn end_holding(&mut self, now_ns: u64) {
         let Phase::Holding(holding) = std::mem::replace(&mut self.phase, Phase::Running) else { return };
         let host = self.core();
@@ -439,7 +439,7 @@ impl<E: Environment> Node<E> {
     /// Ends the node. The event that began at `mark` has no effects, and every open request gets error 13.
     fn die(&mut self, mark: Mark, trap: Trap) -> Trap {
         self.core().last_words(mark, &trap.reason);
-        // What came before `init`, or during a swap.
+        // Requests that were queued before `init` or during a swap get the error too.
         let early = match &mut self.phase {
             Phase::Waiting(inbox) => std::mem::take(inbox),
             _ => Inbox::default(),

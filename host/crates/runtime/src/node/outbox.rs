@@ -1,32 +1,32 @@
-//! Messages on their way out: the very bytes for the wire, and where in them each message stands.
+//! Outgoing messages: their bytes in wire format, and the position of each message in those bytes.
 
 use std::ops::Range;
 
 use crate::protocol::json::SyntaxError;
 use crate::protocol::{Stamp, write_message};
 
-/// What a node has sent since the driver last looked, in order.
+/// The messages that a node has sent since the driver last cleared the outbox, in order.
 #[derive(Debug, Default)]
 pub struct Outbox {
     bytes: Vec<u8>,
-    /// The receivers' names, one after the other: in `bytes` they may have escapes.
+    /// The destination names, concatenated. They are stored separately because in `bytes` they may be escaped.
     names: String,
     sent: Vec<Sent>,
 }
 
-/// What stands in a line behind the body.
+/// The bytes that follow the body in each line.
 const LINE_END: &[u8] = b"}\n";
 
 /// One message in an [`Outbox`].
 #[derive(Clone, Debug)]
 struct Sent {
-    /// Where in `names` the receiver stands.
+    /// The position of the destination in `names`.
     dest: Range<usize>,
-    /// Where in `bytes` the body stands.
+    /// The position of the body in `bytes`.
     body: Range<usize>,
 }
 
-/// A state of an outbox to go back to.
+/// A position that an outbox can be rewound to.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Mark {
     bytes: usize,
@@ -53,7 +53,7 @@ impl Outbox {
         self.sent.is_empty()
     }
 
-    /// Forgets all messages, keeping the room they took.
+    /// Removes all messages, but keeps the allocated capacity.
     pub fn clear(&mut self) {
         self.bytes.clear();
         self.names.clear();
@@ -82,7 +82,7 @@ impl Outbox {
         self.bytes.len() - mark.bytes
     }
 
-    /// Takes out what came since the mark.
+    /// Removes and returns the messages that were added since the mark.
     pub(super) fn split_off(&mut self, mark: Mark) -> Outbox {
         let mut tail = Outbox {
             bytes: self.bytes.split_off(mark.bytes),
@@ -96,7 +96,7 @@ impl Outbox {
         tail
     }
 
-    /// Adds those messages of another outbox whose receivers are wanted.
+    /// Appends the messages of another outbox whose destinations satisfy `is_wanted`.
     pub(super) fn append(&mut self, other: &Outbox, is_wanted: impl Fn(&str) -> bool) {
         let mut line_start = 0;
         for Sent { dest, body } in &other.sent {

@@ -6,7 +6,7 @@ use smol_str::SmolStr;
 
 use crate::protocol::{MsgId, is_client};
 
-/// Whom to answer, and with what number.
+/// The sender of a request, and the `msg_id` that the reply must refer to.
 #[derive(Clone, Debug)]
 pub(super) struct Request {
     pub src: SmolStr,
@@ -16,7 +16,7 @@ pub(super) struct Request {
 }
 
 impl Request {
-    /// Whether its sender has given up: it came no later than `until_ns`, from a client.
+    /// Whether the request is from a client and arrived no later than `until_ns`. Only such requests expire.
     pub fn is_from_client_until(&self, until_ns: u64) -> bool {
         self.arrived_ns <= until_ns && is_client(&self.src)
     }
@@ -25,9 +25,9 @@ impl Request {
 /// How many of the latest requests stay out of the trees. A batch of messages fits.
 const RECENT: usize = 32;
 
-/// Requests by number. Numbers only grow, as does the time at which requests came, so the newest is the last; most are
-/// answered while they are recent, and those never reach a tree. Clients give up, other nodes do not: the requests of
-/// the former are apart, so that the oldest of them is at hand.
+/// Pending requests by ID. IDs and arrival times only increase, so the newest request is the last. Most requests get
+/// their reply while they are in `recent`, and never reach a tree. Only client requests expire, so they have their own
+/// tree, where the oldest is quick to find.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Requests {
     recent: VecDeque<(u64, Request)>,

@@ -1,4 +1,4 @@
-//! A guest shows its state to whoever looks: people, the report, invariants.
+//! State inspection: reads a guest's state as JSON for users, the report and invariants.
 
 use crate::guest::Trap;
 use crate::protocol::{json, quote};
@@ -6,17 +6,17 @@ use crate::protocol::{json, quote};
 use super::event::Event;
 use super::{Environment, Node, Phase};
 
-/// Bytes of JSON that a guest may show. It need not write a longer state to its end.
+/// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the limit.
 const MAX_SHOWN: usize = 1 << 20;
 
-/// What is shown instead of a longer one.
+/// The placeholder for a state that exceeds the limit.
 const TOO_LARGE: &str = r#""cannot be shown: its JSON is longer than 1 MiB""#;
 
-/// What the reason names if a guest ended while it showed its state. Had nobody looked, it would live.
+/// Appears in a trap's reason if the guest trapped during inspection. Without inspection, it would not have trapped.
 pub const SHOWING: &str = "`inspect.state`";
 
 impl<E: Environment> Node<E> {
-    /// What the guest shows of its state, as JSON: nothing before `init`, or if it shows nothing. Changes nothing.
+    /// The guest's state as JSON. Returns `None` before `init`, or if the guest exposes no state. Has no side effects.
     pub fn inspect(&mut self) -> Result<Option<String>, Trap> {
         if matches!(self.phase, Phase::Waiting(_)) {
             return Ok(None);
@@ -49,7 +49,7 @@ impl<E: Environment> Node<E> {
     }
 }
 
-/// The state to show for the result of `inspect.state`.
+/// Validates the result of `inspect.state`, and replaces an oversized state with the placeholder.
 fn checked(state: Option<String>) -> Result<Option<String>, Trap> {
     let Some(text) = state.filter(|text| text != "null") else { return Ok(None) };
     if text.len() > MAX_SHOWN {

@@ -22,7 +22,7 @@ const MAX_EVENT_OUTPUT: usize = 64 << 20;
 /// Bytes one event may log; the rest is dropped.
 const MAX_EVENT_LOG: usize = 1 << 20;
 
-/// Bytes of assertions that one event may make; the rest is dropped. Drivers keep them, or log those that are broken.
+/// Bytes of assertions that one event may make; the rest is dropped. Drivers store assertions, or log those that fail.
 const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
 
 impl<E: Environment> Host for Core<E> {
@@ -152,7 +152,8 @@ impl<E: Environment> Surroundings for Core<E> {
 
     fn random(&mut self) -> u64 {
         if self.is_shown {
-            // Languages draw when they make a hash table. The node's own numbers stay as they are.
+            // Language runtimes draw random numbers to seed hash tables. A separate sequence keeps inspection from
+            // advancing the node's own.
             self.drawn_while_shown = self.drawn_while_shown.wrapping_add(0x9e37_79b9_7f4a_7c15);
             return self.drawn_while_shown;
         }
@@ -181,14 +182,14 @@ impl<E: Environment> Core<E> {
         self.environment.disk(&self.id).map_err(|error| format_err!("the node has no disk: {error}"))
     }
 
-    /// Traps a guest that causes an effect while it shows its state.
+    /// Traps a guest that causes an effect during inspection.
     fn must_act(&mut self, what: &str) -> Result<()> {
         self.has_acted_in_inspect = self.is_shown;
         ensure!(!self.is_shown, "the plugin {what} in `inspect.state`, which must not have side effects");
         Ok(())
     }
 
-    /// Sends what the guest wrote, within the event's bounds.
+    /// Adds a message from the guest to the outbox, and enforces the event's output limit.
     fn post_guest(&mut self, dest: &str, body: &str, stamp: Stamp<'_>) -> Result<()> {
         self.must_act("sent a message")?;
         let posted = self.outbox.post(&self.id, dest, body, stamp);
@@ -214,7 +215,8 @@ impl<E: Environment> Core<E> {
         posted
     }
 
-    /// Tells of the first answer that is dropped for a reason, the second, the fourth and so on: under load there are thousands.
+    /// Records a dropped reply. Logs only the 1st, 2nd, 4th, 8th and so on for each cause, because there can be
+    /// thousands under load.
     fn drop_answer(&mut self, cause: DropCause, body: &str) {
         let reply = DroppedReply::new(cause, body);
         let count = self.dropped.entry(cause).or_default();
@@ -232,7 +234,7 @@ impl<E: Environment> Core<E> {
         Ok(call)
     }
 
-    /// A request to a service whose body `write` puts together.
+    /// Sends a request to a service. `write` builds its body.
     fn service_request(
         &mut self,
         service: &str,

@@ -6,12 +6,13 @@ use crate::guest::{Trap, TrapCause};
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
-/// What to do when the state cannot be handed over: one of the two exports no `migrate`, or refuses for good.
+/// The fallback policy of a hot swap: what to do if the state cannot be migrated, because one of the two plugins does
+/// not export `migrate`, or saving or loading the state fails. `--swap-fresh` selects [`Otherwise::StartCold`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Otherwise {
-    /// The guest that runs keeps running.
+    /// Refuse the swap. The current guest keeps running.
     Refuse,
-    /// The successor starts with `init`, as a node without memory.
+    /// Discard the state, and start the new plugin with `init`.
     StartCold,
 }
 
@@ -50,18 +51,18 @@ pub struct Swapped {
 /// What became of the state in a swap.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Handover {
-    /// There was none: the node had not been initialised.
+    /// There was no state, because the node had not been initialised.
     Nothing,
     /// It went to the successor.
     Migrated {
-        /// Which form it had.
+        /// The version of the state's format.
         version: u32,
-        /// How long it was.
+        /// The size of the state.
         bytes: usize,
     },
     /// It is gone, and open requests were answered with error 13.
     Lost {
-        /// How many.
+        /// The number of those requests.
         requests: usize,
     },
 }
