@@ -57,7 +57,7 @@ fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Resu
             return Ok(End::Trapped);
         }
         if input.has_ended() {
-            tell_uninitialised(node);
+            warn_if_uninitialised(node);
             return Ok(End::Finished);
         }
         if waits_for_input_only(node, reload) {
@@ -77,7 +77,7 @@ fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Resu
 }
 
 /// Warns about messages that are still queued for `init`. Otherwise the node would appear to have ignored them.
-fn tell_uninitialised(node: &mut Node<Process>) {
+fn warn_if_uninitialised(node: &mut Node<Process>) {
     let lost = match node.uninitialised() {
         0 => return,
         1 => "1 message was".to_owned(),

@@ -78,7 +78,7 @@ impl<E: Environment> Node<E> {
             None if batch.entries.is_empty() => Ok(()),
             None => self.event(|guest| {
                 let answers = guest.on_messages(&batch.text, &batch.entries)?;
-                give(&answers, guest.host()).map_err(|error| Trap::new(error.to_string()))
+                send_replies(&answers, guest.host()).map_err(|error| Trap::new(error.to_string()))
             }),
         };
         self.batch = batch;
@@ -94,7 +94,7 @@ impl<E: Environment> Node<E> {
 }
 
 /// Sends the replies that the guest returned for a batch.
-fn give(answers: &Answers, host: &mut dyn Host) -> Result<()> {
+fn send_replies(answers: &Answers, host: &mut dyn Host) -> Result<()> {
     let mut rest = &answers.text[..];
     for Answer { request, body } in &answers.answers {
         let (body, after) =

@@ -74,7 +74,7 @@ pub(super) struct Calls {
 }
 
 /// How many call IDs an incarnation of a node can use before they could collide with those of the next incarnation.
-const CALLS_OF_A_LIFE: u64 = 1 << 20;
+const CALLS_PER_INCARNATION: u64 = 1 << 20;
 
 impl Calls {
     /// Chooses the first call ID for a new incarnation of the node, that is, a start or restart. Replies to an earlier
@@ -83,7 +83,7 @@ impl Calls {
     /// tests use these two clients, and they never both initialise the same node.
     pub fn begin_life(&mut self, client: &str) {
         let number = client.strip_prefix('c').and_then(|number| number.parse::<u32>().ok());
-        self.calls_given = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_OF_A_LIFE;
+        self.calls_given = u64::from(number.unwrap_or_default().saturating_sub(1)) * CALLS_PER_INCARNATION;
     }
 
     /// Opens a call; its number is the `msg_id` of the request.

@@ -50,11 +50,11 @@ pub(super) struct Core<E> {
     event_log_bytes: usize,
     event_assertion_bytes: usize,
     /// Whether `inspect.state` is running. It must have no side effects.
-    pub(super) is_shown: bool,
+    pub(super) is_inspecting: bool,
     /// Whether the guest attempted a side effect during inspection, which traps.
     pub has_acted_in_inspect: bool,
     /// The last random number that the guest drew during inspection.
-    drawn_while_shown: u64,
+    inspection_random: u64,
     /// A reusable buffer for the bodies that the host builds.
     scratch: String,
 }
@@ -85,9 +85,9 @@ impl<E: Environment> Core<E> {
             last_dropped: None,
             event_log_bytes: 0,
             event_assertion_bytes: 0,
-            is_shown: false,
+            is_inspecting: false,
             has_acted_in_inspect: false,
-            drawn_while_shown: 0,
+            inspection_random: 0,
             scratch: String::new(),
         }
     }
@@ -151,14 +151,14 @@ impl<E: Environment> Core<E> {
     }
 
     /// After a trap, discards the messages of the fatal event and replies with error 13 to every pending request.
-    pub(super) fn last_words(&mut self, event: Mark, reason: &str) {
+    pub(super) fn fail_pending(&mut self, event: Mark, reason: &str) {
         self.undo_messages(event);
         let requests = std::mem::take(&mut self.requests);
-        self.disappoint(&requests, reason);
+        self.fail_requests(&requests, reason);
     }
 
     /// Replies with error 13 to each of these requests that has not expired.
-    fn disappoint(&mut self, requests: &Requests, reason: &str) {
+    fn fail_requests(&mut self, requests: &Requests, reason: &str) {
         let body = calls::error_body(ErrorCode::CRASH.0, reason);
         for request in requests.iter() {
             if self.has_expired(request) {
@@ -191,13 +191,13 @@ impl<E: Environment> Core<E> {
 
     /// Fails the pending requests when no guest can take them over. Returns their number.
     pub(super) fn abandon(&mut self, outstanding: &Outstanding, reason: &str) -> usize {
-        self.disappoint(&outstanding.requests, reason);
+        self.fail_requests(&outstanding.requests, reason);
         outstanding.requests.len()
     }
 
     /// Prepares for a call of `inspect.state`.
-    pub(super) fn show(&mut self) {
-        (self.is_shown, self.drawn_while_shown) = (true, 0);
+    pub(super) fn begin_inspection(&mut self) {
+        (self.is_inspecting, self.inspection_random) = (true, 0);
     }
 }
 

@@ -27,11 +27,11 @@ impl Holding {
     }
 
     /// Sends the messages to clients and holds the others. Returns false if those did not fit and were dropped.
-    pub fn send_or_keep(&mut self, said: &Outbox, outbox: &mut Outbox) -> bool {
-        outbox.append(said, is_client);
-        let has_room = self.messages.bytes().len() + said.bytes().len() <= MAX_HELD_BYTES;
+    pub fn send_or_keep(&mut self, sent: &Outbox, outbox: &mut Outbox) -> bool {
+        outbox.append(sent, is_client);
+        let has_room = self.messages.bytes().len() + sent.bytes().len() <= MAX_HELD_BYTES;
         if has_room {
-            self.messages.append(said, |dest| !is_client(dest));
+            self.messages.append(sent, |dest| !is_client(dest));
         }
         has_room
     }

@@ -32,7 +32,7 @@ pub use self::environment::{Environment, Timeouts};
 use self::event::Event;
 use self::holding::Holding;
 use self::inbox::{Inbox, Waiting};
-use self::init::{Init, held_once, with_context};
+use self::init::{Init, intern_node_ids, with_context};
 use self::outbox::Mark;
 pub use self::outbox::Outbox;
 use self::recorder::Recorder;
@@ -291,7 +291,8 @@ impl<E: Environment> Node<E> {
                 started.map_err(|reason| guest.refusal(format!("the plugin refused to start: {reason}")))
             })
         });
-        self.node_ids = held_once(json::field(message.body, "node_ids").expect("it has just been read"));
+        self.node_ids =
+            intern_node_ids(json::field(message.body, "node_ids").expect("it has just been read"));
         self.settings = settings;
         started?;
         if let Some(tape) = &mut self.guest.host().tape {
@@ -300,7 +301,7 @@ impl<E: Environment> Node<E> {
         if let Some(request) = request {
             self.core().close_request(request);
         }
-        let said = self.core().outbox.split_off(before);
+        let sent = self.core().outbox.split_off(before);
         self.answer(src, fields.msg_id, r#"{"type":"init_ok"}"#);
         let wait_ns = core::nanos(self.cluster_wait);
         let holding = Phase::Holding(Box::new(Holding::new(now_ns, wait_ns)));
@@ -312,7 +313,7 @@ impl<E: Environment> Node<E> {
         if is_alone || !early.is_empty() || wait_ns == 0 {
             self.phase = Phase::Running;
         }
-        self.say(&said);
+        self.send_or_hold(&sent);
         self.deliver(&early)
     }
 
@@ -329,7 +330,7 @@ impl<E: Environment> Node<E> {
                 continue;
             }
             if let Err(trap) = self.dispatch(src, body, fields, *arrived_ns) {
-                self.disappoint(waiting, &trap.reason);
+                self.fail_queued(waiting, &trap.reason);
                 return Err(trap);
             }
         }
@@ -337,18 +338,18 @@ impl<E: Environment> Node<E> {
     }
 
     /// After a trap, replies with error 13 to the requests that were queued but never delivered.
-    fn disappoint<'w>(&mut self, waiting: impl Iterator<Item = &'w Waiting>, reason: &str) {
+    fn fail_queued<'w>(&mut self, waiting: impl Iterator<Item = &'w Waiting>, reason: &str) {
         let host = self.core();
         for Waiting { src, body, arrived_ns } in waiting {
             let msg_id = Body::scan(body).ok().and_then(|fields| fields.msg_id);
             host.open_request(src, msg_id, *arrived_ns);
         }
-        host.last_words(host.outbox.mark(), reason);
+        host.fail_pending(host.outbox.mark(), reason);
     }
 
     fn dispatch(&mut self, src: &str, body: &str, fields: Body<'_>, arrived_ns: u64) -> Result<(), Trap> {
         if let Some(call) = fields.in_reply_to {
-            return self.settle(call, src, body, &fields);
+            return self.deliver_reply(call, src, body, &fields);
         }
         if fields.is("init") {
             let reason = format!("this node is already initialised as {}", self.core().id);
@@ -361,7 +362,7 @@ impl<E: Environment> Node<E> {
     }
 
     /// Delivers a reply as the outcome of its call. Drops the reply if that call is not open.
-    fn settle(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) -> Result<(), Trap> {
+    fn deliver_reply(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) -> Result<(), Trap> {
         let Some(kind) = self.core().calls.close(call) else {
             self.log(
                 Level::Debug,
@@ -383,16 +384,16 @@ impl<E: Environment> Node<E> {
     /// In [`Phase::Holding`], holds back the messages sent since `mark`, except those to clients.
     fn hold_since(&mut self, mark: Mark) {
         if matches!(self.phase, Phase::Holding(_)) {
-            let said = self.core().outbox.split_off(mark);
-            self.say(&said);
+            let sent = self.core().outbox.split_off(mark);
+            self.send_or_hold(&sent);
         }
     }
 
     /// Sends the guest's messages. In [`Phase::Holding`], sends only those to clients and holds the others.
-    fn say(&mut self, said: &Outbox) {
+    fn send_or_hold(&mut self, sent: &Outbox) {
         let outbox = &mut self.guest.host().core.outbox;
-        let Phase::Holding(holding) = &mut self.phase else { return outbox.append(said, |_| true) };
-        if !holding.send_or_keep(said, outbox) {
+        let Phase::Holding(holding) = &mut self.phase else { return outbox.append(sent, |_| true) };
+        if !holding.send_or_keep(sent, outbox) {
             self.log(
                 Level::Warn,
                 "dropping messages to other nodes: too many are queued until the cluster is up \
@@ -438,14 +439,14 @@ impl<E: Environment> Node<E> {
 
     /// Ends the node. The event that began at `mark` has no effects, and every open request gets error 13.
     fn die(&mut self, mark: Mark, trap: Trap) -> Trap {
-        self.core().last_words(mark, &trap.reason);
+        self.core().fail_pending(mark, &trap.reason);
         // Requests that were queued before `init` or during a swap get the error too.
         let early = match &mut self.phase {
             Phase::Waiting(inbox) => std::mem::take(inbox),
             _ => Inbox::default(),
         };
         let held = self.versions.pending.take().map(|pending| pending.held).unwrap_or_default();
-        self.disappoint(early.iter().chain(held.iter()), &trap.reason);
+        self.fail_queued(early.iter().chain(held.iter()), &trap.reason);
         trap
     }
 

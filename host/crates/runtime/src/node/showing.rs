@@ -7,7 +7,7 @@ use super::event::Event;
 use super::{Environment, Node, Phase};
 
 /// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the limit.
-const MAX_SHOWN: usize = 1 << 20;
+const MAX_STATE_BYTES: usize = 1 << 20;
 
 /// The placeholder for a state that exceeds the limit.
 const TOO_LARGE: &str = r#""cannot be shown: its JSON is longer than 1 MiB""#;
@@ -24,11 +24,11 @@ impl<E: Environment> Node<E> {
         if self.is_too_large {
             return Ok(Some(TOO_LARGE.to_owned()));
         }
-        self.core().show();
+        self.core().begin_inspection();
         let mark = self.core().begin_event();
         let state = self.guest.state();
         self.has_trapped_in_inspect = state.is_err();
-        self.core().is_shown = false;
+        self.core().is_inspecting = false;
         let state = state.map_err(|trap| match self.core().has_acted_in_inspect {
             true => trap,
             false => Trap { reason: format!("{} (in {SHOWING})", trap.reason), ..trap },
@@ -52,7 +52,7 @@ impl<E: Environment> Node<E> {
 /// Validates the result of `inspect.state`, and replaces an oversized state with the placeholder.
 fn checked(state: Option<String>) -> Result<Option<String>, Trap> {
     let Some(text) = state.filter(|text| text != "null") else { return Ok(None) };
-    if text.len() > MAX_SHOWN {
+    if text.len() > MAX_STATE_BYTES {
         return Ok(Some(TOO_LARGE.to_owned()));
     }
     json::check_value(&text).map_err(|error| {

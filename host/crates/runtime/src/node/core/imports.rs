@@ -28,7 +28,7 @@ const MAX_EVENT_ASSERTIONS: usize = 1 << 20;
 impl<E: Environment> Host for Core<E> {
     fn send(&mut self, dest: &str, body: &str) -> Result<()> {
         if is_declaration(dest, body) {
-            self.must_act("sent a message")?;
+            self.check_effect_allowed("sent a message")?;
             self.environment.declare(body);
             return Ok(());
         }
@@ -48,12 +48,12 @@ impl<E: Environment> Host for Core<E> {
     }
 
     fn set_timer(&mut self, after_ms: u32) -> Result<u64> {
-        self.must_act("set a timer")?;
+        self.check_effect_allowed("set a timer")?;
         self.calls.set_timer(self.now_ns, after_ms)
     }
 
     fn cancel_timer(&mut self, timer: u64) -> Result<()> {
-        self.must_act("cancelled a timer")?;
+        self.check_effect_allowed("cancelled a timer")?;
         self.calls.cancel_timer(timer);
         Ok(())
     }
@@ -108,13 +108,13 @@ impl<E: Environment> Host for Core<E> {
     }
 
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>> {
-        self.must_act("wrote to the disk")?;
+        self.check_effect_allowed("wrote to the disk")?;
         let disk = self.disk()?;
         Ok(disk.contents().write(&changes).map(|()| disk.write(changes, is_whole)))
     }
 
     fn disk_sync(&mut self) -> Result<u64> {
-        self.must_act("wrote to the disk")?;
+        self.check_effect_allowed("wrote to the disk")?;
         let call = self.calls.open_sync()?;
         if self.disk()?.sync(call) {
             self.calls.synced(self.now_ns, call);
@@ -123,7 +123,7 @@ impl<E: Environment> Host for Core<E> {
     }
 
     fn assert(&mut self, assertion: &Assertion<'_>) -> Result<()> {
-        self.must_act("made an assertion")?;
+        self.check_effect_allowed("made an assertion")?;
         if !assertion.details.is_empty() {
             checked("detail", assertion.details)?;
         }
@@ -151,11 +151,11 @@ impl<E: Environment> Surroundings for Core<E> {
     }
 
     fn random(&mut self) -> u64 {
-        if self.is_shown {
+        if self.is_inspecting {
             // Language runtimes draw random numbers to seed hash tables. A separate sequence keeps inspection from
             // advancing the node's own.
-            self.drawn_while_shown = self.drawn_while_shown.wrapping_add(0x9e37_79b9_7f4a_7c15);
-            return self.drawn_while_shown;
+            self.inspection_random = self.inspection_random.wrapping_add(0x9e37_79b9_7f4a_7c15);
+            return self.inspection_random;
         }
         self.environment.random()
     }
@@ -183,15 +183,18 @@ impl<E: Environment> Core<E> {
     }
 
     /// Traps a guest that causes an effect during inspection.
-    fn must_act(&mut self, what: &str) -> Result<()> {
-        self.has_acted_in_inspect = self.is_shown;
-        ensure!(!self.is_shown, "the plugin {what} in `inspect.state`, which must not have side effects");
+    fn check_effect_allowed(&mut self, what: &str) -> Result<()> {
+        self.has_acted_in_inspect = self.is_inspecting;
+        ensure!(
+            !self.is_inspecting,
+            "the plugin {what} in `inspect.state`, which must not have side effects"
+        );
         Ok(())
     }
 
     /// Adds a message from the guest to the outbox, and enforces the event's output limit.
     fn post_guest(&mut self, dest: &str, body: &str, stamp: Stamp<'_>) -> Result<()> {
-        self.must_act("sent a message")?;
+        self.check_effect_allowed("sent a message")?;
         let posted = self.outbox.post(&self.id, dest, body, stamp);
         posted.map_err(|error| not_json("a body that is not a JSON object", error, body))?;
         if self.outbox.bytes_since(self.event) > MAX_EVENT_OUTPUT {
