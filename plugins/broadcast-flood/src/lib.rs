@@ -1,19 +1,20 @@
-//! `broadcast-flood`: the textbook broadcast, for comparison with `broadcast`: a node that hears a value for the first time
-//! tells all its neighbours.
+//! `broadcast-flood`: the textbook broadcast, for comparison with `broadcast`: a node that receives a new value
+//! forwards it to all its neighbours.
 //!
-//! **Promises** that an acknowledged value reaches all nodes, as soon as there are links, through partitions, loss,
-//! duplication, reordering, pauses, and crashes of any number of nodes. Links may be down at times, but the topology must
-//! connect all nodes. It does not survive `wipe`: a node that has lost its disk hears only what is new.
+//! **Promises** that an acknowledged value reaches all nodes, once the links are up, despite partitions, message loss,
+//! duplication, reordering, pauses, and crashes of any number of nodes. Links may be down at times, but the topology
+//! must connect all nodes. It does not survive `wipe`: a node that has lost its disk receives only new values.
 //!
 //! **How**: reliable broadcast by eager flooding (Cachin, Guerraoui, Rodrigues: "Introduction to reliable and secure
 //! distributed programming", 2011, chapter 3) over stubborn links: a value is sent to every neighbour except the one it
-//! came from, again and again until that acknowledges it. The neighbours are those of `topology`; before it comes, all
-//! other nodes. A node acknowledges a value when its disk has it, together with whom it has still to tell.
+//! came from, and resent until the neighbour acknowledges it. The `topology` message sets the neighbours; until it
+//! arrives, all other nodes are neighbours. A node acknowledges a value once the value and the list of its pending
+//! recipients are durable.
 //!
-//! **Costs**, for a topology with n nodes and e links, 2e−n+1 values on the way and as many acknowledgements for each
-//! broadcast: on a tree 2(n−1), the least that flooding can do; on a grid of 25 nodes 112. With half of the operations
-//! reads that is 24 and 56 messages per operation. A value is everywhere after as many latencies as the topology is wide,
-//! since nothing waits to be sent in batches.
+//! **Costs**, for a topology with n nodes and e links, 2e−n+1 messages and as many acknowledgements for each broadcast.
+//! That is 2(n−1) in total on a tree, the minimum for flooding, and 112 on a grid of 25 nodes. If half of the
+//! operations are reads, 25 nodes send 24 and 56 messages per operation respectively. Nothing is batched, so a value
+//! reaches all nodes after as many latencies as the topology's diameter.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,9 +25,9 @@ use guest_sdk::{
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-/// Where values are on the disk: in the same place and form as those of `broadcast`, which may be the successor.
+/// The key prefix of values on the disk. The keys and the format match those of `broadcast`, which a swap may install.
 const VALUES: &str = "part/";
-/// Where it says what is still to be told to whom, and who the neighbours are.
+/// The disk keys of the unacknowledged sends and of the neighbours.
 const UNTOLD: &str = "untold/";
 const NEIGHBOURS: &str = "neighbours";
 
@@ -34,7 +35,7 @@ const NEIGHBOURS: &str = "neighbours";
 struct Flood {
     values: BTreeSet<JsonKey>,
     neighbours: Vec<String>,
-    /// What has been sent to whom and not been acknowledged.
+    /// The unacknowledged sends, as pairs of neighbour and value.
     untold: BTreeSet<(String, JsonKey)>,
     /// Whether the state was converted from that of `broadcast`, so that the disk does not have it yet.
     #[serde(skip)]
@@ -58,7 +59,7 @@ enum Response {
     ReadOk { messages: Vec<JsonKey> },
 }
 
-/// What nodes tell each other: just what clients tell them.
+/// The message between nodes. It is the same as a client's request.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Forward {
@@ -76,7 +77,7 @@ impl Handler for Flood {
         Ok(Flood { values: BTreeSet::new(), neighbours, untold: BTreeSet::new(), is_converted: false })
     }
 
-    /// Goes on where the disk says.
+    /// Restores the state from the disk, and resumes the unacknowledged sends.
     fn start(node: &Node<Self>) {
         node.state().restore(&node.disk()).unwrap_or_else(|error| {
             panic!("{error}. Restart this node with an empty disk; it will then receive only new values")
@@ -162,7 +163,7 @@ impl Migrate for Flood {
     }
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'n> {
     values: usize,

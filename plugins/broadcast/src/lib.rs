@@ -1,17 +1,17 @@
-//! `broadcast`: every value that a client gives to one node is soon known to all.
+//! `broadcast`: a value that a client sends to one node soon reaches all nodes.
 //!
-//! **Promises** that an acknowledged value is not lost while one disk that has it is whole, through partitions, loss,
-//! duplication, reordering, and crashes of any number of nodes. A `broadcast` is acknowledged as soon as the node's own disk
-//! has it, and a `read` is answered at once, whatever the network does.
+//! **Promises** that an acknowledged value survives as long as one disk that stores it is intact, despite partitions,
+//! message loss, duplication, reordering, and crashes of any number of nodes. A node acknowledges a `broadcast` as soon
+//! as the value is durable on its own disk, and answers a `read` at once, whatever the state of the network.
 //!
-//! **How**: a hub and its leaves, which send each other what is new every `interval-ms`; the details are in
-//! `anti_entropy::hub`. `topology` is only advice, and is ignored.
+//! **How**: the nodes form a star. The hub and its leaves exchange new values every `interval-ms`; the details are in
+//! `anti_entropy::hub`. The `topology` message is only advisory, and is ignored.
 //!
-//! **Costs**, with n nodes and an interval T: n−1 messages each T from the hub, and one each T from every leaf that has
-//! something new. For 25 nodes, 100 ms latency and 100 operations a second, half of them reads, this is 2.9 messages
-//! per operation with the default T = 100 ms, and a value is everywhere after T + 2 latencies and a margin of T / 10, at
-//! most 100 ms. T = 1000 ms makes it 0.55, and 1300 ms. Nodes that are scheduled up to 50 ms late add 200 ms at most
-//! where the margin is enough, and T where it is not. The tests measure these figures.
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with new
+//! values sends one. For 25 nodes, 100 ms latency and 100 operations a second, half of them reads, this is 2.9 messages
+//! per operation at the default T = 100 ms. A value reaches all nodes within T + 2 latencies, plus a margin of T / 10
+//! (at most 100 ms). With T = 1000 ms, the figures are 0.55 messages and 1300 ms. Scheduling delays of up to 50 ms add
+//! at most 200 ms if the margin absorbs them, and T if it does not. The tests measure these figures.
 //!
 //! Settings: `interval-ms`, the T above (default 100); the thresholds in `plugins/README.md`.
 
@@ -21,9 +21,10 @@ use anti_entropy::hub::{self, Batch, Replicated, Replication, Standing};
 use guest_sdk::{Context, Handler, Inspect, JsonKey, JsonList, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// Keeps the slowest value under 600 ms at 100 ms latency (Gossip Glomers 3d) even if the leaf and the hub are both
-/// scheduled 50 ms late, twice each: a value that just misses the leaf's flush, and with it the hub's, takes two intervals,
-/// two latencies and these four delays, which makes 600 ms; and no value is that unlucky every time.
+/// Keeps the maximum latency under 600 ms on a network with 100 ms latency (Gossip Glomers 3d), even if the leaf and
+/// the hub are each scheduled 50 ms late twice. In the worst case, a value just misses the leaf's flush and therefore
+/// the hub's. It then takes two intervals, two latencies and the four delays, 600 ms in total, and no value hits the
+/// worst case at every step.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(100).unwrap();
 
 #[derive(Serialize, Deserialize)]
@@ -90,13 +91,14 @@ impl Replicated for Broadcast {
     }
 }
 
-/// A predecessor may have been `broadcast-flood`: the two count their forms together.
+/// A hot swap can replace `broadcast-flood` with this plugin, so the two share one sequence of state versions: version
+/// 1 is the state of `broadcast-flood`, and version 2 is this plugin's.
 impl Migrate for Broadcast {
     const VERSION: u32 = 2;
 
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
-        /// What `broadcast-flood` knows. What it still had to tell whom does not matter here: every peer is told everything.
-        /// All fields are listed, so that another plugin's state with the same version is refused.
+        /// The state of `broadcast-flood`. Its unacknowledged sends are ignored, because this plugin sends every value
+        /// to every peer. All fields are listed, so that another plugin's state with the same version is refused.
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
         struct Flood {
@@ -116,7 +118,7 @@ impl Migrate for Broadcast {
     }
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'n> {
     values: usize,

@@ -1,7 +1,7 @@
 //! `echo`: sends back what each `echo` carries.
 //!
-//! **Promises** the same JSON, byte for byte: the spelling of numbers, integers of any length, the order of keys, duplicate
-//! keys, escapes.
+//! **Promises** to return the same JSON, byte for byte. That preserves the spelling of numbers, integers of any length,
+//! the order of keys, duplicate keys and escapes.
 //!
 //! **How**: the value is never parsed. [`RawValue`] carries its text from the request to the answer.
 //!
@@ -40,7 +40,7 @@ impl Handler for Echo {
     }
 }
 
-/// There is nothing to hand over.
+/// The plugin has no state to migrate in a hot swap.
 impl Migrate for Echo {
     const VERSION: u32 = 1;
 }

@@ -1,29 +1,30 @@
-//! What a node knows of the counter and what its clients wait for, without any communication. Writes and views are
-//! numbered: whoever asks for one waits for the next one that has not begun.
+//! A node's local state: the totals that it knows, and the writes and views that its clients wait for. This module does
+//! no I/O. A view is one round of reading the other nodes' totals. Writes and views are numbered, and a caller that
+//! requests one waits for the next one that has not started yet.
 
 use std::collections::BTreeMap;
 
 use guest_sdk::{Notify, assert};
 use serde::{Deserialize, Serialize};
 
-/// A node's total, as the store has it under the node's name. No two writes make the same one.
+/// A node's total, stored under the node's name. No two writes produce equal values.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Total {
     /// The sum of all additions made through this node.
     pub sum: u64,
-    /// The life of the node in which this was written.
+    /// A random ID of the incarnation that wrote this total. A node draws a new one each time it starts.
     pub life: u64,
-    /// The number of the write in this life.
+    /// The number of the write within that incarnation.
     pub write: u64,
 }
 
-/// Additions and views: done, under way, and wanted.
+/// The known totals, and the progress of writes and views.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Ledger {
     /// This node's total, as far as it is known to be in the store.
     own: Total,
     others: BTreeMap<String, u64>,
-    /// Added, but in no write yet.
+    /// The sum of the additions that are not part of a write yet.
     pending: u64,
     writes: Progress,
     views: Progress,
@@ -31,10 +32,10 @@ pub struct Ledger {
     /// expire the view ends with the plugin.
     #[serde(serialize_with = "serialize_false")]
     is_fresh: bool,
-    /// Notified when something is wanted.
+    /// Notified when a write or a view is requested.
     #[serde(skip)]
     pub work: Notify,
-    /// Notified when something is done.
+    /// Notified when a write or a view completes.
     #[serde(skip)]
     pub progress: Notify,
 }
@@ -43,7 +44,7 @@ fn serialize_false<S: serde::Serializer>(_: &bool, serializer: S) -> Result<S::O
     serializer.serialize_bool(false)
 }
 
-/// Consecutive actions of one kind, by number; the first is 1.
+/// The numbers of the last requested, started and completed write or view. Numbering starts at 1.
 #[derive(Default, Serialize, Deserialize)]
 struct Progress {
     wanted: u64,
@@ -67,7 +68,7 @@ impl Progress {
 }
 
 impl Ledger {
-    /// The counter, by all this node knows.
+    /// The counter's value, as far as this node knows.
     pub fn value(&self) -> u128 {
         self.others.values().chain([&self.own.sum]).map(|&sum| u128::from(sum)).sum()
     }
@@ -100,13 +101,13 @@ impl Ledger {
         self.pending
     }
 
-    /// Takes note of this node's total in the store.
+    /// Records this node's total as it is in the store.
     pub fn set_own(&mut self, total: Total) {
         assert::always!(total.sum >= self.own.sum, "a total never shrinks", {"total": total, "before": self.own});
         self.own = total;
     }
 
-    /// The write that has begun is in the store.
+    /// Marks the current write as stored.
     pub fn end_write(&mut self) {
         self.writes.done = self.writes.begun;
         self.progress.notify();
@@ -131,25 +132,25 @@ impl Ledger {
         self.views.begin().is_some()
     }
 
-    /// Takes note of another node's total.
+    /// Records another node's total.
     pub fn learn(&mut self, node: &str, sum: u64) {
         let known = self.others.entry(node.to_owned()).or_default();
         *known = sum.max(*known);
     }
 
-    /// All other totals are known as of the time when the view began, or later.
+    /// Completes the current view: every other total is now at least as recent as the start of the view.
     pub fn end_view(&mut self) {
         self.views.done = self.views.begun;
         self.is_fresh = true;
         self.progress.notify();
     }
 
-    /// The last view is too old by now.
+    /// Marks the last view as too old to answer reads from.
     pub fn expire_view(&mut self) {
         self.is_fresh = false;
     }
 
-    /// Whether a view has been taken.
+    /// Whether the view with this number has completed.
     pub fn has_viewed(&self, view: u64) -> bool {
         self.views.done >= view
     }

@@ -1,27 +1,28 @@
-//! `g-counter`: a counter that only grows, kept in `seq-kv`, which may answer from the past (spec §8.3).
+//! `g-counter`: a counter that only grows, kept in `seq-kv`, whose reads can be stale (spec §8.3).
 //!
-//! **Promises** that an acknowledged addition is in the store and counted exactly once, and that a read counts every
-//! addition acknowledged anywhere more than `max-staleness-ms` before, and all of its own node's. This holds whatever
-//! happens to the nodes and the network between them: partitions, loss, pauses, wrong clocks, and restarts of any or all
-//! nodes without memory. Nodes send each other nothing; only `seq-kv` has to be up. If it does not answer, a client is told
-//! after 4.4 s that the outcome is not known (error 0); its addition is made as soon as possible.
+//! **Promises** that an acknowledged addition is in the store and is counted exactly once. A read includes every
+//! addition that its own node acknowledged, and every addition that any node acknowledged more than `max-staleness-ms`
+//! earlier. This holds despite partitions, message loss, pauses, wrong clocks, and restarts in which any or all nodes
+//! lose their memory. Nodes send each other nothing; only `seq-kv` has to be up. If it does not reply, the client gets
+//! error 0 (outcome unknown) after 4.4 s, and its addition is applied as soon as possible.
 //!
-//! **How**: each node keeps its own total under its own name, and the counter is the sum of these. So there is one writer
-//! for each key, and never a conflict with another node. What else can go wrong:
+//! **How**: each node keeps its own total under its own name, and the counter is the sum of these. So there is one
+//! writer for each key, and never a conflict with another node. Two problems remain:
 //!
-//! * *A write without an answer*, which may have happened or may still happen. So a total carries the name of the write
-//!   that made it, and is written by compare-and-set from the one before: the same write can be repeated until it
-//!   succeeds, or until the total carries its name, and it happens once. A write that a node sent before it lost its memory
-//!   fails if it arrives after a newer one, and is built upon if it arrives before.
-//! * *Stale reads.* A compare-and-set that really changes something (an identical one may be answered from the past)
-//!   brings its sender up to date. Every write here makes a total of a new name, so a write, of nothing if need be, and
-//!   then a read of the other totals sees all that was in the store when the write began.
+//! * *A write that gets no reply* may have been applied, or may be applied later. So each total includes the ID of the
+//!   write that produced it, and replaces the previous total by compare-and-set. The node retries the write until it
+//!   succeeds or the stored total has its ID, so the write is applied exactly once. A write that the node sent before
+//!   it lost its memory fails if it arrives after a newer write. If it arrives first, the newer write adds to it.
+//! * *Stale reads.* A compare-and-set that changes the value brings its sender up to date; one that leaves the value
+//!   unchanged may be served from an old state. Every write here changes the value, because it has a new ID. So a node
+//!   first writes, adding 0 if necessary, and then reads the other totals. These reads see everything that was in the
+//!   store when the write began.
 //!
-//! **Costs**: no addition waits to be batched, but those that come while a write is under way go with the next. A single
-//! addition takes one round trip to the store, 2 messages. For n nodes, 2n messages and two round trips bring a
-//! node's view up to date, at most once each `max-staleness-ms`, and only if someone reads. An idle cluster is silent.
-//! In Gossip Glomers 4, three nodes at 100 operations a second, this is 0.72 messages per operation; with 25 nodes, which
-//! each look at 24 others, it is 11.
+//! **Costs**: additions are not delayed for batching, but those that arrive while a write is in flight share the next
+//! write. A single addition takes one round trip to the store, 2 messages. For n nodes, 2n messages and two round trips
+//! bring a node's view up to date, at most once each `max-staleness-ms`, and only if a client reads. An idle cluster is
+//! silent. In Gossip Glomers 4, three nodes at 100 operations a second, this is 0.72 messages per operation; with 25
+//! nodes, which each read 24 other totals, it is 11.
 //!
 //! Setting: `max-staleness-ms` (default 1000); 0 makes every read see all that was acknowledged before it.
 
@@ -37,13 +38,13 @@ use serde::{Deserialize, Serialize};
 use ledger::Ledger;
 use store::GCounter;
 
-/// Far less than the time that Maelstrom waits before it reads for the last time.
+/// Far shorter than Maelstrom's pause before its final reads.
 const DEFAULT_MAX_STALENESS_MS: u32 = 1000;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Request {
-    /// With 32 bits at most, additions cannot overflow a total within four billion of them.
+    /// A delta has at most 32 bits, so a total cannot overflow within four billion additions.
     Add {
         delta: u32,
     },
@@ -75,7 +76,7 @@ impl Handler for GCounter {
     }
 
     fn start(node: &Node<Self>) {
-        // A hunt kills only nodes that use their disk, unless they declare that they survive it.
+        // `host hunt` kills a node that does not use its disk only if the node declares that it survives a kill.
         node.send("operator", &ToOperator::Declare { faults: ["kill"] });
         node.spawn(store::keep_committing(node.clone(), node.random_id()));
         node.spawn(store::keep_viewing(node.clone()));
@@ -106,13 +107,13 @@ impl Migrate for GCounter {
     }
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture {
     value: u128,
     /// The total of each node, as far as this one knows it.
     parts: BTreeMap<String, u64>,
-    /// Added, but not yet on the way to the store.
+    /// The sum of the additions that have not been sent to the store yet.
     pending: u64,
 }
 

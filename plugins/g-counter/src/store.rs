@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::ledger::{Ledger, Total};
 
-/// The longest that one attempt waits for its answer. Longer than any client would.
+/// The longest that one attempt waits for its answer. It is longer than any client's timeout.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(16);
 
-/// The pause after an answer that makes no sense.
+/// The pause before a retry after an unexpected error.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// The state of a node.
@@ -27,7 +27,7 @@ pub async fn commit(node: &Node<GCounter>, delta: u32) {
     wait_until(node, |ledger| ledger.has_committed(write)).await;
 }
 
-/// Makes sure that what this node knows of the other totals is as recent as promised.
+/// Waits until this node's copy of the other totals is no older than `max_staleness`.
 pub async fn view(node: &Node<GCounter>) {
     let view = node.state().ledger.want_view();
     wait_until(node, |ledger| ledger.has_viewed(view)).await;
@@ -44,7 +44,7 @@ async fn wait_until(node: &Node<GCounter>, is_so: impl Fn(&Ledger) -> bool) {
     }
 }
 
-/// Writes what is added, one write after the other, for as long as the node lives.
+/// Writes pending additions to the store, one write at a time, for as long as the node runs.
 pub async fn keep_committing(node: Node<GCounter>, life: u64) {
     let work = node.state().ledger.work.clone();
     let own = read_total(&node, node.id()).await;
@@ -60,7 +60,7 @@ pub async fn keep_committing(node: Node<GCounter>, life: u64) {
     }
 }
 
-/// Looks at the other nodes' totals whenever someone wants to know them, for as long as the node lives.
+/// Reads the other nodes' totals whenever a view is requested, for as long as the node runs.
 pub async fn keep_viewing(node: Node<GCounter>) {
     let work = node.state().ledger.work.clone();
     let max_staleness = node.state().max_staleness;
@@ -70,7 +70,7 @@ pub async fn keep_viewing(node: Node<GCounter>) {
             more.await;
             continue;
         }
-        // A timer, because the clock may be set back while the view grows old.
+        // Use a timer instead of a timestamp, because the clock may be set back before the view expires.
         let expiry = node.sleep(max_staleness);
         commit(&node, 0).await;
         read_others(&node).await;
@@ -80,7 +80,7 @@ pub async fn keep_viewing(node: Node<GCounter>) {
     }
 }
 
-/// Makes the write of that number happen, once.
+/// Applies the write with this number exactly once.
 async fn add_to_total(node: &Node<GCounter>, sum: u64, life: u64, write: u64) {
     let kv = node.seq_kv();
     loop {
@@ -113,7 +113,7 @@ async fn read_others(node: &Node<GCounter>) {
     let Ok(_) = try_join_all(node.peers().map(learn)).await;
 }
 
-/// A node's total as the store shows it. It may be an old one, but never for the node itself.
+/// Reads a node's total from the store. Another node's total may be stale, but this node's own never is.
 async fn read_total(node: &Node<GCounter>, of: &str) -> Total {
     loop {
         match insist(|| node.seq_kv().read_optional(of)).await {
@@ -124,7 +124,7 @@ async fn read_total(node: &Node<GCounter>, of: &str) -> Total {
     }
 }
 
-/// Tries again, with more patience each time, until there is an answer. The operation must be idempotent.
+/// Retries after each timeout, with a longer timeout, until a reply arrives. The operation must be idempotent.
 async fn insist<T: 'static>(operation: impl Fn() -> Call<T>) -> Result<T> {
     let mut timeout = DEFAULT_TIMEOUT;
     loop {

@@ -1,16 +1,17 @@
 //! `g-set`: a set that only grows; an element that one node acknowledged is soon in the set of every node.
 //!
-//! **Promises** that an acknowledged element is not lost while one disk that has it is whole, through partitions, loss,
-//! duplication, reordering, pauses, wrong clocks, and crashes of any number of nodes. An `add` is acknowledged as soon as the
-//! node's own disk has it, and a `read` is answered at once, whatever the network does; so an element is lost only if that
-//! disk is before the next flush, within `interval-ms`, or if all that have it are.
+//! **Promises** that an acknowledged element survives as long as one disk that stores it is intact, despite partitions,
+//! message loss, duplication, reordering, pauses, wrong clocks, and crashes of any number of nodes. A node acknowledges
+//! an `add` as soon as the element is durable on its own disk, and answers a `read` at once, whatever the state of the
+//! network. So an element is lost only if that disk is lost before the next flush, which comes within `interval-ms`, or
+//! if all disks that store it are lost.
 //!
 //! **How**: a state-based CRDT whose join is the union (Shapiro et al.: "A comprehensive study of convergent and
 //! commutative replicated data types", 2011), sent in deltas by `anti_entropy::hub`, as in `broadcast`.
 //!
-//! **Costs**, with n nodes and an interval T: n−1 messages each T from the hub, and one each T from every leaf that has
-//! something new. An element is everywhere after T + 2 latencies. For five nodes this is 1.9 messages per operation
-//! at 5 operations a second, 0.26 at 100.
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with new
+//! elements sends one. An element reaches all nodes within T + 2 latencies. For five nodes this is 1.9 messages per
+//! operation at 5 operations a second, 0.26 at 100.
 //!
 //! Settings: `interval-ms`, the T above (default 320); the thresholds in `plugins/README.md`.
 
@@ -20,7 +21,7 @@ use anti_entropy::hub::{self, Batch, Replicated, Replication, Standing};
 use guest_sdk::{Context, Handler, Inspect, JsonKey, JsonList, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// A node that loses its disk takes the elements of no more than a third of a second with it.
+/// A lost disk loses at most the elements that were added in the last third of a second.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(320).unwrap();
 
 #[derive(Serialize, Deserialize)]
@@ -86,7 +87,7 @@ impl Migrate for GSet {
     const VERSION: u32 = 1;
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'n> {
     values: usize,

@@ -25,29 +25,29 @@ thresholds::define! {
     }
 }
 
-/// Where messages, committed offsets and tickets are on the disk.
+/// The disk keys, or key prefixes, of messages, committed offsets and tickets.
 const LOGS: &str = "log/";
 const COMMITTED: &str = "committed/";
 const TICKETS: &str = "tickets";
 
-/// The most logs that are shown.
+/// The maximum number of logs that inspection lists.
 const MOST_SHOWN: usize = 20;
 /// Logs with longer keys are only counted, since inspection is limited to 1 MiB.
 const MAX_SHOWN_KEY_BYTES: usize = 1024;
 
-/// The number of a message on its way to a foreign owner; those of one node go up.
+/// The sequence number of a message that is forwarded to its log's owner. Each node's tickets increase.
 pub type Ticket = u64;
 
-/// What a client's message has become.
+/// The result of a client's `send`.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Placement {
-    /// It has its offset: this node owns the log.
+    /// This node owns the log, and has appended the message.
     Here { offset: u64 },
-    /// It goes to the owner of the log.
+    /// The message is being forwarded to the owner of the log.
     Forwarded { owner: usize, ticket: Ticket },
 }
 
-/// What peers must be told.
+/// An update that is queued for replication.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Item {
     /// A message in a log that this node owns.
@@ -56,11 +56,11 @@ pub enum Item {
     Committed { key: Arc<str> },
     /// A message for a log that a peer owns.
     Send { ticket: Ticket, key: Arc<str>, message: JsonKey },
-    /// Where a peer's message is.
+    /// The offset that a peer's forwarded message received.
     Placed { peer: usize, ticket: Ticket, offset: u64 },
 }
 
-/// The same, as it is told.
+/// The wire format of an [`Item`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
@@ -76,7 +76,7 @@ pub struct Broker {
     me: usize,
     /// How many nodes own logs, counted from the first.
     owners: NonZeroU32,
-    /// A message's offset is its index. Of a foreign log this is a prefix.
+    /// A message's offset is its index. For a log that another node owns, this is a prefix of the owner's copy.
     logs: BTreeMap<Arc<str>, Vec<Json>>,
     committed: BTreeMap<Arc<str>, u64>,
     next_ticket: Ticket,
@@ -87,11 +87,11 @@ pub struct Broker {
     pub limits: Limits,
 }
 
-/// What a node has of the logs, for people and invariants.
+/// A summary of a node's logs, for inspection and invariants.
 #[derive(Serialize)]
 pub struct Standing<'b> {
     keys: usize,
-    /// The first of them.
+    /// The first logs, in key order.
     logs: BTreeMap<&'b str, LogStanding>,
 }
 
@@ -102,7 +102,7 @@ struct LogStanding {
 }
 
 impl Broker {
-    /// A node without memory, in a cluster whose first `owners` nodes, or all, own logs.
+    /// An empty broker. The first `owners` nodes own logs, or all nodes if there are fewer.
     pub fn new(context: &Context, owners: NonZeroU32, interval: Duration) -> Self {
         Broker {
             me: context.index(),
@@ -116,7 +116,7 @@ impl Broker {
         }
     }
 
-    /// What it has of the logs.
+    /// Summarizes the logs for inspection.
     pub fn standing(&self) -> Standing<'_> {
         let log = |(key, log): (&'_ Arc<str>, &Vec<Json>)| LogStanding {
             length: log.len(),
@@ -179,7 +179,7 @@ impl Broker {
         (0..).zip(log).skip(skipped).take(most)
     }
 
-    /// Takes note of offsets that a client commits.
+    /// Records the offsets that a client commits.
     pub fn commit(&mut self, offsets: &BTreeMap<String, u64>) {
         for (key, offset) in offsets {
             if self.raise(key, *offset) {
@@ -204,7 +204,8 @@ impl Broker {
         self.exchange.content(peer).map(|item| self.change(item)).collect()
     }
 
-    /// Takes a change from a peer, if it is new. Returns where the message with a ticket of this node's is.
+    /// Applies a peer's change, if it is new. If it reports the offset of a message that this node forwarded, returns
+    /// the ticket and the offset.
     pub fn apply(&mut self, peer: usize, change: Change) -> Option<(Ticket, u64)> {
         match change {
             Change::Message { key, offset, message } => self.copy(peer, &key, offset, message),
@@ -215,7 +216,7 @@ impl Broker {
         None
     }
 
-    /// A peer has lost its memory: its logs begin anew, and so do its tickets.
+    /// Resets a peer's logs and tickets after the peer has lost its state.
     pub fn forget(&mut self, peer: usize) {
         let owners = self.owners();
         for (key, log) in self.logs.extract_if(.., |key, _| owner(key, owners) == peer) {
@@ -225,7 +226,7 @@ impl Broker {
         self.save_tickets();
     }
 
-    /// Takes up what was saved.
+    /// Restores the state from the disk.
     pub fn restore(&mut self, disk: &Disk) -> Result<(), DiskError> {
         for (_, (key, offset, message)) in disk.scan::<(Arc<str>, usize, Json)>(LOGS)? {
             let log = self.logs.entry(key.clone()).or_default();
@@ -290,7 +291,7 @@ impl Broker {
         self.exchange.push(Item::Placed { peer, ticket, offset }, Audience::Only(peer));
     }
 
-    /// Whether an offset is higher than what was committed.
+    /// Commits an offset if it is higher than the committed one. Returns whether it was.
     fn raise(&mut self, key: &str, offset: u64) -> bool {
         if self.committed.get(key).is_some_and(|committed| *committed >= offset) {
             return false;
@@ -318,13 +319,13 @@ impl Broker {
     }
 }
 
-/// Where a message is on the disk: those of one log in their order.
+/// The disk key of a message. The keys of one log sort by offset.
 fn place_of(key: &str, offset: usize) -> String {
     format!("{LOGS}{key}/{offset:016x}")
 }
 
-/// Which of the owners a key's log has: by FNV-1a, mixed as at the end of MurmurHash3, because short keys that differ little
-/// have hashes that differ little.
+/// The index of the node that owns a key's log. The hash is FNV-1a followed by MurmurHash3's finalizer, because FNV-1a
+/// alone gives similar hashes for short, similar keys.
 pub fn owner(key: &str, owners: usize) -> usize {
     let hash = key.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)

@@ -1,32 +1,33 @@
 //! `kafka`: append-only logs, one for each key, with offsets 0, 1, 2, … and no gaps.
 //!
-//! **Promises** one order of messages for each key, the same on all nodes: what a node shows of a log is always a prefix of
-//! it, so a poll never skips a message and never takes one back. A message gets one offset, however often the network loses
-//! or repeats it. Committed offsets only grow. This holds under partitions (one-way ones too), loss,
-//! duplication, slow links, pauses, clocks that jump, and crashes of any number of nodes; polls and commits are answered as
-//! soon as the node's own disk has what they rest on, whatever the network does. A `send` needs the owner of its key: while that cannot be reached the client waits, for 4 s at most; then it is
-//! told that the outcome is not known (error 0), and its message may still appear.
+//! **Promises** one order of messages for each key, the same on all nodes. A node's copy of a log is always a prefix of
+//! that order, so a poll never skips or retracts a message. A message gets one offset, however often the network loses
+//! or duplicates it. Committed offsets only grow. This holds under partitions (one-way ones too), message loss,
+//! duplication, slow links, pauses, clock jumps, and crashes of any number of nodes. A node replies to polls and
+//! commits as soon as the data behind the reply is durable on its own disk, whatever the state of the network. A `send`
+//! needs the owner of its key. If the owner is unreachable, the client waits for at most 4 s and then gets error 0
+//! (outcome unknown); its message may still appear.
 //!
-//! **Does not survive** the loss of a node's disk (`--nemesis wipe`): a log has one owner, and what the owner forgets
-//! is lost, though it was acknowledged; its offsets are handed out a second time. Where that matters, use `kafka-lin-kv`,
-//! which costs far more. A node whose disk is damaged ends, and says so.
+//! **Does not survive** the loss of a node's disk (`--nemesis wipe`). A log has one owner, so its acknowledged messages
+//! are lost with that disk, and their offsets are assigned a second time. Where that matters, use `kafka-lin-kv`, which
+//! costs far more. A node whose disk is damaged stops with an error.
 //!
 //! **How**: each key has an owner, chosen by a hash of its name, which alone appends to its log. `broker.rs` is the
 //! whole algorithm.
 //!
-//! * A node sends what its clients append to foreign logs to their owners, with a ticket, and answers the client when
-//!   the owner has reported the offset. An owner takes the tickets of a node in order and each only once.
-//! * An owner tells all nodes what it appends, in order. All nodes keep copies of all logs, from which they answer
-//!   polls.
-//! * A commit is acknowledged at once and told to all nodes, where the highest offset counts.
-//! * All of this goes into the batches that each node sends each other one at most once an interval, see
-//!   `anti_entropy::mesh`.
+//! * A node forwards a `send` for a foreign log (one that another node owns) to the owner, with a sequence number
+//!   called a ticket. It replies to the client when the owner has reported the offset. An owner accepts each node's
+//!   tickets in order, and each only once.
+//! * An owner replicates its appends to all nodes, in order. Every node keeps a copy of every log, and answers polls
+//!   from these copies.
+//! * A commit is acknowledged at once and replicated to all nodes. The highest offset wins.
+//! * All of this travels in batches. A node sends each peer at most one batch per interval; see `anti_entropy::mesh`.
 //!
-//! **Costs**, with n nodes and an interval T, at most n·(n−1) messages each T, none when there is nothing new. A `send`
-//! to a foreign log takes up to two network latencies if its owner rests, and up to 2 T more, T on average, if both
-//! nodes are busy; all else takes no time. In challenge 5c, with 2 nodes and T = 50 ms, this is 0.10 messages per
-//! operation; a longer T hardly helps, because Maelstrom's four clients then wait more and do less. With one owner, whose
-//! clients never wait, it is 0.04.
+//! **Costs**, with n nodes and an interval T, at most n·(n−1) messages per interval, and none when there is nothing
+//! new. A `send` to a foreign log takes up to two network latencies if its owner is idle. If both nodes are busy, it
+//! takes up to 2 T more, T on average. Other operations do not wait for the network. In challenge 5c, with 2 nodes and
+//! T = 50 ms, this is 0.10 messages per operation. A longer T hardly helps, because Maelstrom's four clients then wait
+//! longer and send fewer operations. With one owner, whose clients never wait, it is 0.04.
 //!
 //! Settings: `interval-ms`, the T above (default 50); `owners`, how many nodes own logs, counted from the first
 //! (default all); the thresholds in `plugins/README.md`.
@@ -56,9 +57,9 @@ const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(50).unwrap();
 #[derive(Serialize, Deserialize)]
 struct Kafka {
     broker: Broker,
-    /// Clients whose messages are at a foreign owner: which one, and how to answer.
+    /// The clients whose messages were forwarded, by ticket: the owner's index and the deferred reply.
     waiting: BTreeMap<Ticket, (usize, Deferred<Response>)>,
-    /// Notified when a client has to wait and none did before.
+    /// Notified when `waiting` stops being empty.
     #[serde(skip)]
     first_waits: Notify,
     interval: Duration,
@@ -138,7 +139,7 @@ impl Handler for Kafka {
         Ok(response)
     }
 
-    /// Only a node that was swapped in the meantime keeps a client waiting for so long.
+    /// A request stays open this long only if the plugin was swapped meanwhile.
     fn expired(node: &Node<Self>, request: RequestId) {
         node.state().waiting.retain(|_, (_, client)| client.request() != Some(request));
     }
@@ -148,12 +149,12 @@ impl Migrate for Kafka {
     const VERSION: u32 = 1;
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'b, 'n> {
     #[serde(flatten)]
     logs: broker::Standing<'b>,
-    /// How many clients' messages are at a foreign owner.
+    /// How many forwarded messages are waiting for an offset.
     waiting: usize,
     unconfirmed: Unconfirmed<'n>,
 }
@@ -218,7 +219,7 @@ impl Replicated for Kafka {
     }
 }
 
-/// Answers those who have waited too long for an offset, for as long as the node lives.
+/// Replies with a timeout to clients that have waited too long for an offset. Runs for as long as the node does.
 async fn answer_in_time(node: Node<Kafka>) {
     let first_waits = node.state().first_waits.clone();
     let mut patience = Patience::default();

@@ -1,5 +1,5 @@
-//! Clients whose messages are with a foreign owner do not wait for ever: before they give up they are told that the outcome
-//! is not known. The message itself cannot be recalled, since the owner may already have it.
+//! The timeout for messages that were forwarded to their log's owner. Before the client itself times out, it gets an
+//! error that says the outcome is unknown. The message cannot be recalled, since the owner may already have it.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,11 +8,11 @@ use guest_sdk::PATIENCE;
 
 use crate::broker::Ticket;
 
-/// A client's patience is spent in so many steps, and a tenth more that is left for nodes that are late. A client waits for
-/// at least one step less.
+/// A client times out after this many steps, and waits for at least `STEPS - 1` full ones. [`PATIENCE`] is a tenth
+/// longer than these steps, which leaves a margin for scheduling delays.
 const STEPS: u32 = 20;
 
-/// The next ticket as of each of the last steps. Steps are counted, because the clock may be wrong.
+/// The next unassigned ticket at each of the recent steps. Time is counted in steps, because the clock may be wrong.
 #[derive(Default)]
 pub struct Patience(VecDeque<Ticket>);
 
@@ -22,8 +22,8 @@ impl Patience {
         PATIENCE / (STEPS + STEPS / 10)
     }
 
-    /// Takes note that a step has passed. Returns the first ticket whose client may wait on: tickets go up, so whoever had
-    /// waited before a step has one below the next that was to be given then.
+    /// Records that a step has passed, and returns the lowest ticket that has not timed out. Tickets increase, so a
+    /// client that was already waiting at some step has a lower ticket than the one recorded for that step.
     pub fn first_in_time(&mut self, next_ticket: Ticket) -> Ticket {
         self.0.push_back(next_ticket);
         if self.0.len() < STEPS as usize {

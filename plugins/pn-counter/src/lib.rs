@@ -1,18 +1,19 @@
-//! `pn-counter`: a counter that goes up and down; soon every node counts what all nodes were told to add.
+//! `pn-counter`: a counter that goes up and down; every node soon counts the additions made on all nodes.
 //!
-//! **Promises** that what was acknowledged is counted once, on every node, a few seconds after the network is whole
-//! again, through partitions, loss, duplication, reordering, pauses, wrong clocks, and crashes of any number of nodes. An `add`
-//! is acknowledged as soon as the node's own disk has it, and a `read` is answered at once, whatever the network does. What only
-//! a lost disk had is lost: that is what its node acknowledged since its last flush, or while it was cut off.
+//! **Promises** that every node counts each acknowledged addition once, a few seconds after the network has healed,
+//! despite partitions, message loss, duplication, reordering, pauses, wrong clocks, and crashes of any number of nodes.
+//! A node acknowledges an `add` as soon as it is durable on its own disk, and answers a `read` at once, whatever the
+//! state of the network. A lost disk loses the additions that only it stored: those that its node acknowledged since
+//! its last flush, or while it was partitioned.
 //!
 //! **How**: the PN-Counter of Shapiro et al. ("A comprehensive study of convergent and commutative replicated data
-//! types", 2011): each node sums up its own increments and decrements, two numbers that only grow; joining takes the
-//! greater, the value is the sum of all increments less that of all decrements. A node that restarts
-//! begins a new pair: if it has lost its disk, the others know more of the old one than it does. `anti_entropy::hub` sends the
-//! pairs that changed.
+//! types", 2011): each node sums up its own increments and decrements, two numbers that only grow; a merge takes the
+//! maximum of each. The value is the sum of all increments minus the sum of all decrements. A node that restarts begins
+//! a new pair, because if it has lost its disk, its peers have a newer copy of the old pair than it does.
+//! `anti_entropy::hub` sends the pairs that changed.
 //!
-//! **Costs**, with n nodes and an interval T: n−1 messages each T from the hub, and one each T from every leaf that has
-//! something new. An addition is counted everywhere after T + 2 latencies. For five nodes this is 1.8 messages per
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with changes
+//! sends one. An addition is counted everywhere after T + 2 latencies. For five nodes this is 1.8 messages per
 //! operation at 5 operations a second, 0.17 at 100. Each restart of a node leaves one pair behind for good.
 //!
 //! Settings: `interval-ms`, the T above (default 500); the thresholds in `plugins/README.md`.
@@ -24,20 +25,20 @@ use anti_entropy::hub::{self, Batch, Part, Replicated, Replication, Standing};
 use guest_sdk::{Context, Error, ErrorCode, Handler, Inspect, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// Reads are fresh enough for people, and a lost disk takes the additions of no more than half a second with it.
+/// Keeps reads fresh enough for interactive use, and limits the loss from a lost disk to half a second of additions.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(500).unwrap();
 
 #[derive(Serialize, Deserialize)]
 struct PnCounter {
-    /// What this node was told to add in this life.
+    /// The additions made on this node in its current incarnation.
     own: Sums,
     replication: Replication<Sums>,
 }
 
-/// What one node was told to add in one life.
+/// The additions made on one node in one incarnation, that is, between two restarts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Sums {
-    /// The node's place in the cluster's order.
+    /// The node's index in the cluster.
     node: usize,
     incarnation: u64,
     increments: u64,
@@ -133,17 +134,17 @@ impl Replicated for PnCounter {
 impl Migrate for PnCounter {
     const VERSION: u32 = 1;
 
-    /// The same life continues, with what it was told to add.
+    /// A hot swap continues the same incarnation, so the node keeps its sums.
     fn resume(node: &Node<Self>) {
         hub::start(node);
     }
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'n> {
     value: i128,
-    /// What each node was told to add in all its lives.
+    /// The net additions of each node, over all its incarnations.
     parts: BTreeMap<&'n str, i128>,
     #[serde(flatten)]
     exchange: Standing<'n>,

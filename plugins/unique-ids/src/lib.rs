@@ -1,13 +1,14 @@
 //! `unique-ids`: answers each `generate` with an id that no node ever hands out again.
 //!
-//! **Promises** uniqueness across nodes and across restarts that lose memory and disk, and an answer from every node that
-//! lives, whatever the network does.
+//! **Promises** uniqueness across nodes and across restarts that lose memory and disk. Every running node replies,
+//! whatever the state of the network.
 //!
-//! **How**: an id is `node-incarnation-count`, in hexadecimal: the node's place in the cluster's list, 64 random bits
-//! drawn when the node starts, and a count. Ids of two nodes differ in the first part. Ids of one life of a node differ
-//! in the last. Ids of two lives of one node differ in the middle, unless both drew the same 64 bits: for a node that
-//! restarts r times the chance is below r²/2⁶⁵, which is 3·10⁻¹⁴ after a thousand restarts. So there is nothing to
-//! keep on the disk. All ids are strings, so that they can be compared with each other.
+//! **How**: an id is `node-incarnation-count`, in hexadecimal: the node's index in the cluster, 64 random bits drawn
+//! when the node starts, and a counter. Ids from different nodes differ in the first part. Ids from one incarnation of
+//! a node (from a start to the next crash) differ in the last part. Ids from different incarnations differ in the
+//! middle, unless both drew the same 64 bits. For a node that restarts r times, that probability is below r²/2⁶⁵, which
+//! is 3·10⁻¹⁴ after a thousand restarts. So nothing needs to be stored on disk. All ids are strings, so that they can
+//! be compared with each other.
 //!
 //! **Costs** no message between nodes.
 
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Serialize, Deserialize)]
 struct UniqueIds {
-    /// What all ids of this life begin with.
+    /// The prefix of all ids of this incarnation.
     prefix: String,
     generated: u64,
 }
@@ -57,7 +58,7 @@ impl Handler for UniqueIds {
 impl Migrate for UniqueIds {
     const VERSION: u32 = 1;
 
-    /// The same life continues, with its prefix.
+    /// A hot swap continues the same incarnation, so the prefix is kept and `start` does not run again.
     fn resume(_: &Node<Self>) {}
 }
 
