@@ -1,6 +1,6 @@
-//! Fast memory for what lives as long as one event: strings that the host hands in, a task, a body. The allocator of WASI's
-//! C library takes some 250 instructions to allocate a block and to free it again, a list of free blocks of one size takes
-//! 60. An `echo` needs four blocks, so this saves it 770 of 14,300 instructions.
+//! A fast allocator for values that live for one event: strings from the host, a task, a body. The allocator of WASI's
+//! C library takes about 250 instructions to allocate and free a block, and a free list for one size takes 60. An
+//! `echo` needs four blocks, so this saves it 770 of 14,300 instructions.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::cell::Cell;
@@ -14,8 +14,8 @@ static ALLOCATOR: Lists = Lists::new();
 const LARGEST: usize = 512;
 const STEP: usize = 16;
 
-/// New blocks are cut from pieces of this size. Alone, a block of 16 bytes takes three times as much, and every node knows the names
-/// of all.
+/// New blocks are cut from chunks of this size. Allocated on its own, a 16-byte block takes three times its size, which
+/// adds up because every node stores the names of all nodes.
 const PIECE: usize = 4096;
 
 /// [`System`], and in front of it a list of free blocks for each size.
@@ -25,7 +25,7 @@ pub struct Lists {
     rest: Cell<(*mut u8, usize)>,
 }
 
-/// A free block begins with the next one.
+/// A free block starts with a pointer to the next one.
 struct Free {
     next: *mut Free,
 }
@@ -49,7 +49,7 @@ impl Lists {
         if layout.align() > STEP {
             return None;
         }
-        // For no bytes that is a list far beyond the last.
+        // A size of zero wraps around to an index far past the last list.
         self.lists.get(layout.size().wrapping_sub(1) / STEP)
     }
 
@@ -60,7 +60,7 @@ impl Lists {
         let (mut block, mut left) = self.rest.get();
         if left < size {
             let Ok(piece) = Layout::from_size_align(PIECE, STEP) else { return ptr::null_mut() };
-            // SAFETY: a piece has a size.
+            // SAFETY: a piece's size is not zero.
             (block, left) = (unsafe { System.alloc(piece) }, PIECE);
             if block.is_null() {
                 return block;

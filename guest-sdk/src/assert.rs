@@ -1,4 +1,4 @@
-//! Assertions about an algorithm: what always holds, and what a good set of tests must have seen.
+//! Assertions about an algorithm: invariants that must always hold, and situations that the tests must cover.
 //!
 //! ```
 //! use guest_sdk::assert;
@@ -16,19 +16,21 @@
 //! }
 //! ```
 //!
-//! A broken assertion does not end the node. `host test` makes an anomaly of it, with the time and the node's state, and
-//! says at the end of a sweep what [`sometimes!`] and [`reachable!`] have waited for in vain; elsewhere it is an error in the
-//! node's log. In a unit test it is a panic, and [`Cluster::has_seen`](crate::testing::Cluster::has_seen) knows the others.
+//! A failed assertion does not stop the node. `host test` reports it as an anomaly, with the time and the node's state.
+//! At the end of a sweep, it also lists each [`sometimes!`] and [`reachable!`] that was never satisfied. Outside
+//! `host test`, a failed assertion is an error in the node's log. In a unit test it panics, and
+//! [`Cluster::has_seen`](crate::testing::Cluster::has_seen) reports whether a `sometimes!` or `reachable!` was
+//! satisfied.
 //!
-//! The name tells one assertion from another: a sentence that is true while all is well. The details, in braces, are for
-//! whoever looks for the mistake: any values that serde can write, evaluated only when they are told. Assertions that have
-//! nothing new to say cost no call of the host, so they can stand where events are frequent.
+//! The name identifies an assertion. Write it as a sentence that is true when the algorithm works. The details, in
+//! braces, help with debugging. They can be any serializable values, and are evaluated only when they are reported. An
+//! assertion with nothing new to report makes no host call, so assertions are cheap enough for hot paths.
 //!
-//! An assertion in a library is declared by every plugin that links the library, even if it never calls that function. So a
-//! library should say `sometimes!` and `reachable!` only of what happens to all its users.
+//! An assertion in a library is declared by every plugin that links the library, even if it never calls that function.
+//! So a library should use `sometimes!` and `reachable!` only for situations that all its users encounter.
 //!
-//! The macros are named through this module because [`unreachable!`] is another one than that of the standard library, which
-//! ends the node.
+//! Call the macros through this module, because its [`unreachable!`] differs from the standard library's, which stops
+//! the node.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -62,21 +64,21 @@ impl Assertion {
         Assertion { claim, name, is_told: AtomicBool::new(false) }
     }
 
-    /// Whether the host has not heard yet that this was reached and holds. A process with unit tests has many nodes, and each
-    /// is told.
+    /// Whether a success still needs to be reported. In unit tests it always does, because many nodes share one
+    /// process.
     #[inline]
     pub fn is_news(&self) -> bool {
         cfg!(not(target_arch = "wasm32")) || !self.is_told.load(Ordering::Relaxed)
     }
 
-    /// Tells that the claim holds here.
+    /// Reports that the assertion holds.
     #[cold]
     pub fn hold(&self, details: impl FnOnce(&mut Details)) {
         self.is_told.store(true, Ordering::Relaxed);
         told::hold(self, details);
     }
 
-    /// Tells that the claim is wrong.
+    /// Reports that the assertion failed.
     #[cold]
     #[track_caller]
     pub fn fail(&self, details: impl FnOnce(&mut Details)) {
@@ -117,7 +119,7 @@ impl Details {
 #[cfg(target_arch = "wasm32")]
 pub(crate) use told::declare_all;
 
-/// In a component the host is told.
+/// In a component, assertions are reported to the host.
 #[cfg(target_arch = "wasm32")]
 mod told {
     use std::sync::Mutex;
@@ -149,7 +151,7 @@ mod told {
         }
     }
 
-    /// Tells the host which assertions there are, so that it can miss one.
+    /// Declares all assertions to the host, so that it can report those that are never reached.
     pub(crate) fn declare_all() {
         for assertion in std::mem::take(&mut *lock(&ALL)) {
             assert::declare(assertion.kind(), assertion.name);
@@ -168,7 +170,7 @@ mod told {
 #[cfg(not(target_arch = "wasm32"))]
 pub(crate) use told::take_seen;
 
-/// In a unit test there is no host to tell: what is wrong ends the test, and the cluster asks for the rest.
+/// Unit tests have no host. A failure panics, and the test cluster collects the successes.
 #[cfg(not(target_arch = "wasm32"))]
 mod told {
     use std::cell::RefCell;
@@ -180,7 +182,8 @@ mod told {
         static SEEN: RefCell<BTreeSet<&'static str>> = const { RefCell::new(BTreeSet::new()) };
     }
 
-    /// What must happen now and then, and has happened in this thread since this was last asked.
+    /// Takes the names of the `sometimes!` and `reachable!` assertions that this thread has satisfied since the last
+    /// call.
     pub(crate) fn take_seen() -> BTreeSet<&'static str> {
         SEEN.take()
     }
@@ -199,8 +202,8 @@ mod told {
     }
 }
 
-/// The one [`Assertion`] of the place where this stands. A component's constructors make them known, those in libraries and
-/// in functions that nobody calls too.
+/// The static [`Assertion`] of a call site. The component's constructors register each one, even in libraries and in
+/// functions that are never called.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __assertion {
@@ -230,7 +233,8 @@ macro_rules! __details {
     };
 }
 
-/// Asserts what holds whenever this is reached: `always!(condition, "name", {"detail": value})`, the details at will.
+/// Asserts that a condition holds every time: `always!(condition, "name", {"detail": value})`. The details are
+/// optional.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __always {
@@ -244,7 +248,8 @@ macro_rules! __always {
     }};
 }
 
-/// Asserts what holds at least once in a set of runs: `sometimes!(condition, "name", {"detail": value})`, the details at will.
+/// Asserts that a condition holds at least once in a set of runs: `sometimes!(condition, "name", {"detail": value})`.
+/// The details are optional.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __sometimes {
@@ -256,7 +261,8 @@ macro_rules! __sometimes {
     }};
 }
 
-/// Asserts that this is reached at least once in a set of runs: `reachable!("name", {"detail": value})`, the details at will.
+/// Asserts that this is reached at least once in a set of runs: `reachable!("name", {"detail": value})`. The details
+/// are optional.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __reachable {
@@ -268,7 +274,8 @@ macro_rules! __reachable {
     }};
 }
 
-/// Asserts that this is never reached: `unreachable!("name", {"detail": value})`, the details at will. The node goes on.
+/// Asserts that this is never reached: `unreachable!("name", {"detail": value})`. The details are optional. The node
+/// keeps running.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __unreachable {

@@ -1,4 +1,4 @@
-//! Operations with an outcome, as futures: how long to wait, and whether to try again.
+//! Requests to nodes and services as futures, with timeouts and retries.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -8,18 +8,19 @@ use crate::error::{ErrorCode, Result};
 use crate::host::{Operation, Outcome};
 use crate::runtime::Runtime;
 
-/// How long an attempt waits for its outcome unless told otherwise.
+/// How long an attempt waits for its outcome by default.
 pub const DEFAULT_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// How long a client may be kept waiting before it is answered with an error: long enough for whatever can still succeed,
-/// and half a second short of the 4.9 s after which its request is forgotten (`host --request-timeout`). Clients of `lin-kv`, which in
-/// Maelstrom give up after a second, need 800 ms.
+/// The recommended time limit for handling a client's request, after which the handler should reply with an error. It
+/// is long enough for operations that can still succeed, and half a second short of the 4.9 s after which a request
+/// expires (`host --request-timeout`). Use 800 ms instead for the `lin-kv` workload, whose Maelstrom clients time out
+/// after a second.
 ///
 /// The error is 0 (timeout) unless it is certain that the operation has not happened and never will.
 pub const PATIENCE: Duration = Duration::from_millis(4400);
 
-/// A request to a node or a service. It starts when it is awaited. Dropped before its outcome has arrived, it is forgotten
-/// here but may still take effect there.
+/// A request to a node or a service. It starts when it is awaited. If it is dropped before its outcome arrives, the
+/// outcome is discarded, but the operation may still take effect.
 #[must_use = "a call starts when it is awaited"]
 pub struct Call<T> {
     runtime: Arc<Runtime>,
@@ -77,27 +78,27 @@ impl<T: 'static> IntoFuture for Call<T> {
     }
 }
 
-/// How to space attempts: pauses that double, each shortened at random by up to a half so that nodes that failed
-/// together do not try again together.
+/// Exponential backoff with jitter. The pause doubles after each attempt, and is shortened at random by up to half, so
+/// that nodes that failed together do not retry together.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Backoff {
     /// The first pause, before the random shortening.
     pub initial: Duration,
     /// The longest pause.
     pub max: Duration,
-    /// How often to try again. The last outcome counts.
+    /// The maximum number of retries. The call returns the outcome of the last attempt.
     pub max_retries: u32,
 }
 
 impl Default for Backoff {
-    /// From 50 ms to 1 s, without end.
+    /// Pauses from 50 ms to 1 s, with unlimited retries.
     fn default() -> Self {
         Backoff { initial: Duration::from_millis(50), max: Duration::from_secs(1), max_retries: u32::MAX }
     }
 }
 
 impl Backoff {
-    /// The same, but tries again at most `max_retries` times.
+    /// Returns this backoff with at most `max_retries` retries.
     pub fn max_retries(self, max_retries: u32) -> Self {
         Backoff { max_retries, ..self }
     }

@@ -1,4 +1,4 @@
-//! The node's disk: what a node remembers after a crash.
+//! The node's disk: a key-value store that survives crashes.
 //!
 //! ```
 //! use guest_sdk::{Context, Handler, Node, Origin, Result};
@@ -70,7 +70,7 @@ use crate::host::{Change, DiskError, Entry};
 use crate::json::nesting;
 use crate::runtime::Runtime;
 
-/// A request that fails for want of a disk may have had effects before.
+/// A disk error becomes error 13 (outcome unknown), because the request may have had effects before it failed.
 impl From<DiskError> for Error {
     fn from(error: DiskError) -> Error {
         Error::new(ErrorCode::Crash, error.to_string())
@@ -79,8 +79,8 @@ impl From<DiskError> for Error {
 
 /// The disk of a node. Values are written by serde, as JSON; `read_bytes` and `write_bytes` leave them as they are.
 ///
-/// What is written can be read at once, and lasts when a [`sync`](Self::sync) that began after it is over. Of the rest a
-/// crash may keep all, nothing or any part.
+/// A write is readable at once. It is durable when a [`sync`](Self::sync) that began after it has completed. A crash
+/// may keep all, none or any part of the writes that are not durable yet.
 #[derive(Clone)]
 pub struct Disk {
     runtime: Arc<Runtime>,
@@ -96,12 +96,12 @@ impl Disk {
         self.read_bytes(key)?.map(|bytes| from_bytes(&bytes)).transpose()
     }
 
-    /// The same as it was written.
+    /// The value of a key as raw bytes, if it has one.
     pub fn read_bytes(&self, key: impl AsRef<[u8]>) -> Result<Option<Vec<u8>>, DiskError> {
         self.runtime.host.disk_read(key.as_ref())
     }
 
-    /// All keys that begin like this, in order, with their values.
+    /// Reads all keys with this prefix, in order, with their values.
     pub fn scan<T: DeserializeOwned>(
         &self,
         prefix: impl AsRef<[u8]>,
@@ -123,7 +123,8 @@ impl Disk {
         self.runtime.host.disk_write(vec![(key.as_ref().to_vec(), Some(to_bytes(value)))], true)
     }
 
-    /// The same with bytes, of which a crash may keep only the beginning: for what is written once and tells where it ends.
+    /// Sets a key to raw bytes. A crash may tear the write and keep only a prefix of the value, so use this for data
+    /// that is written once and whose end is recognizable.
     pub fn write_bytes(&self, key: impl AsRef<[u8]>, value: Vec<u8>) -> Result<(), DiskError> {
         self.runtime.host.disk_write(vec![(key.as_ref().to_vec(), Some(value))], false)
     }
@@ -134,19 +135,19 @@ impl Disk {
         debug_assert!(removed.is_ok(), "to remove takes no room");
     }
 
-    /// Changes that a crash keeps all or none of. They are made by [`Batch::write_all`].
+    /// Starts an atomic batch: a crash keeps all of its changes or none. [`Batch::write_all`] applies them.
     pub fn batch(&self) -> Batch {
         Batch { runtime: self.runtime.clone(), changes: Vec::new() }
     }
 
-    /// Waits until everything that was written before lasts. Many that wait share one pass over the disk.
+    /// Waits until all earlier writes are durable. Concurrent callers share one sync.
     pub async fn sync(&self) {
         let synced = self.runtime.sync().await;
         debug_assert!(synced.is_ok(), "a node whose disk fails ends");
     }
 }
 
-/// Changes that belong together, from [`Disk::batch`].
+/// An atomic batch of changes, from [`Disk::batch`].
 #[must_use = "the changes are not written until you call `write_all`"]
 pub struct Batch {
     runtime: Arc<Runtime>,
@@ -201,7 +202,7 @@ pub(crate) fn from_entries<T: DeserializeOwned>(entries: Vec<Entry>) -> Result<V
     entries.into_iter().map(|(key, value)| Ok((key, from_bytes(&value)?))).collect()
 }
 
-/// The first key behind all that begin like this; none if there is no end to them.
+/// The first key after all keys with this prefix, or `None` if the range has no upper bound.
 fn end_of(prefix: &[u8]) -> Option<Vec<u8>> {
     let last = prefix.iter().rposition(|byte| *byte < u8::MAX)?;
     let mut end = prefix[..=last].to_vec();

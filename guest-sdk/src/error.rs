@@ -1,12 +1,12 @@
-//! Errors as Maelstrom numbers them (spec §7.1). One type serves handlers, calls and key-value clients: what a
-//! handler returns becomes an error reply, what a peer answers comes back as the same value.
+//! Errors with Maelstrom's codes (spec §7.1). Handlers, calls and key-value clients share one type: an error that a
+//! handler returns becomes an error reply, and the caller receives that reply as the same value.
 
 use std::fmt;
 
 /// The result of everything in this crate that can fail.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// What went wrong, by Maelstrom's table.
+/// A Maelstrom error code. After an indefinite error, the operation may or may not have taken effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ErrorCode {
     /// 0: no answer within the time allowed. Indefinite.
@@ -19,9 +19,9 @@ pub enum ErrorCode {
     TemporarilyUnavailable,
     /// 12: the request did not parse, or its content makes no sense.
     MalformedRequest,
-    /// 13: anything that leaves the outcome open. Indefinite.
+    /// 13: any other failure whose outcome is unknown. Indefinite.
     Crash,
-    /// 14: anything else that makes it certain that nothing happened.
+    /// 14: any other failure after which the operation certainly had no effect.
     Abort,
     /// 20: the key does not exist.
     KeyDoesNotExist,

@@ -27,11 +27,11 @@ pub(crate) struct Executor {
 struct Slots {
     all: Vec<Slot>,
     free: Vec<usize>,
-    /// How many tasks there are that have to finish, unlike residents.
+    /// The number of non-resident tasks. A hot swap waits for these to finish.
     transient: usize,
 }
 
-/// A place for one task. The waker stays with the place, so that starting a task allocates nothing but its future. A waker
+/// Holds one task. The waker stays with the slot, so that starting a task allocates nothing but its future. A waker
 /// left over from an earlier task causes a needless poll of the present one, which every future has to tolerate.
 struct Slot {
     task: Option<Task>,
@@ -62,8 +62,8 @@ impl Wake for SlotWaker {
 }
 
 impl Executor {
-    /// Adds a task, to be polled by the next [`run`](Self::run) or by the one in progress. A resident one lasts as long
-    /// as the node and may be ended wherever it waits.
+    /// Adds a task, to be polled by the next [`run`](Self::run) or by the one in progress. A resident task may run as
+    /// long as the node, and may be dropped at any `await`.
     pub(crate) fn spawn(&self, task: Task, is_resident: bool) {
         let mut slots = lock(&self.slots);
         let place = slots.place(&self.ready, is_resident);

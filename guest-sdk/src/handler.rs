@@ -1,4 +1,4 @@
-//! What an author implements.
+//! The trait that a plugin implements.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -12,11 +12,12 @@ use crate::origin::Origin;
 pub trait Handler: Sized + Send + 'static {
     /// The messages it understands: an enum whose variants are named like their `type`, with
     /// `#[serde(rename_all = "snake_case")]`. An unknown `type` is answered with error 10, a body that does not parse
-    /// with error 12; without a request to answer, either is logged.
+    /// with error 12; if the sender expects no reply, the error is logged instead.
     type Request: DeserializeOwned + Send + 'static;
 
-    /// Its answers: an enum like [`Request`](Self::Request) if every message is answered, `Option<…>` of one if only
-    /// some are, `()` if none is. A message that wants no answer gets none.
+    /// The replies that it sends. Use an enum like [`Request`](Self::Request) if every message gets a reply, an
+    /// `Option` of such an enum if only some do, and `()` if none does. No reply is sent if the sender does not expect
+    /// one.
     type Response: Serialize;
 
     /// Makes the state when the node starts. An error ends the node, with its text as the reason.
@@ -29,17 +30,17 @@ pub trait Handler: Sized + Send + 'static {
         Ok(())
     }
 
-    /// Starts what the node does on its own, with [`Node::spawn`]. Called once, after [`open`](Self::open).
+    /// Starts the node's background tasks, with [`Node::spawn`]. Called once, after [`open`](Self::open).
     fn start(node: &Node<Self>) {
         let _ = node;
     }
 
-    /// Handles a message; write it as an `async fn`. An error becomes the answer. Several calls may be under way at
-    /// once; they interleave only where they `await`.
+    /// Handles a message; write it as an `async fn`. An error becomes an error reply. Several handlers may be in
+    /// progress at once; they interleave only where they `await`.
     ///
-    /// A client waits 5 s for its answer (one of `lin-kv` 1 s), and must not be sent one after that (see [`expired`](Self::expired)). Put
-    /// [`Node::timeout`] with [`PATIENCE`](crate::PATIENCE) around whatever may take so long: then the client learns that
-    /// the outcome is not known.
+    /// A client waits 5 s for its reply (1 s in the `lin-kv` workload), and must not get one after that; see
+    /// [`expired`](Self::expired). Wrap anything that may take that long in [`Node::timeout`] with
+    /// [`PATIENCE`](crate::PATIENCE), so that the client gets an error that says the outcome is unknown.
     ///
     /// The future is `Send` although a node has one thread, because that makes the compiler refuse a
     /// [`State`](crate::State) that is held across an `await`.
@@ -49,9 +50,9 @@ pub trait Handler: Sized + Send + 'static {
         origin: Origin,
     ) -> impl Future<Output = Result<Self::Response>> + Send;
 
-    /// Called when a client's request has gone unanswered for so long (4.9 s, see `host --request-timeout`) that the client
-    /// has given up: an answer would be dropped now. The handler keeps running, since it may have to finish what it has
-    /// begun; it can ask [`Origin::is_expired`]. This is the place to drop what else is kept for the client, such as a
+    /// Called when a client's request expires without a reply (after 4.9 s, see `host --request-timeout`). A later
+    /// reply is dropped. The handler keeps running, since it may have to finish its work; it can check
+    /// [`Origin::is_expired`]. Use this method to drop any other state that is kept for the client, such as a
     /// [`Deferred`](crate::Deferred).
     fn expired(node: &Node<Self>, request: RequestId) {
         let _ = (node, request);

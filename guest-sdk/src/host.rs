@@ -1,5 +1,6 @@
-//! What a node asks of its host, as a trait: the imports of `wit/node.wit`, but for `assert`, which no node is needed for. `wasm` implements it over the real
-//! imports, `testing` in memory; everything else in this crate knows only this trait.
+//! The imports of `wit/node.wit` as a trait, except for `assert`, which works without a node. `wasm` implements the
+//! trait with the real imports, and `testing` implements it in memory. The rest of this crate depends only on the
+//! trait.
 
 use std::fmt;
 
@@ -23,7 +24,7 @@ pub type Outcome = Result<String>;
 pub enum Level {
     /// Every step.
     Trace,
-    /// What helps to find a mistake.
+    /// Details for debugging.
     Debug,
     /// What a reader of the log wants to know.
     Info,
@@ -45,12 +46,12 @@ pub enum Store {
     LastWriteWins,
 }
 
-/// Something that has an outcome: a request to a node, or an operation on a service. Bodies, keys and values are JSON.
+/// An asynchronous operation: a request to a node, or an operation on a service. Bodies, keys and values are JSON.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Operation {
     /// A request to a node, a client or a service. Outcome: the body of the answer.
     Request {
-        /// Whom to ask.
+        /// The destination.
         dest: String,
         /// The body, an object.
         body: String,
@@ -100,7 +101,7 @@ pub struct Context {
 }
 
 impl Context {
-    /// This node's place in [`node_ids`](Self::node_ids), counted from 0.
+    /// This node's index in [`node_ids`](Self::node_ids), counted from 0.
     pub fn index(&self) -> usize {
         self.node_ids.iter().take_while(|name| **name != self.node_id).count()
     }
@@ -117,16 +118,16 @@ pub struct Incoming {
     pub body: String,
 }
 
-/// Why a disk did not do something.
+/// Why a disk operation failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskError {
     /// There is no room for it. Nothing was written.
     Full,
     /// A key or a value is longer than the host allows. Nothing was written.
     TooLarge,
-    /// What was written there cannot be read any more. Another write makes it good again.
+    /// The stored value is unreadable. Writing the key again repairs it.
     Unreadable,
-    /// What is there is not what was asked for: another version of the plugin may have written it.
+    /// The stored value does not have the expected format. Another version of the plugin may have written it.
     Unexpected(String),
 }
 
@@ -181,10 +182,10 @@ pub trait Host: Send + Sync + 'static {
         limit: u32,
     ) -> std::result::Result<Vec<Entry>, DiskError>;
 
-    /// Changes what is on the disk. `is_whole`: a crash keeps all of it or nothing.
+    /// Applies changes to the disk. If `is_whole` is set, they are atomic: a crash keeps all of them or none.
     fn disk_write(&self, changes: Vec<Change>, is_whole: bool) -> std::result::Result<(), DiskError>;
 
-    /// Makes what was written before last. Its outcome comes like that of a call, without a timeout.
+    /// Makes all earlier writes durable. Completion arrives like the outcome of a call, but there is no timeout.
     fn disk_sync(&self) -> CallId;
 
     /// The node's monotonic clock, in nanoseconds from an arbitrary origin.

@@ -1,6 +1,6 @@
-//! Showing a node's state while it runs: to people, in the report and the terminal, and to invariants.
+//! State inspection: exposes a running node's state to the report, the terminal and invariants.
 //!
-//! What is shown is what serde writes, so usually there is nothing to do but to say that it may be:
+//! By default, inspection returns the state as serde serializes it, so an empty `impl` is usually enough:
 //!
 //! ```
 //! use guest_sdk::{Context, Handler, Inspect, Node, Origin, Result};
@@ -44,7 +44,8 @@
 //! # Ok::<(), guest_sdk::Error>(())
 //! ```
 //!
-//! A state that is saved for a [successor](crate::migrate) has more in it than a person wants to see. Then write what to show:
+//! The state that is saved for a [hot swap](crate::migrate) often has more detail than a reader wants. In that case,
+//! return a summary:
 //!
 //! ```
 //! # use guest_sdk::{Context, Handler, Inspect, Node, Origin, Result};
@@ -79,10 +80,11 @@ use crate::host::Context;
 
 /// A handler that shows its state. `export!(Counter, inspect)` makes it visible; see the [module](self).
 pub trait Inspect: Handler + Serialize {
-    /// What to show, best an object, and small: it is asked for after every event while somebody looks, so a long list is
-    /// better counted. By default all that serde writes. Of a state that is longer than 1 MiB as JSON nothing is shown.
+    /// Returns the value to show, preferably a small object. While inspection is on, the host calls this after every
+    /// event, so return the length of a long list instead of its items. The default is the whole state. A value whose
+    /// JSON exceeds 1 MiB is not shown.
     ///
-    /// `context` has the names of the nodes, for those who know them by their places.
+    /// `context` provides the node names, for a state that refers to nodes by index.
     ///
     /// Inspection must have no side effects; a node that sends a message here traps. Building a `HashMap` or a `json!` value is
     /// fine: the SDK keeps that from changing the iteration order of later maps.
@@ -92,13 +94,14 @@ pub trait Inspect: Handler + Serialize {
     }
 }
 
-/// Bytes of JSON that a host shows.
+/// The host's size limit for an inspected state, in bytes of JSON.
 const MAX_SHOWN: usize = 1 << 20;
 
-/// Takes what is shown, and blanks for what is too much: a large state must not take as much memory again.
-struct Canvas(Vec<u8>);
+/// A bounded output buffer, so that inspecting a large state does not double its memory. On overflow, it pads itself
+/// with spaces to one byte over the limit and fails.
+struct BoundedBuffer(Vec<u8>);
 
-impl Write for Canvas {
+impl Write for BoundedBuffer {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.0.len() + bytes.len() > MAX_SHOWN {
             self.0.resize(MAX_SHOWN + 1, b' ');
@@ -113,13 +116,14 @@ impl Write for Canvas {
     }
 }
 
-/// The picture as JSON; if it cannot be written, the reason. One that is longer than a host shows is no JSON, but longer still.
+/// The inspected state as JSON, or a JSON string with the reason if serialization fails. An oversized state yields
+/// truncated text that is just over the limit, which the host recognizes by its length.
 pub(crate) fn picture<S: Inspect>(state: &S, context: &Context) -> String {
-    let mut canvas = Canvas(Vec::new());
-    match serde_json::to_writer(&mut canvas, &state.inspect(context)) {
+    let mut buffer = BoundedBuffer(Vec::new());
+    match serde_json::to_writer(&mut buffer, &state.inspect(context)) {
         Err(error) if !error.is_io() => {
             serde_json::Value::from(format!("cannot be shown: {error}")).to_string()
         }
-        _ => String::from_utf8(canvas.0).expect("the SDK writes JSON"),
+        _ => String::from_utf8(buffer.0).expect("the SDK writes JSON"),
     }
 }

@@ -1,4 +1,4 @@
-//! The entrance for events: a [`Handler`] at work on a [`Host`].
+//! The entry point for events: runs a [`Handler`] on a [`Host`].
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::node::Node;
 use crate::origin::Origin;
 use crate::runtime::{ReplyTo, Runtime};
 
-/// A node at work. `export!` makes one inside a component; with a host of your own you can drive one by hand.
+/// A running node. `export!` makes one inside a component; with a host of your own you can drive one by hand.
 pub struct Instance<S: Handler> {
     node: Node<S>,
 }
@@ -42,7 +42,7 @@ impl<S: Handler> Instance<S> {
         Ok(instance)
     }
 
-    /// The state for a successor, or nothing while the node is not at rest.
+    /// Saves the state for a hot swap. Returns `None` while a handler or a non-resident task is in progress.
     pub fn save(&self) -> Result<Option<Saved>>
     where
         S: Migrate,
@@ -53,7 +53,7 @@ impl<S: Handler> Instance<S> {
         migrate::save(self.node.runtime(), &*self.node.state()).map(Some)
     }
 
-    /// What the node shows of its state, as JSON. To be asked between events.
+    /// The node's inspected state, as JSON. Call it between events.
     pub fn inspect(&self) -> String
     where
         S: Inspect,
@@ -73,7 +73,7 @@ impl<S: Handler> Instance<S> {
         &self.node
     }
 
-    /// Handles a message, as far as it goes before it waits.
+    /// Runs a message's handler until it finishes or has to wait.
     pub fn on_message(&self, message: Incoming) {
         let runtime = self.enter();
         let request = from_body::<S::Request>(&message.body).or_else(|error| {
@@ -89,21 +89,21 @@ impl<S: Handler> Instance<S> {
         }
     }
 
-    /// Takes the outcome of a call.
+    /// Delivers the outcome of a call.
     pub fn on_reply(&self, call: CallId, outcome: Outcome) {
         self.enter().reset_output();
         self.node.runtime().calls.deliver(call, outcome);
         self.node.runtime().executor.run();
     }
 
-    /// Takes note that a timer has fired.
+    /// Delivers a timer event.
     pub fn on_timer(&self, timer: TimerId) {
         self.enter().reset_output();
         self.node.runtime().timers.deliver(timer, ());
         self.node.runtime().executor.run();
     }
 
-    /// Takes note that a client has given up.
+    /// Reports that a client's request has expired.
     pub fn on_expired(&self, request: RequestId) {
         self.enter().expire(request);
         S::expired(&self.node, request);

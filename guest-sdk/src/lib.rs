@@ -125,7 +125,7 @@
 
 #![deny(missing_docs)]
 
-// A module imports only those in lines above its own:
+// The modules form layers. Each imports only from the lines above its own:
 //   bindings, error, executor, join, random
 //   assert, size
 //   json
@@ -209,7 +209,7 @@ pub use random::Random;
 pub use runtime::Sleep;
 pub use settings::Settings;
 
-/// Makes a [`Handler`] the node of this component. Once per component; a native build only checks the type.
+/// Makes a [`Handler`] the node of this component. Use it once per component. A native build only checks the type.
 ///
 /// `export!(Counter, migrate)` takes a [`Migrate`] and lets the plugin be swapped while its node runs;
 /// `export!(Counter, inspect)` takes an [`Inspect`] and shows its state; `export!(Counter, inspect, migrate)` does both.
@@ -221,7 +221,7 @@ macro_rules! export {
     };
 }
 
-/// One part of a component's exports: that of a module in `bindings`.
+/// Exports the interfaces of one module in `bindings`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __export {

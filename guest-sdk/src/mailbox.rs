@@ -1,4 +1,4 @@
-//! Where a future waits for the event that carries its outcome: of a call, or of a timer.
+//! Passes the outcomes of calls and timers to the futures that wait for them.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -21,7 +21,7 @@ impl<T> Default for Mailbox<T> {
 }
 
 impl<T> Mailbox<T> {
-    /// Makes room for an outcome.
+    /// Registers an ID whose outcome is expected.
     pub(crate) fn expect(&self, id: u64) {
         lock(&self.0).insert(id, Letter::Expected(None));
     }
@@ -35,11 +35,11 @@ impl<T> Mailbox<T> {
         }
     }
 
-    /// Takes an outcome, or remembers whom to wake.
+    /// Takes the outcome if it has arrived, and otherwise stores the waker.
     pub(crate) fn poll(&self, id: u64, cx: &Context<'_>) -> Poll<T> {
         let mut letters = lock(&self.0);
         match letters.get_mut(&id) {
-            // A future that waits for many is polled whenever one of them comes: then the others stay as they are.
+            // A join polls all its entries whenever one outcome arrives, so update a pending entry in place.
             Some(Letter::Expected(Some(waker))) => waker.clone_from(cx.waker()),
             Some(Letter::Expected(waker)) => *waker = Some(cx.waker().clone()),
             _ => match letters.remove(&id) {

@@ -1,4 +1,4 @@
-//! The handle through which an algorithm sees its node: who it is, its state, and everything it can cause.
+//! The handle through which an algorithm accesses its node's identity, state and effects.
 
 use std::any::TypeId;
 use std::fmt::Display;
@@ -55,15 +55,15 @@ impl<S> Node<S> {
         &self.runtime().context.node_ids
     }
 
-    /// This node's place in [`nodes`](Self::nodes), counted from 0.
+    /// This node's index in [`nodes`](Self::nodes), counted from 0.
     pub fn index(&self) -> usize {
         self.runtime().context.index()
     }
 
-    /// The place of a node in [`nodes`](Self::nodes). A client or a service has none.
+    /// The index of a node in [`nodes`](Self::nodes). A client or a service has none.
     pub fn index_of(&self, name: &str) -> Option<usize> {
         let nodes = self.nodes();
-        // Maelstrom names them by their places: `n7` is the eighth.
+        // Maelstrom names nodes by index, so `n7` is usually at index 7.
         let place = name.get(1..).and_then(|number| number.parse().ok());
         let named_so = place.filter(|place| nodes.get(*place).is_some_and(|node| node == name));
         named_so.or_else(|| nodes.iter().position(|node| node == name))
@@ -80,7 +80,7 @@ impl<S> Node<S> {
     }
 
     /// Borrows the state. Keep the borrow short: it cannot be held across an `await` (the compiler says "future is not
-    /// `Send`"), and while it lives there must be no second one.
+    /// `Send`"), and only one borrow may exist at a time.
     ///
     /// # Panics
     /// If the state is already borrowed.
@@ -108,8 +108,8 @@ impl<S> Node<S> {
         }
     }
 
-    /// Sends a request, when awaited, and waits for its answer. See [`Call`] for timeout and retry. If it does not matter what
-    /// the answer says, take `()`: `node.call::<(), _>(peer, &request).await?`.
+    /// Sends a request, when awaited, and waits for its answer. See [`Call`] for timeout and retry. To ignore the
+    /// reply's body, use `()` as its type: `node.call::<(), _>(peer, &request).await?`.
     ///
     /// # Panics
     /// If the body is not an object.
@@ -175,7 +175,8 @@ impl<S> Node<S> {
         Call::new(self.runtime().clone(), Operation::Timestamp, |outcome| from_value(&outcome?))
     }
 
-    /// Runs a task alongside the handlers. It starts when the current task waits or ends. What it uses has to be its own:
+    /// Runs a task alongside the handlers. It starts when the current task waits or ends. It must own the data that it
+    /// uses:
     ///
     /// ```
     /// # use guest_sdk::{Handler, Node};
@@ -189,14 +190,15 @@ impl<S> Node<S> {
     /// # }
     /// ```
     ///
-    /// A node is not [swapped](crate::migrate) before the task has finished, unless it was spawned in
-    /// [`Handler::start`](crate::Handler::start): then it is a [resident](Node::spawn_resident).
+    /// A [hot swap](crate::migrate) waits for the task to finish, unless the task was spawned in
+    /// [`Handler::start`](crate::Handler::start), which makes it a [resident task](Node::spawn_resident).
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn(task);
     }
 
-    /// Runs a task that is dropped, wherever it waits, when the node is [swapped](crate::migrate). What it does has to
-    /// follow from the state, so that [`Migrate::resume`](crate::Migrate::resume) can start it again.
+    /// Runs a resident task: a background task that a [hot swap](crate::migrate) drops at its current `await` instead
+    /// of waiting for it. Its work must be derivable from the state, so that
+    /// [`Migrate::resume`](crate::Migrate::resume) can start it again.
     pub fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn_resident(task);
     }
@@ -206,8 +208,8 @@ impl<S> Node<S> {
         self.runtime().sleep(duration)
     }
 
-    /// Gives a future `limit` to finish; if it does not, drops it and returns error 0. With [`PATIENCE`](crate::PATIENCE)
-    /// around what a handler waits for, its client is answered before it gives up.
+    /// Gives a future `limit` to finish; if it does not, drops it and returns error 0. With
+    /// [`PATIENCE`](crate::PATIENCE) as the limit, a handler replies before its client times out.
     pub async fn timeout<F: Future>(&self, limit: Duration, future: F) -> Result<F::Output> {
         let mut future = pin!(future);
         let mut sleep = pin!(self.sleep(limit));
@@ -233,8 +235,8 @@ impl<S> Node<S> {
         self.runtime().host.random()
     }
 
-    /// A random number, never 0, to tell something from all others of its kind, such as this life of the node. It has 53
-    /// bits, so that every JSON parser on the way keeps it.
+    /// A random nonzero ID, for example for this incarnation of the node. It has 53 bits, so that every JSON parser
+    /// preserves it exactly.
     pub fn random_id(&self) -> u64 {
         (self.random() >> 11).max(1)
     }

@@ -1,4 +1,4 @@
-//! What a handler is told about the message it handles, and the right to answer it later.
+//! The sender of the message that is being handled, and deferred replies.
 
 use std::cell::RefCell;
 use std::marker::PhantomData;
@@ -57,7 +57,7 @@ impl Origin {
     }
 }
 
-/// The right to answer a request later, from [`Origin::defer`]. Dropped without an answer, it leaves the sender waiting.
+/// A handle for replying to a request later, from [`Origin::defer`]. If it is dropped unused, the sender gets no reply.
 #[must_use = "the sender is waiting for a reply"]
 pub struct Deferred<T> {
     runtime: Arc<Runtime>,
@@ -82,14 +82,14 @@ impl<T: Serialize> Deferred<T> {
     }
 }
 
-/// What is saved is which request it answers.
+/// Serializes only the identity of the request.
 impl<T> Serialize for Deferred<T> {
     fn serialize<Z: Serializer>(&self, serializer: Z) -> std::result::Result<Z::Ok, Z::Error> {
         self.reply_to.serialize(serializer)
     }
 }
 
-/// Can be read only as part of a state that a node [takes over](crate::Migrate).
+/// Deserializes only as part of the state that a node [loads in a hot swap](crate::Migrate).
 impl<'de, T> Deserialize<'de> for Deferred<T> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> std::result::Result<Self, D::Error> {
         let reply_to = ReplyTo::deserialize(deserializer)?;
@@ -105,7 +105,7 @@ thread_local! {
     static LOADING: RefCell<Option<Arc<Runtime>>> = const { RefCell::new(None) };
 }
 
-/// As long as this lives, a [`Deferred`] can be read.
+/// A guard that allows a [`Deferred`] to be deserialized until the guard is dropped.
 pub(crate) struct Loading;
 
 impl Loading {

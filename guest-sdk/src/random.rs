@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A source of random numbers that gives the same ones for the same seed: for algorithms that are given their randomness,
-/// so that a test can repeat a run, and for those tests. Not for secrets. [`Node::random`](crate::Node::random) is a good
+/// A seeded, deterministic random number generator, for tests and for algorithms that take their randomness as an input
+/// so that a run can be repeated. It is not cryptographically secure. [`Node::random`](crate::Node::random) is a good
 /// seed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Random(u64);

@@ -45,12 +45,12 @@ pub(crate) struct Runtime {
     pub(crate) executor: Executor,
     pub(crate) calls: Mailbox<Outcome>,
     pub(crate) timers: Mailbox<()>,
-    /// What is spawned meanwhile is a resident.
+    /// Whether the node is starting. Tasks that are spawned during the start are resident.
     is_starting: AtomicBool,
-    /// Clients' requests up to this one have expired, unless they were answered: they expire in the order in which they
-    /// came.
+    /// Unanswered client requests up to this ID have expired. One ID suffices, because requests expire in arrival
+    /// order.
     expired_until: AtomicU64,
-    /// Bodies are written here, one after the other, and handed to the host from here.
+    /// A reusable buffer in which each body is serialized before it is passed to the host.
     buffer: Mutex<Vec<u8>>,
     /// Bytes written since the last timer or call outcome. Messages do not reset it: several can arrive in one event.
     output_bytes: AtomicU64,
@@ -76,7 +76,7 @@ impl Runtime {
         })
     }
 
-    /// Starts what the node does by itself: tasks spawned meanwhile are residents.
+    /// Runs the node's startup code. The tasks that it spawns are resident.
     pub(crate) fn start(&self, start: impl FnOnce() -> Result<()>) -> Result<()> {
         self.is_starting.store(true, Ordering::Relaxed);
         start()?;
@@ -85,17 +85,17 @@ impl Runtime {
         Ok(())
     }
 
-    /// Adds a task, a resident if the node is just starting.
+    /// Adds a task, which is resident if the node is starting.
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.executor.spawn(Box::pin(task), self.is_starting.load(Ordering::Relaxed));
     }
 
-    /// Adds a task that may be ended where it waits.
+    /// Adds a resident task, which a hot swap may drop at any `await`.
     pub(crate) fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.executor.spawn(Box::pin(task), true);
     }
 
-    /// Takes note that a client has given up.
+    /// Records that a client's request has expired.
     pub(crate) fn expire(&self, request: RequestId) {
         self.expired_until.fetch_max(request, Ordering::Relaxed);
     }
@@ -172,7 +172,7 @@ impl Runtime {
         Waiting { runtime: self.clone(), call }.await
     }
 
-    /// Waits until what was written to the disk lasts.
+    /// Waits until all earlier disk writes are durable.
     pub(crate) async fn sync(self: &Arc<Self>) -> Outcome {
         let call = self.host.disk_sync();
         self.calls.expect(call);
@@ -187,12 +187,12 @@ impl Runtime {
     }
 }
 
-/// Whole milliseconds, rounded up; no more than the contract can carry, 49 days.
+/// Converts to milliseconds, rounded up and capped at the 49 days that the WIT interface's `u32` can hold.
 fn millis(duration: Duration) -> u32 {
     u32::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u32::MAX)
 }
 
-/// The future of a call. Dropped, it forgets the call; the host's outcome then goes nowhere.
+/// The future of a call. If it is dropped, the call's outcome is discarded.
 struct Waiting {
     runtime: Arc<Runtime>,
     call: CallId,
@@ -212,7 +212,7 @@ impl Drop for Waiting {
     }
 }
 
-/// The future of [`Node::sleep`](crate::Node::sleep). Dropped, it cancels its timer.
+/// The future of [`Node::sleep`](crate::Node::sleep). Dropping it cancels the timer.
 #[must_use = "a sleep does nothing unless you await it"]
 pub struct Sleep {
     runtime: Arc<Runtime>,

@@ -1,5 +1,5 @@
-//! A plugin's settings: the `--set key=value` of the command line, read with types. A mistake keeps the node
-//! from starting, with an error that names the key.
+//! A plugin's settings: the `--set key=value` of the command line, parsed into typed values. An invalid setting keeps
+//! the node from starting, with an error that names the key.
 
 use std::fmt::Display;
 use std::str::FromStr;

@@ -1,4 +1,4 @@
-//! The component: the contract's exports drive one [`Instance`], the contract's imports are its [`Host`].
+//! Connects the SDK to `wit/node.wit`: the exports drive one [`Instance`], and the imports are its [`Host`].
 
 use std::any::Any;
 use std::marker::PhantomData;
@@ -21,7 +21,7 @@ use crate::instance::Instance;
 use crate::migrate::{Migrate, Saved};
 use crate::settings::Settings;
 
-/// The exports, over the one node of this component, an `S`.
+/// Implements the component's exports for its single node, whose handler is `S`.
 pub struct Component<S>(PhantomData<S>);
 
 /// An [`Instance`] whose type the exports need not know.
@@ -84,18 +84,18 @@ impl<S: Handler> batch::Guest for Component<S> {
     }
 }
 
-/// To copy a longer answer costs more than a call.
-const SHORT: usize = 2048;
+/// The longest reply that is batched. Copying a longer one costs more than a separate host call.
+const MAX_BATCHED_REPLY_BYTES: usize = 2048;
 
-/// Answers that the host gets together, while it hands over several messages.
+/// The replies that are collected during a batch of messages, to be returned to the host together.
 static GATHERED: Mutex<Option<batch::Answers>> = Mutex::new(None);
 
 fn gathered() -> MutexGuard<'static, Option<batch::Answers>> {
     GATHERED.lock().expect("a panic ends the component")
 }
 
-/// Gives the answers so far: what is sent next comes after them.
-fn give_gathered() {
+/// Sends the replies collected so far, so that they stay ahead of the next message.
+fn flush_replies() {
     let mut gathered = gathered();
     let Some(batch::Answers { text, answers }) = &mut *gathered else { return };
     let mut rest = &text[..];
@@ -123,7 +123,7 @@ fn begin<S: Handler>(
     INSTANCE.set(Box::new(instance)).map_err(|_| "the node is already running".to_owned())
 }
 
-/// The same with its type.
+/// The instance, downcast to its concrete type.
 fn instance_of<S: Handler>() -> &'static Instance<S> {
     let instance: &dyn Any = instance();
     instance.downcast_ref().expect("there is one handler in a component")
@@ -173,34 +173,34 @@ fn log_panic(panic: &std::panic::PanicHookInfo<'_>) {
     imports::log(imports::Level::Error, &text);
 }
 
-/// The host beyond the component's imports.
+/// The [`Host`] that calls the component's imports.
 struct Imports;
 
 impl Host for Imports {
     fn send(&self, dest: &str, body: &str) {
-        give_gathered();
+        flush_replies();
         imports::send(dest, body);
     }
 
     fn reply(&self, request: RequestId, body: &str) {
-        if body.len() <= SHORT
+        if body.len() <= MAX_BATCHED_REPLY_BYTES
             && let Some(batch::Answers { text, answers }) = &mut *gathered()
         {
             text.push_str(body);
             answers.push(batch::Answer { request, body: body.len() as u32 });
             return;
         }
-        give_gathered();
+        flush_replies();
         imports::reply(request, body);
     }
 
     fn fail(&self, to: RequestId, error: &Error) {
-        give_gathered();
+        flush_replies();
         imports::fail(to, &Failure { code: error.code.number(), text: error.text.clone() });
     }
 
     fn call(&self, operation: &Operation, timeout_ms: u32) -> CallId {
-        give_gathered();
+        flush_replies();
         match operation {
             Operation::Request { dest, body } => imports::call(dest, body, timeout_ms),
             Operation::Read { store, key } => kv::read(service(*store), key, timeout_ms),

@@ -32,7 +32,7 @@ pub(super) fn from_body<'de, T: Deserialize<'de>>(text: &'de str, is_depth_check
     })
 }
 
-/// Whether an enum with serde's own tag has refused the body because of its type: then only the wording tells.
+/// Whether an enum with `#[serde(tag)]` rejected the body for its type. Only the error's text reveals that.
 fn is_unknown_tag(reason: &str, text: &str) -> bool {
     reason.strip_prefix("unknown variant `").is_some_and(|rest| {
         message_type(text)

@@ -1,5 +1,6 @@
-//! Bodies between Rust and JSON. An enum is a set of messages: the variant's name is the `type` of the body, its fields
-//! are the body's other fields. No attribute says so; the adapters here read and write plain serde enums that way.
+//! Converts message bodies between Rust and JSON. Each variant of an enum is a message: its name is the body's `type`,
+//! and its fields are the body's other fields. This needs no attribute, because the adapters here read and write plain
+//! serde enums that way.
 //!
 //! serde's own `#[serde(tag = "type")]` does the same but buffers the whole body first, which costs time and loses
 //! [`RawValue`](serde_json::value::RawValue), the only type that carries any JSON unchanged. Types with that attribute

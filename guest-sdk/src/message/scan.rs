@@ -1,9 +1,9 @@
-//! Finds the members of a JSON object in its text, sixteen bytes at a time. It trusts the text to be JSON and checks only
-//! what keeps it from going wrong itself.
+//! Finds the members of a JSON object in its text, sixteen bytes at a time. It assumes that the text is valid JSON, and
+//! makes only the checks that its own correctness needs.
 
 use std::fmt;
 
-/// That the body has to be read another way, which can also say what is wrong with it.
+/// Signals that the full parser must read the body. That parser can also report what is wrong with it.
 #[derive(Debug)]
 pub(super) struct NeedsSlowPath;
 
@@ -22,7 +22,7 @@ pub(super) struct Members<'de> {
     at: usize,
 }
 
-/// Where a key (without its quotes) or a value stands.
+/// The position of a key (without its quotes) or of a value.
 #[derive(Clone, Copy)]
 pub(super) struct Span {
     pub(super) start: usize,
@@ -74,7 +74,7 @@ impl<'de> Members<'de> {
         self.text.as_bytes().get(span.start..span.end) == Some(word.as_bytes())
     }
 
-    /// A value that is a string without escapes, whose text is what it says.
+    /// The contents of a string value that has no escapes.
     #[inline]
     pub(super) fn plain_string(&self, value: Span) -> Result<&'de str, NeedsSlowPath> {
         let (bytes, start) = (self.text.as_bytes(), value.start + 1);
@@ -185,7 +185,7 @@ struct Marks {
     closing: u32,
 }
 
-/// To what cannot belong to a number or a word.
+/// Skips to the first byte that cannot belong to a number or a word.
 #[inline]
 fn after_word(bytes: &[u8], start: usize) -> Result<usize, NeedsSlowPath> {
     let ends = hits(bytes, start, word_ends)?;
@@ -244,7 +244,7 @@ fn hits(bytes: &[u8], from: usize, find: impl Fn(&[u8; BLOCK]) -> u32) -> Result
 #[cfg(all(target_arch = "wasm32", target_feature = "simd128"))]
 use simd::{marks, quotes_and_escapes, word_ends};
 
-/// By vector instructions, which `host build` allows.
+/// SIMD implementations. `host build` enables these instructions.
 #[cfg(all(target_arch = "wasm32", target_feature = "simd128"))]
 mod simd {
     use std::arch::wasm32::{u8x16_bitmask, u8x16_eq, u8x16_le, u8x16_splat, u64x2, v128, v128_or};

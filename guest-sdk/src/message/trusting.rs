@@ -1,7 +1,7 @@
-//! Reads a body as an enum variant in one pass, trusting that it is JSON: the host has checked that. Whatever is unusual
-//! (an error, an escape in a key, a type that is not a struct) ends in [`NeedsSlowPath`]: then `de`, which can read
-//! everything and say what is wrong and where, reads the body again. Nothing else is at stake, since the host checks every
-//! answer.
+//! The fast path: reads a body as an enum variant in one pass, and assumes valid JSON because the host has checked it.
+//! Anything unusual (an error, an escape in a key, a type that is not a struct) returns [`NeedsSlowPath`]. Then `de`,
+//! which handles every case and reports what is wrong and where, reads the body again. The assumption risks nothing
+//! else, since the host also validates every reply.
 
 use std::fmt::Display;
 
@@ -18,7 +18,7 @@ impl de::Error for NeedsSlowPath {
     fn custom<T: Display>(_: T) -> Self {
         NeedsSlowPath
     }
-    // The next two would format what nobody reads.
+    // The defaults of the next two methods would format a message that is never read.
     fn unknown_variant(_: &str, _: &'static [&'static str]) -> Self {
         NeedsSlowPath
     }
@@ -152,7 +152,7 @@ impl<'de> Deserializer<'de> for Fields<'de> {
 struct Unreserved<'de> {
     members: Members<'de>,
     fields: &'static [&'static str],
-    /// Belongs to the key that was told last.
+    /// The value of the key that was returned last.
     value: Span,
 }
 

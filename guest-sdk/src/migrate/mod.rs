@@ -57,11 +57,11 @@
 //! guest_sdk::export!(Counter, migrate);
 //! ```
 //!
-//! A node is swapped when it is at rest: no handler is under way, and no task that one has spawned. Only residents may be
-//! waiting, the tasks spawned in [`Handler::start`] or by [`Node::spawn_resident`]: they end there, and
-//! [`Migrate::resume`] starts their successors. So what must not be forgotten belongs in the state, not in a task.
-//! Requests whose answers were [deferred](crate::Origin::defer) stay open: a [`Deferred`](crate::Deferred) in the state
-//! is saved with it.
+//! A node is swapped when it is at rest: no handler is in progress, and no task that a handler spawned. Only resident
+//! tasks may still be waiting, which are those spawned in [`Handler::start`] or by [`Node::spawn_resident`]. The swap
+//! drops them, and [`Migrate::resume`] starts their replacements. So keep anything that must survive a swap in the
+//! state, not in a task. Requests whose replies were [deferred](crate::Origin::defer) stay open, because a
+//! [`Deferred`](crate::Deferred) in the state is saved with it.
 //!
 //! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a `Some(None)`. To
 //! reset a field in a swap, mark it `#[serde(skip)]`.
@@ -85,19 +85,18 @@ use crate::size::json_bytes;
 /// A handler whose state can be handed to a successor and taken over from a predecessor. A state is saved as the JSON that
 /// serde writes for `Self`. See the [module](self) for when that happens.
 pub trait Migrate: Handler + Serialize + DeserializeOwned {
-    /// The version of the form in which the state is saved. Increase it when what older versions saved can no longer be
-    /// read as it is.
+    /// The version of the saved state's format. Increase it when the state that older versions saved can no longer be
+    /// deserialized as it is.
     const VERSION: u32;
 
-    /// Makes a state from one that was saved in another form: by an older version, or by another algorithm that this one
-    /// replaces. An error leaves the predecessor running. By default every other form is an error.
+    /// Converts a state that has another format version, saved by an older version of this plugin or by another
+    /// algorithm that it replaces. An error leaves the old plugin running. The default rejects every other version.
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         let _ = (context, saved);
         Err(unknown_version::<Self>(version))
     }
 
-    /// Starts what the node does on its own after it has taken over a state: by default the same as at a first
-    /// [start](Handler::start).
+    /// Starts the node's background tasks after a swap. The default calls [`Handler::start`].
     fn resume(node: &Node<Self>) {
         Self::start(node);
     }
@@ -110,7 +109,7 @@ pub fn from_saved<T: DeserializeOwned>(saved: &str) -> Result<T> {
     })
 }
 
-/// The error that [`Migrate::convert`] returns for a form that it does not know.
+/// The error that [`Migrate::convert`] returns for a version that it does not know.
 pub fn unknown_version<S: Migrate>(version: u32) -> Error {
     let text = match version > S::VERSION {
         true => format!("its state has version {version}; this plugin knows versions up to {}", S::VERSION),
@@ -119,12 +118,12 @@ pub fn unknown_version<S: Migrate>(version: u32) -> Error {
     Error::new(ErrorCode::NotSupported, text)
 }
 
-/// A state on its way from one guest to another.
+/// A serialized state that a swap passes from one plugin to the next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Saved {
-    /// Which form it has.
+    /// The version of its format.
     pub version: u32,
-    /// The state in that form.
+    /// The serialized state.
     pub bytes: Vec<u8>,
 }
 

@@ -8,7 +8,7 @@ use crate::random::Random;
 
 type Entries = BTreeMap<Vec<u8>, Vec<u8>>;
 
-/// What one call has written, and what a crash makes of it.
+/// The changes of one write call, and whether they are atomic in a crash.
 struct Write {
     changes: Vec<Change>,
     is_whole: bool,
@@ -17,10 +17,10 @@ struct Write {
 #[derive(Default)]
 pub(super) struct Disk {
     entries: Entries,
-    /// What a crash cannot take away.
+    /// The durable entries.
     lasting: Entries,
     unsynced: Vec<Write>,
-    /// Syncs under way, each with the number of writes that it is for, counted from the first that is not synced.
+    /// The syncs in flight, each with the number of writes that it covers, counted from the start of `unsynced`.
     syncs: Vec<(CallId, usize)>,
 }
 
@@ -56,7 +56,7 @@ impl Disk {
         self.syncs.iter_mut().for_each(|(_, left)| *left = left.saturating_sub(count));
     }
 
-    /// Of what was not synced each write lasts or not, as chance will have it, and a value may be cut off.
+    /// Keeps or drops each unsynced write at random. A non-atomic write may also be truncated.
     pub fn crash(&mut self, random: &mut Random) {
         self.syncs.clear();
         for Write { changes, is_whole } in std::mem::take(&mut self.unsynced) {

@@ -1,4 +1,4 @@
-//! What a test can do to its cluster.
+//! Fault injection for a test cluster.
 
 use std::time::Duration;
 
@@ -21,8 +21,7 @@ impl<S: Handler> Cluster<S> {
         self.network.jitter = jitter;
     }
 
-    /// Makes nodes late, as on a busy machine: a node looks at a message from another one, or at a timer that has fired,
-    /// only after a random time of up to `most`.
+    /// Simulates a busy machine: a node handles each peer message and each timer after a random delay of up to `most`.
     pub fn set_scheduling_delay(&mut self, most: Duration) {
         self.network.scheduling_delay = most;
     }

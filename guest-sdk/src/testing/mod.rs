@@ -8,8 +8,8 @@
 //! repeatable if they or their libraries use other randomness, `HashMap` order or the system clock. [`Simulation`] runs
 //! the compiled plugin in the host's sandbox, where those are deterministic too.
 //!
-//! [`Cluster`] has no generators and no checkers, and all three key-value services are linearizable,
-//! which is the least surprising of what each of them may do.
+//! [`Cluster`] has no generators and no checkers, and all three key-value services are linearizable, which is the
+//! simplest behaviour that each of them allows.
 
 mod disk;
 mod faults;
@@ -47,11 +47,11 @@ pub use simulation::{Simulation, SimulationError};
 /// How long [`Cluster::request`] waits for an answer, in virtual time: as long as Maelstrom's clients do.
 pub const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long Maelstrom leaves a cluster alone before it reads for the last time.
+/// How long Maelstrom lets a cluster settle before the final reads.
 pub const QUIESCENCE: Duration = Duration::from_secs(10);
 
-/// When a node forgets a client's request, in virtual time: as early as `host` does by default. An answer that comes later
-/// is dropped.
+/// The virtual time after which a client's request expires, the same as the default of `host`. A later reply is
+/// dropped.
 pub const REQUEST_TIMEOUT: Duration = Duration::from_millis(4900);
 
 /// The name under which the test itself sends requests.
@@ -64,7 +64,7 @@ pub struct Config {
     pub nodes: usize,
     /// The plugin's settings: pairs of key and value.
     pub settings: Vec<(String, String)>,
-    /// How long a message takes between nodes or to a service. Clients are next door: theirs take no time.
+    /// How long a message takes between nodes or to a service. Messages to and from clients have no latency.
     pub latency: Duration,
     /// The seed of every random choice: loss, duplication, jitter, and [`Node::random`](crate::Node::random).
     pub seed: u64,
@@ -83,14 +83,14 @@ pub struct Cluster<S: Handler> {
     names: Vec<String>,
     members: BTreeMap<String, Member<S>>,
     disks: BTreeMap<String, Arc<Mutex<Disk>>>,
-    /// What crashes make of disks.
+    /// Decides which unsynced writes survive a crash.
     crashes: Random,
     sync_latency: Duration,
     network: Network,
     services: Services,
     /// Virtual time in nanoseconds, shared with the nodes' clocks.
     now: Arc<AtomicU64>,
-    /// What is to happen, by time, and at the same time in the order in which it was caused.
+    /// The scheduled events, ordered by time and then by the order in which they were scheduled.
     agenda: BTreeMap<(u64, u64), Event>,
     next_event: u64,
     bustle: Bustle,
@@ -100,7 +100,7 @@ pub struct Cluster<S: Handler> {
     /// Answers to the client's requests.
     answers: BTreeMap<u64, Outcome>,
     messages_sent: u64,
-    /// Assertions that have held which must hold now and then.
+    /// The `sometimes!` and `reachable!` assertions that have been satisfied.
     seen: BTreeSet<&'static str>,
 }
 
@@ -173,7 +173,7 @@ impl<S: Handler> Cluster<S> {
     /// Lets virtual time pass, with everything that happens in it.
     ///
     /// # Panics
-    /// If nodes do so much that it never passes.
+    /// If the nodes generate so many events that virtual time cannot advance.
     #[track_caller]
     pub fn advance(&mut self, duration: Duration) {
         let until = self.now() + duration;
@@ -188,7 +188,7 @@ impl<S: Handler> Cluster<S> {
         Ok(serde_json::from_str(&answer).expect("the SDK writes JSON"))
     }
 
-    /// The same with JSON text, for what [`Value`] does not keep.
+    /// Like [`Cluster::request`], but with JSON text, for values that [`Value`] does not preserve.
     #[track_caller]
     pub fn request_raw(&mut self, dest: &str, body: &str) -> Result<String> {
         let ticket = self.submit(dest, body);
@@ -301,7 +301,8 @@ impl<S: Handler> Cluster<S> {
         true
     }
 
-    /// Delivers an event to a node, if it lives (in the incarnation meant), and carries out what the node does then.
+    /// Delivers an event to a node that is alive, and in the given incarnation if there is one. Then applies its
+    /// effects.
     fn tell(&mut self, name: &str, incarnation: Option<u64>, event: impl FnOnce(&Instance<S>)) {
         let Some(member) = self.members.get(name) else { return };
         if incarnation.is_some_and(|incarnation| incarnation != member.incarnation) {
@@ -324,7 +325,7 @@ impl<S: Handler> Cluster<S> {
         }
     }
 
-    /// Carries out what a node wants since its last event.
+    /// Applies the effects of a node's last event.
     fn carry_out(&mut self, name: &str) {
         self.seen.append(&mut assert::take_seen());
         let incarnation = self.member(name).incarnation;

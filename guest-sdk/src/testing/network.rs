@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use crate::random::Random;
 
-/// How messages between nodes fare.
+/// The network's fault settings.
 pub(super) struct Network {
     pub(super) latency: Duration,
     pub(super) jitter: Duration,
-    /// How late a node may be to look at what has come, or at a timer.
+    /// The longest delay before a node handles a message or a timer.
     pub(super) scheduling_delay: Duration,
     pub(super) loss: f64,
     pub(super) duplication: f64,
@@ -33,7 +33,7 @@ impl Network {
         }
     }
 
-    /// How late a node is this time.
+    /// Draws a scheduling delay.
     pub(super) fn scheduling_delay(&mut self) -> Duration {
         if self.scheduling_delay.is_zero() {
             return Duration::ZERO;
@@ -45,12 +45,12 @@ impl Network {
         !self.cut.is_empty() && self.cut.contains(&(src.to_owned(), dest.to_owned()))
     }
 
-    /// How long one message is under way.
+    /// Draws the latency of one message.
     pub(super) fn delay(&mut self) -> Duration {
         self.latency + self.jitter.mul_f64(self.random.fraction())
     }
 
-    /// After how long a message between two nodes arrives: not at all, once, or twice.
+    /// The latency of each delivery of a message between nodes: none if it is lost, and two if it is duplicated.
     pub(super) fn deliveries(&mut self, src: &str, dest: &str) -> Vec<Duration> {
         if self.is_cut(src, dest) || self.random.fraction() < self.loss {
             return Vec::new();

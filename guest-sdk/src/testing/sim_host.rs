@@ -1,4 +1,4 @@
-//! The host of one test node: it writes down what the node wants, for the cluster to carry out after the event.
+//! The host of one test node. It records the node's effects, and the cluster applies them after the event.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -10,7 +10,7 @@ use crate::executor::lock;
 use crate::host::{CallId, Change, DiskError, Entry, Host, Level, Operation, Outcome, RequestId, TimerId};
 use crate::random::Random;
 
-/// Something a node wants.
+/// An effect that a node has requested.
 pub(super) enum Effect {
     Send { dest: String, body: String },
     Answer { to: RequestId, outcome: Outcome },

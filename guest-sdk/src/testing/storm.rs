@@ -1,23 +1,23 @@
-//! Nodes that never come to rest, which would hang a test for ever.
+//! Detects event storms: nodes that generate events endlessly, which would hang a test.
 
 use std::sync::atomic::Ordering;
 
 use super::{CLIENT, Cluster, Event};
 use crate::handler::Handler;
 
-/// How many events at one moment, or planned at once, nobody believes to be all: so many, and so many for each link between nodes. A
-/// broadcast to everybody by everybody takes four.
+/// The limit on events at one instant, or scheduled at once, is this base plus an allowance for each link between
+/// nodes. An all-to-all broadcast needs four per link.
 const EVENTS: u64 = 100_000;
 const EVENTS_A_LINK: u64 = 100;
 
-/// What each message of the test adds to them.
+/// How much each message from the test raises the limit.
 const EVENTS_A_MESSAGE: u64 = 100;
 const EVENTS_A_MESSAGE_AND_LINK: u64 = 10;
 
 /// Characters of a message that are shown.
 const SHOWN: usize = 100;
 
-/// What there has been so far.
+/// The counters for detecting a storm.
 #[derive(Default)]
 pub(super) struct Bustle {
     /// Messages of the test.

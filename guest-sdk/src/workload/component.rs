@@ -1,4 +1,4 @@
-//! The component: the contract's exports drive one [`Workload`].
+//! The component's exports, which drive one [`Workload`].
 
 use std::any::Any;
 use std::cell::{Cell, RefCell};
@@ -22,7 +22,7 @@ use crate::bindings::workload::exports::glomers::workload::{client, definition};
 use crate::bindings::workload::glomers::workload::types;
 use crate::error::Error;
 
-/// The exports, over the one workload of this component, a `W`.
+/// Implements the component's exports for its single workload, `W`.
 pub struct Component<W>(PhantomData<W>);
 
 thread_local! {
@@ -30,12 +30,12 @@ thread_local! {
     static IS_OBSERVING: Cell<bool> = const { Cell::new(true) };
 }
 
-/// What [`Workload::observe`] does where nobody has written one: the host need not call it again.
+/// The default for [`Workload::observe`]. It signals that the host need not call it again.
 pub(super) fn observe_nothing() {
     IS_OBSERVING.set(false);
 }
 
-/// Lends the workload out.
+/// Calls `act` with the component's workload.
 fn with<W: 'static, R>(act: impl FnOnce(&mut W) -> R) -> R {
     STARTED.with_borrow_mut(|started| {
         let workload = started.as_mut().expect("the host calls start first");
@@ -43,7 +43,7 @@ fn with<W: 'static, R>(act: impl FnOnce(&mut W) -> R) -> R {
     })
 }
 
-/// An enum is written as `"name"` or as `{"name":value}`, which is what a history has.
+/// An enum is written as `"name"` or as `{"name":value}`, which gives the history's `f` and value.
 fn operation(operation: &impl Serialize) -> types::Operation {
     let text = written(operation);
     match text
@@ -61,7 +61,7 @@ fn read<O: DeserializeOwned>(operation: &types::Operation) -> Result<O, String> 
     serde_json::from_str(&text).map_err(|error| error.to_string())
 }
 
-/// An operation of a run: it has been accepted before.
+/// Parses an operation that has already been validated.
 fn known<O: DeserializeOwned>(operation: &types::Operation) -> O {
     read(operation).unwrap_or_else(|error| {
         panic!(

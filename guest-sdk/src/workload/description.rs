@@ -1,8 +1,8 @@
-//! What a workload is, and who judges its history.
+//! The description of a workload: its operations, its options, and the checks on its history.
 
 use std::time::Duration;
 
-/// Operations, options and checks of a workload, one after the other.
+/// A builder for a workload's operations, options and checks.
 #[derive(Clone, Debug, Default)]
 pub struct Description {
     pub(super) operations: Vec<(String, bool, bool)>,
@@ -13,22 +13,23 @@ pub struct Description {
     pub(super) watches_states: bool,
 }
 
-/// Who judges a history.
+/// A checker for a history.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Check {
     /// There must be an order of the operations that the [`Model`](super::Model) allows, and that agrees with real time.
     Linearizable,
-    /// The same, but a read may show what was true so long before it began.
+    /// Like `Linearizable`, but a read may return a state from up to this long before it began.
     StaleReads(Duration),
-    /// The same, but a read may show anything from the past that its process has not gone beyond.
+    /// Like `Linearizable`, but a read may return any past state that is no older than what its process has already
+    /// observed.
     SessionReads,
-    /// The workload itself, which is a [`Judge`](super::Judge).
+    /// The workload's own checker, which implements [`Judge`](super::Judge).
     Judge,
     /// Every element that was added must be read in the end: `add` (or the name given here) of an element, and `read` of a list.
     SetFull(String),
     /// A sum: `add` of an integer, and `read`.
     Counter,
-    /// `generate` returns a value that nobody got before.
+    /// `generate` must never return the same value twice.
     UniqueIds,
     /// Transactions, `txn` of `["append", key, element]` and `["r", key, null]`, with the consistency models they must satisfy.
     ListAppend(Vec<String>),
@@ -44,42 +45,42 @@ pub enum Check {
 }
 
 impl Description {
-    /// Nothing yet.
+    /// An empty description.
     pub fn new() -> Description {
         Description::default()
     }
 
-    /// An operation that changes something, or may.
+    /// Declares an operation that may change the state.
     pub fn write(mut self, name: &str) -> Description {
         self.operations.push((name.to_owned(), false, false));
         self
     }
 
-    /// An operation that changes nothing. One that gets no answer counts as failed, and leaves nothing open.
+    /// Declares a read-only operation. Without a reply, it counts as failed instead of indeterminate.
     pub fn read(mut self, name: &str) -> Description {
         self.operations.push((name.to_owned(), true, false));
         self
     }
 
-    /// An operation that changes something, and that may fail each time without anything being wrong.
+    /// Declares an operation that changes the state, and that may always fail even in a correct system.
     pub fn attempt(mut self, name: &str) -> Description {
         self.operations.push((name.to_owned(), false, true));
         self
     }
 
-    /// Something that can be chosen with `--option name=value`: what it is for, in a sentence, and its value if nothing is said.
+    /// Declares an option for `--option name=value`, with a one-sentence description and a default.
     pub fn option(mut self, name: &str, about: &str, default: &str) -> Description {
         self.options.push([name, about, default].map(str::to_owned));
         self
     }
 
-    /// Something that must hold. The name is that of its part in the results.
+    /// Adds a check. The results list it under `name`.
     pub fn check(mut self, name: &str, check: Check) -> Description {
         self.checks.push((name.to_owned(), check, false));
         self
     }
 
-    /// The same for the history as [`Projection::project`](super::Projection::project) shows it.
+    /// Adds a check on the history as [`Projection::project`](super::Projection::project) transforms it.
     pub fn projected_check(mut self, name: &str, check: Check) -> Description {
         self.checks.push((name.to_owned(), check, true));
         self
@@ -91,13 +92,13 @@ impl Description {
         self
     }
 
-    /// The workload is a [`Monitor`](super::Monitor) of what nodes hold. Their plugin must export `inspect`.
+    /// The workload is a [`Monitor`](super::Monitor) of node states. The nodes' plugin must export `inspect`.
     pub fn watch_states(mut self) -> Description {
         self.watches_states = true;
         self
     }
 
-    /// There are final operations, after the faults have been healed and it has been quiet for a while.
+    /// Enables final operations, which run after the faults have healed and the cluster has had time to settle.
     pub fn final_phase(mut self) -> Description {
         self.has_final_phase = true;
         self

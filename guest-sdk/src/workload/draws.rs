@@ -2,8 +2,8 @@
 
 use std::convert::Infallible;
 
-/// What the next operation is drawn from: the seed's own numbers. All that the crate [`rand`] makes of a source of random
-/// numbers can be made of this:
+/// The random source for generating operations, determined by the run's seed. It works with the whole API of the
+/// [`rand`] crate:
 ///
 /// ```
 /// # use guest_sdk::workload::Draws;
@@ -38,7 +38,7 @@ impl Draws {
     }
 }
 
-/// Two words make a long one, the lower first: so a component draws what a workload that is compiled in would.
+/// A `u64` is two `u32` draws, low half first, so that a component draws the same numbers as a built-in workload.
 impl rand::TryRng for Draws {
     type Error = Infallible;
 

@@ -1,46 +1,46 @@
-//! Histories, as who judges them sees them.
+//! Histories, as a checker sees them.
 
 use std::time::Duration;
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// What an entry of a history says.
+/// The type of a history entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     /// An operation begins.
     Invoke,
-    /// It has happened.
+    /// The operation took effect.
     Ok,
-    /// It has not happened, and never will.
+    /// The operation did not take effect, and never will.
     Fail,
-    /// Nobody knows: it may have happened, may happen later, or never.
+    /// The outcome is unknown: the operation may have taken effect, may do so later, or may never.
     Info,
 }
 
 /// An entry of a history.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// Its place in the history, from 0.
+    /// Its index in the history, from 0.
     pub index: u64,
     /// Since the load began.
     pub time: Duration,
-    /// What it says.
+    /// The entry's type.
     pub kind: Kind,
-    /// The logical process. A worker has another one after each operation that ended as [`Kind::Info`].
+    /// The logical process. A worker gets a new one after each operation that ended as [`Kind::Info`].
     pub process: u64,
     /// The operation's name.
     pub f: String,
-    /// The argument if it begins, and the result if it has happened.
+    /// The argument of an invocation, or the result of a successful completion.
     pub value: Value,
-    /// Why it failed or is open.
+    /// Why the operation failed, or why its outcome is unknown.
     pub error: Value,
     /// Whether it belongs to the final phase.
     pub is_final: bool,
 }
 
 impl Entry {
-    /// What stands in the value. None if it is of another kind.
+    /// Deserializes the value. Returns `None` if it is not a `T`.
     pub fn read<T: DeserializeOwned>(&self) -> Option<T> {
         T::deserialize(&self.value).ok()
     }
@@ -53,11 +53,11 @@ pub enum Event {
     Sent(Message),
     /// A message was received.
     Received(Message),
-    /// A node's state, as its plugin shows it, is another one now.
+    /// A node's inspected state has changed.
     Changed {
         /// The node's name.
         node: String,
-        /// What it holds; `null` if it is down.
+        /// Its state, or `null` if it is down.
         state: Value,
     },
 }
@@ -67,7 +67,7 @@ pub enum Event {
 pub struct Message {
     /// Who sent it.
     pub src: String,
-    /// To whom.
+    /// Its destination.
     pub dest: String,
     /// Its body.
     pub body: Value,
@@ -76,11 +76,11 @@ pub struct Message {
 /// Something that is wrong with a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// Which rule was broken, in a few words that are always the same.
+    /// The name of the violated rule: a few words that are the same for every violation.
     pub rule: String,
     /// What happened, in a sentence without a full stop.
     pub text: String,
-    /// The entries that one has to look at, in the order in which to look, each with its part in it.
+    /// The indexes of the relevant entries, in reading order, each with its role in the finding.
     pub involved: Vec<(u64, String)>,
 }
 
@@ -90,7 +90,8 @@ impl Finding {
         Finding { rule: rule.to_owned(), text: text.into(), involved: Vec::new() }
     }
 
-    /// The same with an entry that one has to look at, and its part in a few words. It shows in the last one.
+    /// Adds a relevant entry, with its role in a few words. The last entry is the one where the violation becomes
+    /// visible.
     pub fn with(mut self, entry: &Entry, part: &str) -> Finding {
         self.involved.push((entry.index, part.to_owned()));
         self

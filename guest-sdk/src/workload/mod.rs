@@ -1,7 +1,9 @@
-//! Write a workload: what clients ask of the nodes under test, and what must come of it. `host test -w lock --plugin …` runs it.
+//! Write a workload: the operations that clients send to the nodes under test, and the checks on their results.
+//! `host test -w lock --plugin …` runs it.
 //!
-//! The workload below is a lock, with a *sequential model*: what a lock is when only one client uses it at a time. The bench
-//! looks for an order of everything that clients did, side by side and under faults, that the model allows.
+//! The workload below is a lock with a *sequential model*, which specifies how the lock behaves when only one client
+//! uses it at a time. Clients run concurrently and under faults, and the checker searches for an order of their
+//! operations that the model allows.
 //!
 //! ```
 //! use std::time::Duration;
@@ -72,8 +74,8 @@
 //! guest_sdk::export_workload!(Lock, model);
 //! ```
 //!
-//! It is in the feature `workload` of this crate. Its state lies in memory and nowhere else, and all that is random comes from
-//! [`Draws`], so that the bench can do a run again, make it smaller and search it.
+//! This module needs the crate's `workload` feature. A workload keeps its state only in memory and takes all randomness
+//! from [`Draws`], so that the simulator can replay, shrink and search its runs.
 
 #[cfg(target_arch = "wasm32")]
 pub mod component;
@@ -96,12 +98,12 @@ pub use step::{Clients, Reply, Step};
 
 use crate::error::Error;
 
-/// What a run is made with.
+/// The configuration of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Context {
     /// The nodes, in the cluster's order. Worker `w` talks to node `w` modulo their number.
     pub nodes: Vec<String>,
-    /// How many clients work side by side, numbered from 0.
+    /// The number of concurrent clients. They are numbered from 0.
     pub workers: usize,
     /// Mean one-way latency between nodes.
     pub latency: Duration,
@@ -109,7 +111,8 @@ pub struct Context {
 }
 
 impl Context {
-    /// The value of an option that [`Workload::describe`] names. Fails, in words, if it is none of the kind.
+    /// The value of an option that [`Workload::describe`] names. Returns an error message if it does not parse as a
+    /// `T`.
     pub fn option<T: std::str::FromStr>(&self, name: &str) -> Result<T, String> {
         let value = self.options.iter().find(|(known, _)| known == name).map(|(_, value)| value.as_str());
         let value = value.ok_or_else(|| format!("`describe` names no option {name}"))?;
@@ -117,15 +120,15 @@ impl Context {
     }
 }
 
-/// A workload. Workers are numbered from 0; each has at most one operation in hand.
+/// A workload. Workers are numbered from 0; each has at most one operation in flight.
 pub trait Workload: Sized + 'static {
     /// What clients do: an enum. In a history a variant's name is `f`, and what the variant holds is the value.
     type Operation: Serialize + DeserializeOwned;
 
-    /// Says what the workload is.
+    /// Describes the workload's operations, options and checks.
     fn describe() -> Description;
 
-    /// Begins a run. An error says, in a line, why it cannot be done like this.
+    /// Starts a run. An error explains in one line why the workload cannot run with this configuration.
     fn start(context: &Context) -> Result<Self, String>;
 
     /// How clients behave.
@@ -139,7 +142,7 @@ pub trait Workload: Sized + 'static {
         None
     }
 
-    /// The reply to it. An error says why it is not the right one.
+    /// Checks a node's reply to the setup request. An error explains why the reply is invalid.
     fn set_up(&self, node: &str, reply: &Reply) -> Result<(), String> {
         let _ = (node, reply);
         Ok(())
@@ -148,48 +151,48 @@ pub trait Workload: Sized + 'static {
     /// The next operation for a free worker, or none if there is nothing for it now. Time counts from the beginning of the load.
     fn next(&mut self, worker: usize, elapsed: Duration, draws: &mut Draws) -> Option<Self::Operation>;
 
-    /// The next operation for a worker in the final phase, and after how long; or none if it is done. Only if
-    /// [`Description::final_phase`] says that there is one.
+    /// The next operation for a worker in the final phase, and after how long; or none if it is done. Called only if
+    /// [`Description::final_phase`] is set.
     fn next_final(&mut self, worker: usize, elapsed: Duration) -> Option<(Self::Operation, Duration)> {
         let _ = (worker, elapsed);
         None
     }
 
-    /// A worker begins an operation: one of `next` or `next_final`, or one from a record. When a run is made smaller, what an operation
-    /// quotes, such as a token that an earlier one got, may not have come. A client would not send such a request:
-    /// [`Step::Fail`].
+    /// Starts an operation, which comes from `next`, `next_final` or a recorded run. In a shrunk run, an operation may
+    /// refer to a result that never arrived, such as a token from an earlier operation. A real client would not send
+    /// such a request, so return [`Step::Fail`].
     fn begin(&mut self, worker: usize, operation: &Self::Operation) -> Step;
 
-    /// The reply to a worker's request, which is no error. An error says why it is not the right one.
+    /// Handles a successful reply to a worker's request. An error explains why the reply is invalid.
     fn reply(&mut self, worker: usize, operation: &Self::Operation, reply: &Reply) -> Result<Step, String>;
 
-    /// An error is the reply to a worker's request. With `None` it ends the operation, as its code says.
+    /// Handles an error reply to a worker's request. Return `None` to end the operation according to the error code.
     fn refuse(&mut self, worker: usize, operation: &Self::Operation, error: &Error) -> Option<Step> {
         let _ = (worker, operation, error);
         None
     }
 
-    /// A worker's operation has been completed, by whatever outcome.
+    /// Called when a worker's operation completes, with any outcome.
     fn observe(&mut self, worker: usize, completion: &Entry) {
         let _ = (worker, completion);
         #[cfg(target_arch = "wasm32")]
         component::observe_nothing();
     }
 
-    /// A worker has a new client, which remembers nothing.
+    /// Called when a worker gets a new client, which has no state from the previous one.
     fn reconnect(&mut self, worker: usize) {
         let _ = worker;
     }
 }
 
-/// A workload with an object that explains its operations when they are done one after the other: see
+/// A workload with a sequential model, which specifies how its operations behave when they run one at a time. See
 /// [`Check::Linearizable`].
 pub trait Model: Workload {
-    /// The object's state. It must always be written in the same way, so no `HashMap` in it.
+    /// The model's state. Equal states must serialize identically, so it must not contain a `HashMap`.
     type State: Serialize + DeserializeOwned;
 
-    /// The part of the system that an operation is about, such as a key, if what it does and returns depends on no other part.
-    /// Each part has an object of its own, and the search is much faster for it.
+    /// The independent part of the system that an operation affects, such as a key. The operation's effect and result
+    /// must depend on no other part. Each part has its own model state, which makes the search much faster.
     fn part(&self, operation: &Self::Operation) -> Value {
         let _ = operation;
         Value::Null
@@ -198,8 +201,9 @@ pub trait Model: Workload {
     /// The state of a part before anything has happened.
     fn initial(&self, part: &Value) -> Self::State;
 
-    /// All that may become of an operation in a state: what is then, and what the client gets. Nothing if it cannot happen.
-    /// `seen` is what the client got, if it got anything, for results that the state does not determine.
+    /// Every possible outcome of an operation in a state, as the next state and the client's result. Empty if the
+    /// operation is impossible. `seen` is the result that the client received, if any; use it when the state does not
+    /// determine the result.
     fn step(
         &self,
         state: Self::State,
@@ -208,27 +212,27 @@ pub trait Model: Workload {
     ) -> Vec<(Self::State, Value)>;
 }
 
-/// A workload that judges a history itself: see [`Check::Judge`].
+/// A workload with its own history checker. See [`Check::Judge`].
 pub trait Judge: Workload {
-    /// All that is wrong, the gravest first.
+    /// Returns all violations, the most serious first.
     fn judge(&self, history: &[Entry]) -> Vec<Finding>;
 }
 
-/// A workload that shows some checks another history than the one there is: see [`Description::projected_check`].
+/// A workload that transforms the history for some of its checks. See [`Description::projected_check`].
 pub trait Projection: Workload {
-    /// What an entry is to the check of this name, as `f` and value; none if it is nothing.
+    /// Maps an entry to the `f` and value that the named check sees. `None` hides the entry from that check.
     fn project(&self, check: &str, entry: &Entry) -> Option<(String, Value)>;
 }
 
 /// A workload that watches what no client sees: see [`Description::watch_messages`] and [`Description::watch_states`].
 pub trait Monitor: Workload {
-    /// Takes the next event, in nanoseconds since the load began, negative before. Returns what is wrong; of each rule the first
-    /// time counts.
+    /// Handles the next event. `time_ns` counts from the start of the load, and is negative before it. Returns any
+    /// violations; only the first one of each rule counts.
     fn watch(&mut self, time_ns: i64, event: &Event) -> Vec<Finding>;
 }
 
-/// Makes a [`Workload`] the one of this component, with what it has besides: `model`, `judge`, `projection`, `monitor`. Once per
-/// component; a native build only checks the type.
+/// Exports a [`Workload`] from this component, with its optional parts: `model`, `judge`, `projection`, `monitor`. Use
+/// it once per component. A native build only checks the type.
 #[macro_export]
 macro_rules! export_workload {
     ($workload:ty $(, $part:ident)* $(,)?) => {
@@ -237,7 +241,7 @@ macro_rules! export_workload {
     };
 }
 
-/// One part of a workload's exports: that of a module in `bindings`.
+/// Exports the interfaces of one module in `bindings`.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __export_workload {

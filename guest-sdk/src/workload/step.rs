@@ -12,21 +12,20 @@ use serde_json::value::RawValue;
 pub struct Clients {
     /// How long they wait for each reply.
     pub timeout: Duration,
-    /// Whether a client goes on under the same name after an operation whose outcome nobody knows.
+    /// Whether a client keeps its name after an operation whose outcome is unknown.
     pub are_reusable: bool,
-    /// Whether an error that says for certain that nothing has happened makes an operation fail. Otherwise every error leaves the
-    /// outcome open.
+    /// Whether a definite error marks an operation as failed. If false, every error leaves the outcome unknown.
     pub map_errors: bool,
 }
 
-/// Five seconds, new names, and errors by Maelstrom's table.
+/// A 5 s timeout, clients that are not reusable, and errors classified by Maelstrom's codes.
 impl Default for Clients {
     fn default() -> Clients {
         Clients { timeout: Duration::from_secs(5), are_reusable: false, map_errors: true }
     }
 }
 
-/// What a client does next for the operation in hand.
+/// What a client does next for its current operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
     /// Sends this body, a JSON object with a `type`, to the worker's node, and waits for the reply.
@@ -35,7 +34,7 @@ pub enum Step {
     Ok(String),
     /// It has not happened, for this reason.
     Fail(String),
-    /// Nobody knows whether it has happened, for this reason.
+    /// The outcome is unknown, for this reason.
     Info(String),
     /// The client crashes on purpose.
     Crash,
@@ -58,7 +57,7 @@ pub(super) fn written(value: &(impl Serialize + ?Sized)) -> String {
         .expect("a value that JSON cannot write: a map with keys that are no strings?")
 }
 
-/// The body of a reply that is no error.
+/// The body of a successful reply.
 #[derive(Clone, Debug)]
 pub struct Reply(String);
 
@@ -68,12 +67,12 @@ impl Reply {
         Reply(body.into())
     }
 
-    /// The whole body, as whatever can be read from it.
+    /// Deserializes the whole body.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, String> {
         serde_json::from_str(&self.0).map_err(|error| format!("{error}: {}", self.0))
     }
 
-    /// That it is a reply of this type, and no more than that.
+    /// Checks only that the reply has this type.
     pub fn acknowledges(&self, kind: &str) -> Result<(), String> {
         self.fields(kind).map(drop)
     }
@@ -84,7 +83,7 @@ impl Reply {
         serde_json::from_str(value.get()).map_err(|error| format!("`{field}`: {error}, got {value}"))
     }
 
-    /// The same, as the node wrote it: for what is long, and goes into the history as it is.
+    /// A field as raw JSON, for a large value that goes into the history unchanged.
     pub fn raw(&self, kind: &str, field: &str) -> Result<&RawValue, String> {
         self.fields(kind)?.remove(field).ok_or_else(|| format!("`{field}` is missing"))
     }
