@@ -203,7 +203,7 @@ fn untold_key(neighbour: &str, message: &JsonKey) -> String {
     format!("{UNTOLD}{neighbour}/{}", message.canonical())
 }
 
-/// Takes a value, as soon as it lasts, and begins to tell all neighbours except the one that already knows it.
+/// Stores a value durably, then adds it to the state and starts sending it to every neighbour except `known_to`.
 async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()> {
     let neighbours = node.state().neighbours.clone();
     let others: Vec<String> = neighbours.into_iter().filter(|name| name != known_to).collect();
@@ -222,21 +222,21 @@ async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<(
     Ok(())
 }
 
-/// Continues to tell what was not acknowledged.
+/// Resumes the unacknowledged sends.
 fn tell_untold(node: &Node<Flood>) {
     for (neighbour, message) in node.state().untold.clone() {
         node.spawn_resident(tell(node.clone(), neighbour, message));
     }
 }
 
-/// Tells a neighbour until it acknowledges.
+/// Sends a value to a neighbour, and retries until it is acknowledged.
 async fn tell(node: Node<Flood>, neighbour: String, message: JsonKey) {
     node.writable().await;
     let told = node.call::<IgnoredAny, _>(&neighbour, &Forward::Broadcast { message: message.clone() });
     if let Err(error) = told.retry(Backoff::default()).await {
         warn!(node, "{neighbour} does not take {message}: {error}");
     }
-    // If a crash takes this back, the neighbour is told once more.
+    // If a crash undoes this removal, the value is only sent once more.
     node.disk().remove(untold_key(&neighbour, &message));
     node.state().untold.remove(&(neighbour, message));
 }

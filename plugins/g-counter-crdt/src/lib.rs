@@ -1,16 +1,17 @@
 //! `g-counter-crdt`: the textbook grow-only counter, which needs no service. Its counterpart is `g-counter`, which keeps the
 //! same promise with `seq-kv`.
 //!
-//! **Promises** what `pn-counter` does, for additions that are not negative: what was acknowledged is counted once, on
-//! every node, through partitions, loss, duplication, reordering, pauses, wrong clocks and crashes; what only a lost disk
-//! had counted is lost, where `g-counter` loses nothing.
+//! **Promises** the same as `pn-counter`, for additions that are not negative: every node counts each acknowledged
+//! addition once, despite partitions, message loss, duplication, reordering, pauses, wrong clocks and crashes. A lost
+//! disk loses the additions that only it stored, whereas `g-counter` loses nothing.
 //!
 //! **How**: the G-Counter of Shapiro et al. ("A comprehensive study of convergent and commutative replicated data
-//! types", 2011): each life of each node has a count of its own, joining takes the greater, the value is the sum.
+//! types", 2011): each incarnation of each node has its own count. A merge takes the maximum of each count, and the
+//! value is their sum.
 //!
-//! **Costs**, with n nodes and an interval T: n−1 messages each T from the hub, and one each T from every leaf that has
-//! something new. An addition is counted everywhere after T + 2 latencies. In Gossip Glomers 4 this is 0.09
-//! messages per operation, where `g-counter` needs 0.72.
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with changes
+//! sends one. An addition is counted everywhere after T + 2 latencies. In Gossip Glomers 4 this is 0.09 messages per
+//! operation, where `g-counter` needs 0.72.
 //!
 //! Settings: `interval-ms`, the T above (default 500); the thresholds in `plugins/README.md`.
 
@@ -21,27 +22,27 @@ use anti_entropy::hub::{self, Batch, Part, Replicated, Replication, Standing};
 use guest_sdk::{Context, Error, ErrorCode, Handler, Inspect, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// As in `pn-counter`, so that the two compare.
+/// As in `pn-counter`, so that the two are comparable.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(500).unwrap();
 
 #[derive(Serialize, Deserialize)]
 struct GCounter {
-    /// What this node was told to add in this life.
+    /// The additions made on this node in its current incarnation.
     own: Count,
     replication: Replication<Count>,
 }
 
-/// What one node was told to add in one life.
+/// The additions made on one node in one incarnation, that is, between two restarts.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Count {
-    /// The node's place in the cluster's order.
+    /// The node's index in the cluster.
     node: usize,
     incarnation: u64,
     count: u64,
 }
 
 impl GCounter {
-    /// What this node was told to add, with one more addition. An error if that cannot be counted.
+    /// Adds to this node's count and returns the new count. Fails on overflow.
     fn add(&mut self, delta: u64) -> Result<Count> {
         self.own.count = self.own.count.checked_add(delta).ok_or_else(full)?;
         Ok(self.own.clone())
@@ -120,17 +121,17 @@ impl Replicated for GCounter {
 impl Migrate for GCounter {
     const VERSION: u32 = 1;
 
-    /// The same life continues, with what it was told to add.
+    /// A hot swap continues the same incarnation, so the node keeps its count.
     fn resume(node: &Node<Self>) {
         hub::start(node);
     }
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'n> {
     value: u128,
-    /// What each node was told to add in all its lives.
+    /// The additions of each node, over all its incarnations.
     parts: BTreeMap<&'n str, u128>,
     #[serde(flatten)]
     exchange: Standing<'n>,

@@ -1,23 +1,23 @@
 //! `kafka-lin-kv`: append-only logs, one for each key, kept in the linearizable store. The textbook version of `kafka`.
 //!
-//! **Promises** what `kafka` does, and more: whoever polls sees every message that was acknowledged before, on any
-//! node; and as nodes keep nothing but hints, acknowledged messages and offsets survive even if all nodes lose their
-//! memory. A node needs the store, and no other node. If the store does not answer, a client is told after 4.4 s that the
-//! outcome is not known (error 0), and the node stops trying.
+//! **Promises** the same as `kafka`, and more. A poll on any node sees every message that was acknowledged before it.
+//! Nodes keep only hints, so acknowledged messages and offsets survive even if all nodes lose their memory. A node
+//! needs the store, and no other node. If the store does not reply, the client gets error 0 (outcome unknown) after 4.4
+//! s, and the node stops trying.
 //!
 //! **How**: each message has an entry of its own in `lin-kv`, at its key and offset, that is written once.
 //!
 //! * `send` puts the message into the first entry that is free, by compare-and-set: it takes the next offset until one
-//!   succeeds. So there are no gaps and no two messages at one offset. An entry holds a random id of its `send`, so that
-//!   one that tries again, because the store's answer did not come, recognises its own entry.
+//!   succeeds. So there are no gaps and no two messages at one offset. An entry holds a random id of its `send`, so
+//!   that a retry after a lost reply recognises its own entry.
 //! * `poll` reads entries from the offset asked for until one is missing.
 //! * `commit_offsets` raises an entry for the key, by compare-and-set.
 //!
 //! **Costs** two messages for each entry tried or read: 2 for a `send` where nobody else appends, 2 for each key that
 //! is polled and 2 for each message returned, 2 to 4 for each key committed. In challenge 5b, with 2 nodes, that is
-//! about 12 messages per operation, where `kafka` needs 0.1. Keys are handled side by side, but of each log one entry
-//! after the other: a poll takes two network latencies for each message of the longest log. A node that restarts tries
-//! a log's entries from the first.
+//! about 12 messages per operation, where `kafka` needs 0.1. Keys are handled concurrently, but each log's entries are
+//! read sequentially, so a poll takes two network latencies for each message of the longest log. A node that restarts
+//! tries a log's entries from the first.
 //!
 //! Setting: the threshold `poll-bytes`, see `plugins/README.md`.
 
@@ -103,7 +103,7 @@ const MOST_SHOWN: usize = 20;
 /// Logs with longer keys are only counted, since inspection is limited to 1 MiB.
 const MAX_SHOWN_KEY_BYTES: usize = 1024;
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'s> {
     keys: usize,

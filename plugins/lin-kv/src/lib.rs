@@ -1,18 +1,19 @@
 //! `lin-kv`: a linearizable key-value store with `read`, `write` and `cas`; keys and values are any JSON.
 //!
-//! **Promises** linearizability under partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and crashes
-//! of any number of nodes, and answers wherever a majority of nodes can talk to each other, after a leader's loss within a few
-//! election timeouts (0.3 to 0.6 s on a fast network). It survives the loss of disks as long as fewer than a majority of nodes
-//! are without theirs at once; the crate `raft` says what that means. Where there is no majority a request is answered with an
-//! error before its client gives up: 11 if it certainly was not executed and never will be, 0 otherwise.
+//! **Promises** linearizability under partitions, one-way cuts, message loss, duplication, reordering, pauses, wrong
+//! clocks and crashes of any number of nodes. It is available wherever a majority of nodes can communicate, and
+//! recovers from the loss of a leader within a few election timeouts (0.3 to 0.6 s on a fast network). It survives the
+//! loss of disks as long as fewer than a majority of nodes have lost theirs at once; the crate `raft` has the details.
+//! Without a majority, a request gets an error before its client times out: 11 if it certainly was not executed and
+//! never will be, 0 otherwise.
 //!
 //! **How**: the Raft of the crate `raft`. A write or a compare-and-set is an entry of the log, a read is not. A
 //! compare-and-set on a missing key fails with error 20, on another value with error 22; a read of a missing key with
 //! error 20.
 //!
 //! **Costs**, with n nodes: 2⌊n/2⌋ + 2 messages an operation, two fewer at the leader; fewer under load, when messages
-//! are shared. A heartbeat and its answer each 100 ms for each follower that has nothing else to hear. A write waits for two or
-//! three syncs of disks. `--set storage=memory` saves these; then a node that is killed has forgotten everything.
+//! are shared. An idle follower gets a heartbeat every 100 ms, and replies to it. A write waits for two or three disk
+//! syncs. `--set storage=memory` avoids them, but a killed node then loses all its state.
 //!
 //! Settings: `storage`; `deadline-ms`, after which a waiting client gets an error (default 850, at most 4400); `max-store-mib`,
 //! beyond which writes that add data are refused with error 14 (default 64; raise `--max-memory` to four times as much);
@@ -173,7 +174,7 @@ impl Migrate for LinKv {
     const VERSION: u32 = 1;
 }
 
-/// What is shown: where the server stands, and how much it holds.
+/// The summary that `inspect` returns: the Raft status and the number of keys.
 #[derive(Serialize)]
 struct Picture<'n> {
     #[serde(flatten)]

@@ -1,8 +1,8 @@
-//! `objects`: a lock, a queue and accounts, each of which behaves as if there were only one of it.
+//! `objects`: a replicated lock, queue and set of accounts, each of which behaves like a single copy.
 //!
-//! **Promises** linearizability under partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and crashes
-//! of any number of nodes, and answers wherever a majority of nodes can talk to each other. `host test -w lock`, `-w queue` and
-//! `-w bank` hold it to that.
+//! **Promises** linearizability under partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and
+//! crashes of any number of nodes, and answers wherever a majority of nodes can talk to each other.
+//! `host test -w lock`, `-w queue` and `-w bank` check this.
 //!
 //! **How**: the Raft of the crate `raft`. The three are one replicated state; what each does is in a file of its own.
 //!
@@ -158,7 +158,7 @@ impl Migrate for Plugin {
     const VERSION: u32 = 1;
 }
 
-/// What is shown: where the server stands, and the objects.
+/// The summary that `inspect` returns: the Raft status and the objects.
 #[derive(Serialize)]
 struct Picture<'n, 'o> {
     #[serde(flatten)]

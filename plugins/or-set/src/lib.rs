@@ -1,8 +1,9 @@
-//! `or-set`: a set to which elements are added and from which they are removed, on any node, and always at once. Where both
-//! happen at the same time, the element stays.
+//! `or-set`: a set that supports adding and removing elements on any node, without waiting for other nodes. If an `add`
+//! and a `remove` of an element are concurrent, the `add` wins.
 //!
-//! **Promises** that in the end all nodes have the same elements: those that were added and whose addition no `remove` had
-//! seen; through partitions, loss, duplication, reordering, pauses, wrong clocks, and crashes of any number of nodes.
+//! **Promises** that in the end all nodes have the same elements: those that were added and whose addition no `remove`
+//! had seen. This holds despite partitions, message loss, duplication, reordering, pauses, wrong clocks, and crashes of
+//! any number of nodes.
 //!
 //! **How**: an observed-remove set (Shapiro et al.: "A comprehensive study of convergent and commutative replicated data types",
 //! 2011). Each `add` is an entry of its own, and `remove` marks those that its node knows; once marked an entry stays so. That is
@@ -29,7 +30,7 @@ struct OrSet {
 /// An element that was added once.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 struct Addition {
-    /// Tells it from every other addition.
+    /// The unique ID of this addition.
     id: u64,
     element: i64,
     is_removed: bool,
@@ -65,7 +66,7 @@ enum Response {
 }
 
 impl OrSet {
-    /// The additions that count.
+    /// The additions that have not been removed.
     fn additions(&self) -> impl Iterator<Item = &Addition> {
         self.replication.parts().filter(|addition| !addition.is_removed)
     }
@@ -125,7 +126,7 @@ impl Migrate for OrSet {
     const VERSION: u32 = 1;
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'n> {
     elements: BTreeSet<i64>,

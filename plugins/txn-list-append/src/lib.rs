@@ -1,16 +1,17 @@
 //! `txn-list-append`: strict-serializable transactions that read lists and append to them.
 //!
 //! **Promises** that transactions take effect one after the other, each between its request and its answer, under
-//! partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and crashes of any number of nodes; and answers
-//! wherever a majority of nodes can talk to each other. It survives the loss of disks as long as fewer than a majority of
-//! nodes are without theirs at once; for that, and for what happens without a majority, see the crate `raft`.
+//! partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and crashes of any number of nodes;
+//! and answers wherever a majority of nodes can talk to each other. It survives the loss of disks as long as fewer than
+//! a majority of nodes have lost theirs at once; for that, and for what happens without a majority, see the crate
+//! `raft`.
 //!
 //! **How**: a whole transaction is one command of the Raft in the crate `raft`, so there is nothing to abort. One that
 //! only reads is a query: it costs no log entry, and is answered from the node's own copy of the state.
 //!
 //! **Costs**, with n nodes: 2⌊n/2⌋ + 2 messages a transaction, two fewer at the leader; fewer under load, when messages
-//! are shared. A heartbeat and its answer each 100 ms for each follower that has nothing else to hear. A transaction that appends
-//! waits for two or three syncs of disks. `--set storage=memory` saves these; then a node that is killed has forgotten everything.
+//! are shared. An idle follower gets a heartbeat every 100 ms, and replies to it. A transaction that appends waits for
+//! two or three disk syncs. `--set storage=memory` avoids them, but a killed node then loses all its state.
 //!
 //! Settings: `storage`; the thresholds in `plugins/README.md`.
 
@@ -68,7 +69,7 @@ impl From<MicroOp> for (Function, JsonKey, Option<Json>) {
     }
 }
 
-/// A micro-operation as it is answered.
+/// A micro-operation with its result, as it appears in the reply.
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Completed {
@@ -167,7 +168,7 @@ impl Migrate for TxnListAppend {
     const VERSION: u32 = 1;
 }
 
-/// What is shown: where the server stands, and how much it holds.
+/// The summary that `inspect` returns: the Raft status and the number of keys.
 #[derive(Serialize)]
 struct Picture<'n> {
     #[serde(flatten)]

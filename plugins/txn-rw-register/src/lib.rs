@@ -2,28 +2,31 @@
 //!
 //! **Promises** transactional causal consistency, the strongest of the usual models that needs no coordination (Bailis
 //! et al., "Highly Available Transactions: Virtues and Limitations", 2013; Akkoorath et al., "Cure", 2016): each
-//! transaction executes on a snapshot that holds other transactions whole or not at all (read atomic, so read committed
-//! too), and with a transaction all that it depends on. A client that stays with its node reads its own writes and
-//! never goes back in time. Every transaction succeeds, under any partition, and nodes that can talk, directly or
-//! through others, soon agree. **Does not promise** what no system that is always available can: of two concurrent
-//! writes to a register one is lost (so no snapshot isolation), and reads may be stale.
+//! transaction executes on a snapshot that includes each other transaction entirely or not at all (read atomic, so read
+//! committed too). If the snapshot includes a transaction, it also includes that transaction's dependencies. A client
+//! that stays with its node reads its own writes and never goes back in time. Every transaction succeeds, under any
+//! partition, and nodes that can talk, directly or through others, soon agree. **Does not promise** what no system that
+//! is always available can: of two concurrent writes to a register one is lost (so no snapshot isolation), and reads
+//! may be stale.
 //!
 //! **How**: `registers.rs` is the whole algorithm.
 //!
-//! * A node executes one transaction at a time on its own registers. What it writes has one version: a Lamport time,
-//!   which is later than all times that the node has seen, and the number of the node's life, which no other node
-//!   shares. So versions put all transactions in one order that respects causality; in each register the last one wins.
-//! * A node's registers always are what some set of transactions has left behind, one that holds with a transaction all
-//!   that its node had seen. A transaction adds one to the set. A batch makes it the union of both nodes' sets: it has
-//!   the sender's present registers, all that changed since the receiver last held them all, and is taken whole, or not
-//!   at all if the receiver lacks what came before. A backlog larger than one batch is staged until all of it has arrived.
+//! * A node executes one transaction at a time on its own registers. All writes of a transaction share one version,
+//!   which consists of a Lamport time, later than every time that the node has seen, and the node's unique incarnation
+//!   ID. So versions put all transactions in one order that respects causality, and in each register the last write
+//!   wins.
+//! * A node's registers always reflect a causally closed set of transactions: with each transaction, the set includes
+//!   all those that its node had seen. Executing a transaction adds it to the set. Applying a batch forms the union of
+//!   the sender's and the receiver's sets, because a batch holds the current value of every register that changed since
+//!   the receiver was last up to date. A batch is applied atomically, or not at all if the receiver lacks earlier
+//!   changes. A backlog larger than one batch is staged until all of it has arrived.
 //! * So snapshots are atomic: where a register shows one write of a transaction, no register shows an older version
 //!   than what that transaction, or one that it depends on, wrote there.
 //!
-//! All this holds through crashes of any number of nodes: a transaction is answered when the disk has it and all that it has
-//! read. A node that loses its disk loses the transactions that it had not yet passed on (those of an interval, or of a
-//! partition) and its clients' sessions; it gets the rest back from its peers. Even then snapshots stay atomic and causal.
-//! A node whose disk is damaged ends, and says so.
+//! All this holds through crashes of any number of nodes: a node replies when the transaction and everything that it
+//! read are durable. A node that loses its disk loses the transactions that it had not yet passed on (those of an
+//! interval, or of a partition) and its clients' sessions; it gets the rest back from its peers. Even then snapshots
+//! stay atomic and causal. A node whose disk is damaged stops with an error.
 //!
 //! **Costs** at most n−1 messages from each of n nodes each interval, none when there is nothing new, and two syncs of the disk at most.
 //!
@@ -74,7 +77,7 @@ enum Response {
     TxnOk { txn: Vec<Wire> },
 }
 
-/// A micro-operation as it is written: function, key, value.
+/// The wire format of a micro-operation: function, key, value.
 type Wire = (Function, JsonKey, Option<Json>);
 
 #[derive(Clone, Copy, Serialize, Deserialize)]
@@ -159,7 +162,7 @@ impl Migrate for TxnRwRegister {
     const VERSION: u32 = 1;
 }
 
-/// What is shown.
+/// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
 struct Picture<'n> {
     keys: usize,
