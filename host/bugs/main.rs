@@ -3,7 +3,7 @@
 //!     cargo bench --profile dev --bench bugs
 //!
 //! A campaign is a hunt with seeds of its own, on one core, that ends with its first finding. The output is the table in
-//! `host/docs/hunting.md`.
+//! `host/docs/speed.md`.
 
 #[allow(dead_code, reason = "the proofs are for the tests")]
 mod mutant;

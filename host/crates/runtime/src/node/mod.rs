@@ -11,10 +11,10 @@ mod event;
 mod holding;
 mod inbox;
 mod init;
+mod inspection;
 mod outbox;
 mod recorder;
 mod requests;
-mod showing;
 mod swap;
 #[cfg(test)]
 mod tests;
@@ -33,10 +33,10 @@ use self::event::Event;
 use self::holding::Holding;
 use self::inbox::{Inbox, Waiting};
 use self::init::{Init, intern_node_ids, with_context};
+pub use self::inspection::SHOWING;
 use self::outbox::Mark;
 pub use self::outbox::Outbox;
 use self::recorder::Recorder;
-pub use self::showing::SHOWING;
 use self::swap::Versions;
 pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, Swapped, refuse_swap, running_version,
