@@ -154,7 +154,7 @@ mod declarations;
 pub mod disk;
 mod error;
 mod executor;
-// Only documentation; its code is compiled and run by `host/tests/bench/guide.rs`.
+// Only documentation; its code is compiled and run by `host/tests/simulator/guide.rs`.
 #[cfg(all(doc, not(doctest)))]
 pub mod guide;
 mod handler;

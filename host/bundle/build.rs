@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-#[path = "../crates/toolchains/src/toolchains/wasm32.rs"]
+#[path = "../crates/toolchains/src/wasm32.rs"]
 mod wasm32;
 
 /// Shrinks the plugins to 31%. Level 15 takes several times as long, and saves another 1%.

@@ -14,17 +14,17 @@
 #[deprecated(note = "use `host::toolchains`")]
 pub mod build;
 pub mod cli;
-mod facade;
+mod compat;
 
-pub use facade::toolchains;
+pub use compat::toolchains;
 pub use glomers_campaign::simulation::{Simulation, SimulationError};
 pub use glomers_campaign::trial::spec::TestSpec;
 
 #[doc(hidden)]
-pub use facade::{
+pub use compat::{
     bench, checker, conversation, debug, guest, history, node, program, protocol, report, sandbox, search,
     services, trial, workload,
 };
 #[cfg(unix)]
 #[doc(hidden)]
-pub use facade::{cluster, process, stdio};
+pub use compat::{cluster, process, stdio};

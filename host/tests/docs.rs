@@ -1,5 +1,5 @@
 //! Checks every Markdown page of the repository: its links, their anchors, and the flags in its commands.
-//! External links are not followed. `bench/guide.rs` runs the commands whose output a page quotes.
+//! External links are not followed. `simulator/guide.rs` runs the commands whose output a page quotes.
 
 #[path = "support/environment.rs"]
 mod environment;

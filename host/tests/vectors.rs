@@ -4,7 +4,7 @@
 mod agreement;
 
 use agreement::{agree, counter, kafka, lin_kv, set_full, txn, unique_ids};
-use host::checker::txn::{list_append, rw_register};
+use glomers_checker::checker::txn::{list_append, rw_register};
 
 #[test]
 fn broadcast_is_judged_as_by_jepsen() {

@@ -8,10 +8,10 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use clap::error::ErrorKind;
 use clap::{Args, Command, Error, FromArgMatches};
+use glomers_protocol::HOST;
+use glomers_report::browse::StoreServer;
 
 use super::terminal::say;
-use crate::protocol::HOST;
-use crate::report::browse::StoreServer;
 
 // No doc comment: clap would show it in the help of `host serve`.
 #[derive(Args)]

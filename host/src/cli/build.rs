@@ -6,11 +6,10 @@ use std::process::ExitCode;
 use anyhow::Result;
 use bytesize::ByteSize;
 use clap::Args;
-use glomers_toolchains::toolchains::{from_module, is_module};
+use glomers_toolchains::{Built, Missing, Profile, from_module, is_module};
 
 use super::program;
 use super::terminal::{note, say, while_saying};
-use crate::toolchains::{self, Built, Missing, Profile};
 
 /// Compile plugins to WebAssembly components
 ///
@@ -48,14 +47,14 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let here = Path::new(".");
     let profile = if arguments.release { Profile::Release } else { Profile::Test };
     if let Some(path) = &arguments.draft {
-        report(toolchains::draft(path)?)?;
+        report(glomers_toolchains::draft(path)?)?;
     } else if !arguments.paths.is_empty() {
         arguments.paths.iter().try_for_each(|path| one(path, profile).and_then(report))?;
-    } else if toolchains::is_plugin(here) && !arguments.all && !toolchains::has_others(here) {
+    } else if glomers_toolchains::is_plugin(here) && !arguments.all && !glomers_toolchains::has_others(here) {
         report(one(here, profile)?)?;
     } else {
         program::refuse_as_plugin(here)?;
-        toolchains::workspace_with(here, profile)?.into_iter().try_for_each(report)?;
+        glomers_toolchains::workspace_with(here, profile)?.into_iter().try_for_each(report)?;
     }
     if arguments.all {
         build_other_languages(here, profile)?;
@@ -70,16 +69,16 @@ fn one(dir: &Path, profile: Profile) -> Result<Built> {
     }
     let is_crate = dir.join("Cargo.toml").is_file();
     // A plugin crate is never a program, and asking Cargo takes time.
-    if !(is_crate && toolchains::is_plugin(dir)) {
+    if !(is_crate && glomers_toolchains::is_plugin(dir)) {
         program::refuse_as_plugin(dir)?;
     }
-    let build = || toolchains::one_with(dir, None, profile);
+    let build = || glomers_toolchains::one_with(dir, None, profile);
     if is_crate { build() } else { while_saying(&format!("building {}", dir.display()), build) }
 }
 
 /// A language that is not installed is skipped; a plugin that does not compile is an error.
 fn build_other_languages(here: &Path, profile: Profile) -> Result<()> {
-    for (dir, language) in toolchains::other_languages(here)? {
+    for (dir, language) in glomers_toolchains::other_languages(here)? {
         match one(&dir, profile) {
             Ok(built) => report(built)?,
             Err(error) if error.is::<Missing>() => {
@@ -93,7 +92,7 @@ fn build_other_languages(here: &Path, profile: Profile) -> Result<()> {
 
 fn report(Built { wasm, bytes, is_new, .. }: Built) -> Result<()> {
     let state = if is_new { "" } else { ", unchanged" };
-    let has_checks = std::fs::read(&wasm).is_ok_and(|wasm| toolchains::has_checks(&wasm));
+    let has_checks = std::fs::read(&wasm).is_ok_and(|wasm| glomers_toolchains::has_checks(&wasm));
     let checks = if has_checks { ", with debug checks" } else { "" };
-    say(&format!("{} ({}{checks}{state})", toolchains::from_here(&wasm), ByteSize(bytes)))
+    say(&format!("{} ({}{checks}{state})", glomers_toolchains::from_here(&wasm), ByteSize(bytes)))
 }

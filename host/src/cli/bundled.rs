@@ -1,15 +1,14 @@
 //! The plugins that an installed host carries, for those who have no others yet. They come last: what lies in a project goes
 //! before.
 
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::{env, fs, io};
+use std::{env, fs};
 
 use anyhow::{Context, Result};
+use glomers_runtime::sandbox::Cache;
 
 use super::terminal::note;
-use crate::sandbox::Cache;
-use crate::toolchains;
 
 /// Their names.
 pub(super) fn names() -> Vec<String> {
@@ -41,7 +40,7 @@ pub(super) fn from_checkout(source: &Path) -> Result<Option<PathBuf>> {
         return Ok(Some(carried));
     }
     note(format_args!("building the plugin {name} for its first use"));
-    Ok(Some(toolchains::draft(&source)?.wasm))
+    Ok(Some(glomers_toolchains::draft(&source)?.wasm))
 }
 
 /// Writes a component below a directory, unless it is there.

@@ -8,14 +8,14 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use async_nats::{Client, StatusCode};
 use clap::Args;
 use futures_util::StreamExt;
+use glomers_drivers::cluster::fragments::{self, MAX_MESSAGE_BYTES, Reassembler, SendError};
+use glomers_drivers::cluster::names::{FRAGMENTS_SUFFIX, Names};
+use glomers_drivers::cluster::{runtime, status};
+use glomers_protocol::{Body, json};
 
 use super::nats::{Nats, name};
 use super::terminal::say;
 use super::units::duration;
-use crate::cluster::fragments::{self, MAX_MESSAGE_BYTES, Reassembler, SendError};
-use crate::cluster::names::{FRAGMENTS_SUFFIX, Names};
-use crate::cluster::{runtime, status};
-use crate::protocol::{Body, json};
 
 /// The BODY that stands for standard input.
 const STDIN: &str = "-";

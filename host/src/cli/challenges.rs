@@ -29,7 +29,7 @@ use std::sync::atomic::AtomicBool;
 use anyhow::{Context, Result};
 use clap::builder::PossibleValuesParser;
 use clap::{ArgAction, ArgGroup, Args};
-use glomers_toolchains::toolchains::part_of_workspace;
+use glomers_toolchains::part_of_workspace;
 
 pub(super) use self::discovery::foreign_extensions;
 use self::list::{CHALLENGES, Challenge};
@@ -37,15 +37,14 @@ use self::pipeline::Pipeline;
 use self::selection::{Origin, Selection};
 use self::solution::Solution;
 pub(super) use self::summary::Summary;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_protocol::HOST;
+
 use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, say};
 use super::{host_test, junit, lessons, project_file};
-use crate::bench::processes;
-use crate::protocol::HOST;
-use crate::toolchains;
-use crate::trial::spec::shell::quoted;
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host challenges";
@@ -195,7 +194,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     };
     if arguments.build {
         let is_needed = |dir: &Path| CHALLENGES.iter().any(|challenge| dir.ends_with(challenge.plugin));
-        part_of_workspace(Path::new("."), toolchains::Profile::Draft, &is_needed)?;
+        part_of_workspace(Path::new("."), glomers_toolchains::Profile::Draft, &is_needed)?;
     }
     let summary = match grade(arguments) {
         Ok(summary) => summary,
@@ -222,7 +221,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 fn grade(arguments: &Arguments) -> Result<Summary> {
     let requested = arguments.requested();
-    let heed_signals = || processes::end_on_signals(host_test::tell_end);
+    let heed_signals = || glomers_processes::end_on_signals(host_test::tell_end);
     // Probes start the nodes of --bin already.
     if !arguments.bin.is_empty() {
         heed_signals()?;

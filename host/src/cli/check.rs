@@ -16,15 +16,14 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Checked, Valid};
+use glomers_checker::history::{History, Process, Recorded};
+use glomers_protocol::printable;
+use glomers_report::findings::Groups;
+use glomers_report::verdict;
+use glomers_simulator::workload::Errors;
 use serde::Serialize;
-
-use crate::checker::verdict::Finding;
-use crate::checker::{Checked, Valid};
-use crate::history::{History, Process, Recorded};
-use crate::protocol::printable;
-use crate::report::findings::Groups;
-use crate::report::verdict;
-use crate::workload::Errors;
 
 use self::input::Input;
 use self::judge::CheckerFlags;

@@ -7,13 +7,12 @@ use anyhow::{Result, ensure};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand};
 use comfy_table::{Table, presets};
-use glomers_drivers::cluster::status::last_swap;
+use glomers_drivers::cluster::runtime;
+use glomers_drivers::cluster::status::{self, Report, last_swap};
+use glomers_protocol::quote;
 
 use super::nats::Nats;
 use super::terminal::{note, say};
-use crate::cluster::runtime;
-use crate::cluster::status::{self, Report};
-use crate::protocol::quote;
 
 /// Show the status of a cluster that runs over NATS.
 #[derive(Args)]

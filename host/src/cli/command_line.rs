@@ -2,10 +2,10 @@
 //! flags, Jepsen's flags for remote machines, and node arguments without `--`.
 
 use clap::{Arg, ArgAction, Command, Error, FromArgMatches};
+use glomers_protocol::with_command_name;
 
 use super::terminal::note;
 use super::{Arguments, advice, command_name};
-use crate::protocol::with_command_name;
 
 /// The id of the positional argument that holds a node program's arguments.
 const NODE_ARGUMENTS: &str = "program_arguments";

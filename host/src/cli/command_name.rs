@@ -2,8 +2,7 @@
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command, CommandFactory};
-
-use crate::protocol::{HOST, with_command_name};
+use glomers_protocol::{HOST, with_command_name};
 
 /// The whole command line, for parsing, completions and man pages.
 pub(super) fn command() -> Command {

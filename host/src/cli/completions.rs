@@ -6,12 +6,12 @@ use anyhow::Result;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Command};
 use clap_complete::aot::{Shell, generate};
-use glomers_simulator::bench::nemesis::Fault;
+use glomers_checker::checker::cycles::model::Model;
+use glomers_protocol::HOST;
+use glomers_simulator::nemesis::Fault;
 
 use super::terminal::say;
 use super::{command_name, plugin};
-use crate::checker::cycles::model::Model;
-use crate::protocol::HOST;
 
 /// Print a shell completion script
 ///

@@ -7,10 +7,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use glomers_checker::input::read_text;
-
-use crate::conversation;
-use crate::guest::Limits;
-use crate::node::Timeouts;
+use glomers_runtime::conversation;
+use glomers_runtime::guest::Limits;
+use glomers_runtime::node::Timeouts;
 
 use super::plugin::{self, setting};
 use super::terminal::say;

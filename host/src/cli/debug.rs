@@ -6,6 +6,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result};
 use clap::Args;
+use glomers_campaign::debug::server::Server;
+use glomers_campaign::debug::{Session, terminal};
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_protocol::HOST;
 use signal_hook::consts::SIGINT;
 
 use super::host_test::scenarios::{Ready, Stored};
@@ -13,10 +17,6 @@ use super::limit::heed;
 use super::report;
 use super::status::INTERRUPTED;
 use super::terminal::{say, while_saying};
-use crate::debug::server::Server;
-use crate::debug::{Session, terminal};
-use crate::protocol::HOST;
-use crate::trial::spec::shell::quoted;
 
 /// Step forwards and backwards through a run, and replay it with changes.
 ///

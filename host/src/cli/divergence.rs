@@ -1,9 +1,10 @@
 //! Warns when a replay is not the run that was stored.
 
+use glomers_campaign::trial::rerun::difference_from_stored;
+use glomers_campaign::trial::scenario::Scenario;
+use glomers_simulator::Run;
+
 use super::terminal::note;
-use crate::bench::Run;
-use crate::trial::rerun::difference_from_stored;
-use crate::trial::scenario::Scenario;
 
 /// Compares a replay in virtual time with the stored run that its schedule belongs to, if there is one.
 pub(super) fn warn(scenario: &Scenario, replay: &Run) {

@@ -6,16 +6,15 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use comfy_table::{Cell, Color, Table, presets};
-use glomers_toolchains::toolchains::program::missing_tool;
+use glomers_protocol::HOST;
+use glomers_runtime::sandbox::{Cache, Sandbox};
+use glomers_toolchains::program::missing_tool;
+use glomers_toolchains::{LANGUAGES, Language, nats};
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use super::bundled;
 use super::default_language::PROGRAM_LANGUAGES;
 use super::terminal::{fitted, say, while_saying};
-use crate::bench::processes;
-use crate::protocol::HOST;
-use crate::sandbox::{Cache, Sandbox};
-use crate::toolchains::{self, LANGUAGES, Language, nats};
 
 /// As many node programs as a test usually has, and some more.
 const MANY_NODES: u64 = 100;
@@ -182,7 +181,7 @@ fn browser() -> Finding {
     let has_screen = !cfg!(target_os = "linux")
         || ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some());
     let launchers = open::commands("report.html");
-    let launcher = launchers.iter().find(|command| toolchains::has_program(command.get_program()));
+    let launcher = launchers.iter().find(|command| glomers_toolchains::has_program(command.get_program()));
     match launcher.filter(|_| has_screen) {
         Some(_) => (State::Works, what, "--open can show reports".to_owned()),
         None => {
@@ -194,7 +193,7 @@ fn browser() -> Finding {
 
 /// Whether many nodes can be processes. None if nothing is in the way, or if there are none here.
 fn open_files() -> Option<Finding> {
-    let nodes = processes::most_nodes()?;
+    let nodes = glomers_processes::most_nodes()?;
     let enough = format!("the limit allows {nodes} node processes (--bin)");
     Some(match nodes {
         MANY_NODES.. => (State::Works, "open files", enough),

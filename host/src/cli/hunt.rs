@@ -8,11 +8,17 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use glomers_campaign::campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan};
-use glomers_campaign::targets;
-use glomers_campaign::trial::Trial;
+use glomers_campaign::trial::scenario::Scenario;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_campaign::trial::{Outcome, Trial};
 use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
-use glomers_simulator::bench::nemesis::{Fault, Requirement, describe};
+use glomers_campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan, targets};
+use glomers_checker::checker::Problem;
+use glomers_protocol::HOST;
+use glomers_report::findings::{self, counted};
+use glomers_search::hunt::{Found, Shard, Tally};
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::{Fault, Requirement, describe};
 use indicatif::ProgressBar;
 
 use super::code_coverage::CodeCoverage;
@@ -24,15 +30,6 @@ use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 use super::terminal::{self, note, say};
 use super::units::duration;
-use crate::bench::Test;
-use crate::checker::Problem;
-use crate::protocol::HOST;
-use crate::report::findings;
-use crate::search::hunt::{Found, Shard, Tally};
-use crate::trial::Outcome;
-use crate::trial::scenario::Scenario;
-use crate::trial::spec::shell::quoted;
-use glomers_report::report::findings::counted;
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host hunt";

@@ -6,14 +6,13 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, anyhow};
 use bytesize::ByteSize;
 use clap::Args;
+use glomers_runtime::guest::anatomy::{Anatomy, Memory, Producer, WasiImport};
+use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
+use glomers_simulator::workload::component::{Component, OptionKind};
 use serde::Serialize;
-
-use crate::guest::anatomy::{Anatomy, Memory, Producer, WasiImport};
-use crate::guest::{Cache, Limits, Plugin, Sandbox};
 
 use super::plugin;
 use super::terminal::say;
-use crate::workload::component::{Component, OptionKind};
 
 /// Check that a component can be loaded, and list its imports and exports.
 ///

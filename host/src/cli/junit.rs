@@ -6,13 +6,13 @@ use std::path::Path;
 use anyhow::Result;
 use glomers_campaign::targets;
 use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
+use glomers_checker::checker::Valid;
+use glomers_report::findings;
+use glomers_simulator::Test;
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
 use super::output_file::{Format, Inputs, OutputFile};
-use crate::bench::Test;
-use crate::checker::Valid;
-use crate::report::findings;
 
 const FORMAT: Format = Format {
     flag: "--junit",

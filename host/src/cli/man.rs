@@ -6,9 +6,9 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
+use glomers_protocol::HOST;
 
 use super::command_name;
-use crate::protocol::HOST;
 
 /// Write a man page for every command
 ///

@@ -3,11 +3,10 @@
 
 use std::io;
 
+use glomers_protocol::HOST;
 use glomers_runtime::sandbox::reservation::ProcessLimits;
 use glomers_runtime::sandbox::shortage;
 use signal_hook::consts::SIGABRT;
-
-use crate::protocol::HOST;
 
 /// Address space for each worker thread: its stack, its malloc arena and the nodes of its run.
 const BYTES_PER_WORKER: u64 = 512 << 20;

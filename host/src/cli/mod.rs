@@ -53,8 +53,7 @@ mod workload;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-
-use crate::trial::spec::{toml_file, units};
+use glomers_campaign::trial::spec::{toml_file, units};
 
 /// Deterministic simulator and WebAssembly plugin host for distributed-systems nodes.
 ///
@@ -106,7 +105,7 @@ enum Command {
 
 /// Parses the command line, does what it says, and reports an error in one line.
 pub fn main() -> ExitCode {
-    crate::protocol::HOST.set(&std::env::args_os().next().unwrap_or_default());
+    glomers_protocol::HOST.set(&std::env::args_os().next().unwrap_or_default());
     #[cfg(target_os = "linux")]
     memory::prepare();
     if let Some(instead) = command_line::own_words().first().and_then(|word| command_line::equivalent(word)) {

@@ -3,9 +3,8 @@
 use std::path::PathBuf;
 
 use clap::Args;
-
-use crate::cluster::names::{self, Names};
-use crate::cluster::{Access, Tls};
+use glomers_drivers::cluster::names::{self, Names};
+use glomers_drivers::cluster::{Access, Tls};
 
 /// A cluster's name, unless somebody chooses another.
 const CLUSTER: &str = "glomers";

@@ -6,15 +6,15 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use glomers_toolchains::toolchains::program::missing_tool;
+use glomers_campaign::trial::spec::shell::quoted_path;
+use glomers_protocol::{HOST, with_command_name};
+use glomers_toolchains::program::missing_tool;
+use glomers_toolchains::{LANGUAGES, Language, project};
 
 use super::challenges::list::{CHALLENGES, Challenge};
 use super::default_language;
 use super::lessons::starter;
 use super::terminal::{note, say};
-use crate::protocol::{HOST, with_command_name};
-use crate::toolchains::{LANGUAGES, Language, project};
-use crate::trial::spec::shell::quoted_path;
 
 /// Create a plugin, a workload or a starter for a challenge
 ///

@@ -11,16 +11,13 @@ use anyhow::{Context, Result, anyhow, bail};
 use bytesize::ByteSize;
 use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
-use glomers_drivers::process::warn_unless_swappable;
+use glomers_drivers::process::{Data, End, Log, LogFormat, Options, Reload, warn_unless_swappable};
+use glomers_drivers::stdio;
+use glomers_runtime::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
+use glomers_runtime::node::disk::DiskLimits;
+use glomers_runtime::node::{Otherwise, Timeouts};
+use glomers_runtime::program::{Exit, Stop};
 use glomers_runtime::sandbox::shortage;
-
-use crate::bench::processes;
-use crate::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
-use crate::node::disk::DiskLimits;
-use crate::node::{Otherwise, Timeouts};
-use crate::process::{Data, End, Log, LogFormat, Options, Reload};
-use crate::program::{Exit, Stop};
-use crate::stdio;
 
 use super::plugin::{self, LogLevel, setting};
 use super::program;
@@ -186,7 +183,7 @@ impl Running {
             timeouts: Timeouts { cluster_wait, request_timeout: self.request_timeout },
             settings: self.settings,
             data: Data {
-                directory: self.data.or_else(|| std::env::var_os(processes::DATA).map(PathBuf::from)),
+                directory: self.data.or_else(|| std::env::var_os(glomers_processes::DATA).map(PathBuf::from)),
                 limits: DiskLimits { bytes: bytes(self.max_disk), value_bytes: bytes(self.max_value) },
             },
             log,
@@ -213,7 +210,7 @@ pub(super) fn run(node: Running, flags: &Stdio) -> Result<ExitCode> {
 fn run_program(path: &Path, node: &Running, flags: &Stdio) -> Result<ExitCode> {
     const ADVICE: &str = "Pass the native executable to Maelstrom instead";
     let built = program::build(path, |_| ADVICE.to_owned())?;
-    let options = crate::program::Options {
+    let options = glomers_runtime::program::Options {
         arguments: command_line(&flags.arguments),
         environment: flags.env.clone(),
         limits: node.limits(DEFAULT_MEMORY),

@@ -6,7 +6,7 @@ use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
-use glomers_toolchains::toolchains::replace_file;
+use glomers_toolchains::replace_file;
 
 /// The number of bytes at the start of a file that identify its format.
 const HEAD_BYTES: u64 = 1024;

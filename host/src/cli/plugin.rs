@@ -2,26 +2,22 @@
 //! places than the working directory.
 
 use std::collections::BTreeSet;
-use std::env;
-use std::fmt;
 use std::path::{Path, PathBuf};
+use std::{env, fmt};
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
+use glomers_campaign::trial::load;
+pub(super) use glomers_campaign::trial::load::{engine, read};
+pub(super) use glomers_campaign::trial::spec::setting;
+use glomers_campaign::trial::spec::shell::quoted_path;
+use glomers_protocol::HOST;
+use glomers_runtime::guest::{Level, Plugin};
+pub(super) use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
-use crate::guest::{Level, Plugin};
-use crate::protocol::HOST;
-use crate::toolchains;
-pub(super) use crate::toolchains::from_here;
-use crate::trial::load;
-pub(super) use crate::trial::load::{engine, read};
-pub(super) use crate::trial::spec::setting;
-use crate::trial::spec::shell::quoted_path;
-
-use super::bundled;
-use super::program;
 use super::terminal::{note_once, while_saying};
+use super::{bundled, program};
 
 /// Plugins that are named where the one that is wanted is not there.
 const NAMED: usize = 12;
@@ -36,7 +32,7 @@ pub(super) struct NotBuilt {
 impl fmt::Display for NotBuilt {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (plugin, source) = (&self.plugin, quoted_path(from_here(&self.source)));
-        match toolchains::component_of(&self.source).ok().filter(|component| component.is_file()) {
+        match glomers_toolchains::component_of(&self.source).ok().filter(|component| component.is_file()) {
             Some(component) => {
                 write!(
                     f,
@@ -122,7 +118,7 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
             announce(found);
             return Ok(found.clone());
         }
-        if let Some(source) = group.iter().find_map(|path| toolchains::source_of(path)) {
+        if let Some(source) = group.iter().find_map(|path| glomers_toolchains::source_of(path)) {
             let built = bundled::from_checkout(&source)?.inspect(|found| announce(found));
             return built.ok_or_else(|| NotBuilt { plugin: plugin.to_owned(), source }.into());
         }
@@ -180,7 +176,9 @@ fn advice_for_path(path: &Path, bundled: &[String]) -> String {
 
 /// Warns if what was built is older than its sources: after a change, or after a build that failed.
 pub(super) fn warn_if_stale(wasm: &Path) {
-    let (Some(newer), Some(source)) = (toolchains::newer_source(wasm), toolchains::source_of(wasm)) else {
+    let (Some(newer), Some(source)) =
+        (glomers_toolchains::newer_source(wasm), glomers_toolchains::source_of(wasm))
+    else {
         return;
     };
     let relation = if newer.exists() { "is older than" } else { "was built from the deleted file" };

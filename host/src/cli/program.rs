@@ -6,12 +6,12 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, bail};
 use glomers_campaign::subject::program::explain_unsupported;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_protocol::HOST;
 use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::toolchains::program::{self, Native, Program};
+use glomers_toolchains::program::{self, Native, Program};
 
 use super::terminal::{note_once, while_saying};
-use crate::protocol::HOST;
-use crate::trial::spec::shell::quoted;
 
 /// The programs that have been built, by path and model. All tests of a command, or of a `host dev` round, use one build.
 static BUILT: Mutex<BTreeMap<(PathBuf, ProcessModel), Program>> = Mutex::new(BTreeMap::new());

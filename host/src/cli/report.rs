@@ -8,14 +8,13 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
+use glomers_checker::checker::verdict::seconds as seconds_told;
+use glomers_protocol::{HOST, is_client};
+use glomers_report::page;
+use glomers_report::recording::Recording;
+use glomers_report::store::{self, edn};
+use glomers_report::trace::{self, Shown};
 use serde::{Deserialize, Serialize};
-
-use crate::checker::verdict::seconds as seconds_told;
-use crate::protocol::{HOST, is_client};
-use crate::report::page;
-use crate::report::recording::Recording;
-use crate::report::store::{self, edn};
-use crate::report::trace::{self, Shown};
 
 use super::check::{self, CheckOptions};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};

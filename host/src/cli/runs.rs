@@ -8,15 +8,15 @@ use std::process::ExitCode;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use comfy_table::{ColumnConstraint, Table, presets};
+use glomers_protocol::HOST;
+use glomers_report::findings::counted;
+use glomers_report::recording::About;
+use glomers_report::removal::remove_run;
+use glomers_report::store;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::terminal::{fitted, note, say};
-use crate::protocol::HOST;
-use crate::report::recording::About;
-use crate::report::removal::remove_run;
-use crate::report::store;
-use glomers_report::report::findings::counted;
 
 /// List stored runs and their verdicts, or delete old runs.
 ///

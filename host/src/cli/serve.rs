@@ -7,15 +7,14 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
+use glomers_campaign::trial::spec::shell::quoted_path;
+use glomers_drivers::cluster::{self, Member, Options, Plugin};
+use glomers_drivers::process::has_disk;
+use glomers_protocol::{file_name, services};
 
 use super::browse;
 use super::nats::{Nats, name};
 use super::node::{self, Loaded, Running};
-use crate::cluster::{self, Member, Options, Plugin};
-use crate::process::has_disk;
-use crate::protocol::file_name;
-use crate::services;
-use crate::trial::spec::shell::quoted_path;
 
 /// Run one node of a real cluster over NATS, or browse stored runs.
 ///

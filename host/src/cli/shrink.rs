@@ -6,7 +6,10 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use glomers_campaign::campaign::Plan;
+use glomers_campaign::Plan;
+use glomers_campaign::counterexample::why_large;
+use glomers_protocol::HOST;
+use glomers_search::shrink::Candidate;
 
 use super::divergence;
 use super::host_test::scenarios::Stored;
@@ -14,9 +17,6 @@ use super::host_test::smaller::shrink;
 use super::status::{self, INTERNAL_ERROR};
 use super::terminal::while_saying;
 use super::units::duration;
-use crate::protocol::HOST;
-use crate::search::counterexample::why_large;
-use crate::search::shrink::Candidate;
 
 /// Shrink a failing run to a minimal counterexample.
 ///

@@ -3,9 +3,9 @@
 use std::process::ExitCode;
 
 use glomers_campaign::verdict::Verdict;
+use glomers_checker::checker::Valid;
 
 use super::terminal::note;
-use crate::checker::Valid;
 
 const INVALID: u8 = 1;
 const UNKNOWN: u8 = 2;

@@ -9,9 +9,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use comfy_table::{ContentArrangement, Table};
+use glomers_protocol::{HOST, printable};
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
-
-use crate::protocol::{HOST, printable};
 
 /// How long nothing is said of something that may take long.
 const PATIENCE: Duration = Duration::from_millis(400);

@@ -6,9 +6,8 @@ use anyhow::{Context, Result};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use comfy_table::{Table, presets};
-
-use crate::protocol::HOST;
-use crate::toolchains::{Found, LANGUAGES, Language, Tool, nats};
+use glomers_protocol::HOST;
+use glomers_toolchains::{Found, LANGUAGES, Language, Tool, nats};
 
 use super::terminal::{fitted, say};
 

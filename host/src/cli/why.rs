@@ -6,8 +6,21 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use glomers_campaign::trial::Trial;
-use glomers_search::search::why::{Prospects, faults_of};
+use glomers_campaign::counterexample::why_large;
+use glomers_campaign::debug::telling;
+use glomers_campaign::debug::track::Track;
+use glomers_campaign::trial::rerun::RecordedRun;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_campaign::trial::{Outcome, Trial};
+use glomers_checker::checker::Problem;
+use glomers_checker::checker::verdict::seconds;
+use glomers_protocol::{HOST, excerpt};
+use glomers_report::recording::Recording;
+use glomers_report::why::{Jump, Why};
+use glomers_report::{findings, page};
+use glomers_search::why::{Prospects, faults_of};
+use glomers_simulator::Test;
+use glomers_simulator::schedule::Entry;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::host_test::replay::replay;
@@ -16,20 +29,6 @@ use super::limit::Limit;
 use super::status::{self, INTERNAL_ERROR};
 use super::terminal::{note, say, while_saying};
 use super::units::duration;
-use crate::bench::Test;
-use crate::bench::schedule::Entry;
-use crate::checker::Problem;
-use crate::checker::verdict::seconds;
-use crate::debug::telling;
-use crate::debug::track::Track;
-use crate::protocol::{HOST, excerpt};
-use crate::report::recording::Recording;
-use crate::report::why::{Jump, Why};
-use crate::report::{findings, page};
-use crate::search::counterexample::why_large;
-use crate::trial::Outcome;
-use crate::trial::rerun::RecordedRun;
-use crate::trial::spec::shell::quoted;
 
 /// Columns of the curve.
 const WIDTH: usize = 72;
@@ -298,8 +297,9 @@ fn told(track: &Track, jump: &Jump) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use glomers_report::why::Point;
+
     use super::*;
-    use crate::report::why::Point;
 
     /// What is said of a curve that goes through these shares, a second apart.
     fn said(shares: &[f64], complete: bool, jumps: Vec<Jump>) -> String {

@@ -6,14 +6,13 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command};
-use glomers_simulator::workload::Descriptor;
+use glomers_campaign::trial::load::{self, WORKLOAD_SUFFIX};
+use glomers_checker::checker::catalog;
+use glomers_runtime::sandbox::Limits;
+use glomers_simulator::workload::component::Component;
+use glomers_simulator::workload::{Definition, Descriptor};
 
 use super::plugin::{self, NotBuilt};
-use crate::checker::catalog;
-use crate::sandbox::Limits;
-use crate::trial::load::{self, WORKLOAD_SUFFIX};
-use crate::workload::Definition;
-use crate::workload::component::Component;
 
 /// The workload of this name, or the component that it leads to: `lock` to `plugins/lock-workload.wasm`.
 pub(super) fn load(name: &str, limits: Limits) -> Result<Definition> {

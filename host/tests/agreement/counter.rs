@@ -1,7 +1,7 @@
 //! pn-counter and g-counter: everything is compared exactly, offending reads by their index.
 
-use host::checker::counter;
-use host::history::Recorded;
+use glomers_checker::checker::counter;
+use glomers_checker::history::Recorded;
 
 use super::difference;
 

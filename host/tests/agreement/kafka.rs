@@ -4,10 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use host::checker::cycles::evidence::{Evidence, Field};
-use host::checker::kafka::{self, Errors, KafkaResult, Options};
-use host::history::Recorded;
-use host::history::Value;
+use glomers_checker::checker::cycles::evidence::{Evidence, Field};
+use glomers_checker::checker::kafka::{self, Errors, KafkaResult, Options};
+use glomers_checker::history::{Recorded, Value};
 
 use super::{Deviation, difference, expected, value_of};
 

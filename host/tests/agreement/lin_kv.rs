@@ -2,11 +2,10 @@
 //! *some* order of the operations before the failure, and Knossos' choice depends on its hashing; so where ours is
 //! another, theirs must at least be possible. Where Knossos' other algorithm was faster, there is none.
 
-use host::checker::Valid;
-use host::checker::catalog::{Checker, Options};
-use host::checker::linear::{self, Budget, Failure, Verdict};
-use host::history::Recorded;
-use host::history::{History, Kind, Op, Process, Value};
+use glomers_checker::checker::Valid;
+use glomers_checker::checker::catalog::{Checker, Options};
+use glomers_checker::checker::linear::{self, Budget, Failure, Verdict};
+use glomers_checker::history::{History, Kind, Op, Process, Recorded, Value};
 
 use super::{difference, expected};
 

@@ -11,8 +11,7 @@ pub mod unique_ids;
 use std::fs::File;
 use std::path::Path;
 
-use host::history::Value;
-use host::history::{Recorded, read_histories};
+use glomers_checker::history::{Recorded, Value, read_histories};
 use serde::Serialize;
 
 /// A history on which we disagree on purpose: its id and the reason.

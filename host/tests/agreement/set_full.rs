@@ -1,8 +1,7 @@
 //! broadcast and g-set: everything is compared exactly.
 
-use host::checker::set_full::{self, SetFullResult};
-use host::history::Recorded;
-use host::history::Value;
+use glomers_checker::checker::set_full::{self, SetFullResult};
+use glomers_checker::history::{Recorded, Value};
 
 use super::{difference, value_of};
 

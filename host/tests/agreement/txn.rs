@@ -3,12 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use host::checker::Anomaly;
-use host::checker::cycles::evidence::{Evidence, Field};
-use host::checker::cycles::isolation::AnomalySet;
-use host::checker::txn::{Options, TxnResult};
-use host::history::Recorded;
-use host::history::{History, Value};
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::cycles::evidence::{Evidence, Field};
+use glomers_checker::checker::cycles::isolation::AnomalySet;
+use glomers_checker::checker::txn::{Options, TxnResult};
+use glomers_checker::history::{History, Recorded, Value};
 
 use super::{Deviation, expected, value_of};
 

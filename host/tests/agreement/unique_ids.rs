@@ -1,8 +1,7 @@
 //! unique-ids: everything is compared exactly.
 
-use host::checker::unique_ids;
-use host::history::Recorded;
-use host::history::Value;
+use glomers_checker::checker::unique_ids;
+use glomers_checker::history::{Recorded, Value};
 
 use super::{difference, expected};
 

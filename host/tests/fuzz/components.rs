@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use bolero::{ValueGenerator, check, produce};
-use host::toolchains::componentize;
+use glomers_toolchains::componentize;
 
 use super::damage::{Damage, Input, corpus, damaged};
 use super::world::{CLIENT, Subject, load};

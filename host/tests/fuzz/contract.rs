@@ -4,8 +4,8 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use bolero::{TypeGenerator, check, produce};
-use host::guest::Plugin;
-use host::node::Otherwise;
+use glomers_runtime::guest::Plugin;
+use glomers_runtime::node::Otherwise;
 use serde_json::{Value, json};
 
 use super::world::{CLIENT, Subject, built, load};

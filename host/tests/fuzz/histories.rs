@@ -1,9 +1,9 @@
 //! Histories, however they come: read, written, read again, and judged.
 
 use bolero::{ValueGenerator, check, produce};
-use host::checker::catalog;
-use host::history::{Op, Recorded, read_histories};
-use host::workload::{Definition, Flags, Options};
+use glomers_checker::checker::catalog;
+use glomers_checker::history::{Op, Recorded, read_histories};
+use glomers_simulator::workload::{Definition, Flags, Options};
 
 use super::damage::{Input, damaged};
 

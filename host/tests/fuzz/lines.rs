@@ -3,7 +3,7 @@
 use std::fmt;
 
 use bolero::check;
-use host::protocol::{Envelope, Malformed, MsgId, Stamp, write_message};
+use glomers_protocol::{Envelope, Malformed, MsgId, Stamp, write_message};
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 

@@ -3,16 +3,17 @@
 use std::sync::{Arc, OnceLock};
 
 use bolero::check;
-use host::bench::Test;
-use host::bench::network::{self, Latency};
-use host::bench::schedule::{Entry, Names, Schedule, Scripted};
-use host::bench::simulated::Setup;
-use host::guest::{Cache, Level, Limits, Plugin, Sandbox};
-use host::node::disk::DiskLimits;
-use host::node::{Otherwise, Timeouts};
-use host::trial::scenario::{self, Header, PluginName, Scenario};
-use host::trial::{Subject, Trial, compare};
-use host::workload::{Definition, Flags, Options};
+use glomers_campaign::trial::compare;
+use glomers_campaign::trial::scenario::{self, Header, PluginName, Scenario};
+use glomers_runtime::guest::{Cache, Level, Limits, Plugin, Sandbox};
+use glomers_runtime::node::disk::DiskLimits;
+use glomers_runtime::node::{Otherwise, Timeouts};
+use glomers_simulator::Test;
+use glomers_simulator::network::{self, Latency};
+use glomers_simulator::schedule::{Entry, Names, Schedule, Scripted};
+use glomers_simulator::simulated::Setup;
+use glomers_simulator::workload::{Definition, Flags, Options};
+use host::trial::{Subject, Trial};
 
 use super::damage::{Input, damaged};
 use super::world::built;

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use bolero::{ValueGenerator, check, produce};
-use host::report::recording::Recording;
-use host::report::trace::{self, Shown};
-use host::report::{page, story};
+use glomers_report::recording::Recording;
+use glomers_report::trace::{self, Shown};
+use glomers_report::{page, story};
 use tempfile::TempDir;
 
 use super::damage::{Damage, corpus};

@@ -5,11 +5,10 @@ use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use host::guest::{Cache, Level, Limits, Origin, Plugin, Rejected, Sandbox, Trap};
-use host::node::disk::{Disk, DiskLimits, Memory};
-use host::node::{Environment, Node, Timeouts};
-use host::protocol::{Envelope, MsgId};
-use host::toolchains;
+use glomers_protocol::{Envelope, MsgId};
+use glomers_runtime::guest::{Cache, Level, Limits, Origin, Plugin, Rejected, Sandbox, Trap};
+use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
+use glomers_runtime::node::{Environment, Node, Timeouts};
 
 const MAX_MEMORY: usize = 32 << 20;
 
@@ -59,7 +58,7 @@ pub fn load(wasm: &[u8]) -> Result<Plugin, Rejected> {
 pub fn built(folder: &str) -> Vec<u8> {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
     let place = tempfile::tempdir().expect("a directory");
-    let built = toolchains::one(&source, Some(place.path())).expect("it compiles");
+    let built = glomers_toolchains::one(&source, Some(place.path())).expect("it compiles");
     std::fs::read(built.wasm).expect("it can be read")
 }
 

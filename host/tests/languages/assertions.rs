@@ -2,10 +2,9 @@
 
 use std::fs;
 
-use host::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
-use host::node::{Environment, Node, Timeouts};
-use host::protocol::Envelope;
-use host::toolchains;
+use glomers_protocol::Envelope;
+use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
+use glomers_runtime::node::{Environment, Node, Timeouts};
 
 use super::support::{INIT, g_counter, host_ok, root, when_installed};
 
@@ -131,7 +130,7 @@ fn a_plugin_that_shows_nothing_exports_no_inspect() {
             fs::create_dir(&dir).unwrap();
             let source = root().join("host/tests/languages/patient").join(language.markers[0]);
             fs::copy(source, dir.join(language.markers[0])).unwrap();
-            let built = toolchains::one(&dir, Some(place.path())).expect("it compiles");
+            let built = glomers_toolchains::one(&dir, Some(place.path())).expect("it compiles");
             let told = host_ok(place.path(), &["inspect", &built.wasm.display().to_string()]);
             assert!(told.contains("/expiry@") && !told.contains("/inspect@"), "{told}");
         });

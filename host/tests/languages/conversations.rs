@@ -11,7 +11,7 @@ const ECHO: &str = r#"> {"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2
 
 /// Holds a conversation with the Rust echo plugin, after `init`.
 fn converse(rest: &str) -> Output {
-    host::toolchains::workspace(Path::new(env!("CARGO_MANIFEST_DIR"))).expect("the plugins compile");
+    glomers_toolchains::workspace(Path::new(env!("CARGO_MANIFEST_DIR"))).expect("the plugins compile");
     let place = tempfile::tempdir().unwrap();
     fs::write(place.path().join("talk.txt"), format!("{INIT}{rest}")).unwrap();
     host(place.path(), &["converse", "talk.txt", "--plugin", "echo"])

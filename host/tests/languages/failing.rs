@@ -3,8 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use host::toolchains;
-
 use super::support::{INIT, host, host_ok, nested, when_installed};
 
 fn exchange(request: &str, answer: &str) -> String {
@@ -23,7 +21,7 @@ fn errors_of_zig_handlers_are_answers_and_panics_are_told() {
         fs::create_dir(&dir).unwrap();
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/languages/failing-zig/plugin.zig");
         fs::copy(source, dir.join("plugin.zig")).unwrap();
-        toolchains::one(&dir, Some(place.path())).expect("it compiles");
+        glomers_toolchains::one(&dir, Some(place.path())).expect("it compiles");
 
         let value = |depth| format!(r#""type":"value","value":{}"#, nested(depth));
         let refused = |code, text: &str| format!(r#""type":"error","code":{code},"text":"{text}""#);

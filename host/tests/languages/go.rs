@@ -4,7 +4,6 @@
 use std::fmt::Write;
 use std::fs;
 
-use host::toolchains;
 use serde_json::Value;
 
 use super::process::output_within;
@@ -26,7 +25,7 @@ fn goroutines_wait_for_the_host_for_each_other_and_for_the_garbage_collector() {
         let trial = "test -w unique-ids --plugin goroutines --rate 100 --time-limit 2 --seed 1";
         let [journal, looked_at] = ["--check-determinism", "--inspect"].map(|flag| {
             host_ok(&dir, &trial.split(' ').chain([flag]).collect::<Vec<_>>());
-            let journal = host::report::store::file::read(&dir.join("store/latest/journal.jsonl"));
+            let journal = glomers_report::store::file::read(&dir.join("store/latest/journal.jsonl"));
             String::from_utf8(journal.unwrap()).unwrap()
         });
         assert!(journal.contains("generate_ok") && journal == looked_at, "looking changes what a node does");
@@ -93,7 +92,7 @@ fn a_node_may_change_from_go_to_rust_and_back() {
     when_installed("go", |_| {
         let place = tempfile::tempdir().unwrap();
         let [go, rust] = ["lang/broadcast-go", "broadcast-flood"].map(|name| {
-            let built = toolchains::one(&root().join("plugins").join(name), Some(place.path()));
+            let built = glomers_toolchains::one(&root().join("plugins").join(name), Some(place.path()));
             built.unwrap_or_else(|error| panic!("{error:#}")).wasm.display().to_string()
         });
         for (from, to) in [(&go, &rust), (&rust, &go)] {

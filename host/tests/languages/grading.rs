@@ -1,7 +1,7 @@
 //! The grading corpus: `host challenges` with its default flags must pass every correct program of
 //! `tests/programs/grading`, and fail every wrong one for the right reason.
 
-use host::checker::Anomaly::{self, *};
+use glomers_checker::checker::Anomaly::{self, *};
 use serde_json::Value;
 
 use self::Grade::*;

@@ -1,6 +1,6 @@
 //! The guests in `plugins/lang`: each language has the same three, and they give the verdicts of the Rust ones.
 
-use host::toolchains::Language;
+use glomers_toolchains::Language;
 
 use super::support::{guest, host_ok};
 

@@ -3,10 +3,10 @@
 
 use std::fs;
 
-use host::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
-use host::node::{Environment, Handover, Node, Otherwise, Timeouts};
-use host::protocol::Envelope;
-use host::toolchains::{self, Language};
+use glomers_protocol::Envelope;
+use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
+use glomers_runtime::node::{Environment, Handover, Node, Otherwise, Timeouts};
+use glomers_toolchains::Language;
 use serde_json::{Value, json};
 
 use super::support::{INIT, host_ok, root, when_installed};
@@ -77,8 +77,8 @@ impl Workshop {
         let dir = self.place.path().join(name);
         fs::create_dir(&dir).unwrap();
         fs::write(dir.join(file), text).unwrap();
-        let built =
-            toolchains::one(&dir, Some(self.place.path())).unwrap_or_else(|error| panic!("{error:#}"));
+        let built = glomers_toolchains::one(&dir, Some(self.place.path()))
+            .unwrap_or_else(|error| panic!("{error:#}"));
         let wasm = fs::read(built.wasm).unwrap();
         Plugin::load(&self.sandbox, &Cache::for_user(), &wasm).expect("a plugin")
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::{fs, panic};
 
-use host::toolchains::{LANGUAGES, Language, has_program};
+use glomers_toolchains::{LANGUAGES, Language, has_program};
 
 use super::support::{guest, host, root, when_installed};
 use super::tools;

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-use host::sandbox::Cache;
-use host::toolchains;
+use glomers_runtime::sandbox::Cache;
 use tempfile::TempDir;
 
 use super::packages::{run, write_script};
@@ -37,7 +36,7 @@ impl User {
         let path = env::split_paths(&path).map(|dir| without_rust(dir, &home.path().join("bin")));
         let variables = vec![
             ("PATH", env::join_paths(path).unwrap()),
-            ("GLOMERS_TOOLCHAINS", toolchains::directory().into()),
+            ("GLOMERS_TOOLCHAINS", glomers_toolchains::directory().into()),
             ("GLOMERS_CACHE", Cache::for_user().directory().unwrap().into()),
         ];
         User { home, variables }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use host::toolchains::Language;
+use glomers_toolchains::Language;
 
 use super::process::Process;
 use super::support::guest;

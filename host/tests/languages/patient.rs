@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use host::toolchains::Language;
+use glomers_toolchains::Language;
 
 use super::support::{host_ok, new_project};
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use host::toolchains::Language;
+use glomers_toolchains::Language;
 
 use super::process::output;
 use super::support::{call, host, host_ok, new_project, root};
@@ -213,7 +213,7 @@ fn a_plugin_that_does_not_compile_leaves_the_one_that_is_there() {
 
 #[test]
 fn building_all_plugins_leaves_out_an_ordinary_program() {
-    let found = host::toolchains::other_languages(root()).unwrap();
+    let found = glomers_toolchains::other_languages(root()).unwrap();
     let has = |name: &str| found.iter().any(|(dir, _)| dir.ends_with(name));
     assert!(has("echo-go") && root().join("plugins/third-party/etcd-raft/go.mod").is_file());
     assert!(!has("etcd-raft"));

@@ -3,8 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use host::toolchains;
-
 use super::support::{INIT, call, guest, host, host_ok, nested, new_project, root, when_installed};
 
 #[test]
@@ -13,7 +11,7 @@ fn the_same_sources_give_the_same_component() {
         // The cache provides this. It may have evicted a build from earlier in the suite.
         let [one, other] = [(); 2].map(|()| {
             let place = tempfile::tempdir().unwrap();
-            let built = toolchains::one(&root().join("plugins/lang/echo-python"), Some(place.path()));
+            let built = glomers_toolchains::one(&root().join("plugins/lang/echo-python"), Some(place.path()));
             fs::read(built.expect("it compiles").wasm).unwrap()
         });
         assert!(one == other, "of {} and {} bytes", one.len(), other.len());

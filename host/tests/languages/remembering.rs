@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use host::toolchains::Language;
+use glomers_toolchains::Language;
 
 use super::process::Process;
 use super::support::{assert_known, host_ok, new_project};

@@ -3,11 +3,9 @@
 use std::fs;
 use std::path::PathBuf;
 
-use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::toolchains::program::build_for;
-use host::node::disk::{Contents, DiskLimits};
-use host::program::{Executable, Options, Output, Process, Stop, Time};
-use host::toolchains::program;
+use glomers_runtime::node::disk::{Contents, DiskLimits};
+use glomers_runtime::program::{Executable, Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_toolchains::program::{self, build_for};
 use serde_json::Value;
 
 use super::support::{host, host_ok, root, when_installed};

@@ -5,7 +5,7 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use host::toolchains::Language;
+use glomers_toolchains::Language;
 use serde_json::Value;
 
 use super::process::{PATIENCE, output_of};

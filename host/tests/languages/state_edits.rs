@@ -6,10 +6,10 @@
 
 use std::fs;
 
-use host::guest::{Cache, Limits, Plugin, Sandbox};
-use host::node::{Node, Otherwise, Timeouts};
-use host::protocol::Envelope;
-use host::toolchains::Language;
+use glomers_protocol::Envelope;
+use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
+use glomers_runtime::node::{Node, Otherwise, Timeouts};
+use glomers_toolchains::Language;
 
 use super::handover::Desk;
 use super::support::{host_ok, new_project};

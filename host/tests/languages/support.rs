@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
-use host::toolchains::{self, LANGUAGES, Language};
+use glomers_toolchains::{LANGUAGES, Language};
 
 use super::environment::once;
 use super::process::output_within;
@@ -35,7 +35,7 @@ pub fn guest(name: &str) -> PathBuf {
     assert!(tools::is_declared(language), "{name} needs `when_installed({language:?}, ...)`");
     let build = || {
         let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
-        let built = toolchains::one(&source, Some(&place));
+        let built = glomers_toolchains::one(&source, Some(&place));
         built.unwrap_or_else(|error| panic!("{error:#}")).wasm.display().to_string()
     };
     once::per_run(name, build).into()

@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::Path;
 
-use host::toolchains;
 use serde_json::Value;
 
 use super::support::{g_counter, host, root, when_installed};
@@ -97,7 +96,7 @@ fn a_state_from_the_future_is_refused_in_one_line_and_the_old_guest_goes_on() {
                 fs::write(later.join(file.file_name()), source).unwrap();
             }
             assert_eq!(changed, 1, "{}", language.title);
-            let later = toolchains::one(&later, Some(place.path())).expect("it compiles");
+            let later = glomers_toolchains::one(&later, Some(place.path())).expect("it compiles");
             let verdict = "inconclusive: no swap succeeded";
             let swaps = roll(place.path(), &later.wasm, &g_counter(language.name), 1, verdict);
             assert!(!swaps.is_empty());
@@ -119,7 +118,7 @@ fn requests_that_wait_for_an_answer_are_handed_over_in_cpp() {
         fs::create_dir(&dir).unwrap();
         let source = root().join("host/tests/languages/debtor/plugin.cpp");
         fs::copy(source, dir.join("plugin.cpp")).unwrap();
-        let built = toolchains::one(&dir, Some(place.path())).expect("it compiles");
+        let built = glomers_toolchains::one(&dir, Some(place.path())).expect("it compiles");
         let (plugin, nemesis) = (built.wasm.display().to_string(), format!("swap={}", built.wasm.display()));
         let mut words = vec!["test", "-w", "echo", "--plugin", &plugin, "--nemesis", &nemesis];
         words.extend("--node-count 3 --rate 100 --time-limit 10 --nemesis-interval 1 --seed 1".split(' '));

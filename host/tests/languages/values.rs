@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use host::toolchains::Language;
+use glomers_toolchains::Language;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 

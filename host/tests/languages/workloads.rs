@@ -3,8 +3,6 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use host::toolchains;
-
 use super::support::{call, host, host_ok, root, when_installed};
 
 #[test]
@@ -15,7 +13,7 @@ fn a_new_workload_in_rust_builds_and_runs_as_it_is() {
     let told = String::from_utf8_lossy(&early.stderr).into_owned();
     assert!(told.contains("the plugin parrot-workload is not built yet; run: host build ."), "{told}");
     host_ok(&dir, &["build"]);
-    let echo = toolchains::one(&root().join("plugins/echo"), None).expect("echo compiles").wasm;
+    let echo = glomers_toolchains::one(&root().join("plugins/echo"), None).expect("echo compiles").wasm;
     let echo = echo.to_str().expect("a path of letters");
     let verdict = host_ok(&dir, &["test", "-w", "parrot", "--plugin", echo, "--time-limit", "5"]);
     assert!(verdict.starts_with("parrot on 5 nodes: valid"), "{verdict}");
@@ -55,7 +53,7 @@ fn a_queue_in_python_accepts_what_is_right_and_catches_what_is_not() {
         fs::copy(root().join("plugins/lang/queue-workload/workload.py"), dir.join("workload.py")).unwrap();
         let plugins = place.path().join("plugins");
         for source in [&dir, &root().join("plugins/objects"), &root().join("host/tests/plugins/crooked")] {
-            toolchains::one(source, Some(&plugins)).expect("it compiles");
+            glomers_toolchains::one(source, Some(&plugins)).expect("it compiles");
         }
         let run = |words: &str| {
             let words =
@@ -112,7 +110,7 @@ fn a_mistake_of_a_workload_in_python_is_told_with_its_place_and_not_blamed_on_a_
         fs::write(dir.join("workload.py"), MISTAKEN).unwrap();
         let plugins = place.path().join("plugins");
         for source in [&dir, &root().join("plugins/echo")] {
-            toolchains::one(source, Some(&plugins)).expect("it compiles");
+            glomers_toolchains::one(source, Some(&plugins)).expect("it compiles");
         }
         for (mistake, expected) in [
             ("next", "Mistaken.next returned 'echo': an operation must be a name and a value"),

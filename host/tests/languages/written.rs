@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use host::toolchains::LANGUAGES;
+use glomers_toolchains::LANGUAGES;
 
 use super::support::{g_counter, host_ok, root, when_installed};
 

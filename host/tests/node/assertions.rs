@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use host::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
-use host::node::{Environment, Node, Timeouts};
-use host::protocol::Envelope;
+use glomers_protocol::Envelope;
+use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
+use glomers_runtime::node::{Environment, Node, Timeouts};
 
 use super::conversation::plugin;
 use super::plugins::{INIT, hold};

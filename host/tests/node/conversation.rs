@@ -37,10 +37,10 @@ pub fn plugin(name: &str) -> PathBuf {
     let place = BUILT.get_or_init(|| {
         once::per_run("plugins", || {
             let host = Path::new(env!("CARGO_MANIFEST_DIR"));
-            host::toolchains::workspace(host).expect("the plugins compile");
+            glomers_toolchains::workspace(host).expect("the plugins compile");
             let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
             for name in ["mortal", "puppet", "saboteur", "witness"] {
-                host::toolchains::one(&host.join("tests/plugins").join(name), Some(&place))
+                glomers_toolchains::one(&host.join("tests/plugins").join(name), Some(&place))
                     .expect("it compiles");
             }
             place.display().to_string()

@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use host::guest::{Cache, Limits, Plugin, Sandbox};
-use host::node::{Node, Timeouts};
-use host::protocol::Envelope;
+use glomers_protocol::Envelope;
+use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
+use glomers_runtime::node::{Node, Timeouts};
 
 use super::assertions::Ear;
 use super::conversation::plugin;

@@ -1,7 +1,7 @@
 //! The key-value services on JetStream return what they acknowledged, whatever the value and despite a damaged follower.
 
-use host::cluster::services::{Consistency, Service};
-use host::history::Value;
+use glomers_checker::history::Value;
+use glomers_drivers::cluster::services::{Consistency, Service};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustix::process::Signal;

@@ -161,7 +161,7 @@ fn a_run_that_nobody_looked_into_says_how_to() {
 /// A run of the witness, which is overdrawn soon.
 fn overdrawn(words: &str) -> Finished {
     let witness = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins/witness");
-    host::toolchains::one(&witness, Some(plugins())).expect("the witness compiles");
+    glomers_toolchains::one(&witness, Some(plugins())).expect("the witness compiles");
     test(&format!("-w pn-counter --plugin witness --rate 20 --time-limit 3 --seed 1 {words}"))
 }
 

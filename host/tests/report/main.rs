@@ -14,7 +14,7 @@ mod process;
 mod prospects;
 mod scenarios;
 mod spread;
-#[path = "../bench/support.rs"]
+#[path = "../simulator/support.rs"]
 #[allow(dead_code)]
 mod support;
 #[path = "../support/tools.rs"]

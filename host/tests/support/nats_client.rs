@@ -3,7 +3,7 @@
 // Each binary includes this file, and needs a part of it.
 #![allow(dead_code)]
 
-use host::cluster::{Access, runtime};
+use glomers_drivers::cluster::{Access, runtime};
 use serde_json::Value;
 
 use super::servers::{PASSWORD, Servers, USER};

@@ -9,7 +9,7 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use host::toolchains::Found;
+use glomers_toolchains::Found;
 use tempfile::TempDir;
 
 use super::process::{PATIENCE, Process};

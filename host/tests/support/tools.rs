@@ -19,7 +19,7 @@ use std::process::{Command, Stdio};
 use std::sync::{LazyLock, Mutex};
 use std::{env, fs, thread};
 
-use host::toolchains::{self, Found, Language, Tool};
+use glomers_toolchains::{Found, Language, Tool};
 
 use super::environment::once::{RUN, RUN_VARIABLE};
 
@@ -46,7 +46,7 @@ struct Machine {
 
 static MACHINE: LazyLock<Machine> = LazyLock::new(|| Machine {
     path: env::var_os("PATH").unwrap_or_default(),
-    toolchains: toolchains::directory(),
+    toolchains: glomers_toolchains::directory(),
 });
 
 /// The names of the languages and tools that are declared. Each is also a directory of `PATH`.
@@ -128,9 +128,10 @@ pub fn nats() -> Option<Found> {
     if !enter_own_process() {
         return None;
     }
-    let found = search_machine(|| toolchains::nats::require("tests over NATS need")).map_err(skip).ok()?;
-    offer_tool(&toolchains::nats::SERVER, &found);
-    declare(&[toolchains::nats::SERVER.name]);
+    let found =
+        search_machine(|| glomers_toolchains::nats::require("tests over NATS need")).map_err(skip).ok()?;
+    offer_tool(&glomers_toolchains::nats::SERVER, &found);
+    declare(&[glomers_toolchains::nats::SERVER.name]);
     Some(found)
 }
 
@@ -238,7 +239,7 @@ fn offer_tool(tool: &Tool, found: &Found) {
     offer(tool.name, found.program());
     // A tool from PyPI comes with the Python that it was installed for.
     let python = found.program().with_file_name("python3");
-    if tool.registry == toolchains::Registry::PyPi && python != found.program() {
+    if tool.registry == glomers_toolchains::Registry::PyPi && python != found.program() {
         let python = Some(python).filter(|python| python.is_file()).or_else(|| on_machine("python3"));
         python.inspect(|python| offer(tool.name, python));
     }

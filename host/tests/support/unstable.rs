@@ -9,7 +9,7 @@ pub fn version(letter: char) -> Vec<u8> {
     static BUILT: LazyLock<Vec<u8>> = LazyLock::new(|| {
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins/unstable");
         let place = tempfile::tempdir().unwrap();
-        let built = host::toolchains::one(&source, Some(place.path()));
+        let built = glomers_toolchains::one(&source, Some(place.path()));
         std::fs::read(built.unwrap_or_else(|error| panic!("{error:#}")).wasm).unwrap()
     });
     let mut wasm = BUILT.clone();

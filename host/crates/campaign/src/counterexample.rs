@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::{Result, ensure};
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Problem};
+use glomers_protocol::HOST;
+use glomers_report::{findings, store, story};
+use glomers_search::shrink::{Candidate, Shrunk};
+use glomers_simulator::Test;
 
-use crate::bench::Test;
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Problem};
-use crate::protocol::HOST;
-use crate::report::{findings, store, story};
-use crate::search::shrink::{Candidate, Shrunk};
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, Kept, Outcome, Trial, scenario};
 

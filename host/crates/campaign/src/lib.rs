@@ -1,19 +1,81 @@
 //! Test specifications, the subjects under test, campaigns and the debugger.
+//!
+//! The one way to run tests. [`Plan::new`] validates a [`Request`] and loads its subject. A [`Campaign`] then runs, replays,
+//! sweeps, hunts and shrinks. It decides each verdict, writes the store and the corpus, reports through [`Event`]s, and never prints.
 
-pub mod campaign;
+mod checks;
+pub mod compat;
+mod corpus;
 pub mod counterexample;
+mod deadline;
 pub mod debug;
-pub mod facade;
+mod event;
+mod hunt;
+pub(crate) mod hunt_defaults;
+mod load_limit;
+mod loader;
+mod plan;
+mod shrink;
 pub mod simulation;
 pub mod subject;
+mod sweep;
 pub mod targets;
 pub mod trial;
 pub mod verdict;
 
-use glomers_checker::{checker, history};
-use glomers_processes::processes;
-use glomers_protocol::{protocol, services};
-use glomers_report::report;
-use glomers_runtime::{guest, node};
-use glomers_search::search;
-use glomers_simulator::{bench, workload};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+
+use anyhow::Result;
+use glomers_simulator::{Progress, Test};
+
+use crate::verdict::RunResult;
+
+pub use self::checks::reset_disk;
+pub use self::event::Event;
+pub use self::hunt::{HuntOptions, HuntSummary, Inconclusive};
+pub use self::loader::{Files, Loader};
+pub use self::plan::{Goal, Plan, Request};
+pub use self::shrink::SHRINK_TIME;
+pub use self::sweep::{FailedSeed, SweepOptions, SweepSummary};
+
+/// The seed with which sweeps and hunts begin by default, so that repeating a command repeats its findings.
+pub const FIRST_SEED: u64 = 1;
+
+/// Receives events, from any thread. An error ends the campaign.
+pub type Listener<'a> = &'a (dyn Fn(Event<'_>) -> Result<()> + Sync);
+
+/// Carries out a plan.
+pub struct Campaign<'a> {
+    plan: &'a Plan,
+    listener: Listener<'a>,
+    interrupt: Arc<AtomicBool>,
+}
+
+impl<'a> Campaign<'a> {
+    /// A campaign without a listener, which only its limits end.
+    pub fn new(plan: &'a Plan) -> Campaign<'a> {
+        Campaign { plan, listener: &|_| Ok(()), interrupt: Arc::default() }
+    }
+
+    /// Sends all events to `listener`.
+    pub fn reporting_to(self, listener: Listener<'a>) -> Campaign<'a> {
+        Campaign { listener, ..self }
+    }
+
+    /// Once `interrupt` is set, the campaign abandons the runs in progress, stores its best result and returns.
+    pub fn interrupted_by(self, interrupt: Arc<AtomicBool>) -> Campaign<'a> {
+        Campaign { interrupt, ..self }
+    }
+
+    /// Runs the plan's test, or a variant of it such as another seed, and judges the run. If the plan is a replay, the test follows
+    /// its schedule.
+    pub fn run(&self, test: &Test, progress: &mut dyn FnMut(Progress)) -> RunResult {
+        let outcome = self.plan.trial.run_as(test, progress);
+        RunResult { verdict: self.plan.criteria.judge(test, &outcome), outcome }
+    }
+
+    fn emit(&self, event: Event<'_>) -> Result<()> {
+        (self.listener)(event)
+    }
+}

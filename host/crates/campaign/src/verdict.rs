@@ -1,11 +1,11 @@
 //! Decides whether a run passed. Every front end derives its exit status, text, JSON and JUnit report from this verdict.
 
+use glomers_checker::checker::Valid;
+use glomers_simulator::Test;
+use glomers_simulator::readiness::Failure;
+use glomers_simulator::results::Results;
 use serde::Serialize;
 
-use crate::bench::Test;
-use crate::bench::readiness::Failure;
-use crate::bench::results::Results;
-use crate::checker::Valid;
 use crate::targets::{self, Target};
 use crate::trial::Outcome;
 use crate::trial::scenario::Header;

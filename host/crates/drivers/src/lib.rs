@@ -6,7 +6,3 @@ pub mod cluster;
 pub mod process;
 pub mod program;
 pub mod stdio;
-
-use glomers_checker::history;
-use glomers_protocol::{protocol, services};
-use glomers_runtime::{guest, node};

@@ -6,9 +6,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
+use glomers_runtime::node::disk::Contents;
 use glomers_runtime::program::{DiskRequest, Executable, Exit, Options, Output, Process, Time};
-
-use crate::node::disk::Contents;
 
 /// Runs a program until it exits. `seed` should be random.
 pub fn run(executable: &Executable, options: &Options, seed: u64) -> io::Result<Exit> {

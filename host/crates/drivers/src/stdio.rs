@@ -11,15 +11,14 @@ use std::io;
 use std::ops::Range;
 use std::os::fd::BorrowedFd;
 
+use glomers_protocol::Envelope;
+use glomers_runtime::guest::{Level, Plugin};
+use glomers_runtime::node::{Environment, Node};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 
-use crate::guest::{Level, Plugin};
-use crate::node::{Environment, Node};
-use crate::process::{self, Fatal, Stop, finish_syncs, fire, swap};
-use crate::protocol::Envelope;
-
 use self::input::{Input, Line};
+use crate::process::{self, Fatal, Stop, finish_syncs, fire, swap};
 
 // The location of these items in the first release.
 #[doc(hidden)]

@@ -1,12 +1,11 @@
 //! Test clusters of real processes, on pipes or NATS.
 
-#[cfg_attr(not(unix), path = "processes/elsewhere.rs")]
-pub mod processes;
+#[cfg(unix)]
+mod unix;
+#[cfg(not(unix))]
+mod unsupported;
 
 #[cfg(unix)]
-use glomers_drivers::cluster;
-#[cfg(unix)]
-use glomers_protocol::{protocol, services};
-#[cfg(unix)]
-use glomers_runtime::{guest, node};
-use glomers_simulator::bench;
+pub use self::unix::*;
+#[cfg(not(unix))]
+pub use self::unsupported::*;

@@ -1,7 +1,52 @@
-//! Maelstrom's wire format, its key-value services, and the data that passes between a node and its host.
+//! Maelstrom's line protocol (spec §3), its errors (spec §7), its key-value services, and the data that passes between a node and
+//! its host. Parsing returns spans of the original text. Nothing here depends on a node, a guest or a driver.
 
+mod body;
+mod command_name;
+mod envelope;
+mod error;
+mod excerpt;
 pub mod interface;
-pub mod protocol;
+pub mod json;
+mod kind;
+mod names;
+pub mod segment;
 pub mod services;
+mod shape;
+mod specials;
 
-use glomers_checker::history;
+pub use body::{Body, MsgId, Stamp, write_error_body, write_message};
+pub use command_name::{CommandName, HOST, with_command_name};
+pub use envelope::{Envelope, Malformed, is_client};
+pub use error::ErrorCode;
+pub use excerpt::{excerpt, printable, quote, without_numbers, without_secrets};
+pub use kind::kind;
+pub use names::Names;
+pub use shape::shape;
+
+/// A node's name as a file name, another one for each node where files tell `a` from `A`: whatever could leave the folder is escaped, as
+/// in a URL.
+pub fn file_name(node: &str) -> String {
+    let is_safe = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_');
+    let mut name = String::new();
+    for c in node.chars() {
+        match is_safe(c) {
+            true => name.push(c),
+            false => c.encode_utf8(&mut [0; 4]).bytes().for_each(|byte| name += &format!("%{byte:02X}")),
+        }
+    }
+    name
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_name_stays_in_its_folder_and_is_nobody_else_s() {
+        assert_eq!(file_name("n1"), "n1");
+        assert_eq!(file_name("../ä b"), "%2E%2E%2Fä%20b");
+        let names = ["a_b", "a/b", "a b", "a%2Fb"].map(file_name);
+        assert!(names.iter().enumerate().all(|(at, name)| !names[..at].contains(name)), "{names:?}");
+    }
+}

@@ -1,7 +1,36 @@
-//! Stored runs, terminal verdicts and HTML reports.
+//! Stored runs, terminal verdicts and HTML reports. This crate reads results and recordings, and runs nothing.
 
-pub mod report;
+pub mod abort;
+pub mod browse;
+mod columns;
+mod counted;
+pub mod findings;
+pub mod imported;
+mod lamport;
+pub mod live;
+mod logs;
+pub mod markup;
+mod packing;
+pub mod page;
+mod participants;
 
-use glomers_checker::{checker, history};
-use glomers_protocol::protocol;
-use glomers_simulator::bench;
+mod plots;
+pub mod port;
+pub mod recording;
+pub mod removal;
+mod series;
+#[doc(hidden)]
+pub mod sockets;
+pub mod spans;
+pub mod store;
+pub mod story;
+#[doc(hidden)]
+pub mod targets;
+pub mod trace;
+#[doc(hidden)]
+pub mod traffic;
+mod turns;
+pub mod verdict;
+pub mod why;
+
+pub use glomers_simulator::payload;

@@ -10,14 +10,14 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fmt;
 use std::time::Duration;
 
+use glomers_checker::history::Value;
+use glomers_protocol::{Envelope, printable};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::guest::{Assertion, Level, Limits, Origin, Plugin, Trap};
-use crate::history::Value;
 use crate::node::disk::{Disk, Memory};
 use crate::node::{Environment, Node, Timeouts, log_prefix};
-use crate::protocol::{Envelope, printable};
 
 /// The wall clock when a conversation begins: 2000-01-01T00:00:00Z.
 const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;

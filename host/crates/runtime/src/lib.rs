@@ -6,6 +6,3 @@ pub mod guest;
 pub mod node;
 pub mod program;
 pub mod sandbox;
-
-use glomers_checker::history;
-use glomers_protocol::{interface, protocol};

@@ -1,9 +1,13 @@
-//! The algorithms that find, shrink and explain failing runs. They reach the code under test only through a
-//! [`Runner`](search::Runner), so this crate depends on neither wasmtime nor tokio.
+//! The algorithms that find, shrink and explain failing runs. They reach the code under test only through a [`Runner`], so this
+//! crate depends on neither wasmtime nor tokio.
 
-pub mod search;
+/// Events of one run of a search; most take some ten thousand. Nodes that talk on and on without any time passing would never
+/// end, and fill the memory.
+pub const MAX_EVENTS: u64 = 2_000_000;
 
-use glomers_checker::checker;
-use glomers_protocol::{interface, protocol};
-use glomers_report::report;
-use glomers_simulator::{bench, workload};
+pub mod hunt;
+mod runner;
+pub mod shrink;
+pub mod why;
+
+pub use self::runner::{Outcome, Runner};

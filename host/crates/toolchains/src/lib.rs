@@ -1,7 +1,207 @@
-//! Toolchains that build plugins from source.
+//! Builds plugins and programs from source. For a plugin, it detects the language, calls that language's toolchain, checks the
+//! component against the WIT interface, and writes `<name>.wasm`. Each language has its own module.
 
-pub mod toolchains;
+mod build_directory;
+mod c;
+mod cargo;
+mod cargo_mirror;
+mod compiler;
+mod component;
+pub mod coverage;
+mod cpp;
+mod files;
+mod go;
+mod inputs;
+mod install;
+mod instrumentation;
+mod js;
+mod language;
+mod local_dependencies;
+pub mod nats;
+mod profile;
+pub mod program;
+pub mod project;
+mod python;
+mod rust;
+mod rustflags;
+mod sdk;
+mod source_map;
+mod sources;
+mod subprocess;
+mod tool;
+mod vendored_sdk;
+mod wasm32;
+mod zig;
 
-use glomers_protocol::protocol;
-use glomers_runtime::guest;
-use glomers_simulator::workload;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use glomers_runtime::guest::module::to_component;
+
+pub use self::component::componentize;
+pub use self::files::{from_here, replace_file};
+pub use self::inputs::Inputs;
+pub use self::install::Built;
+pub use self::language::Language;
+use self::language::{Packaging, Source};
+pub use self::profile::{Profile, has_checks};
+pub use self::sources::{concerns_sources, newer_source, patch_files, source_dirs, source_of};
+pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
+use glomers_protocol::HOST;
+
+/// Every language there is, in the order shown to people.
+pub const LANGUAGES: &[&Language] =
+    &[&rust::RUST, &c::C, &cpp::CPP, &zig::ZIG, &go::GO, &js::JS, &python::PYTHON];
+
+/// Those that have an SDK for workloads too. Others have the contract, `wit/workload.wit`.
+pub const WORKLOAD_LANGUAGES: &[&Language] = &[&rust::WORKLOAD, &python::WORKLOAD];
+
+impl Language {
+    /// The language of this name, as in `--lang`.
+    pub fn named(name: &str) -> Option<&'static Language> {
+        LANGUAGES.iter().find(|language| language.name == name).copied()
+    }
+
+    /// The same for a workload. Fails, in words, if there is no SDK for it.
+    pub fn for_workloads(name: &str) -> Result<&'static Language> {
+        let found = WORKLOAD_LANGUAGES.iter().find(|language| language.name == name).copied();
+        found.with_context(|| {
+            let names: Vec<_> = WORKLOAD_LANGUAGES.iter().map(|language| language.name).collect();
+            format!(
+                "there is no workload SDK for {name}, only for {}; in other languages, implement wit/workload.wit directly",
+                names.join(" and ")
+            )
+        })
+    }
+
+    /// The language whose marker is in a directory. The first in the list counts.
+    pub fn marked(dir: &Path) -> Option<&'static Language> {
+        let all = LANGUAGES.iter().chain(WORKLOAD_LANGUAGES);
+        all.copied().find(|language| !language.markers_in(dir).is_empty())
+    }
+}
+
+/// Builds every plugin crate of the workspace that `dir` lies in: all members below its `plugins` directory.
+/// The profile is [`Profile::Release`].
+pub fn workspace(dir: &Path) -> Result<Vec<Built>> {
+    workspace_with(dir, Profile::Release)
+}
+
+/// Like [`workspace`], with a choice of profile.
+pub fn workspace_with(dir: &Path, profile: Profile) -> Result<Vec<Built>> {
+    part_of_workspace(dir, profile, &|_| true)
+}
+
+/// Like [`workspace_with`], for the crates whose directories are wanted.
+pub fn part_of_workspace(
+    dir: &Path,
+    profile: Profile,
+    is_wanted: &dyn Fn(&Path) -> bool,
+) -> Result<Vec<Built>> {
+    let around = std::path::absolute(dir).context("cannot read the working directory")?;
+    if !around.ancestors().any(|dir| dir.join("Cargo.toml").is_file()) {
+        // Cargo could only say that it is none of its own.
+        language_of(dir)?;
+    }
+    rust::workspace(dir, profile, is_wanted)
+}
+
+/// Builds the plugin in a directory, whatever its language. The component goes to `place`, or else to where its language
+/// puts it. The profile is [`Profile::Release`].
+pub fn one(dir: &Path, place: Option<&Path>) -> Result<Built> {
+    one_with(dir, place, Profile::Release)
+}
+
+/// The same, sooner: the component does the same and is slower.
+pub fn draft(dir: &Path) -> Result<Built> {
+    one_with(dir, None, Profile::Draft)
+}
+
+/// Like [`one`], with a choice of profile.
+pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Built> {
+    let dir = dunce::canonicalize(dir).with_context(|| format!("cannot find {}", dir.display()))?;
+    let language = language_of(&dir)?;
+    let name = language.name_of(&dir)?;
+    let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
+    let wasm = language.compile(&Source { dir, name: name.clone(), profile })?;
+    install::install(&install::sandbox()?, &place, &name, &wasm)
+}
+
+/// Whether a path names a file that [`from_module`] takes.
+pub fn is_module(path: &Path) -> bool {
+    !path.is_dir() && path.extension().is_some_and(|ending| ending == "wasm" || ending == "wat")
+}
+
+/// Builds a plugin from a core module or a component, in the binary or the text format. The component goes to `place`.
+pub fn from_module(file: &Path, place: &Path) -> Result<Built> {
+    let cannot_use = || format!("cannot use {}", file.display());
+    let mut wasm = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+    if file.extension().is_some_and(|ending| ending == "wat") {
+        wasm = wat::Parser::new().parse_bytes(Some(file), &wasm).with_context(cannot_use)?.into_owned();
+    }
+    let component = to_component(&wasm).with_context(cannot_use)?;
+    let name = file.file_stem().unwrap_or_default().to_string_lossy();
+    let sandbox = install::sandbox()?;
+    install::check(&sandbox, &name, &component)?;
+    // The input is never replaced. It loads as it is.
+    let is_in_place =
+        dunce::canonicalize(place.join(format!("{name}.wasm"))).ok() == dunce::canonicalize(file).ok();
+    install::install(&sandbox, place, &name, if is_in_place { &wasm } else { &component })
+}
+
+/// Where the component of the plugin in a directory is put.
+pub fn component_of(dir: &Path) -> Result<PathBuf> {
+    let dir = dunce::canonicalize(dir).with_context(|| format!("cannot find {}", dir.display()))?;
+    let language = language_of(&dir)?;
+    Ok(language.place(&dir)?.join(format!("{}.wasm", language.name_of(&dir)?)))
+}
+
+/// Plugins of the workspace around `dir` that are not crates: the directories below its `plugins`, two levels deep, that
+/// bear a language's marker. Ordinary programs are left out.
+pub fn other_languages(dir: &Path) -> Result<Vec<(PathBuf, &'static Language)>> {
+    let plugins = cargo::workspace_root(dir)?.join("plugins");
+    let mut found = Vec::new();
+    for dir in subdirectories(&plugins)? {
+        for dir in std::iter::once(dir.clone()).chain(subdirectories(&dir)?) {
+            let language = Language::marked(&dir);
+            let language = language.filter(|language| language.packaging == Packaging::Directory);
+            let language = language.filter(|_| !program::is_program(&dir));
+            found.extend(language.map(|language| (dir, language)));
+        }
+    }
+    Ok(found)
+}
+
+/// Whether a directory is one plugin, rather than a workspace of them or something else.
+pub fn is_plugin(dir: &Path) -> bool {
+    Language::marked(dir).is_some_and(|language| language.is_plugin(dir))
+}
+
+/// Whether there are crates of further plugins in the `plugins` of a directory.
+pub fn has_others(dir: &Path) -> bool {
+    rust::crates_below(dir).is_ok_and(|crates| !crates.is_empty())
+}
+
+fn language_of(dir: &Path) -> Result<&'static Language> {
+    if let Some(language) = Language::marked(dir) {
+        return Ok(language);
+    }
+    let markers: Vec<_> = LANGUAGES
+        .iter()
+        .map(|language| format!("{} ({})", language.markers.join(" or "), language.title))
+        .collect();
+    bail!(
+        "{} is not a plugin directory: it has none of {}; create one with `{HOST} new NAME`",
+        dir.display(),
+        markers.join(", ")
+    );
+}
+
+fn subdirectories(dir: &Path) -> Result<Vec<PathBuf>> {
+    let entries = fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))?;
+    let mut found: Vec<_> =
+        entries.filter_map(|entry| Some(entry.ok()?.path())).filter(|path| path.is_dir()).collect();
+    found.sort();
+    Ok(found)
+}

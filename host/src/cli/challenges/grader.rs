@@ -1,12 +1,16 @@
 //! Runs a solution on a challenge, and makes its row. All runs are ordinary tests that `host test` replays.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Arc, Mutex, PoisonError, mpsc};
 use std::thread;
 
 use anyhow::{Result, ensure};
 use glomers_campaign::trial::Trial;
+use glomers_campaign::trial::spec::TestSpec;
+use glomers_simulator::nemesis::Fault;
+use glomers_simulator::{Progress, Test};
 use indicatif::ProgressBar;
 
 use super::assignment::Claim;
@@ -16,10 +20,7 @@ use super::row::{Grade, Row};
 use super::run::Run;
 use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
-use crate::bench::nemesis::Fault;
-use crate::bench::{Progress, Test};
 use crate::cli::host_test;
-use crate::trial::spec::TestSpec;
 
 /// How many seeds a solution gets that misses a target narrowly.
 const NEAR_MISS_SEEDS: u64 = 4;

@@ -1,9 +1,9 @@
 //! The Gossip Glomers challenges: fly.io's flags and targets (spec §15), and the runs that grade a solution.
 
+use glomers_campaign::targets::{Figure, Target};
+use glomers_campaign::trial::spec::TestSpec;
+
 use super::partitions::Pattern;
-use crate::trial::spec::TestSpec;
-use glomers_campaign::targets::Figure;
-use glomers_campaign::targets::Target;
 
 /// A challenge: the runs that must be valid, and the targets that they must meet.
 pub(in crate::cli) struct Challenge {

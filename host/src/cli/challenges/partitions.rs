@@ -4,10 +4,10 @@
 
 use std::ops::Range;
 
-use crate::bench::Test;
-use crate::bench::nemesis::{Action, Nemesis};
-use crate::bench::network::Links;
-use crate::bench::random::Seed;
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::{Action, Nemesis};
+use glomers_simulator::network::Links;
+use glomers_simulator::random::Seed;
 
 /// A value that is sent as a partition begins waits up to twice its length for a back-off that doubles. A long partition is short
 /// enough for that retry to precede the final reads. It is alone in its run, because such a back-off can miss every gap.

@@ -5,7 +5,9 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
+use glomers_campaign::trial::spec::shell::{quoted, quoted_path};
 use glomers_checker::input::text_of;
+use glomers_toolchains::replace_file;
 use toml_edit::{Array, DocumentMut, InlineTable, Value};
 
 use super::list::{self, Challenge};
@@ -13,8 +15,6 @@ use super::solution::Solution;
 use super::toml_update;
 use crate::cli::plugin::{from_here, is_bare_name};
 use crate::cli::project_file::{Pin, ProjectFile};
-use crate::toolchains::replace_file;
-use crate::trial::spec::shell::{quoted, quoted_path};
 
 /// A challenge and its solutions. Without any, the challenge is not started.
 pub(super) type Pinned = (&'static Challenge, Vec<Solution>);

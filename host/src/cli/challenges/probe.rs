@@ -1,14 +1,14 @@
 //! Finds out which workloads a solution handles, with one short run of each.
 
 use anyhow::Result;
+use glomers_protocol::ErrorCode;
+use glomers_simulator::random::Seed;
+use glomers_simulator::readiness::Failure;
+use glomers_simulator::results::Results;
 
 use super::list::{self, Challenge};
 use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
-use crate::bench::random::Seed;
-use crate::bench::readiness::Failure;
-use crate::bench::results::Results;
-use crate::protocol::ErrorCode;
 
 /// A challenge of each workload, and the operation that no other workload has.
 const PROBES: [(&str, &str); 6] =

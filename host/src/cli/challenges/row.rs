@@ -3,24 +3,23 @@
 use std::sync::Arc;
 
 use comfy_table::{Attribute, Cell, CellAlignment, Color, Table, presets};
+use glomers_campaign::targets::Figure;
 use glomers_campaign::verdict::{Verdict, is_limitation};
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::Finding;
+use glomers_protocol::HOST;
+use glomers_report::findings;
+use glomers_simulator::random::Seed;
+use glomers_simulator::results::Results;
 use serde::Serialize;
 
 use super::assignment::Obstacle;
 use super::list::Challenge;
 use super::run::{Run, replay};
 use super::solution::Solution;
-use crate::bench::random::Seed;
-use crate::bench::results::Results;
-use crate::checker::Anomaly;
-use crate::checker::verdict::Finding;
-use crate::cli::host_test;
 use crate::cli::host_test::coverage::Coverage;
 use crate::cli::junit::{self, Case};
-use crate::cli::project_file;
-use crate::protocol::HOST;
-use crate::report::findings;
-use glomers_campaign::targets::Figure;
+use crate::cli::{host_test, project_file};
 
 /// A metric below this multiple of its target may meet the target in another run.
 const NEAR_MISS: f64 = 1.05;

@@ -2,23 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use glomers_campaign::trial::Trial;
-use glomers_simulator::bench::log;
-use glomers_simulator::bench::strategies::Budget;
+use glomers_campaign::targets::{self, Figure, Target};
+use glomers_campaign::trial::{Outcome, Trial};
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_protocol::HOST;
+use glomers_report::findings;
+use glomers_simulator::readiness::Failure;
+use glomers_simulator::results::Results;
+use glomers_simulator::strategies::Budget;
+use glomers_simulator::{Progress, Strict, Test, log};
 
 use super::list::{Challenge, Series};
 use super::row::Grade;
-use crate::bench::readiness::Failure;
-use crate::bench::results::Results;
-use crate::bench::{Progress, Strict, Test};
-use crate::checker::verdict::{Finding, seconds};
-use crate::checker::{Anomaly, Valid};
 use crate::cli::host_test;
-use crate::protocol::HOST;
-use crate::report::findings;
-use crate::trial::Outcome;
-use glomers_campaign::targets::Figure;
-use glomers_campaign::targets::{self, Target};
 
 /// A run that completes less than one in this many of the requested operations has stalled.
 const STALLED_SHARE: f64 = 10.0;

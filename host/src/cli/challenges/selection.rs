@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Result, bail};
+use glomers_protocol::HOST;
 
 use super::assignment::{Assignment, Claim, Entry, Obstacle};
 use super::discovery::{self, Candidate, Discovery};
@@ -12,7 +13,6 @@ use super::slots::Slots;
 use super::solution::Solution;
 use crate::cli::plugin::from_here;
 use crate::cli::{program, project_file};
-use crate::protocol::HOST;
 
 /// Where the solutions come from.
 pub(super) enum Origin {

@@ -3,11 +3,12 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::sync::{Condvar, Mutex, PoisonError};
 use std::thread;
 
-use crate::bench::Test;
+use glomers_simulator::Test;
 
 /// The slots of one core. A node of a real-time run takes one.
 const PER_CORE: usize = 8;

@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
+use glomers_campaign::trial::spec::TestSpec;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_toolchains::Profile;
 
 use super::list::Challenge;
 use crate::cli::terminal::while_saying;
 use crate::cli::{host_test, plugin};
-use crate::toolchains::{self, Profile};
-use crate::trial::spec::TestSpec;
-use crate::trial::spec::shell::quoted;
 
 /// Runs the commands of `host.toml`.
 const SHELL: &str = "/bin/sh";
@@ -65,14 +65,15 @@ impl Solution {
     fn plugin_source(&self) -> Option<&Path> {
         let Solution::Plugin { name, .. } = self else { return None };
         let is_path = name == "." || !plugin::is_bare_name(name);
-        Some(Path::new(name))
-            .filter(|path| is_path && toolchains::is_plugin(path) && !toolchains::program::is_program(path))
+        Some(Path::new(name)).filter(|path| {
+            is_path && glomers_toolchains::is_plugin(path) && !glomers_toolchains::program::is_program(path)
+        })
     }
 
     /// Builds and compiles it, so that its tests only have to load it. Errors suggest commands with the flags of `challenge`.
     pub fn build(&self, challenge: &Challenge) -> Result<()> {
         if let Some(source) = self.plugin_source() {
-            let build = || toolchains::one_with(source, None, Profile::Test);
+            let build = || glomers_toolchains::one_with(source, None, Profile::Test);
             while_saying(&format!("building {}", source.display()), build)?;
         }
         if let Solution::Command { build: Some(line), directory, .. } = self {
@@ -111,7 +112,7 @@ impl Solution {
         let mut test = host_test::Arguments { spec, ..Default::default() };
         match self {
             Solution::Plugin { name, settings } => {
-                let component = self.plugin_source().map(toolchains::component_of).transpose()?;
+                let component = self.plugin_source().map(glomers_toolchains::component_of).transpose()?;
                 test.plugin =
                     Some(component.map_or_else(|| name.clone(), |path| plugin::name_from_here(&path)));
                 test.spec.settings.clone_from(settings);

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
+use glomers_protocol::HOST;
 
 use super::assignment::Claim;
 use super::pins::{self, Pinned};
@@ -11,7 +12,6 @@ use super::selection::Selection;
 use crate::cli::junit::{self, Case};
 use crate::cli::terminal::{fitted, say};
 use crate::cli::{host_test, project_file};
-use crate::protocol::HOST;
 
 /// A graded selection.
 pub(in crate::cli) struct Summary {

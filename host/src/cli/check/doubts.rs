@@ -1,11 +1,12 @@
 //! What keeps a history from showing what its judge would take it for: another workload's operations, or keys that it does not know.
 
+use glomers_checker::checker::skipped::Vocabulary;
+use glomers_checker::checker::verdict::{Finding, NO_CLIENTS, NO_RESULTS};
+use glomers_checker::checker::{Anomaly, Checked, Valid};
+use glomers_checker::history::{History, Op, Recorded, Value, is_transaction};
+use glomers_protocol::quote;
+
 use super::judge::Judge;
-use crate::checker::skipped::Vocabulary;
-use crate::checker::verdict::{Finding, NO_CLIENTS, NO_RESULTS};
-use crate::checker::{Anomaly, Checked, Valid};
-use crate::history::{History, Op, Recorded, Value, is_transaction};
-use crate::protocol::quote;
 
 /// How many names of unknown operations a warning lists.
 const MAX_NAMES: usize = 16;

@@ -7,16 +7,16 @@ use std::mem;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow};
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Checked, Valid};
+use glomers_checker::history::{Contacts, History, Recorded, read_histories};
+use glomers_report::store::{self, edn};
 
 use super::judge::{Judge, Tested};
 use super::log::RunLog;
 use super::maelstrom::{self, MaelstromRun};
 use super::{CheckOptions, doubts, order};
-use crate::checker::verdict::Finding;
-use crate::checker::{Checked, Valid};
 use crate::cli::terminal::{note, while_saying};
-use crate::history::{Contacts, History, Recorded, read_histories};
-use crate::report::store::{self, edn};
 
 /// A file of histories, and the run that wrote it.
 pub(in crate::cli) struct Input<'o> {

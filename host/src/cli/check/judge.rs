@@ -5,23 +5,23 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
 use clap::Args;
+use glomers_campaign::trial::spec::TestSpec;
+use glomers_checker::checker::availability::{self, Availability, AvailabilityResult};
+use glomers_checker::checker::catalog::{self, Checker};
+use glomers_checker::checker::cycles::isolation::AnomalySet;
+use glomers_checker::checker::skipped::Vocabulary;
+use glomers_checker::checker::stats::{self, StatsResult};
+use glomers_checker::checker::verdict::{Explain, Finding};
+use glomers_checker::checker::{Anomaly, Checked, Valid, bank, txn};
+use glomers_checker::history::{self, Contacts, History, Value};
+use glomers_report::recording::About;
+use glomers_report::store;
+use glomers_runtime::sandbox::Limits;
+use glomers_simulator::workload::{self, Workload};
 
 use super::CheckOptions;
 use super::maelstrom::MaelstromRun;
-use crate::checker::availability::{self, Availability, AvailabilityResult};
-use crate::checker::catalog::{self, Checker};
-use crate::checker::cycles::isolation::AnomalySet;
-use crate::checker::skipped::Vocabulary;
-use crate::checker::stats::{self, StatsResult};
-use crate::checker::verdict::{Explain, Finding};
-use crate::checker::{Anomaly, Checked, Valid, bank, txn};
 use crate::cli;
-use crate::history::{self, Contacts, History, Value};
-use crate::report::recording::About;
-use crate::report::store;
-use crate::sandbox::Limits;
-use crate::trial::spec::TestSpec;
-use crate::workload::{self, Workload};
 
 /// What only some checkers want to know.
 #[derive(Args)]

@@ -7,12 +7,11 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Checked, Valid};
+use glomers_checker::history::{History, Outline, Process, Value};
 use glomers_checker::input;
-
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Checked, Valid};
-use crate::history::{History, Outline, Process, Value};
-use crate::protocol::{printable, quote};
+use glomers_protocol::{printable, quote};
 
 /// How many lines of the exception are read. Maelstrom quotes 32 lines from each of a node's output streams.
 const EXCEPTION_LINES: usize = 200;

@@ -7,14 +7,13 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
+use glomers_checker::checker::availability::Availability;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Checked};
+use glomers_checker::history::{Contacts, History, Kind, Op, Value, read_histories};
 use glomers_checker::input::{self, memory};
-
-use crate::checker::availability::Availability;
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Checked};
-use crate::history::{Contacts, History, Kind, Op, Value, read_histories};
-use crate::report::store::{self, edn};
-use crate::workload::NAMES;
+use glomers_report::store::{self, edn};
+use glomers_simulator::workload::NAMES;
 
 pub(super) const LOG: &str = "jepsen.log";
 pub(super) const HISTORY_TEXT: &str = "history.txt";

@@ -2,12 +2,12 @@
 
 use std::mem;
 
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Checked, Valid};
+use glomers_checker::history::{History, Kind, Op, Recorded};
 use rustc_hash::FxHashMap;
 
 use super::judge::Judge;
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Checked, Valid};
-use crate::history::{History, Kind, Op, Recorded};
 
 const WIDENED: &str = "time goes backwards in the file, so each misplaced operation was taken to span both its \
                        position and its time, and operations are numbered in that order";

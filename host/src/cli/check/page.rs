@@ -3,20 +3,20 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use glomers_campaign::trial::spec::shell;
+use glomers_checker::checker::Checked;
+use glomers_checker::history::{Recorded, Value};
+use glomers_protocol::HOST;
+use glomers_report::imported::Imported;
+use glomers_report::page;
+use glomers_report::recording::Recording;
 
 use super::CheckOptions;
 use super::input::Input;
 use super::judge::Judge;
 use super::maelstrom::MaelstromRun;
-use crate::checker::Checked;
 use crate::cli::output_file::{Format, Inputs, OutputFile};
 use crate::cli::terminal::note;
-use crate::history::{Recorded, Value};
-use crate::protocol::HOST;
-use crate::report::imported::Imported;
-use crate::report::page;
-use crate::report::recording::Recording;
-use crate::trial::spec::shell;
 
 const FORMAT: Format = Format {
     flag: "--output",

@@ -8,27 +8,26 @@ use std::any::Any;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::{Context, Result, bail};
 use glomers_campaign::subject::Subject;
 use glomers_campaign::subject::plugin::PluginSubject;
 use glomers_campaign::subject::program::ProgramSubject;
-use glomers_campaign::trial::Trial;
+use glomers_campaign::trial::{self, Outcome, Trial};
+use glomers_checker::checker::Valid;
 use glomers_runtime::coverage::was_hit;
-use glomers_toolchains::toolchains::coverage::program_for;
+use glomers_runtime::guest::Cache;
+use glomers_runtime::program::Executable;
+use glomers_simulator::Test;
+use glomers_simulator::programs::SimulatedProgram;
+use glomers_toolchains::coverage::{self, Probes, SourceFile, program_for};
 
 use super::host_test::Arguments;
 use super::output_file::OutputFile;
 use super::plugin;
 use super::terminal::{note, say, while_saying};
-use crate::bench::Test;
-use crate::bench::programs::SimulatedProgram;
-use crate::checker::Valid;
-use crate::guest::Cache;
-use crate::program::Executable;
-use crate::toolchains::coverage::{self, Probes, SourceFile};
-use crate::trial::{self, Outcome};
 
 /// The name of the lcov file in the store.
 const DEFAULT_FILE: &str = "coverage.lcov";

@@ -1,8 +1,9 @@
 //! Code coverage for the terminal: totals, a row for each file, and the functions that never ran.
 
+use glomers_report::findings::counted;
+
 use super::FileCoverage;
 use crate::cli::plugin::from_here;
-use glomers_report::report::findings::counted;
 
 /// The most files, functions, and ranges of lines in one file that are shown. The lcov file has all.
 const MAX_FILES: usize = 20;

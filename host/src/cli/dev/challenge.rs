@@ -4,6 +4,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
 use glob::Pattern;
+use glomers_protocol::HOST;
 
 use super::project::Wanted;
 use super::{Arguments, Round, clear, watch};
@@ -12,8 +13,6 @@ use crate::cli::challenges::{foreign_extensions, grade_own};
 use crate::cli::program;
 use crate::cli::project_file::{self, ProjectFile};
 use crate::cli::terminal::{note, say, while_saying};
-use crate::protocol::HOST;
-use crate::toolchains;
 
 /// The challenges that the command line asks for, if it does. A directory called `3c` keeps its meaning if there are tests
 /// to run on it. Without a name, a `host.toml` that has challenges and no tests supplies them.
@@ -35,7 +34,7 @@ pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> R
     let here = dunce::canonicalize(".")?;
     let program = arguments.program.as_deref().and_then(|path| dunce::canonicalize(path).ok());
     // A package may import others from anywhere in its project.
-    let sources = toolchains::program::project_of(program.as_deref().unwrap_or(&here));
+    let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
     let below = Pattern::escape(&sources.to_string_lossy());
     let foreign = foreign_extensions().map(|extension| format!("{below}/**/*.{extension}").into());
     let files: Vec<_> = foreign.chain(program).collect();

@@ -1,7 +1,8 @@
 //! What `host dev` waits for: a source that is saved, or the wish to end.
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -9,7 +10,8 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result};
 use glob::Pattern;
-use glomers_toolchains::toolchains::Inputs;
+use glomers_runtime::guest::Sandbox;
+use glomers_toolchains::{Inputs, concerns_sources, source_dirs};
 use notify::event::ModifyKind;
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -17,8 +19,6 @@ use signal_hook::consts::{SIGINT, SIGTERM};
 use super::anchors::Anchors;
 use crate::cli::limit::heed;
 use crate::cli::plugin::engine;
-use crate::guest::Sandbox;
-use crate::toolchains::{concerns_sources, source_dirs};
 
 /// For how long nothing more must be saved. Editors write several files, and tools save many at once.
 const SETTLED: Duration = Duration::from_millis(30);
@@ -82,7 +82,7 @@ impl Interrupt {
             thread::sleep(CALLS_ENDED);
             if self.is_there() {
                 engine.end_calls();
-                crate::program::end_calls();
+                glomers_runtime::program::end_calls();
             }
         }
     }

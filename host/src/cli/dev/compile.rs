@@ -6,8 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result};
-
-use crate::protocol::HOST;
+use glomers_protocol::HOST;
 
 /// Lines of an error that are shown. Those that matter come first.
 const MAX_LINES: usize = 20;

@@ -4,10 +4,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 
 use anyhow::Result;
-
-use crate::report::live;
-use crate::report::port::{self, Port};
-use crate::report::recording::Recording;
+use glomers_report::live;
+use glomers_report::port::{self, Port};
+use glomers_report::recording::Recording;
 
 /// A page that always shows the latest report.
 pub(super) struct Desk {

@@ -19,7 +19,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use clap::Args;
 use comfy_table::{Cell, Color, Table, presets};
-use glomers_toolchains::toolchains::is_module;
+use glomers_protocol::HOST;
+use glomers_toolchains::is_module;
 
 use self::changes::{Changes, Interrupt};
 use self::desk::Desk;
@@ -27,7 +28,6 @@ use self::round::{Explained, Rounds, Shown, Tested};
 use self::subject::Subject;
 use super::report;
 use super::terminal::{fitted, say, while_saying};
-use crate::protocol::HOST;
 
 /// Rebuild and test a plugin or program whenever its source changes
 ///

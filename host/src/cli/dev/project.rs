@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use glomers_campaign::trial::spec::shell::{self, quoted};
+use glomers_protocol::HOST;
 
 use crate::cli::project_file::{self, ProjectFile};
 use crate::cli::{host_test, plugin};
-use crate::protocol::HOST;
-use crate::trial::spec::shell::{self, quoted};
 
 /// A test of the list.
 pub(super) struct Wanted {

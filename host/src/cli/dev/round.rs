@@ -6,31 +6,30 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Result;
-use glomers_campaign::campaign::{Campaign, Goal, Plan};
+use glomers_campaign::counterexample::{what_is_wrong, why_large};
+use glomers_campaign::targets::{self, Figure};
+use glomers_campaign::trial::{Outcome, scenario};
+use glomers_campaign::verdict::{RunResult, Verdict};
+use glomers_campaign::{Campaign, Goal, Plan};
+use glomers_checker::checker::verdict::seconds;
+use glomers_checker::checker::{Problem, Valid};
+use glomers_protocol::HOST;
+use glomers_report::abort;
+use glomers_report::findings::{self, counted};
+use glomers_report::recording::Recording;
+use glomers_runtime::guest::TrapCause;
+use glomers_search::MAX_EVENTS;
+use glomers_search::shrink::Candidate;
+use glomers_simulator::Test;
+use glomers_simulator::random::Seed;
+use glomers_simulator::results::Results;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::changes::Interrupt;
 use super::project::Wanted;
-use crate::bench::Test;
-use crate::bench::random::Seed;
-use crate::bench::results::Results;
-use crate::checker::verdict::seconds;
-use crate::checker::{Problem, Valid};
 use crate::cli::host_test;
 use crate::cli::host_test::replay::replay;
 use crate::cli::host_test::scenarios::{self, Ready};
-use crate::guest::TrapCause;
-use crate::protocol::HOST;
-use crate::report::recording::Recording;
-use crate::report::{abort, findings};
-use crate::search::MAX_EVENTS;
-use crate::search::counterexample::{what_is_wrong, why_large};
-use crate::search::shrink::Candidate;
-use crate::trial::Outcome;
-use crate::trial::scenario;
-use glomers_campaign::targets::{self, Figure};
-use glomers_campaign::verdict::{RunResult, Verdict};
-use glomers_report::report::findings::counted;
 
 /// How long a failure is made smaller. The next change ends it too.
 const SHRINKING: Duration = Duration::from_secs(10);
@@ -191,7 +190,7 @@ impl Rounds {
         let folder = &small.kept.folder;
         if let Some(old) = self.kept.replace(folder.clone()).filter(|old| old.parent() == folder.parent()) {
             // Somebody may have deleted it already.
-            let _ = crate::report::removal::remove_run(&old);
+            let _ = glomers_report::removal::remove_run(&old);
         }
         let mut text = format!("{}\n  replay: {}\n", small.narrative(), replay(&small.schedule()));
         if let Some(page) = &small.kept.page {

@@ -5,13 +5,12 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 use glob::Pattern;
 use glomers_campaign::subject::server::ServerSource;
-use glomers_toolchains::toolchains::program::inputs_of;
-use glomers_toolchains::toolchains::{Inputs, from_module, is_module};
+use glomers_protocol::HOST;
+use glomers_toolchains::program::{self, inputs_of};
+use glomers_toolchains::{Inputs, from_module, is_module};
 
 use super::compile::{compile, first_error};
 use crate::cli::{host_test, plugin, project_file};
-use crate::protocol::HOST;
-use crate::toolchains::{self, program};
 
 pub(super) enum Subject {
     Plugin {
@@ -39,7 +38,7 @@ impl Subject {
             }
             return Ok(Subject::Plugin {
                 directory: directory.to_owned(),
-                component: toolchains::component_of(directory)?,
+                component: glomers_toolchains::component_of(directory)?,
             });
         };
         let table = program.map_or_else(|| directory.join(project_file::NAME), Path::to_owned);
@@ -71,7 +70,7 @@ impl Subject {
     /// Other files to watch. `directory` holds the list of tests.
     pub fn files(&self, directory: &Path) -> Vec<PathBuf> {
         match self {
-            Subject::Plugin { directory, .. } => toolchains::patch_files(directory),
+            Subject::Plugin { directory, .. } => glomers_toolchains::patch_files(directory),
             Subject::Module { file } => [file, &directory.join(project_file::NAME)]
                 .map(|path| Pattern::escape(&path.to_string_lossy()).into())
                 .into(),

@@ -6,9 +6,8 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::Args;
-
-use crate::bench::processes::NEEDS_UNIX;
-use crate::protocol::HOST;
+use glomers_processes::NEEDS_UNIX;
+use glomers_protocol::HOST;
 
 /// Unavailable on this system: requires Linux or macOS.
 #[derive(Args)]

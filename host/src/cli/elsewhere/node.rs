@@ -4,10 +4,9 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::Args;
-
-use crate::bench::processes::NEEDS_UNIX;
-use crate::protocol::HOST;
-use crate::trial::spec::shell::quoted;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_processes::NEEDS_UNIX;
+use glomers_protocol::HOST;
 
 #[derive(Args)]
 pub(super) struct Stdio {

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use anyhow::{Result, bail};
+use glomers_processes::{NEEDS_UNIX, Program};
 
 use super::Arguments;
-use crate::bench::processes::{NEEDS_UNIX, Program};
 
 impl Arguments {
     pub(super) fn program(&self, _: &Path) -> Result<Program> {

@@ -1,12 +1,12 @@
 //! Rejects or warns about options that do not apply to the way a test is run.
 
 use anyhow::Result;
-use glomers_campaign::campaign::reset_disk;
+use glomers_campaign::reset_disk;
+use glomers_campaign::trial::spec::{Ignored, TestOptions};
+use glomers_protocol::HOST;
 
 use super::Arguments;
 use crate::cli::terminal::note;
-use crate::protocol::HOST;
-use crate::trial::spec::{Ignored, TestOptions};
 
 impl Arguments {
     /// Rejects plugin options that are passed for a program, along with a scenario or a project's list of tests.

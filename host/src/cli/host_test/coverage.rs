@@ -3,13 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::bench::inspection::assertions::{Assertions, Name};
-use crate::bench::random::Seed;
-use crate::bench::results::Results;
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Problem};
-use crate::guest::Claim;
-use crate::report::findings;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Problem};
+use glomers_report::findings;
+use glomers_runtime::guest::Claim;
+use glomers_simulator::inspection::assertions::{Assertions, Name};
+use glomers_simulator::random::Seed;
+use glomers_simulator::results::Results;
 
 /// How many sorts of warnings are told.
 const MAX_WARNINGS: usize = 5;
@@ -86,7 +86,7 @@ impl Coverage {
                 (0, _) => "never happened".to_owned(),
                 _ => format!("in {count} of {} runs", self.runs),
             };
-            lines.push(format!("{what}: {}", crate::protocol::excerpt(name, usize::MAX)));
+            lines.push(format!("{what}: {}", glomers_protocol::excerpt(name, usize::MAX)));
         }
         let mut warnings: Vec<_> = self.warnings.values().collect();
         warnings.sort_by_key(|(count, ..)| std::cmp::Reverse(*count));

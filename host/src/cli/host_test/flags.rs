@@ -6,14 +6,14 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 
 use clap::{ArgGroup, Args, ValueEnum};
+use glomers_campaign::targets::Target;
+use glomers_campaign::trial::spec::{OptionSet, Options, Schema, TestSpec, notation};
+use glomers_simulator::random::Seed;
 use serde::{Deserialize, Serialize};
 
-use crate::bench::random::Seed;
 use crate::cli::plugin::LogLevel;
 use crate::cli::report;
 use crate::cli::workload::WorkloadName;
-use crate::trial::spec::{OptionSet, Options, Schema, TestSpec, notation};
-use glomers_campaign::targets::Target;
 
 /// Run a cluster under load and faults, and check the history.
 ///

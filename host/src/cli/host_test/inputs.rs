@@ -3,8 +3,8 @@
 use std::path::PathBuf;
 
 use glomers_campaign::trial::scenario;
-use glomers_toolchains::toolchains::program::inputs_of;
-use glomers_toolchains::toolchains::{Inputs, source_of};
+use glomers_toolchains::program::inputs_of;
+use glomers_toolchains::{Inputs, source_of};
 
 use super::Arguments;
 use crate::cli::plugin;

@@ -16,15 +16,13 @@ mod sweep;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use glomers_campaign::campaign::{Goal, Plan};
 use glomers_campaign::verdict::Verdict;
+use glomers_campaign::{Goal, Plan, trial};
+use glomers_simulator::random::Seed;
 
 use super::code_coverage::CodeCoverage;
 use super::junit::{Case, Report};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use crate::bench::processes;
-use crate::bench::random::Seed;
-use crate::trial;
 
 pub(super) use self::flags::Arguments;
 pub(super) use self::output::tell_end;
@@ -70,7 +68,7 @@ fn one_after_the_other(
 ) -> Result<ExitCode> {
     let trial = &plan.trial;
     if !trial.subject.is_deterministic() {
-        processes::end_on_signals(output::tell_end)?;
+        glomers_processes::end_on_signals(output::tell_end)?;
     }
     plan.keeping.prepare()?;
     let (mut worst, mut cases) = (Verdict::Valid, Vec::new());

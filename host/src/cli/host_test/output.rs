@@ -4,26 +4,26 @@ use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::Path;
 
 use anyhow::Result;
-use glomers_campaign::campaign::{Campaign, Plan};
+use glomers_campaign::counterexample::{what_is_wrong, why_large};
 use glomers_campaign::targets::{self, Target};
+use glomers_campaign::trial::Kept;
+use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::verdict::{RunResult, Verdict};
+use glomers_campaign::{Campaign, Plan};
+use glomers_checker::checker::Valid;
+use glomers_protocol::{HOST, printable};
+use glomers_report::findings::{self, counted};
+use glomers_report::recording::Recording;
+use glomers_report::targets::results_json;
+use glomers_report::trace::{self, Shown};
+use glomers_report::{abort, verdict};
+use glomers_simulator::{Progress, Test, log};
 use indicatif::ProgressBar;
 use serde_json::json;
 
 use super::Arguments;
-use crate::bench::{Progress, Test, log};
-use crate::checker::Valid;
 use crate::cli::report;
 use crate::cli::terminal::{bar, note, say, while_saying};
-use crate::protocol::{HOST, printable};
-use crate::report::recording::Recording;
-use crate::report::trace::{self, Shown};
-use crate::report::{abort, findings, verdict};
-use crate::search::counterexample::{what_is_wrong, why_large};
-use crate::trial::Kept;
-use crate::trial::spec::shell::quoted;
-use glomers_report::report::findings::counted;
-use glomers_report::report::targets::results_json;
 
 /// Stores a run and prints its verdict. `scenario` is the file that it replays, if any.
 pub(super) fn keep_and_tell(

@@ -4,23 +4,21 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Result, bail, ensure};
-use glomers_campaign::campaign::{Goal, Loader, Plan, Request};
 use glomers_campaign::subject::plugin::PluginSource;
 use glomers_campaign::subject::process::ProcessSource;
-use glomers_campaign::subject::program;
-use glomers_campaign::subject::{Source, Transport};
+use glomers_campaign::subject::{Source, Transport, program};
+use glomers_campaign::targets::{Figure, Target};
 use glomers_campaign::trial::Trial;
+use glomers_campaign::trial::spec::{TestSpec, shell};
+use glomers_campaign::{Goal, Loader, Plan, Request};
+use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::program::ProcessModel;
+use glomers_simulator::workload::Definition;
+use glomers_toolchains::program::{Native, Program};
 
 use super::Arguments;
-use crate::bench::processes;
 use crate::cli::terminal::note;
 use crate::cli::{self, plugin, project_file};
-use crate::guest::{Limits, Plugin};
-use crate::toolchains::program::{Native, Program};
-use crate::trial::spec::{TestSpec, shell};
-use crate::workload::Definition;
-use glomers_campaign::targets::{Figure, Target};
 
 impl Arguments {
     /// The plan that the command line describes.
@@ -111,7 +109,7 @@ impl Loader for Arguments {
         cli::program::build_go_package(directory, package, model, advice)
     }
 
-    fn process(&self) -> Result<processes::Program> {
+    fn process(&self) -> Result<glomers_processes::Program> {
         match &self.bin {
             Some(file) => self.program(file),
             None => self.own_program(&self.find_plugin(self.plugin.as_deref().unwrap_or_default())?),

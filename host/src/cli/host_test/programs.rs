@@ -4,12 +4,11 @@ use std::path::Path;
 use std::{fs, io};
 
 use anyhow::{Context, Result, anyhow};
+use glomers_processes::{Engine, Program, in_path};
+use glomers_runtime::guest::Level;
 
 use super::Arguments;
-use crate::bench::processes::{Engine, Program, in_path};
 use crate::cli::plugin;
-use crate::guest::Level;
-use crate::toolchains;
 
 impl Arguments {
     /// Somebody's program.
@@ -83,7 +82,7 @@ impl Arguments {
         if !self.nats.is_empty() {
             return Ok(Engine::Elsewhere(self.nats.clone()));
         }
-        let server = toolchains::nats::require("`--on nats` needs")?;
+        let server = glomers_toolchains::nats::require("`--on nats` needs")?;
         let count = self.nats_servers.parse().context("--nats-servers")?;
         Ok(Engine::Own { server: server.program().to_owned(), count })
     }

@@ -3,11 +3,12 @@
 use std::borrow::Cow;
 use std::path::Path;
 
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_protocol::{HOST, without_secrets};
+use glomers_simulator::random::Seed;
+
 use super::Arguments;
-use crate::bench::random::Seed;
 use crate::cli::plugin::from_here;
-use crate::protocol::{HOST, without_secrets};
-use crate::trial::spec::shell::quoted;
 
 impl Arguments {
     /// The flags for a single run of this test, without its seed and without credentials.

@@ -5,28 +5,27 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use glomers_campaign::campaign::{Goal, Plan};
-use glomers_campaign::targets;
+use glomers_campaign::counterexample::what_is_wrong;
+use glomers_campaign::trial::Outcome;
+use glomers_campaign::trial::scenario::{self, Scenario};
+use glomers_campaign::trial::spec::shell;
 use glomers_campaign::verdict::{RunResult, Verdict};
+use glomers_campaign::{Goal, Plan, targets};
+use glomers_checker::checker::{Anomaly, Problem, Valid};
+use glomers_protocol::HOST;
+use glomers_report::{findings, store};
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::{Action, Episode};
+use glomers_simulator::random::Seed;
+use glomers_simulator::schedule::{Entry, Operation};
 use serde_json::json;
 
 use super::flags::RunOptions;
 use super::replay::replay;
 use super::{Arguments, output};
-use crate::bench::nemesis::{Action, Episode};
-use crate::bench::random::Seed;
-use crate::bench::schedule::{Entry, Operation};
-use crate::bench::{Test, processes};
-use crate::checker::{Anomaly, Problem, Valid};
 use crate::cli::junit::{self, Case, Report};
 use crate::cli::terminal::{note, say};
 use crate::cli::{divergence, status};
-use crate::protocol::HOST;
-use crate::report::{findings, store};
-use crate::search::counterexample::what_is_wrong;
-use crate::trial::Outcome;
-use crate::trial::scenario::{self, Scenario};
-use crate::trial::spec::shell;
 
 /// Entries named that decided nothing.
 const MAX_IDLE: usize = 5;
@@ -54,7 +53,7 @@ impl Ready {
 pub(super) fn run(typed: &Arguments, report: Report) -> Result<ExitCode> {
     let paths = scenario::paths(&typed.schedule)?;
     if typed.is_real_time() {
-        processes::end_on_signals(output::tell_end)?;
+        glomers_processes::end_on_signals(output::tell_end)?;
     }
     let (mut verdicts, mut cases, mut tests) = (Vec::new(), Vec::new(), vec![typed.clone()]);
     for path in &paths {

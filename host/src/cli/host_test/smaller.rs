@@ -4,22 +4,21 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use glomers_campaign::campaign::{Campaign, Event, Plan, SHRINK_TIME};
+use glomers_campaign::counterexample::{Counterexample, what_is_wrong, why_large};
 use glomers_campaign::trial::Trial;
-use glomers_report::report::findings::counted;
-use glomers_search::search::shrink::Attempts;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_campaign::{Campaign, Event, Plan, SHRINK_TIME};
+use glomers_checker::checker::Problem;
+use glomers_protocol::HOST;
+use glomers_report::findings::counted;
+use glomers_report::store;
+use glomers_search::shrink::{Attempts, Candidate, Size};
+use glomers_simulator::random::Seed;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use super::replay::replay;
-use crate::bench::random::Seed;
-use crate::checker::Problem;
 use crate::cli::limit::Limit;
 use crate::cli::terminal::{say, while_saying};
-use crate::protocol::HOST;
-use crate::report::store;
-use crate::search::counterexample::{Counterexample, what_is_wrong, why_large};
-use crate::search::shrink::{Candidate, Size};
-use crate::trial::spec::shell::quoted;
 
 /// Lines of a scenario that are printed; a longer one is in its file.
 const MAX_LINES: usize = 60;

@@ -6,22 +6,22 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use anyhow::Result;
-use glomers_campaign::campaign::{Campaign, Event, FIRST_SEED, FailedSeed, Plan, SweepOptions};
+use glomers_campaign::counterexample::why_large;
+use glomers_campaign::targets::{self, Target};
 use glomers_campaign::verdict::{RunResult, Verdict};
+use glomers_campaign::{Campaign, Event, FIRST_SEED, FailedSeed, Plan, SweepOptions};
+use glomers_checker::checker::Valid;
+use glomers_report::verdict::last_words;
+use glomers_report::{abort, findings};
+use glomers_simulator::Test;
 
 use super::coverage::Coverage;
 use super::{Arguments, output, smaller};
-use crate::bench::Test;
-use crate::checker::Valid;
 use crate::cli::code_coverage::CodeCoverage;
 use crate::cli::junit::{self, Case, Report};
 use crate::cli::limit::Limit;
 use crate::cli::status::{self, INTERRUPTED};
 use crate::cli::terminal::{bar, note, say};
-use crate::report::verdict::last_words;
-use crate::report::{abort, findings};
-use crate::search::counterexample::why_large;
-use glomers_campaign::targets::{self, Target};
 
 /// Seeds that are named before the rest is counted.
 const NAMED: usize = 10;

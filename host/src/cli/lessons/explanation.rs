@@ -1,15 +1,16 @@
 //! The text of `host challenges --explain`.
 
+use glomers_campaign::targets::Figure;
+use glomers_campaign::trial::spec::{Concurrency, TestSpec};
+use glomers_checker::checker::availability::Availability;
+use glomers_protocol::HOST;
+use glomers_simulator::nemesis::Fault;
+use glomers_simulator::network::Distribution;
+
 use super::messages::{SERVICE_REQUESTS, Service};
 use super::tasks::Lesson;
 use super::wrap;
-use crate::bench::nemesis::Fault;
-use crate::bench::network::Distribution;
-use crate::checker::availability::Availability;
 use crate::cli::challenges::list::Challenge;
-use crate::protocol::HOST;
-use crate::trial::spec::{Concurrency, TestSpec};
-use glomers_campaign::targets::Figure;
 
 const PROTOCOL: &str = "A node reads messages from standard input and writes them to standard output, one JSON object \
     per line, with `src`, `dest` and `body`. The first message is `init`, which has the node's name in `node_id` and all \
@@ -101,7 +102,7 @@ fn latency(spec: &TestSpec) -> Option<String> {
 }
 
 fn faults(challenge: &Challenge) -> &'static str {
-    if challenge.spec().nemesis.as_ref().is_some_and(|faults| faults.contain(Fault::Partition)) {
+    if challenge.spec().nemesis.as_ref().is_some_and(|faults| faults.has(Fault::Partition)) {
         "Network partitions split the cluster and drop the messages between its parts. Clients can still reach their \
          nodes. The test runs several times, with different partitions, and every run must pass."
     } else if challenge.targets.is_empty() {

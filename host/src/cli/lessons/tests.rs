@@ -2,16 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use glomers_checker::history;
+use glomers_protocol::services::{Choices, LinKv, SeqKv, Service};
+use glomers_simulator::random::Seed;
+use glomers_simulator::workload::{Definition, Step};
 use serde_json::{Value, json};
 
 use super::explain;
 use super::messages::{Field, Request, SERVICE_REQUESTS, Shape};
 use super::tasks::Lesson;
-use crate::bench::random::Seed;
 use crate::cli::challenges::list::{CHALLENGES, Challenge};
-use crate::history;
-use crate::services::{Choices, LinKv, SeqKv, Service};
-use crate::workload::{Definition, Step};
 
 fn parse(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|error| panic!("{text}: {error}"))

@@ -4,13 +4,12 @@
 use std::path::Path;
 use std::sync::LazyLock;
 
+use glomers_campaign::trial::spec::shell::quoted_path;
+use glomers_protocol::HOST;
 use glomers_runtime::guest::module::to_component;
+use glomers_runtime::guest::{Cache, Plugin, Sandbox};
 use glomers_runtime::sandbox::baseline_sandbox;
 use glomers_runtime::sandbox::cache::is_compiled;
-
-use crate::guest::{Cache, Plugin, Sandbox};
-use crate::protocol::HOST;
-use crate::trial::spec::shell::quoted_path;
 
 /// A smaller plugin is optimized within a few seconds.
 const LARGE_BYTES: usize = 8 << 20;

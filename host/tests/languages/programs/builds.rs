@@ -7,8 +7,8 @@ use std::process::Command;
 use std::time::{Duration, SystemTime};
 
 use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::toolchains::program::{build_for, inputs_of};
-use glomers_toolchains::toolchains::{Inputs, coverage, newer_source};
+use glomers_toolchains::program::{build_for, inputs_of};
+use glomers_toolchains::{Inputs, coverage, newer_source};
 
 use super::super::process::output_within;
 use super::super::support::{PATIENCE, host, host_ok, new_project};

@@ -6,8 +6,8 @@ use std::process::Command;
 use std::time::SystemTime;
 
 use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::toolchains::coverage;
-use glomers_toolchains::toolchains::program::{Unsupported, build_for, build_go_package, inputs_of};
+use glomers_toolchains::coverage;
+use glomers_toolchains::program::{Unsupported, build_for, build_go_package, inputs_of};
 
 use super::super::process::output_within;
 use super::super::support::PATIENCE;

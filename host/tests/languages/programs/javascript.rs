@@ -2,10 +2,9 @@
 
 use std::path::Path;
 
-use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::toolchains::program::{Program, Unsupported, build_for};
-use host::node::disk::{Contents, DiskLimits};
-use host::program::{Options, Output, Process, Stop, Time};
+use glomers_runtime::node::disk::{Contents, DiskLimits};
+use glomers_runtime::program::{Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_toolchains::program::{Program, Unsupported, build_for};
 
 use super::super::support::when_installed;
 use super::{Session, source};

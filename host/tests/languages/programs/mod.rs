@@ -59,7 +59,7 @@ impl Session {
     /// A file of the latest run.
     fn latest(&self, name: &str) -> String {
         let path = self.path().join("store/latest").join(name);
-        String::from_utf8(host::report::store::file::read(&path).unwrap()).unwrap()
+        String::from_utf8(glomers_report::store::file::read(&path).unwrap()).unwrap()
     }
 }
 

@@ -1,8 +1,8 @@
 //! Python programs get the verdict of a native run, or none.
 
+use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_runtime::program::{DiskRequest, Executable, Options, Output, Process, ProcessModel, Stop, Time};
-use glomers_toolchains::toolchains::program::build_for;
-use host::node::disk::{Contents, DiskLimits};
+use glomers_toolchains::program::build_for;
 
 use super::{source, when_installed};
 

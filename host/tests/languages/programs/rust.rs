@@ -14,7 +14,7 @@ fn a_plain_loop_runs_without_shared_memory_and_the_project_is_unchanged() {
         &plain,
     );
     assert_eq!(snapshot(&project), before);
-    assert!(!host::toolchains::program::build(&plain).unwrap().executable.has_shared_memory());
+    assert!(!glomers_toolchains::program::build(&plain).unwrap().executable.has_shared_memory());
 }
 
 #[test]

@@ -3,17 +3,17 @@
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
+use glomers_protocol::{HOST, with_command_name};
+use glomers_report::verdict::word;
+use glomers_simulator::inspection::turns::Cause;
+use glomers_simulator::journal::MessageId;
+use glomers_simulator::nemesis::{Action, Fault};
+use glomers_simulator::network::Links;
+use glomers_simulator::random::Seed;
 
 use super::stop::{Field, Stop, next, previous};
 use super::what_if::{WhatIf, around, targets};
 use super::{Session, comparison, telling, why};
-use crate::bench::inspection::turns::Cause;
-use crate::bench::journal::MessageId;
-use crate::bench::nemesis::{Action, Fault};
-use crate::bench::network::Links;
-use crate::bench::random::Seed;
-use crate::protocol::{HOST, with_command_name};
-use crate::report::verdict::word;
 use crate::trial::spec::shell::quoted_path;
 
 /// Everything that can be said.

@@ -1,11 +1,11 @@
 //! Two branches beside each other: the first event that differs, operations that came out otherwise, what nodes hold.
 
+use glomers_checker::history::{Kind, Op, Process};
+use glomers_simulator::journal::{Happening, Moment};
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
 use super::track::Track;
-use crate::bench::journal::{Happening, Moment};
-use crate::history::{Kind, Op, Process};
 
 /// What is different in two runs.
 pub struct Comparison {

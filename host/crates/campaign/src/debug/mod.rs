@@ -25,15 +25,15 @@ use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use glomers_search::shrink::Candidate;
+use glomers_simulator::Test;
+use glomers_simulator::schedule::Names;
 
 use self::comparison::Comparison;
 use self::stop::Stop;
 use self::track::Track;
 use self::what_if::WhatIf;
 use self::work::Work;
-use crate::bench::Test;
-use crate::bench::schedule::Names;
-use crate::search::shrink::Candidate;
 use crate::trial::rerun::RecordedRun;
 use crate::trial::scenario::{self, Header};
 use crate::trial::{Keeping, Trial};

@@ -6,15 +6,15 @@ use std::sync::mpsc;
 use std::thread;
 
 use anyhow::Result;
+use glomers_report::live;
+use glomers_report::port::{Port, Response, page, plain, refused};
+use glomers_report::verdict::word;
+use glomers_simulator::inspection::turns::Cause;
+use glomers_simulator::journal::MessageId;
 use serde::Serialize;
 use tiny_http::{Header, Method, Request};
 
 use super::{Session, telling};
-use crate::bench::inspection::turns::Cause;
-use crate::bench::journal::MessageId;
-use crate::report::live;
-use crate::report::port::{Port, Response, page, plain, refused};
-use crate::report::verdict::word;
 
 /// Bytes of commands that are taken at a time.
 const MAX_SAID: u64 = 1 << 16;

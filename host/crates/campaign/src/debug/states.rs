@@ -3,10 +3,9 @@
 
 use std::sync::Arc;
 
+use glomers_simulator::inspection::difference;
+use glomers_simulator::inspection::turns::Turn;
 use serde_json::Value;
-
-use crate::bench::inspection::difference;
-use crate::bench::inspection::turns::Turn;
 
 /// Values that may change before a moment is kept, however small the states are.
 const MIN_WEIGHT: usize = 1 << 12;
@@ -93,10 +92,10 @@ fn weight(value: &Value) -> usize {
 
 #[cfg(test)]
 mod tests {
+    use glomers_simulator::inspection::turns::Cause;
     use serde_json::json;
 
     use super::*;
-    use crate::bench::inspection::turns::Cause;
 
     #[test]
     fn every_moment_is_what_the_changes_before_it_make() {

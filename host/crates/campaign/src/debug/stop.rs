@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
+use glomers_simulator::inspection::condition::{Condition, Seen};
+use glomers_simulator::inspection::turns::{Cause, Turn};
 use serde_json::Value;
 
 use super::states::{States, advance};
 use super::track::{MarkKind, Track};
 use super::work::Work;
-use crate::bench::inspection::condition::{Condition, Seen};
-use crate::bench::inspection::turns::{Cause, Turn};
 
 /// What makes an event a place to stop.
 #[derive(Debug)]

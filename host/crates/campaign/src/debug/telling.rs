@@ -1,18 +1,18 @@
 //! A run in words: where one is, what happened there, what it changed, and why.
 
+use glomers_checker::checker::verdict::{plain_seconds, seconds};
+use glomers_checker::history::{Op, notation};
+use glomers_protocol::quote;
+use glomers_report::sockets::Addressed;
+use glomers_report::{payload, story};
+use glomers_simulator::inspection::turns::{Cause, Turn};
+use glomers_simulator::journal::{Happening, MessageId, Moment};
+use glomers_simulator::nemesis::Fault;
 use serde_json::Value;
 
 use super::comparison::{Comparison, Parting, fields};
 use super::track::Track;
 use super::why::{Link, Reason};
-use crate::bench::inspection::turns::{Cause, Turn};
-use crate::bench::journal::{Happening, MessageId, Moment};
-use crate::bench::nemesis::Fault;
-use crate::checker::verdict::{plain_seconds, seconds};
-use crate::history::{Op, notation};
-use crate::protocol::quote;
-use crate::report::sockets::Addressed;
-use crate::report::{payload, story};
 
 /// Bytes of a value or a message that are told.
 const MAX_TEXT: usize = 160;

@@ -3,10 +3,10 @@
 use std::io::{self, BufRead, BufReader, IsTerminal, Write};
 
 use glomers_checker::input::decoded;
+use glomers_protocol::excerpt;
 
 use super::commands::Reply;
 use super::{Session, telling};
-use crate::protocol::excerpt;
 
 /// Talks with whoever is at standard input until they have had enough; `obey` has the session do what a line says. Says whether
 /// everything could be done that was said.

@@ -4,17 +4,17 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use glomers_checker::checker::verdict::{Finding, InvolvedNode};
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_report::recording::{About, Recording};
+use glomers_runtime::guest::Claim;
+use glomers_simulator::inspection::turns::{Cause, Turn};
+use glomers_simulator::journal::{Happening, MessageId, Moment};
+use glomers_simulator::results::Results;
+use glomers_simulator::{Run, Test};
 use serde_json::Value;
 
 use super::states::{Moments, States};
-use crate::bench::inspection::turns::{Cause, Turn};
-use crate::bench::journal::{Happening, MessageId, Moment};
-use crate::bench::results::Results;
-use crate::bench::{Run, Test};
-use crate::checker::verdict::{Finding, InvolvedNode};
-use crate::checker::{Anomaly, Valid};
-use crate::guest::Claim;
-use crate::report::recording::{About, Recording};
 
 /// A run, ready to be walked over. A place in it is the number of events that are done.
 pub struct Track {

@@ -1,14 +1,14 @@
 //! What would have been: a change of what was decided in a run, which is then run anew. Everything else is decided as it was,
 //! or by another seed from there on.
 
-use crate::bench::Test;
-use crate::bench::journal::{Happening, MessageId};
-use crate::bench::nemesis::{Action, Episode, Targets};
-use crate::bench::network::Links;
-use crate::bench::random::Seed;
-use crate::bench::schedule::{Entry, Fate, Message, MessageName, Schedule, Scripted};
-use crate::search::shrink::Candidate;
-use crate::services;
+use glomers_protocol::services;
+use glomers_search::shrink::Candidate;
+use glomers_simulator::Test;
+use glomers_simulator::journal::{Happening, MessageId};
+use glomers_simulator::nemesis::{Action, Episode, Targets};
+use glomers_simulator::network::Links;
+use glomers_simulator::random::Seed;
+use glomers_simulator::schedule::{Entry, Fate, Message, MessageName, Schedule, Scripted};
 
 use super::track::Track;
 

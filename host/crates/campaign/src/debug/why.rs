@@ -1,13 +1,13 @@
 //! Why a field is what it is: the event that changed it last, what caused that, and so on, back to a client or a timer.
 
+use glomers_checker::history::Op;
+use glomers_simulator::inspection::turns::{Cause, Turn};
+use glomers_simulator::journal::{Happening, MessageId};
 use serde_json::Value;
 
 use super::stop::{Field, Stop, previous};
 use super::track::Track;
 use super::work::Work;
-use crate::bench::inspection::turns::{Cause, Turn};
-use crate::bench::journal::{Happening, MessageId};
-use crate::history::Op;
 
 /// Where a field got the value that it has.
 pub struct Reason {

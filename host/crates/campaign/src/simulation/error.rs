@@ -3,7 +3,8 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use crate::checker::Problem;
+use glomers_checker::checker::Problem;
+
 use crate::trial::spec::SpecError;
 
 /// Why a simulation did not pass. `Debug` prints the same text as `Display`, so that a `#[test]` that returns

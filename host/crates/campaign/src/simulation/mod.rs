@@ -10,20 +10,19 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow};
+use glomers_checker::checker::{Problem, Valid};
+use glomers_search::shrink::Candidate;
+use glomers_simulator::random::Seed;
 
-use crate::bench::random::Seed;
-use crate::campaign::{Campaign, Files, Goal, HuntOptions, Plan, Request, SHRINK_TIME, SweepOptions};
-use crate::checker::{Problem, Valid};
 use crate::counterexample::what_is_wrong;
-use crate::search::shrink::Candidate;
 use crate::subject::Source;
 use crate::subject::plugin::PluginSource;
 use crate::subject::program::ProgramSource;
-use crate::targets;
 use crate::trial::scenario::{self, Scenario};
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{SpecError, TestSpec};
 use crate::verdict::{RunResult, Verdict};
+use crate::{Campaign, Files, Goal, HuntOptions, Plan, Request, SHRINK_TIME, SweepOptions, targets};
 
 pub use self::error::{Failure, SimulationError};
 

@@ -19,15 +19,16 @@ use anyhow::Result;
 use glomers_runtime::sandbox::shortage::Watch;
 
 pub use self::capabilities::{Capabilities, Transport};
-use crate::bench::cluster::Cluster;
-use crate::bench::readiness::{Aborted, Failure};
-use crate::bench::results::Results;
-use crate::bench::{self, Progress, Test};
-use crate::campaign::{Loader, Request};
-use crate::checker::Valid;
+use glomers_checker::checker::Valid;
+use glomers_simulator::cluster::Cluster;
+use glomers_simulator::readiness::{Aborted, Failure};
+use glomers_simulator::results::Results;
+use glomers_simulator::{Progress, Test};
+
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, Outcome};
+use crate::{Loader, Request};
 
 /// The code that nodes run, before it is loaded.
 pub trait Source: Debug + Send + Sync + RefUnwindSafe {
@@ -116,7 +117,7 @@ impl dyn Subject {
         let mut simulate = || {
             let shortage = Watch::start();
             let mut workload = test.workload.begin(&test.options)?;
-            let mut run = bench::run(test, &mut *workload, &mut *self.cluster(test), progress);
+            let mut run = glomers_simulator::run(test, &mut *workload, &mut *self.cluster(test), progress);
             // The run has continued without an instance of the workload, such as that of the liveness probes.
             if let Some(reason) = shortage.refusal().filter(|_| run.aborted.is_none()) {
                 let failure = Failure::Workload { reason };

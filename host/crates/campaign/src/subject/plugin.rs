@@ -4,16 +4,16 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Result;
+use glomers_runtime::guest::Plugin;
+use glomers_simulator::Test;
+use glomers_simulator::cluster::Cluster;
+use glomers_simulator::simulated::{Setup, SimulatedCluster, protect_swaps};
 
 use super::{Capabilities, Source, Subject};
-use crate::bench::Test;
-use crate::bench::cluster::Cluster;
-use crate::bench::simulated::{Setup, SimulatedCluster, protect_swaps};
-use crate::campaign::{Loader, Request};
-use crate::guest::Plugin;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, load};
+use crate::{Loader, Request};
 
 const CAPABILITIES: Capabilities = Capabilities {
     virtual_time: true,

@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Result;
+use glomers_processes::Program;
+use glomers_simulator::Test;
+use glomers_simulator::cluster::Cluster;
 
 use super::{Capabilities, Source, Subject, Transport};
-use crate::bench::Test;
-use crate::bench::cluster::Cluster;
-use crate::campaign::{Loader, Request};
-use crate::processes::{self, Program};
 use crate::trial::Keeping;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
+use crate::{Loader, Request};
 
 /// What the process of each node runs.
 #[derive(Debug)]
@@ -63,7 +63,7 @@ impl Subject for ProcessSubject {
     }
 
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
-        processes::cluster(&self.program, &test.options.nodes)
+        glomers_processes::cluster(&self.program, &test.options.nodes)
     }
 
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping {

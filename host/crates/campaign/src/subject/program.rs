@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow};
+use glomers_protocol::HOST;
 use glomers_runtime::program::{Options, ProcessModel};
-use glomers_toolchains::toolchains::program::{Native, Unsupported};
+use glomers_simulator::Test;
+use glomers_simulator::cluster::Cluster;
+use glomers_simulator::nemesis::{Faults, Requirement, describe};
+use glomers_simulator::programs::{ProgramCluster, Server, SimulatedProgram, cluster_keeps_state};
+use glomers_toolchains::program::{Native, Unsupported};
 
 use super::server::ServerSource;
 use super::{Capabilities, Source, Subject};
-use crate::bench::Test;
-use crate::bench::cluster::Cluster;
-use crate::bench::nemesis::{Faults, Requirement, describe};
-use crate::bench::programs::{ProgramCluster, Server, SimulatedProgram, cluster_keeps_state};
-use crate::campaign::{Loader, Request};
-use crate::protocol::HOST;
 use crate::trial::Keeping;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{TestOptions, TestSpec};
+use crate::{Loader, Request};
 
 pub(super) const CAPABILITIES: Capabilities =
     Capabilities { virtual_time: true, environment: true, ..Capabilities::NONE };

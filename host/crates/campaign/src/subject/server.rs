@@ -7,16 +7,16 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::toolchains::program::Native;
+use glomers_simulator::Test;
+use glomers_simulator::programs::{Placeholders, Server, SimulatedProgram};
+use glomers_toolchains::program::Native;
 use serde::Deserialize;
 
 use super::program::{CAPABILITIES, ProgramSubject, process_options};
 use super::{Capabilities, Source, Subject};
-use crate::bench::Test;
-use crate::bench::programs::{Placeholders, Server, SimulatedProgram};
-use crate::campaign::{Loader, Request};
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::{TestSpec, toml_file};
+use crate::{Loader, Request};
 
 /// The most bytes in a file that a server is given.
 const MAX_FILE_BYTES: u64 = 16 << 20;

@@ -2,14 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use glomers_checker::checker::verdict::seconds;
+use glomers_checker::history::Kind;
+use glomers_protocol::{excerpt, is_client};
+use glomers_report::findings::counted;
+use glomers_report::traffic::{Arrival, Role, Spread, Trace, Traffic, TypeCount};
+use glomers_simulator::journal::Happening;
+use glomers_simulator::{Run, Test};
+
 use super::{Figure, Target};
-use crate::bench::journal::Happening;
-use crate::bench::{Run, Test};
-use crate::checker::verdict::seconds;
-use crate::history::Kind;
-use crate::protocol::{excerpt, is_client};
-use crate::report::findings::counted;
-use crate::report::traffic::{Arrival, Role, Spread, Trace, Traffic, TypeCount};
 use crate::trial::Outcome;
 
 /// The hops get the lines that the rest leaves of these, but at least `MIN_HOP_LINES`.

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use crate::bench::results::Results;
+use glomers_simulator::results::Results;
 
 /// A figure of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,13 +7,13 @@ use std::fmt;
 use std::str::FromStr;
 
 use anyhow::{Result, anyhow, ensure};
+use glomers_report::targets::Measurement;
+use glomers_report::traffic::spreads_values;
+use glomers_simulator::Test;
+use glomers_simulator::results::Results;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::bench::Test;
-use crate::bench::results::Results;
-use crate::report::targets::Measurement;
-use crate::report::traffic::spreads_values;
 use crate::trial::Outcome;
 
 pub use self::figure::Figure;

@@ -1,15 +1,15 @@
 //! Applies what the nodes of a trial declare: invariants, settings to vary, and state.
 
 use anyhow::{Context, Result, ensure};
+use glomers_protocol::quote;
+use glomers_simulator::Test;
+use glomers_simulator::inspection::Inspection;
+use glomers_simulator::operator::Declaration;
+use glomers_simulator::random::Seed;
 
 use super::Trial;
 use super::spec::TestSpec;
 use super::spec::invariants::invariant;
-use crate::bench::Test;
-use crate::bench::inspection::Inspection;
-use crate::bench::operator::Declaration;
-use crate::bench::random::Seed;
-use crate::protocol::quote;
 
 /// The value of `--invariant` that stands for the invariants which the nodes declare.
 pub(crate) const DECLARED: &str = "declared";

@@ -4,18 +4,18 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use glomers_report::recording::{About, Recording};
+use glomers_report::targets::{Measurement, results_json};
+use glomers_report::{page, store};
+use glomers_simulator::random::Seed;
+use glomers_simulator::readiness::Failure;
+use glomers_simulator::schedule::Names;
+use glomers_simulator::{Run, Test};
 
 use super::Outcome;
 use super::scenario::{self, Header, PluginName};
 use super::spec::shell::quoted;
 use super::spec::{TestSpec, stored};
-use crate::bench::random::Seed;
-use crate::bench::readiness::Failure;
-use crate::bench::schedule::Names;
-use crate::bench::{Run, Test};
-use crate::report::recording::{About, Recording};
-use crate::report::targets::{Measurement, results_json};
-use crate::report::{page, store};
 
 /// How runs are kept.
 #[derive(Clone, Debug)]

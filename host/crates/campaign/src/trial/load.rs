@@ -4,10 +4,9 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use anyhow::{Context, Result, anyhow};
-
-use crate::guest::{Cache, Limits, Plugin, Sandbox};
-use crate::workload::Definition;
-use crate::workload::component::Component;
+use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
+use glomers_simulator::workload::Definition;
+use glomers_simulator::workload::component::Component;
 
 /// So many nodes are a crowd. Below that, memory is no matter, and the plugin is compiled already.
 const CROWD: usize = 1000;

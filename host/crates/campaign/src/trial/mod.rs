@@ -12,19 +12,19 @@ pub mod swarm;
 use std::sync::Arc;
 
 use anyhow::{Result, anyhow};
+use glomers_search::Runner;
+use glomers_simulator::random::Seed;
+use glomers_simulator::schedule::Scripted;
+use glomers_simulator::strategies::{Branch, MessageLoops};
+use glomers_simulator::{Progress, Test};
 
-use crate::bench::random::Seed;
-use crate::bench::schedule::Scripted;
-use crate::bench::strategies::{Branch, MessageLoops};
-use crate::bench::{Progress, Test};
-use crate::search::Runner;
 use crate::subject::Subject;
 
 pub use self::keep::{Keeping, Kept};
 pub use self::rerun::compare;
 use self::scenario::Scenario;
 use self::swarm::Swarm;
-pub use crate::search::Outcome;
+pub use glomers_search::Outcome;
 
 /// A test and what is tested: all that a run needs but its seed.
 pub struct Trial {

@@ -7,16 +7,15 @@ use std::path::Path;
 use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::{Result, anyhow};
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_protocol::quote;
+use glomers_report::store;
+use glomers_runtime::guest::TrapCause;
+use glomers_simulator::inspection::Inspection;
+use glomers_simulator::{Progress, Run, Test};
 
-use super::scenario;
-use super::{Outcome, Trial};
-use crate::bench::inspection::Inspection;
-use crate::bench::{Progress, Run, Test};
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Valid};
-use crate::guest::TrapCause;
-use crate::protocol::quote;
-use crate::report::store;
+use super::{Outcome, Trial, scenario};
 
 /// A run with every event of its nodes recorded.
 #[non_exhaustive]

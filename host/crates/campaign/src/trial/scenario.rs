@@ -5,23 +5,23 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_protocol::excerpt;
+use glomers_report::store;
+use glomers_simulator::Test;
+use glomers_simulator::results::Results;
+use glomers_simulator::schedule::{Entry, Names, Schedule, complaint};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::spec::stored;
-use crate::bench::Test;
-use crate::bench::results::Results;
-use crate::bench::schedule::{Entry, Names, Schedule, complaint};
-use crate::checker::{Anomaly, Valid};
-use crate::protocol::excerpt;
-use crate::report::store;
 
 /// The version of the format.
 pub const VERSION: u32 = 1;
 
 /// The file in the folder of a run.
-pub const NAME: &str = crate::report::store::SCHEDULE;
+pub const NAME: &str = glomers_report::store::SCHEDULE;
 
 /// The most operations without a reply that a valid scenario may have if none succeeds. More suggest that the nodes never reply.
 const MAX_UNANSWERED: usize = 5;

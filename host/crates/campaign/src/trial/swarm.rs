@@ -8,14 +8,14 @@ mod volume;
 use std::fmt;
 use std::str::FromStr;
 
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::{Fault, Faults, describe};
+use glomers_simulator::network::Distribution;
+use glomers_simulator::random::{Probability, Seed, Stream};
 use rand::seq::IndexedRandom;
 use rand::{Rng, RngExt};
 
 use self::fixed::Dimension;
-use crate::bench::Test;
-use crate::bench::nemesis::{Fault, Faults, describe};
-use crate::bench::network::Distribution;
-use crate::bench::random::{Probability, Seed, Stream};
 
 const NS_PER_MS: u64 = 1_000_000;
 

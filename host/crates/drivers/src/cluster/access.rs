@@ -5,10 +5,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use async_nats::{Client, ConnectOptions, Event, ServerAddr};
+use glomers_protocol::without_secrets;
 use percent_encoding::percent_decode_str;
 use tokio::sync::mpsc;
-
-use crate::protocol::without_secrets;
 
 /// How often a silent server is asked whether it is there. After three unanswered ones the connection counts as broken; NATS
 /// itself waits minutes, which is long for a protocol that elects leaders.

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 use async_nats::{Client, Message, Subscriber};
 use futures_util::{StreamExt, stream};
+use glomers_protocol::file_name;
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, timeout_at};
@@ -20,7 +21,6 @@ use super::Member;
 use super::health::Health;
 use super::names::Names;
 use crate::process::has_disk;
-use crate::protocol::file_name;
 
 /// How long a starting node listens for the other nodes' lists.
 const JOIN_WINDOW: Duration = Duration::from_millis(200);

@@ -19,8 +19,8 @@ mod tls;
 mod wire;
 
 use anyhow::Result;
+use glomers_runtime::guest;
 
-use crate::guest;
 use crate::process::{self, End};
 
 pub use self::access::{Access, Tls};

@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use crate::services;
+use glomers_protocol::services;
 
 /// Before the subject on which somebody outside the cluster wants to hear the answer. It makes a client's name, which begins
 /// with `c`, and no member's, which has no dot.

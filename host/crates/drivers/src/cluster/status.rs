@@ -7,12 +7,12 @@ use std::time::Duration;
 use anyhow::Result;
 use async_nats::Client;
 use futures_util::StreamExt;
+use glomers_runtime::node::SwapEvent;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 
 use super::membership::describe_conflict;
 use super::names::Names;
-use crate::node::SwapEvent;
 
 /// How long nodes may take to answer.
 const PATIENCE: Duration = Duration::from_secs(2);

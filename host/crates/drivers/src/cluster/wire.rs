@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use async_nats::{Client, Subject};
+use glomers_protocol::services::{in_reply_to, kv};
+use glomers_protocol::{ErrorCode, HOST, MsgId, is_client, json};
 
 use super::fragments::{self, SendError};
 use super::metrics::{self, Metrics};
 use super::names::{MAX_SUBJECT_BYTES, Names, accepts_fragments};
-use crate::protocol::{ErrorCode, HOST, MsgId, is_client, json};
-use crate::services::{in_reply_to, kv};
 
 /// Subjects that are remembered.
 const MAX_SUBJECTS: usize = 1 << 10;

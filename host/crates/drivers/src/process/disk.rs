@@ -16,11 +16,10 @@ use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
 use std::thread;
 use std::time::Instant;
 
+use glomers_protocol::file_name;
+use glomers_runtime::guest::Change;
+use glomers_runtime::node::disk::{Contents, Disk, DiskLimits};
 use redb::{Database, DatabaseError, ReadableDatabase, ReadableTable, StorageError, TableDefinition};
-
-use crate::guest::Change;
-use crate::node::disk::{Contents, Disk, DiskLimits};
-use crate::protocol::file_name;
 
 /// The file in a node's directory.
 const FILE: &str = "disk.redb";

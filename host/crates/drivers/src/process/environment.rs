@@ -5,13 +5,13 @@ use std::io::{self, Write};
 use std::path::PathBuf;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
+use glomers_protocol::file_name;
+use glomers_runtime::guest::{Level, Origin, Trap};
+use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
+use glomers_runtime::node::{Environment, log_prefix};
 use serde_json::json;
 
 use super::disk::{Stored, has_disk};
-use crate::guest::{Level, Origin, Trap};
-use crate::node::disk::{Disk, DiskLimits, Memory};
-use crate::node::{Environment, log_prefix};
-use crate::protocol::file_name;
 
 /// The real world: the operating system's clocks and random numbers, a directory for the disk, and standard error for the
 /// log.
@@ -151,7 +151,7 @@ impl Log {
         let prefix = log_prefix(node, level, origin);
         let mut stderr = io::stderr().lock();
         for line in text.lines() {
-            let _ = writeln!(stderr, "{prefix}{}", crate::protocol::printable(line));
+            let _ = writeln!(stderr, "{prefix}{}", glomers_protocol::printable(line));
         }
     }
 }

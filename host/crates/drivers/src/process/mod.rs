@@ -11,8 +11,8 @@ mod turn;
 mod wake;
 mod watch;
 
-use crate::guest::{Limits, Plugin};
-use crate::node::{Node, Protection, Timeouts, new_node};
+use glomers_runtime::guest::{Limits, Plugin};
+use glomers_runtime::node::{Node, Protection, Timeouts, new_node};
 
 pub use self::disk::has_disk;
 pub use self::environment::{Data, Log, LogFormat, Process};

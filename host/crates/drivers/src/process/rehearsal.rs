@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
+use glomers_protocol::Envelope;
+use glomers_runtime::guest::{Level, Origin, Plugin};
+use glomers_runtime::node::disk::{Disk, Memory};
+use glomers_runtime::node::{Environment, Node, Otherwise, SwapEvent, Timeouts, take_swap_event};
+
 use super::Options;
-use crate::guest::{Level, Origin, Plugin};
-use crate::node::disk::{Disk, Memory};
-use crate::node::{Environment, Node, Otherwise, SwapEvent, Timeouts, take_swap_event};
-use crate::protocol::Envelope;
 
 const INIT: &str = r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#;
 

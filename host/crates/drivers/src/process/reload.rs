@@ -1,25 +1,25 @@
 //! New versions of a plugin's file. A thread of its own waits for changes and for SIGHUP, and compiles: the node's
 //! thread only hears of plugins that are ready to run, and keeps answering meanwhile.
 
-use std::fs;
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 
 use anyhow::{Context, Result};
+use glomers_runtime::guest::Plugin;
+use glomers_runtime::node::Otherwise;
 use signal_hook::consts::SIGHUP;
 use signal_hook::iterator::Signals;
 
 use super::wake::Sleeper;
 use super::watch::{self, anchored};
-use crate::guest::Plugin;
-use crate::node::Otherwise;
 
 /// A file is read when it has not changed for this long: whoever writes it is done by then. If not, half a file is
 /// rejected, and the rest of it is one more change.

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 const WAIT_FACTOR: u32 = 4;
 const MIN_WAIT: Duration = Duration::from_secs(20);
 
-/// A [`Subprocess`](crate::node::Subprocess) for `save`.
+/// A [`Subprocess`](glomers_runtime::node::Subprocess) for `save`.
 pub(super) fn run(task: &mut dyn FnMut() -> Vec<u8>, cpu_limit: Duration) -> Result<Vec<u8>, String> {
     let cannot_start = |error: io::Error| format!("the host cannot fork a process for `save`: {error}");
     let (reader, writer) = io::pipe().map_err(cannot_start)?;

@@ -1,10 +1,11 @@
 //! A node's work between messages: it completes disk syncs, fires timers, and swaps its plugin.
 
+use glomers_runtime::guest::Trap;
+use glomers_runtime::node::{Environment, Node, refuse_swap};
+
 use super::disk::Stored;
 use super::environment::Process;
 use super::reload::Reload;
-use crate::guest::Trap;
-use crate::node::{Environment, Node, refuse_swap};
 
 /// A description of what the node was doing, and the trap that ended its plugin.
 pub(crate) type Fatal = (String, Trap);

@@ -4,7 +4,7 @@
 use std::fmt::Write;
 
 use super::machinery;
-use crate::protocol::excerpt;
+use crate::excerpt;
 
 /// Innermost frames shown. Nobody reads more.
 const MAX_FRAMES: usize = 6;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::protocol::quote;
+use crate::quote;
 
 /// Why a reply was dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -5,7 +5,7 @@
 use std::collections::VecDeque;
 
 use super::{backtrace, machinery};
-use crate::protocol::excerpt;
+use crate::excerpt;
 
 /// Lines kept of what is written in one event. Go's dump of a goroutine is the longest of them.
 const MAX_LINES: usize = 512;

@@ -1,6 +1,6 @@
 //! The messages between a node and its operator.
 
-use crate::protocol::Body;
+use crate::Body;
 
 /// The sender of operator actions, and the receiver of a plugin's `declare` messages, which never reach a network.
 pub const OPERATOR: &str = "operator";

@@ -1,9 +1,10 @@
 //! What the three key-value services have in common: their requests, and what a request does to the value
 //! under its key (spec §8.1). Which value that is, a consistency model decides.
 
+use glomers_checker::history::Value;
+
 use super::{Unanswered, in_reply_to};
-use crate::history::Value;
-use crate::protocol::{Body, ErrorCode, MsgId, json, write_error_body};
+use crate::{Body, ErrorCode, MsgId, json, write_error_body};
 
 /// A request to a key-value store.
 #[derive(Clone, Debug, PartialEq)]

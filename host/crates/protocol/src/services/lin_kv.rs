@@ -1,11 +1,11 @@
 //! `lin-kv`: a single map; a request takes effect at once, between its receipt and its reply, so that all
 //! requests are linearizable (spec §8.2).
 
+use glomers_checker::history::Value;
 use rustc_hash::FxHashMap;
 
 use super::kv::{self, Request};
 use super::{Choices, Service, Unanswered};
-use crate::history::Value;
 
 /// The linearizable key-value store.
 #[derive(Debug, Default)]

@@ -1,7 +1,7 @@
 //! `lin-tso`: a timestamp oracle, 0, 1, 2, … (spec §8.5).
 
 use super::{Choices, Service, Unanswered, in_reply_to};
-use crate::protocol::Body;
+use crate::Body;
 
 /// The linearizable timestamp oracle.
 #[derive(Debug, Default)]

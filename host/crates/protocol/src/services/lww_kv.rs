@@ -6,11 +6,11 @@
 use std::num::NonZeroUsize;
 use std::sync::Arc;
 
+use glomers_checker::history::Value;
 use rustc_hash::FxHashMap;
 
 use super::kv::{self, Operation, Request};
 use super::{Choices, Service, Unanswered};
-use crate::history::Value;
 
 /// The last-write-wins key-value store.
 #[derive(Debug)]

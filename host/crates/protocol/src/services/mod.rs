@@ -15,8 +15,8 @@ use std::fmt;
 use std::num::NonZeroUsize;
 use std::ops::RangeInclusive;
 
-use crate::protocol::json::{RawStr, SyntaxError};
-use crate::protocol::{Body, MsgId, is_client, quote};
+use crate::json::{RawStr, SyntaxError};
+use crate::{Body, MsgId, is_client, quote};
 
 pub use lin_kv::LinKv;
 pub use lin_tso::LinTso;

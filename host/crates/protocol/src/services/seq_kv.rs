@@ -4,11 +4,11 @@
 
 use std::collections::VecDeque;
 
+use glomers_checker::history::Value;
 use rustc_hash::FxHashMap;
 
 use super::kv::{self, Request};
 use super::{Choices, Service, Unanswered};
-use crate::history::Value;
 
 /// How many versions of the map can be served.
 const VERSIONS: usize = 32;

@@ -3,8 +3,8 @@
 
 use wasmtime::component::{ComponentType, Lift, Lower};
 
-pub use crate::interface::disk::{Change, DiskError, Entries};
-pub use crate::interface::{Assertion, Claim};
+pub use glomers_protocol::interface::disk::{Change, DiskError, Entries};
+pub use glomers_protocol::interface::{Assertion, Claim};
 
 /// Which key-value service: `kv.store`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ComponentType, Lift)]

@@ -1,13 +1,13 @@
 //! Delivers messages that arrive together in one call, because a call into the guest costs as much as handling a small
 //! message.
 
+use glomers_protocol::Envelope;
 use wasmtime::Result;
 use wasmtime::error::Context;
 
 use super::environment::Environment;
 use super::{Node, Phase};
 use crate::guest::{Answer, Answers, Entry, Host, Message, Trap};
-use crate::protocol::Envelope;
 
 /// Larger batches would save no time, and a whole batch must finish within the time limit of one event.
 const MAX_MESSAGES: usize = 16;

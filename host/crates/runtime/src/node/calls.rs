@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use glomers_protocol::{Body, ErrorCode, Names, json, quote, write_error_body};
 use rustc_hash::FxBuildHasher;
 
 use crate::guest::Failure;
-use crate::protocol::{Body, ErrorCode, Names, json, quote, write_error_body};
 
 /// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at little memory.
 const MAX_OUTSTANDING: usize = 1 << 20;

@@ -6,17 +6,16 @@ mod undo;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use glomers_protocol::json::SyntaxError;
+use glomers_protocol::{ErrorCode, MsgId, Stamp};
 use smol_str::SmolStr;
-
-use crate::guest::{Level, Origin};
-use crate::protocol::json::SyntaxError;
-use crate::protocol::{ErrorCode, MsgId, Stamp};
 
 use super::calls::{self, Calls};
 use super::environment::Environment;
 use super::outbox::{Mark, Outbox};
 use super::requests::{Request, Requests};
 use super::{DropCause, DroppedReply};
+use crate::guest::{Level, Origin};
 
 /// The limit on pending requests. Beyond it the oldest is dropped, because its sender has long since timed out.
 const MAX_REQUESTS: usize = 1 << 20;

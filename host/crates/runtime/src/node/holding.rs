@@ -5,8 +5,9 @@
 //! every node holds its messages, no node sends one earlier either. So the first message other than `init` proves that
 //! all nodes are up.
 
+use glomers_protocol::is_client;
+
 use super::outbox::Outbox;
-use crate::protocol::is_client;
 
 /// The limit on held bytes. It equals the output limit of one event, so the messages that `init` sends always fit. Only
 /// a node that is swapped repeatedly while it waits can lose messages.

@@ -1,10 +1,10 @@
 //! State inspection: reads a guest's state as JSON for users, the report and invariants.
 
-use crate::guest::Trap;
-use crate::protocol::{json, quote};
+use glomers_protocol::{json, quote};
 
 use super::event::Event;
 use super::{Environment, Node, Phase};
+use crate::guest::Trap;
 
 /// The size limit of an inspected state, in bytes of JSON. A guest may stop serializing once it exceeds the limit.
 const MAX_STATE_BYTES: usize = 1 << 20;

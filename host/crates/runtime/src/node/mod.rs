@@ -22,8 +22,7 @@ mod tests;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
-use crate::protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
+use glomers_protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
 
 use self::batch::Batch;
 use self::calls::Due;
@@ -42,7 +41,8 @@ pub use self::swap::{
     Handover, Otherwise, Protection, Subprocess, SwapEvent, Swapped, refuse_swap, running_version,
     take_swap_event,
 };
-pub use crate::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
+use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
+pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
 /// A node of a cluster: a guest and the bookkeeping around it.
 pub struct Node<E: Environment> {

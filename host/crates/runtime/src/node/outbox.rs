@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use crate::protocol::json::SyntaxError;
-use crate::protocol::{Stamp, write_message};
+use glomers_protocol::json::SyntaxError;
+use glomers_protocol::{Stamp, write_message};
 
 /// The messages that a node has sent since the driver last cleared the outbox, in order.
 #[derive(Debug, Default)]

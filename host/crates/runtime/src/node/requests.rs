@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use glomers_protocol::{MsgId, is_client};
 use smol_str::SmolStr;
-
-use crate::protocol::{MsgId, is_client};
 
 /// The sender of a request, and the `msg_id` that the reply must refer to.
 #[derive(Clone, Debug)]

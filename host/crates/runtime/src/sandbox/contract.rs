@@ -4,13 +4,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use glomers_protocol::HOST;
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, ComponentNamedList, InstancePre, Lift, Lower};
 use wasmtime::{Engine, Result, WasmFeatures};
 
 use super::cache::Cache;
 use super::engine::Sandbox;
-use crate::protocol::HOST;
 
 /// A contract that this host offers. Components of the same track fit.
 #[derive(Clone, Copy, Debug)]

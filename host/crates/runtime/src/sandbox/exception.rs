@@ -3,9 +3,8 @@
 //! WebAssembly does not define what an exception's message is. Managed languages throw an object with a string among its fields, and
 //! a string holds an array of bytes or UTF-16 units, so the description is the text in such arrays.
 
+use glomers_protocol::excerpt;
 use wasmtime::{AnyRef, ArrayRef, AsContextMut, Result, Rooted, StoreContextMut, ThrownException, Trap, Val};
-
-use crate::protocol::excerpt;
 
 /// The most objects that are searched for text.
 const MAX_OBJECTS: usize = 256;

@@ -33,5 +33,5 @@ pub use running::{Running, function};
 pub use state::State;
 pub use surroundings::Surroundings;
 
-pub(crate) use crate::interface::backtrace;
-pub use crate::interface::{LastWords, Level, Origin, Trap, TrapCause};
+pub(crate) use glomers_protocol::interface::backtrace;
+pub use glomers_protocol::interface::{LastWords, Level, Origin, Trap, TrapCause};

@@ -1,6 +1,6 @@
 //! What every component runs on, whatever its contract: clocks, random numbers, a log. WASI's functions end here.
 
-use crate::interface::{Level, Origin};
+use glomers_protocol::interface::{Level, Origin};
 
 /// The few things that a component gets through WASI.
 pub trait Surroundings: 'static {

@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
+use glomers_protocol::interface::{LastWords, Told, Trap, backtrace};
 use wasmtime::{AsContextMut, Mutability, Trap as TrapCode, Val, WasmBacktrace, WasmCoreDump};
 
 use super::{exception, shortage};
-use crate::interface::{LastWords, Told, Trap, backtrace};
 
 /// The guest asked for its end: `exit` of WASI.
 #[derive(Debug)]

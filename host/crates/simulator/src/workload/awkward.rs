@@ -7,10 +7,11 @@ mod values;
 use std::collections::HashMap;
 use std::mem;
 
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::{Anomaly, Checked, Valid};
+use glomers_checker::history::{History, Op, Value};
+
 use super::{Clients, Draws, Final, Invocation, Malformed, OperationKind, Step, Workload};
-use crate::checker::verdict::{Finding, seconds};
-use crate::checker::{Anomaly, Checked, Valid};
-use crate::history::{History, Op, Value};
 
 pub use self::values::ValueKind;
 

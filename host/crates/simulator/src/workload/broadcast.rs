@@ -2,6 +2,8 @@
 
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
+use glomers_checker::checker::set_full;
+use glomers_checker::history::{History, Value};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
@@ -13,8 +15,6 @@ use super::{
     Checked, Clients, Descriptor, Draws, Final, Invocation, Malformed, OperationKind, Options,
     RPC_TIMEOUT_MS, Schema, Step, Topology, Workload,
 };
-use crate::checker::set_full;
-use crate::history::{History, Value};
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: &["topology"],
@@ -136,10 +136,11 @@ impl Workload for Broadcast {
 
 #[cfg(test)]
 mod tests {
+    use glomers_checker::checker::Valid;
+
     use super::super::simulation::{Answer, Simulation, options};
     use super::super::{Topology, named};
     use super::*;
-    use crate::checker::Valid;
 
     /// Nodes that know each message at once, but for those that `forgets` at some node.
     fn run(ops: usize, forgets: impl Fn(usize, i64) -> bool) -> Simulation {

@@ -1,6 +1,8 @@
 //! g-counter and pn-counter: one number to which all nodes add (spec §9.5, §9.6). They differ only in the sign of what
 //! is added.
 
+use glomers_checker::checker::counter;
+use glomers_checker::history::{History, Value};
 use rand::RngExt;
 
 use super::final_reads::FinalReads;
@@ -10,8 +12,6 @@ use super::{
     Checked, Clients, Descriptor, Draws, Final, Invocation, Malformed, OperationKind, Options,
     RPC_TIMEOUT_MS, Schema, Step, Workload,
 };
-use crate::checker::counter;
-use crate::history::{History, Value};
 
 pub(super) const GROW_ONLY: Descriptor =
     Descriptor::new("g-counter", &CounterProbes, |options| Ok(Box::new(Counter::grow_only(options))));
@@ -107,8 +107,9 @@ impl Workload for Counter {
 mod tests {
     use std::collections::BTreeSet;
 
+    use glomers_checker::checker::Valid;
+
     use super::super::simulation::{Answer, Simulation};
-    use crate::checker::Valid;
 
     /// A counter that adds what `counted` makes of each delta.
     fn run(name: &str, ops: usize, counted: impl Fn(i64) -> i64) -> Simulation {

@@ -2,11 +2,12 @@
 
 use std::fmt;
 
+use glomers_protocol::quote;
+
 use super::awkward::AwkwardWorkload;
 use super::monitor::Watched;
 use super::probes::{Data, Opaque};
 use super::{Descriptor, Options, Workload};
-use crate::protocol::quote;
 
 /// A workload that has not begun. Cheap to clone.
 #[derive(Clone, Debug)]

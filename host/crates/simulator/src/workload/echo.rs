@@ -1,5 +1,7 @@
 //! echo: the node sends back what it was sent (spec §9.1). The smallest test that a node speaks the protocol.
 
+use glomers_checker::checker::echo;
+use glomers_checker::history::{History, Value};
 use rand::RngExt;
 
 use super::awkward::{Layout, Slot};
@@ -9,8 +11,6 @@ use super::{
     Checked, Clients, Descriptor, Draws, Invocation, Malformed, OperationKind, RPC_TIMEOUT_MS, Schema, Step,
     Workload,
 };
-use crate::checker::echo;
-use crate::history::{History, Value};
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     awkward_values: Some(Layout {
@@ -67,9 +67,10 @@ impl Workload for Echo {
 mod tests {
     use std::collections::BTreeSet;
 
+    use glomers_checker::checker::Valid;
+
     use super::super::simulation::{Answer, Simulation};
     use super::*;
-    use crate::checker::Valid;
 
     fn echo(request: &Value) -> Answer {
         Answer::Reply(format!(r#"{{"type":"echo_ok","echo":{}}}"#, request.get("echo").unwrap()))

@@ -3,13 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
+use glomers_checker::checker::stats::Counts;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_checker::history::{History, Kind, Op, Value};
+use glomers_protocol::{ErrorCode, excerpt, without_numbers};
 use serde::Serialize;
-
-use crate::checker::stats::Counts;
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, Valid};
-use crate::history::{History, Kind, Op, Value};
-use crate::protocol::{ErrorCode, excerpt, without_numbers};
 
 /// Characters of an error's text that are kept.
 const MAX_TEXT: usize = 200;

@@ -1,7 +1,8 @@
 //! The final phase of the workloads that end with one `read` for each worker (spec §11.3).
 
+use glomers_checker::history::Value;
+
 use super::{Final, Invocation};
-use crate::history::Value;
 
 /// Which workers have been given their final read.
 #[derive(Debug)]

@@ -1,5 +1,7 @@
 //! g-set: a set that only grows (spec §9.4).
 
+use glomers_checker::checker::set_full;
+use glomers_checker::history::{History, Value};
 use rand::RngExt;
 
 use super::awkward::{Layout, Slot, items};
@@ -10,8 +12,6 @@ use super::{
     Checked, Clients, Descriptor, Draws, Final, Invocation, Malformed, OperationKind, Options,
     RPC_TIMEOUT_MS, Schema, Step, Workload,
 };
-use crate::checker::set_full;
-use crate::history::{History, Value};
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     spread_request: Some(("add", "element")),
@@ -112,9 +112,10 @@ impl Workload for GSet {
 
 #[cfg(test)]
 mod tests {
+    use glomers_checker::checker::Valid;
+
     use super::super::simulation::{Answer, Simulation};
     use super::*;
-    use crate::checker::Valid;
 
     /// A set that acknowledges every element and keeps those that `keeps` says.
     fn run(ops: usize, keeps: impl Fn(i64) -> bool) -> Simulation {

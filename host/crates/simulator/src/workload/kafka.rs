@@ -7,6 +7,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use commits::Commits;
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::{Anomaly, kafka};
+use glomers_checker::history::{History, Kind, Op, Value};
 use rand::{Rng, RngExt};
 
 use super::awkward::{Layout, Slot, Visitor, entries, items};
@@ -17,9 +20,6 @@ use super::{
     Checked, Clients, Descriptor, Draws, Final, Invocation, KafkaStart, Malformed, OperationKind, Options,
     RPC_TIMEOUT_MS, Schema, Step, Workload,
 };
-use crate::checker::verdict::{Finding, seconds};
-use crate::checker::{Anomaly, kafka};
-use crate::history::{History, Kind, Op, Value};
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: &["kafka-start", "key-count", "max-writes-per-key"],

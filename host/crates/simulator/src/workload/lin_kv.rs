@@ -2,6 +2,8 @@
 //! every key's history can be judged by itself.
 
 use clap::Args;
+use glomers_checker::checker::linear::{self, Budget};
+use glomers_checker::history::{History, Kind, Op, Value};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
@@ -12,8 +14,6 @@ use super::{
     Checked, Clients, Descriptor, Draws, Invocation, Malformed, OperationKind, Options, Schema, Step,
     Workload,
 };
-use crate::checker::linear::{self, Budget};
-use crate::history::{History, Kind, Op, Value};
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: &["values"],
@@ -216,11 +216,12 @@ impl Workload for LinKv {
 mod tests {
     use std::collections::HashMap;
 
+    use glomers_checker::checker::Valid;
+    use glomers_checker::history::Process;
+
     use super::super::named;
     use super::super::simulation::{Answer, Simulation, options};
     use super::*;
-    use crate::checker::Valid;
-    use crate::history::Process;
 
     fn serve(store: &mut HashMap<i64, Value>, request: &Value) -> Answer {
         let field = |name| request.get(name).cloned().unwrap();

@@ -30,11 +30,10 @@ mod txn_list_append;
 mod txn_rw_register;
 mod unique_ids;
 
-use crate::checker::stats::{self, StatsResult};
-use crate::history::{History, Op, Value};
-use crate::interface::Trap;
-use crate::protocol::quote;
-
+use glomers_checker::checker::stats::{self, StatsResult};
+use glomers_checker::history::{History, Op, Value};
+use glomers_protocol::interface::Trap;
+use glomers_protocol::quote;
 use monitor::{Watched, Watcher};
 
 pub use awkward::ValueKind;
@@ -48,7 +47,7 @@ pub use topology::Topology;
 
 // The location of these items in the first release.
 #[doc(hidden)]
-pub use crate::checker::Checked;
+pub use glomers_checker::checker::Checked;
 
 /// The built-in workloads (spec §2.1). Add new ones at the end, because [`NAMES`] lists the first ten.
 const BUILT_IN: &[&Descriptor] = &[

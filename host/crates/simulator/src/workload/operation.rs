@@ -2,8 +2,9 @@
 
 use std::borrow::Cow;
 
+use glomers_checker::history::Value;
+
 use super::Type;
-use crate::history::Value;
 
 /// What a generator draws from: the seed's numbers for it, 32 bits at a time.
 pub type Draws = rand_chacha::ChaCha8Rng;

@@ -4,8 +4,9 @@
 
 use std::ops::Deref;
 
+use glomers_checker::history::Value;
+
 use super::{Draws, Invocation, Workload};
-use crate::history::Value;
 
 /// Operations drawn in search of a write or a read before any will do.
 const MAX_DRAWS: usize = 16;

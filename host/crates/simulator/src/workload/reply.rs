@@ -3,8 +3,8 @@
 
 use std::fmt;
 
-use crate::history::Value;
-use crate::protocol::{ErrorCode, excerpt, quote};
+use glomers_checker::history::Value;
+use glomers_protocol::{ErrorCode, excerpt, quote};
 
 /// Values are told up to this many characters.
 const EXCERPT: usize = 60;

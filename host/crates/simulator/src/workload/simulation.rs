@@ -1,11 +1,11 @@
 //! A bench in miniature for the tests of workloads: one operation at a time, every request answered at once by a
 //! function. No network, no faults but those that the function plays.
 
+use glomers_checker::history::{History, Kind, Op, Process, Value};
 use rand::SeedableRng;
 use rand::seq::IndexedRandom;
 
 use super::{Checked, Definition, Draws, Final, Flags, Invocation, Options, Step, Workload};
-use crate::history::{History, Kind, Op, Process, Value};
 
 /// A workload that is compiled in, ready to begin.
 pub(super) fn named(name: &str, options: &Options) -> Result<Box<dyn Workload>, String> {

@@ -2,6 +2,8 @@
 //! active keys, of which each next is twice as hot as the one before. And how the two txn workloads put them on the wire.
 
 use clap::Args;
+use glomers_checker::checker::txn::{Options as Models, TxnResult};
+use glomers_checker::history::{History, Value};
 use rand::{Rng, RngExt};
 use serde::{Deserialize, Serialize};
 
@@ -11,8 +13,6 @@ use super::{
     Checked, Clients, Draws, Invocation, Malformed, OperationKind, Options, RPC_TIMEOUT_MS, Schema, Step,
     Workload,
 };
-use crate::checker::txn::{Options as Models, TxnResult};
-use crate::history::{History, Value};
 
 /// The flags of the workloads that draw transactions: both of txn, and kafka.
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]

@@ -1,9 +1,10 @@
 //! txn-list-append: transactions that read lists and append to them (spec §9.9).
 
+use glomers_checker::checker::txn::list_append;
+
 use super::awkward::Layout;
 use super::reply::Type;
 use super::{Descriptor, OperationKind, Schema, txn};
-use crate::checker::txn::list_append;
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: txn::FLAGS,
@@ -39,10 +40,12 @@ static DIALECT: txn::Dialect =
 mod tests {
     use std::collections::BTreeMap;
 
+    use glomers_checker::checker::Valid;
+    use glomers_checker::history::Value;
+
+    use super::super::named;
     use super::super::simulation::{Answer, Simulation, options};
-    use super::super::{named, txn::tests::replied};
-    use crate::checker::Valid;
-    use crate::history::Value;
+    use super::super::txn::tests::replied;
 
     type Lists = BTreeMap<i64, Vec<i64>>;
 

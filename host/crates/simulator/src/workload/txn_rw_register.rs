@@ -1,9 +1,10 @@
 //! txn-rw-register: transactions that read and write registers (spec §9.10).
 
+use glomers_checker::checker::txn::rw_register;
+
 use super::awkward::Layout;
 use super::reply::Type;
 use super::{Descriptor, OperationKind, Schema, txn};
-use crate::checker::txn::rw_register;
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: txn::FLAGS,
@@ -40,10 +41,11 @@ static DIALECT: txn::Dialect =
 mod tests {
     use std::collections::BTreeMap;
 
+    use glomers_checker::checker::Valid;
+    use glomers_checker::history::Value;
+
     use super::super::simulation::{Answer, Simulation};
     use super::super::txn::tests::replied;
-    use crate::checker::Valid;
-    use crate::history::Value;
 
     /// Registers that execute each transaction at once; what a read sees passes through `seen`.
     fn run(seen: impl Fn(i64, Option<i64>) -> Option<i64>) -> Simulation {

@@ -1,13 +1,14 @@
 //! unique-ids: the nodes make up identifiers that no other ever made up (spec §9.2).
 
+use glomers_checker::checker::unique_ids;
+use glomers_checker::history::{History, Value};
+
 use super::probes::Opaque;
 use super::reply::Type;
 use super::{
     Checked, Clients, Descriptor, Draws, Invocation, Malformed, OperationKind, RPC_TIMEOUT_MS, Schema, Step,
     Workload,
 };
-use crate::checker::unique_ids;
-use crate::history::{History, Value};
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor::new("unique-ids", &Opaque, |_| Ok(Box::new(UniqueIds)));
 
@@ -46,8 +47,9 @@ impl Workload for UniqueIds {
 
 #[cfg(test)]
 mod tests {
+    use glomers_checker::checker::Valid;
+
     use super::super::simulation::{Answer, Simulation};
-    use crate::checker::Valid;
 
     /// Generates ids by counting through these.
     fn generating(ids: &[&str]) -> Simulation {

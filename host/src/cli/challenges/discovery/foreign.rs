@@ -1,9 +1,10 @@
 //! Recognizes nodes in languages that the simulator cannot run, so that the user gets a command for `host.toml`.
 
+use glomers_campaign::trial::spec::shell::quoted_path;
+
 use super::tree::{Source, Tree};
 use super::{Program, mentions_reply};
 use crate::cli::plugin::from_here;
-use crate::trial::spec::shell::quoted_path;
 
 /// A language that runs only natively.
 struct Language {

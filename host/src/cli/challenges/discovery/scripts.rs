@@ -2,10 +2,11 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use glomers_campaign::trial::spec::shell::quoted_path;
+
 use super::tree::{Source, Tree};
 use super::{Program, mentions_reply};
 use crate::cli::plugin::from_here;
-use crate::trial::spec::shell::quoted_path;
 
 pub(super) const EXTENSIONS: &[&str] = &["py", "js", "mjs", "cjs", "ts", "mts", "cts"];
 

@@ -4,10 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use glomers_toolchains::{Language, program};
 
 use super::{PROTOCOL, foreign, scripts};
 use crate::cli::project_file;
-use crate::toolchains::{self, Language, program};
 
 /// A solutions repository has hundreds of entries. A home directory has far more, and is refused.
 const MAX_ENTRIES: usize = 50_000;
@@ -152,7 +152,7 @@ impl Tree {
 fn is_skipped(directory: &Path) -> bool {
     let name = directory.file_name().unwrap_or_default().to_string_lossy();
     let is_sdk = name == "glomers"
-        && directory.parent().is_some_and(toolchains::is_plugin)
+        && directory.parent().is_some_and(glomers_toolchains::is_plugin)
         && !program::is_program(directory);
     name.starts_with('.')
         || SKIPPED.contains(&&*name)
@@ -163,7 +163,8 @@ fn is_skipped(directory: &Path) -> bool {
 /// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml` too, and a workload
 /// is not a node.
 fn is_plugin(directory: &Path) -> bool {
-    let Some(language) = Language::marked(directory).filter(|_| toolchains::is_plugin(directory)) else {
+    let Some(language) = Language::marked(directory).filter(|_| glomers_toolchains::is_plugin(directory))
+    else {
         return false;
     };
     let marker = language

@@ -8,18 +8,19 @@ mod template;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use glomers_toolchains::toolchains::project;
+use glomers_toolchains::project;
 use serde_json::{Value, json};
 
 use self::languages::{CARGO_TOML, GO_MOD, HOST_TOML, PACKAGE_JSON, Program, README, Skeleton, Source};
 pub(in crate::cli) use self::surroundings::Surroundings;
+use glomers_protocol::HOST;
+use glomers_toolchains::Language;
+
 use self::template::render;
 use super::messages::{Field, Request};
 use super::tasks::Lesson;
 use super::wrap;
 use crate::cli::challenges::list::Challenge;
-use crate::protocol::HOST;
-use crate::toolchains::Language;
 
 /// A starter that has been written.
 pub(in crate::cli) struct Created {

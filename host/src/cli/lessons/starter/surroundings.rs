@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use glomers_toolchains::program::is_program;
 use serde::Deserialize;
 
 use crate::cli::toml_file;
-use crate::toolchains::program::is_program;
 
 /// For each language, the files that mark a project and the extensions of its sources. Earlier entries win a tie.
 const SIGNS: [(&str, &[&str], &[&str]); 7] = [

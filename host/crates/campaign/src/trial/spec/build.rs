@@ -4,25 +4,25 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use bytesize::ByteSize;
+use glomers_protocol::services;
+use glomers_runtime::guest::{Level, Limits};
+use glomers_runtime::node::disk::DiskLimits;
+use glomers_runtime::node::{Otherwise, Timeouts};
+use glomers_simulator::inspection::Inspection;
+use glomers_simulator::liveness::{Liveness, Scope};
+use glomers_simulator::network::{self, Latency, LinkMode};
+use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
+use glomers_simulator::random::Seed;
+use glomers_simulator::simulated::Setup;
+use glomers_simulator::strategies::{Branch, Strategies, Variation};
+use glomers_simulator::{Test, workload};
 
 use super::invariants::invariant;
 use super::{Concurrency, LivenessMode, TestSpec};
-use crate::bench::Test;
-use crate::bench::inspection::Inspection;
-use crate::bench::liveness::{Liveness, Scope};
-use crate::bench::network::{self, Latency, LinkMode};
-use crate::bench::operator::{self, Declaration, NO_ACTIONS};
-use crate::bench::random::Seed;
-use crate::bench::simulated::Setup;
-use crate::bench::strategies::{Branch, Strategies, Variation};
-use crate::guest::{Level, Limits};
-use crate::node::disk::DiskLimits;
-use crate::node::{Otherwise, Timeouts};
 use crate::subject::Subject;
 use crate::trial::Trial;
 use crate::trial::declared::declared_settings;
 use crate::trial::swarm::{Parts, Swarm};
-use crate::{services, workload};
 
 const NS_PER_MS: u64 = 1_000_000;
 

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
+use glomers_simulator::network::LinkMode;
+use glomers_simulator::workload::{Descriptor, Flags};
+
 use super::{LivenessMode, OptionSet, Options, TestSpec};
-use crate::bench::network::LinkMode;
-use crate::workload::{Descriptor, Flags};
 
 /// An option with a non-default value that has no effect.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, anyhow, ensure};
+use glomers_simulator::inspection::Invariant;
+use glomers_simulator::inspection::condition::Condition;
 
 use super::{TestSpec, toml_file};
-use crate::bench::inspection::Invariant;
-use crate::bench::inspection::condition::Condition;
 use crate::trial::declared::DECLARED;
 
 /// The value of `--invariant` that keeps a hunt from checking the declared invariants.

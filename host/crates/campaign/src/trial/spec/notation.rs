@@ -4,15 +4,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bytesize::ByteSize;
+use glomers_checker::checker::availability::Availability;
+use glomers_simulator::nemesis::Faults;
+use glomers_simulator::random::Probability;
+use glomers_simulator::strategies::Strategies;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
 use super::units;
-use crate::bench::nemesis::Faults;
-use crate::bench::random::Probability;
-use crate::bench::strategies::Strategies;
-use crate::checker::availability::Availability;
 use crate::trial::swarm::Parts;
 
 /// A value with a command-line notation.

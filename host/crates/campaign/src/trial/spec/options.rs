@@ -8,21 +8,20 @@ use std::time::Duration;
 use bytesize::ByteSize;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
+use glomers_checker::checker::availability::Availability;
 use glomers_runtime::program::ProcessModel;
+use glomers_simulator::nemesis::{Fault, Faults};
+use glomers_simulator::network::{Distribution, LinkMode};
+use glomers_simulator::random::Probability;
+use glomers_simulator::strategies::{MessageLoops, Strategies};
+use glomers_simulator::{Strict, workload};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::notation::{self, Notation};
 use super::option_set::{OptionSet, Options, Schema};
 use super::units::{duration, duration_or_zero, milliseconds, seconds};
-use crate::bench::Strict;
-use crate::bench::nemesis::{Fault, Faults};
-use crate::bench::network::{Distribution, LinkMode};
-use crate::bench::random::Probability;
-use crate::bench::strategies::{MessageLoops, Strategies};
-use crate::checker::availability::Availability;
 use crate::trial::swarm::Parts;
-use crate::workload;
 
 /// The fields of a [`TestSpec`](super::TestSpec).
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]

@@ -1,11 +1,11 @@
 //! Derives the spec of the test that actually ran, after swarm testing or shrinking changed its options.
 
+use glomers_simulator::nemesis::Faults;
+use glomers_simulator::workload::Descriptor;
+use glomers_simulator::{Strict, Test};
 use serde_json::{Map, Value, json};
 
 use super::{Concurrency, TestOptions, TestSpec};
-use crate::bench::nemesis::Faults;
-use crate::bench::{Strict, Test};
-use crate::workload::Descriptor;
 
 impl TestOptions {
     /// Resets the options that only configure random choices, which a schedule replaces.

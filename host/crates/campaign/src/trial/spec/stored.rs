@@ -50,8 +50,9 @@ pub(crate) fn spec_of(flags: &str) -> Result<(TestSpec, Vec<Target>), SpecError>
 
 #[cfg(test)]
 mod tests {
+    use glomers_simulator::workload::KafkaStart;
+
     use super::*;
-    use crate::workload::KafkaStart;
 
     fn start(flags: &str) -> KafkaStart {
         flags_as_read(flags).parse::<TestSpec>().unwrap().workload_flags.kafka_start

@@ -1,14 +1,14 @@
 //! A spec survives conversion to flags and to JSON.
 
 use clap::{Args, Command};
+use glomers_simulator::random::Seed;
+use glomers_simulator::workload::Definition;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde_json::json;
 
 use super::shell::quoted;
 use super::*;
-use crate::bench::random::Seed;
-use crate::workload::Definition;
 
 fn spec(flags: &str) -> TestSpec {
     flags.parse().unwrap_or_else(|error| panic!("{flags}: {error}"))

@@ -1,11 +1,11 @@
 //! Loads the plugins of `--node-plugin` and `--nemesis upgrade=FILE`.
 
 use anyhow::{Context, Result, ensure};
+use glomers_runtime::guest::Plugin;
+use glomers_simulator::Test;
+use glomers_simulator::versions::Version;
 
 use super::TestSpec;
-use crate::bench::Test;
-use crate::bench::versions::Version;
-use crate::guest::Plugin;
 
 impl TestSpec {
     /// Whether nodes run other plugins than the main one, from the start or after an upgrade.

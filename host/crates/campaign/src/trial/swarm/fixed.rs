@@ -2,10 +2,11 @@
 
 use std::sync::LazyLock;
 
+use glomers_simulator::Test;
+use glomers_simulator::network::Distribution;
+use glomers_simulator::random::Probability;
+
 use super::{Parts, Swarm};
-use crate::bench::Test;
-use crate::bench::network::Distribution;
-use crate::bench::random::Probability;
 use crate::trial::spec::{Concurrency, TestOptions, TestSpec};
 
 /// The size of the smallest cluster that a swarm chooses. A smaller cluster consists of the first nodes.

@@ -1,16 +1,16 @@
 //! Chooses which strategies a run uses, and configures the runs that consist of rounds.
 
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::Fault;
+use glomers_simulator::network::{Distribution, LinkMode};
+use glomers_simulator::operator::{ADD_NODE, REMOVE_NODE};
+use glomers_simulator::random::{Stream, heavy_tail};
+use glomers_simulator::strategies::{Branch, Strategy};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
 use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of, seldom, stretch};
-use crate::bench::Test;
-use crate::bench::nemesis::Fault;
-use crate::bench::network::{Distribution, LinkMode};
-use crate::bench::operator::{ADD_NODE, REMOVE_NODE};
-use crate::bench::random::{Stream, heavy_tail};
-use crate::bench::strategies::{Branch, Strategy};
 
 /// The lengths of a long round, in milliseconds. A round should outlast the system's timeouts, which are unknown.
 const SCALES_MS: [u64; 16] =

@@ -1,10 +1,11 @@
 //! Runs with a high volume of operations. Their seeds end in 999999, so that `--seed` repeats them like any other run.
 
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::Fault;
+use glomers_simulator::random::{Seed, Stream, heavy_tail};
+
 use super::fixed::Dimension;
 use super::{NS_PER_MS, Swarm, one_of, stretch};
-use crate::bench::Test;
-use crate::bench::nemesis::Fault;
-use crate::bench::random::{Seed, Stream, heavy_tail};
 
 const PERIOD: u64 = 1_000_000;
 

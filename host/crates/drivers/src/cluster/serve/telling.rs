@@ -3,13 +3,13 @@
 use std::time::Instant;
 
 use async_nats::{Event, Message, ServerError};
+use glomers_runtime::guest::Level;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::{FLUSH, Server};
 use crate::cluster::access::server_name;
 use crate::cluster::status::{Report, Status};
 use crate::cluster::wire;
-use crate::guest::Level;
 use crate::process::Fatal;
 
 impl Server {

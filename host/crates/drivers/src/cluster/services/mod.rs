@@ -9,19 +9,20 @@
 
 mod bucket;
 
-use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_nats::Client;
+use glomers_checker::history::Value;
+use glomers_protocol::services::kv::{self, Operation, Request};
+use glomers_protocol::services::{NAMES, Unanswered, in_reply_to};
+use glomers_protocol::{Body, ErrorCode};
 use tokio::sync::{Mutex, OnceCell, Semaphore, mpsc};
 
 use self::bucket::{Bucket, Entry, Failure, Seen};
 use super::metrics::Metrics;
-use crate::history::Value;
-use crate::protocol::{Body, ErrorCode};
-use crate::services::kv::{self, Operation, Request};
-use crate::services::{NAMES, Unanswered, in_reply_to};
 
 /// Requests of one node that are on their way. What comes after waits.
 const MAX_UNDER_WAY: usize = 1 << 10;

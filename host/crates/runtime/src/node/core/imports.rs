@@ -2,19 +2,17 @@
 
 use std::fmt::Write;
 
+use glomers_protocol::json::{self, SyntaxError};
+use glomers_protocol::{Stamp, quote};
 use wasmtime::{Result, bail, ensure, format_err};
-
-use crate::guest::{
-    Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
-};
-use crate::protocol::json::{self, SyntaxError};
-use crate::protocol::{Stamp, quote};
 
 use super::super::calls::{self, CallKind};
 use super::super::disk::Disk;
-use super::super::{DropCause, DroppedReply};
-use super::super::{Environment, is_declaration};
+use super::super::{DropCause, DroppedReply, Environment, is_declaration};
 use super::Core;
+use crate::guest::{
+    Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
+};
 
 /// Bytes one event may send.
 const MAX_EVENT_OUTPUT: usize = 64 << 20;
@@ -165,7 +163,7 @@ impl<E: Environment> Surroundings for Core<E> {
             return;
         }
         // Drivers escape control characters, which makes a line up to six times as long.
-        self.event_log_bytes += crate::protocol::printable(text).len() + 1;
+        self.event_log_bytes += glomers_protocol::printable(text).len() + 1;
         self.log_line(level, origin, text);
         if self.event_log_bytes > MAX_EVENT_LOG {
             self.log_line(

@@ -7,10 +7,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::BuildHasher;
 
+use glomers_protocol::quote;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde_json::value::RawValue;
-
-use crate::protocol::quote;
 
 /// Deeper values must be equal as text. This bounds the recursion.
 const MAX_DEPTH: usize = 128;

@@ -21,11 +21,12 @@ use self::recording::Recording;
 use self::rollback::{Probation, Rollback};
 use self::saving::Readiness;
 pub use self::saving::{Protection, Subprocess};
+use glomers_protocol::{Body, Envelope};
+
 use super::environment::Environment;
 use super::inbox::Inbox;
 use super::{Node, Phase};
 use crate::guest::{Level, Plugin, Trap};
-use crate::protocol::{Body, Envelope};
 
 /// How long a guest may be busy. Maelstrom's clients wait this long (spec §6.3), so the queued requests are useless afterwards.
 const PATIENCE_NS: u64 = 5_000_000_000;

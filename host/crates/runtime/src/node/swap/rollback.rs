@@ -6,6 +6,8 @@
 
 use std::sync::Arc;
 
+use glomers_protocol::ErrorCode;
+
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
@@ -15,7 +17,6 @@ use super::outcome::{Otherwise, SwapEvent};
 use super::saving::Readiness;
 use super::{PATIENCE_NS, still_busy};
 use crate::guest::{Level, Plugin, Saved, Trap, TrapCause};
-use crate::protocol::ErrorCode;
 
 /// A probation lasts for at least this time and this many events, unless its recording is full earlier. The second condition
 /// protects an idle node, whose first message can come much later.

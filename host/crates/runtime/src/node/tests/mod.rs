@@ -12,12 +12,12 @@ use std::collections::VecDeque;
 use std::path::Path;
 use std::sync::OnceLock;
 
+use glomers_protocol::Envelope;
 use serde_json::json;
 
 use super::disk::{Disk, Memory};
 use super::{Environment, Node, Timeouts, log_prefix};
 use crate::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox, Trap};
-use crate::protocol::Envelope;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
@@ -78,8 +78,7 @@ fn puppet_file() -> &'static Vec<u8> {
     FILE.get_or_init(|| {
         let place = tempfile::tempdir().expect("a directory");
         let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/plugins/puppet");
-        let built =
-            glomers_toolchains::toolchains::one(&source, Some(place.path())).expect("the puppet compiles");
+        let built = glomers_toolchains::one(&source, Some(place.path())).expect("the puppet compiles");
         std::fs::read(built.wasm).expect("it can be read")
     })
 }

@@ -3,9 +3,10 @@
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
+use glomers_protocol::segment::Kind;
+
 use super::connection::{Connection, Flow, State};
 use super::{DATAGRAM_OVERHEAD_BYTES, Datagrams, Socket, SocketId, Stack, covers};
-use crate::protocol::segment::Kind;
 
 /// Linux's range of ephemeral ports.
 const FIRST_PORT: u32 = 32_768;

@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io::Read;
 use std::net::SocketAddrV4;
 
+use glomers_protocol::segment::{Kind, Segment};
+
 use super::SocketError;
 use super::outbox::Outbox;
-use crate::protocol::segment::{Kind, Segment};
 
 /// The most bytes in one direction that are written but not read. Linux's buffers grow to about this size.
 pub(super) const WINDOW_BYTES: u64 = 4 << 20;

@@ -16,8 +16,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub(super) use self::calls::{Protocol, SocketError};
 use self::connection::{Connection, Flow, State};
 pub use self::hosts::Hosts;
+use glomers_protocol::segment::{Kind, Segment};
+
 use self::outbox::Outbox;
-use crate::protocol::segment::{Kind, Segment};
 
 /// The time that a segment takes over loopback.
 const LOOPBACK_NS: u64 = 20_000;

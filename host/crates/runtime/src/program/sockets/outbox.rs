@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use glomers_protocol::segment::{Kind, Segment};
+
 use super::connection::Flow;
-use crate::protocol::segment::{Kind, Segment};
 
 /// The most bytes in one segment, as with segmentation offload.
 const SEGMENT_BYTES: usize = 64 << 10;

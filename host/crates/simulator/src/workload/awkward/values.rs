@@ -2,12 +2,12 @@
 //! replays and shrinks with the same values.
 
 use clap::ValueEnum;
+use glomers_checker::history::Value;
 use num_bigint::BigInt;
 use rand::{RngExt, SeedableRng};
 use serde::{Deserialize, Serialize};
 
 use super::super::operation::Draws;
-use crate::history::Value;
 
 /// Characters that break escaping, C strings, UTF-16 and Unicode normalization.
 const UNICODE: &str = "é e\u{301} ß 漢 🦀 \"\\/\n\t\0\u{2028}\u{feff}";

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use glomers_runtime::sandbox::contract::split;
+use glomers_runtime::sandbox::{Contract, Rejected, State, function};
 use wasmtime::component::types::ComponentItem;
 use wasmtime::component::{Component, Instance, InstancePre, Linker, TypedFunc};
 use wasmtime::{Engine, Result, Store, StoreContextMut};
@@ -11,8 +13,6 @@ use super::types::{
     Transition,
 };
 use super::world::World;
-use crate::sandbox::contract::split;
-use crate::sandbox::{Contract, Rejected, State, function};
 
 /// What this host offers to workloads.
 pub(super) const CONTRACT: Contract =

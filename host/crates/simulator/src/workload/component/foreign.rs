@@ -1,14 +1,15 @@
 //! An instance as a [`Workload`]: what the bench asks goes in, as JSON where it is a value, and what comes out is looked at
 //! before anybody relies on it.
 
+use glomers_checker::history::{History, Op, Value};
+use glomers_protocol::quote;
+use glomers_runtime::sandbox::Trap;
+
 use super::contract::Functions;
 use super::instance::{Instance, told};
 use super::types::{self, Asked, Operation};
 use super::written::Written;
 use super::{judge, watch};
-use crate::history::{History, Op, Value};
-use crate::protocol::quote;
-use crate::sandbox::Trap;
 use crate::workload::monitor::{Watched, Watcher};
 use crate::workload::{
     Checked, Clients, Draws, Final, Invocation, Malformed, OperationKind, Options, Step, Workload, told_error,

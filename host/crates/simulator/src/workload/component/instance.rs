@@ -3,15 +3,15 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use glomers_checker::history::Value;
+use glomers_protocol::quote;
+use glomers_runtime::sandbox::{Running, State, Trap};
 use wasmtime::Store;
 
 use super::Component;
 use super::contract::Functions;
 use super::types::{Behaviour, Context};
 use super::world::World;
-use crate::history::Value;
-use crate::protocol::quote;
-use crate::sandbox::{Running, State, Trap};
 use crate::workload::{Draws, Options};
 
 /// How many times as long as any other call it may take to judge a whole history.

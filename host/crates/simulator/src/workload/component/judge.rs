@@ -2,17 +2,18 @@
 
 use std::borrow::Cow;
 
+use glomers_checker::checker::availability::{self, Availability};
+use glomers_checker::checker::linear::{self, Budget, object};
+use glomers_checker::checker::txn::{Options as Models, list_append, rw_register};
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, counter, kafka, set_full, unique_ids};
+use glomers_checker::history::{History, Kind, Op, Process};
+
 use super::contract::Exports;
 use super::instance::Instance;
 use super::model::ForeignModel;
 use super::types::{self, Check, Entry, Freshness, Judge};
 use super::written::Written;
-use crate::checker::availability::{self, Availability};
-use crate::checker::linear::{self, Budget, object};
-use crate::checker::txn::{Options as Models, list_append, rw_register};
-use crate::checker::verdict::Finding;
-use crate::checker::{Anomaly, counter, kafka, set_full, unique_ids};
-use crate::history::{History, Kind, Op, Process};
 use crate::workload::Checked;
 use crate::workload::monitor::Watched;
 

@@ -21,12 +21,13 @@ use self::contract::{CONTRACT, Exports};
 use self::foreign::Foreign;
 use self::instance::{Instance, told};
 pub use self::types::OptionKind;
+use glomers_checker::history::Value;
+use glomers_protocol::quote;
+use glomers_runtime::sandbox::{Cache, Limits, Sandbox, State, wasi};
+
 use self::types::{Check, Description, Watched};
 use self::world::World;
 use super::{Clients, Flags, Invocation, OperationKind, Options, Type, Workload, monitor};
-use crate::history::Value;
-use crate::protocol::quote;
-use crate::sandbox::{Cache, Limits, Sandbox, State, wasi};
 
 /// Memory that a workload may have at least: it has to hold a whole history.
 const LEAST_MEMORY: usize = 1 << 30;
@@ -57,7 +58,7 @@ impl Component {
         wasm: &[u8],
         limits: Limits,
     ) -> Result<Arc<Component>, String> {
-        let rejected = |error: crate::sandbox::Rejected| error.to_string();
+        let rejected = |error: glomers_runtime::sandbox::Rejected| error.to_string();
         let engine = sandbox.engine();
         let component = CONTRACT.compile(sandbox, cache, wasm).map_err(rejected)?;
         let names = CONTRACT.exports(engine, &component, "definition").map_err(rejected)?;

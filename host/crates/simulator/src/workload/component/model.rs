@@ -1,9 +1,10 @@
 //! The model that a component has, as the search for an order wants it.
 
+use glomers_checker::checker::linear::object::{self, Model, Transition};
+use glomers_checker::history::{Op, Value};
+
 use super::instance::{Instance, told};
 use super::types::Asked;
-use crate::checker::linear::object::{self, Model, Transition};
-use crate::history::{Op, Value};
 
 /// The interface `model` of an instance.
 pub(super) struct ForeignModel<'i>(pub &'i Instance);

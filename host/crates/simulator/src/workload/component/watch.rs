@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::Finding;
+
 use super::Component;
 use super::instance::Instance;
 use super::types::{self, Finding as Found};
-use crate::checker::Anomaly;
-use crate::checker::verdict::Finding;
 use crate::workload::monitor::{Event, Message, Watched, Watcher};
 use crate::workload::{Checked, Options};
 

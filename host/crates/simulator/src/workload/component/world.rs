@@ -2,10 +2,10 @@
 
 use std::mem;
 
+use glomers_runtime::sandbox::{Level, Origin, Surroundings};
 use rand::{Rng, SeedableRng};
 use wasmtime::{Result, format_err};
 
-use crate::sandbox::{Level, Origin, Surroundings};
 use crate::workload::Draws;
 
 /// Lines of a workload that are shown. One that prints in each call would bury everything else.

@@ -1,7 +1,8 @@
 //! An entry of a history on its way into a component.
 
+use glomers_checker::history::{Kind, Op, Process, Value};
+
 use super::types::{self, Entry};
-use crate::history::{Kind, Op, Process, Value};
 
 /// What an entry of a history says, as JSON.
 pub(super) struct Written {

@@ -1,9 +1,10 @@
 //! What clients committed, and what nodes answer to `list_committed_offsets`. Maelstrom does not look at it, and its
 //! history does not show it; so it is followed here, and what cannot be right becomes a warning.
 
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::{Finding, seconds};
+
 use super::{BTreeMap, Offsets, Op, Value};
-use crate::checker::Anomaly;
-use crate::checker::verdict::{Finding, seconds};
 
 /// How many warnings are told.
 const TOLD: usize = 8;

@@ -1,9 +1,10 @@
 use std::collections::BTreeSet;
 
+use glomers_checker::checker::Valid;
+use glomers_checker::history::Kind;
+
 use super::super::simulation::{Answer, Simulation, options};
 use super::*;
-use crate::checker::Valid;
-use crate::history::Kind;
 
 /// A log service: the offsets of each key begin at 1000 and are 2 apart.
 #[derive(Default)]

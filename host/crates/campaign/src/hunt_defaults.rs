@@ -1,0 +1,100 @@
+//! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies, the usual faults,
+//! and the operator actions, settings, faults and invariants that the nodes declare.
+
+use std::time::Duration;
+
+use anyhow::Result;
+use glomers_simulator::nemesis::Fault;
+use glomers_simulator::network::LinkMode;
+use glomers_simulator::operator::Declaration;
+use glomers_simulator::random::Seed;
+use glomers_simulator::strategies::Strategies;
+use glomers_simulator::{Strict, Test};
+
+use crate::trial::Trial;
+use crate::trial::declared::{DECLARED, declared_settings};
+use crate::trial::spec::{LivenessMode, TestSpec};
+use crate::trial::swarm::Parts;
+
+/// How long nodes are watched to learn whether they use their disk, in virtual time.
+const GLANCE: Duration = Duration::from_secs(5);
+
+/// Faults that every plugin is expected to survive, unless --nemesis says otherwise.
+const USUAL: [Fault; 6] =
+    [Fault::Partition, Fault::OneWay, Fault::Pause, Fault::Loss, Fault::Duplicate, Fault::Slow];
+
+/// What those have to survive besides that write to their disk.
+const USUAL_WITH_DISK: [Fault; 2] = [Fault::Kill, Fault::SlowDisk];
+
+/// What those that use sockets have to survive, without a disk and with one.
+const USUAL_WITH_SOCKETS: [Fault; 1] = [Fault::Reset];
+const USUAL_WITH_BOTH: [Fault; 1] = [Fault::KillProcess];
+
+/// The longest failover time that is measured.
+const MAX_FAILOVER: Duration = Duration::from_secs(60);
+
+/// Adds the defaults of a hunt to `spec` and returns its trial, which `build` creates.
+pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
+    spec.strict.get_or_insert(Strict::Answers);
+    spec.liveness.get_or_insert(LivenessMode::All);
+    if spec.swarm.is_none() {
+        spec.swarm = Some(Parts::ALL);
+        spec.strategies.get_or_insert_with(Strategies::all);
+    }
+    let mut trial = build(spec)?;
+    if trial.subject.capabilities().node_state {
+        (spec.start_timers, trial.test.variation.starts_timers) = (true, true);
+    }
+    let declaration = trial.declaration().unwrap_or_default();
+    if !declaration.invariants.is_empty() && spec.invariant.is_empty() && spec.invariants.is_none() {
+        spec.invariant.push(DECLARED.to_owned());
+    }
+    let is_varied = spec.swarm != Some(Parts::NONE) || spec.strategies.is_some();
+    if is_varied && !spec.free_settings(&declaration).is_empty() && !spec.vary.contains(&declared_settings())
+    {
+        spec.vary.push(declared_settings());
+    }
+    let mut trial = spec.trial_with_declaration(trial.test, trial.subject, Some(declaration.clone()))?;
+    if !is_varied {
+        return Ok(trial);
+    }
+    let Declaration { actions, faults, .. } = declaration;
+    if spec.actions.is_empty() {
+        (spec.actions, trial.test.variation.actions) = (actions.clone(), actions);
+    }
+    let failover = trial.subject.has_sockets().then(|| measure_failover(&trial)).flatten();
+    if let Some(time) = failover.filter(|time| *time > spec.failover_time && !spec.is_set("failover-time")) {
+        (spec.failover_time, trial.test.variation.failover_ns) = (time, time.as_nanos() as u64);
+    }
+    if spec.nemesis.is_none() {
+        let (has_disk, has_sockets) = (remembers(&trial), failover.is_some());
+        let groups: [(bool, &[Fault]); 4] = [
+            (true, &USUAL),
+            (has_disk, &USUAL_WITH_DISK),
+            (has_sockets, &USUAL_WITH_SOCKETS),
+            (has_disk && has_sockets, &USUAL_WITH_BOTH),
+        ];
+        let usual =
+            groups.into_iter().filter(|(applies, _)| *applies).flat_map(|(_, faults)| faults.iter().copied());
+        let is_possible = |fault: Fault| fault != Fault::Duplicate || spec.links == LinkMode::Unordered;
+        trial.test.faults = faults.and(&usual.collect()).only(is_possible);
+        spec.nemesis = Some(trial.test.faults.clone());
+    }
+    Ok(trial)
+}
+
+/// How long the cluster needs to get over the loss of a node, to a tenth of a second. `None` if the nodes sent no segment.
+fn measure_failover(trial: &Trial) -> Option<Duration> {
+    let mut test = Test::plain(trial.test.workload.clone(), trial.test.options.clone());
+    (test.variation.measures_failover, test.liveness.recovery_time_ns) =
+        (true, MAX_FAILOVER.as_nanos() as u64);
+    let journal = trial.subject.run(&test, &mut |_| {}).run.journal;
+    journal.has_segments().then(|| Duration::from_millis(journal.failover_ns / 100_000_000 * 100))
+}
+
+/// Whether nodes write to their disk, as a short run without faults shows.
+fn remembers(trial: &Trial) -> bool {
+    let time_limit_ns = trial.test.time_limit_ns.min(GLANCE.as_nanos() as u64);
+    let test = Test { time_limit_ns, seed: Seed(1), liveness: Default::default(), ..trial.test.clone() };
+    trial.subject.uses_disk(&test)
+}

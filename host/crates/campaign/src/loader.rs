@@ -1,0 +1,77 @@
+//! Resolves the names in a request. The default methods treat every name as a path.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, anyhow, bail};
+use glomers_runtime::guest::{Limits, Plugin};
+use glomers_runtime::program::ProcessModel;
+use glomers_simulator::workload::Definition;
+use glomers_toolchains::program as toolchain;
+use glomers_toolchains::program::Native;
+
+use crate::subject::program;
+use crate::targets::Target;
+use crate::trial::load;
+use crate::trial::spec::{TestSpec, stored};
+
+/// Finds and builds what a plan needs. A front end overrides methods to add a search path, a cache or progress output.
+pub trait Loader {
+    /// A built-in workload, or a workload component.
+    fn workload(&self, name: &str, limits: Limits) -> Result<Definition> {
+        match Definition::named(name) {
+            Ok(built_in) => Ok(built_in),
+            Err(_) if Path::new(name).is_file() => load::workload(name.as_ref(), limits),
+            Err(unknown) => Err(anyhow!("{unknown}; name a workload component by its path")),
+        }
+    }
+
+    /// The file of a plugin.
+    fn find_plugin(&self, name: &str) -> Result<PathBuf> {
+        Ok(name.into())
+    }
+
+    /// Compiles a plugin, read from `path`, for a cluster of `nodes` nodes.
+    fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
+        load::plugin(path, wasm, nodes)
+    }
+
+    /// Builds a program. `advice` gives the sentence that follows the cause if it cannot be simulated.
+    fn build_program(
+        &self,
+        path: &Path,
+        model: ProcessModel,
+        advice: &dyn Fn(&Native) -> String,
+    ) -> Result<toolchain::Program> {
+        toolchain::build_for(path, model).map_err(|error| program::explain_unsupported(error, path, advice))
+    }
+
+    /// The same for the Go package with this import path, as seen from `directory`.
+    fn build_go_package(
+        &self,
+        directory: &Path,
+        package: &str,
+        model: ProcessModel,
+        advice: &dyn Fn(&Native) -> String,
+    ) -> Result<toolchain::Program> {
+        let built = toolchain::build_go_package(directory, package, model);
+        built.map_err(|error| program::explain_unsupported(error, Path::new(package), advice))
+    }
+
+    /// The command that starts a node of a real-time test.
+    fn process(&self) -> Result<glomers_processes::Program> {
+        bail!("tests in real time need the command line")
+    }
+
+    /// Parses the `test` string of a scenario into its options and targets.
+    fn scenario_spec(&self, flags: &str) -> Result<(TestSpec, Vec<Target>)> {
+        Ok(stored::spec_of(flags)?)
+    }
+
+    /// Receives a remark about a request that is valid.
+    fn note(&self, _text: &str) {}
+}
+
+/// The loader for which every name is a path.
+pub struct Files;
+
+impl Loader for Files {}

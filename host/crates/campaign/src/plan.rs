@@ -1,0 +1,174 @@
+//! Turns a request into a plan: validates it, loads its subject, and decides how its runs are stored.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::{Context, Result, bail, ensure};
+use glomers_runtime::guest::Level;
+use glomers_simulator::random::Seed;
+
+use super::{Loader, checks, hunt_defaults};
+use crate::subject::{Source, Subject};
+use crate::targets::Target;
+use crate::trial::scenario::Scenario;
+use crate::trial::spec::TestSpec;
+use crate::trial::{Keeping, Trial};
+use crate::verdict::Criteria;
+
+/// What a front end asks for. Nothing in it has been checked.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Request {
+    /// What nodes run.
+    pub source: Arc<dyn Source>,
+    /// The arguments of a program or an executable.
+    pub arguments: Vec<OsString>,
+    /// The options of the test.
+    pub spec: TestSpec,
+    /// The limits on the metrics of each run.
+    pub targets: Vec<Target>,
+    /// The seed of the first run. A single test has a random one by default.
+    pub seed: Option<Seed>,
+    /// The lowest level of a plugin's log lines to keep.
+    pub log_level: Level,
+    /// Whether node state is recorded in valid runs too.
+    pub inspect: bool,
+    /// The directory of stored runs.
+    pub store: PathBuf,
+    /// Whether stored runs get a `report.html`.
+    pub has_report: bool,
+}
+
+impl Request {
+    /// A request with the defaults of `host test`.
+    pub fn new(source: Arc<dyn Source>, spec: TestSpec, store: &Path) -> Request {
+        Request {
+            source,
+            arguments: Vec::new(),
+            spec,
+            targets: Vec::new(),
+            seed: None,
+            log_level: Level::Info,
+            inspect: false,
+            store: store.to_owned(),
+            has_report: true,
+        }
+    }
+}
+
+/// What a plan is for.
+#[derive(Clone, Copy)]
+#[non_exhaustive]
+pub enum Goal<'a> {
+    /// Runs with one or more seeds.
+    Test,
+    /// A hunt, which adds its defaults to the options.
+    Hunt,
+    /// A replay. The request must already hold the scenario's options; see [`Plan::of_scenario`].
+    Replay(&'a Scenario),
+}
+
+/// A validated test with its subject loaded.
+#[non_exhaustive]
+pub struct Plan {
+    /// The options, including those that the goal has added.
+    pub spec: TestSpec,
+    /// The test and its subject.
+    pub trial: Trial,
+    /// What each run must do to pass.
+    pub criteria: Criteria,
+    /// How its runs are stored.
+    pub keeping: Keeping,
+    pub(super) request: Request,
+}
+
+impl Plan {
+    /// Validates a request and loads its subject.
+    pub fn new(mut request: Request, goal: Goal<'_>, loader: &dyn Loader) -> Result<Plan> {
+        if let Some(defaults) = request.source.defaults().filter(|_| !matches!(goal, Goal::Replay(_))) {
+            request.spec = defaults.overlay(&request.spec)?;
+        }
+        checks::check(&request, goal, loader)?;
+        let mut spec = request.spec.clone();
+        request.source.complete(&mut spec, matches!(goal, Goal::Replay(_)));
+        // A recorded schedule has the hash of its plugin. If it names no swap model, it has the first.
+        if let Goal::Replay(scenario) = goal
+            && scenario.header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some())
+            && spec.successor().is_some()
+        {
+            spec.swap_model.get_or_insert(1);
+        }
+        let build = |spec: &TestSpec| request.trial(spec, loader);
+        let trial = match goal {
+            Goal::Test => build(&spec)?,
+            Goal::Hunt => hunt_defaults::apply(&mut spec, build)?,
+            Goal::Replay(scenario) => {
+                let trial = build(&spec)?.replaying(scenario)?;
+                note_other_version(scenario, &*trial.subject, loader);
+                trial
+            }
+        };
+        // A scenario also replays on code that has no such declaration.
+        ensure!(
+            matches!(goal, Goal::Replay(_))
+                || !request.spec.has_declared_invariants()
+                || trial.declaration().is_none_or(|declaration| !declaration.invariants.is_empty()),
+            "--invariant declared: the nodes declare no invariant when they start; pass an expression instead"
+        );
+        request.targets.iter().try_for_each(|target| target.check(&trial.test))?;
+        let expect = match goal {
+            Goal::Replay(scenario) => scenario.header.expect.clone(),
+            Goal::Test | Goal::Hunt => None,
+        };
+        let criteria = Criteria { expect, targets: request.targets.clone(), ..Criteria::default() };
+        let keeping = Keeping { has_report: request.has_report, ..trial.subject.keeping(&request, &spec) };
+        Ok(Plan { criteria, keeping, spec, trial, request })
+    }
+
+    /// Plans a replay on the subject of `request`, whose options override those of the scenario.
+    pub fn of_scenario(scenario: &Scenario, request: Request, loader: &dyn Loader) -> Result<Plan> {
+        let stored = loader.scenario_spec(&scenario.header.test);
+        let (stored, targets) =
+            stored.with_context(|| format!("the flags of {}", scenario.path.display()))?;
+        let (spec, seed) = (stored.overlay(&request.spec)?, Some(Seed(scenario.header.seed)));
+        let targets = [targets, request.targets.clone()].concat();
+        Plan::new(Request { spec, targets, seed, ..request }, Goal::Replay(scenario), loader)
+    }
+}
+
+impl Request {
+    fn trial(&self, spec: &TestSpec, loader: &dyn Loader) -> Result<Trial> {
+        let capabilities = self.source.capabilities();
+        let workload = loader.workload(&spec.workload, spec.setup().limits)?;
+        let seed = match self.seed {
+            Some(seed) => seed,
+            // Short enough to type.
+            None => Seed(getrandom::u64()? >> 32),
+        };
+        let mut test = spec.test(workload, seed)?;
+        test.inspection.remembers |= self.inspect;
+        checks::check_inspection(&test, capabilities)?;
+        let subject = self.source.load(self, spec, &mut test, loader)?;
+        if !spec.is_set("workload")
+            && let Err(error) = test.workload.begin(&test.options)
+        {
+            bail!("no -w was given, so the workload is {}: {error}", spec.workload);
+        }
+        spec.trial_on(test, subject)
+    }
+}
+
+/// On other code a schedule is no longer an exact replay. A scenario that expects `valid` is meant for later versions.
+fn note_other_version(scenario: &Scenario, subject: &dyn Subject, loader: &dyn Loader) {
+    let (Some(recorded), Some(current)) = (&scenario.header.plugin, subject.name()) else { return };
+    if recorded.hash.is_some()
+        && recorded.hash != current.hash
+        && scenario.header.expect.as_deref() != Some("valid")
+    {
+        let (path, recorded, current) = (scenario.path.display(), &recorded.name, &current.name);
+        loader.note(&format!(
+            "{path} was recorded with a different version of {recorded}; {current} may behave differently"
+        ));
+    }
+}

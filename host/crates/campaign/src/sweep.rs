@@ -1,0 +1,172 @@
+//! Runs one test with many seeds in parallel, and stores a few runs of each kind of failure.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use anyhow::Result;
+use glomers_checker::checker::Problem;
+use glomers_simulator::random::Seed;
+use rayon::iter::{IntoParallelIterator, ParallelIterator};
+
+use super::deadline::Deadline;
+use super::{Campaign, Event, Plan};
+use crate::counterexample::why_large;
+use crate::targets::{self, Target};
+use crate::verdict::{Criteria, RunResult, Verdict};
+
+/// The number of stored runs per kind of failure. Their seeds reproduce the others.
+const STORED_PER_KIND: usize = 3;
+
+/// The number of seeds between two checks for the end of the sweep, with and without `stops_at_first`.
+const SHORT_BATCH: u64 = 32;
+const LONG_BATCH: u64 = 1 << 16;
+
+/// The seeds of a sweep, and what the front end adds to each run.
+pub struct SweepOptions<'a> {
+    /// The first seed.
+    pub first: u64,
+    /// The number of seeds.
+    pub count: u64,
+    /// Whether to stop soon after a run that is invalid or cannot start.
+    pub stops_at_first: bool,
+    /// The command that repeats a seed.
+    pub replay: &'a (dyn Fn(Seed) -> String + Sync),
+}
+
+/// A seed whose run did not pass.
+#[non_exhaustive]
+pub struct FailedSeed {
+    /// The seed.
+    pub seed: Seed,
+    /// The verdict.
+    pub verdict: Verdict,
+    /// The name under which similar failures are grouped.
+    pub kind: String,
+    /// The anomaly, if there is one.
+    pub problem: Option<Problem>,
+    /// The targets that fail the run.
+    pub missed: Vec<Target>,
+    /// Why the run is not valid, in one line.
+    pub reason: String,
+    /// The number of operations.
+    pub operations: usize,
+    /// The stored run, if it is one of the first of its kind.
+    pub folder: Option<PathBuf>,
+}
+
+/// The result of a sweep.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct SweepSummary {
+    /// The failures, in the order of their seeds.
+    pub failures: Vec<FailedSeed>,
+    /// Whether enough succeeded in some run for its verdict to mean something.
+    pub is_conclusive: bool,
+    /// The number of failures of each kind.
+    kinds: BTreeMap<String, usize>,
+}
+
+impl SweepSummary {
+    /// The verdict on all seeds.
+    pub fn verdict(&self) -> Verdict {
+        let without_failures = if self.is_conclusive { Verdict::Valid } else { Verdict::Unknown };
+        self.failures.iter().map(|failure| failure.verdict).max().unwrap_or(without_failures)
+    }
+
+    /// The invalid run that is best to shrink: wrong data before missing replies, then the shortest.
+    pub fn clearest(&self) -> Option<&FailedSeed> {
+        let invalid = self.failures.iter().filter(|failure| failure.verdict == Verdict::Invalid);
+        invalid.min_by_key(|failure| {
+            let is = |is_weak: fn(&Problem) -> bool| failure.problem.as_ref().is_some_and(is_weak);
+            let is_unavailability = is(|problem| problem.kind.is_mere_unavailability());
+            (is_unavailability, is(|problem| why_large(problem).is_some()), failure.operations)
+        })
+    }
+}
+
+impl Campaign<'_> {
+    /// Runs the seeds, until all are done or the campaign is interrupted.
+    pub fn sweep(&self, options: &SweepOptions<'_>) -> Result<SweepSummary> {
+        let (deadline, summary) = (Deadline::new(Duration::MAX, &self.interrupt), Mutex::default());
+        let batch = if options.stops_at_first { SHORT_BATCH } else { LONG_BATCH };
+        for start in (0..options.count).step_by(batch as usize) {
+            let offsets = (start..start.saturating_add(batch).min(options.count)).into_par_iter();
+            let seeds = offsets
+                .filter(|_| !deadline.is_over())
+                .map(|offset| Seed(options.first.wrapping_add(offset)));
+            seeds.try_for_each(|seed| self.run_seed(seed, options, &deadline, &summary))?;
+            let is_final = |failure: &FailedSeed| failure.verdict != Verdict::Unknown;
+            if deadline.is_over() || options.stops_at_first && lock(&summary).failures.iter().any(is_final) {
+                break;
+            }
+        }
+        let mut summary = summary.into_inner().unwrap_or_else(PoisonError::into_inner);
+        summary.failures.sort_by_key(|failure| failure.seed.0);
+        Ok(summary)
+    }
+
+    fn run_seed(
+        &self,
+        seed: Seed,
+        options: &SweepOptions<'_>,
+        deadline: &Deadline,
+        summary: &Mutex<SweepSummary>,
+    ) -> Result<()> {
+        let Plan { trial, criteria, keeping, .. } = self.plan;
+        let test = &trial.test_of(seed);
+        let outcome = trial.run_as(&deadline.bound(test.clone()), &mut |_| {});
+        if deadline.has_cancelled() {
+            return Ok(());
+        }
+        self.emit(Event::RunFinished(test, &outcome))?;
+        // Some swarm configurations leave an operation no chance to succeed.
+        let criteria = Criteria { allows_unavailability: trial.swarm.is_some(), ..criteria.clone() };
+        let run = RunResult { verdict: criteria.judge(test, &outcome), outcome };
+        let (verdict, results) = (run.verdict, &run.outcome.results);
+        lock(summary).is_conclusive |= results.is_telling();
+        if verdict.is_pass() || verdict == Verdict::Missed {
+            self.emit(Event::SeedValid(seed, results))?;
+        }
+        if verdict.is_pass() {
+            return Ok(());
+        }
+        let problem = results.gravest().or(results.unjudged.first()).map(|finding| finding.problem());
+        let missed = if verdict == Verdict::Missed { criteria.missed(results) } else { Vec::new() };
+        let mut failure = FailedSeed {
+            seed,
+            verdict,
+            kind: match &problem {
+                _ if verdict == Verdict::Missed => format!("missed {}", targets::named(&missed)),
+                Some(problem) => problem.to_string(),
+                None => "unknown".to_owned(),
+            },
+            problem,
+            missed,
+            reason: results.aborted.as_ref().map_or_else(|| results.reason(), |aborted| aborted.reason()),
+            operations: run.outcome.run.history.requests().count(),
+            folder: None,
+        };
+        let place =
+            *lock(summary).kinds.entry(failure.kind.clone()).and_modify(|count| *count += 1).or_insert(1);
+        self.emit(Event::SeedFailed { test, run: &run, is_new: place == 1 })?;
+        if place <= STORED_PER_KIND {
+            let mut outcome = run.outcome;
+            trial.look_inside(test, &mut outcome);
+            let targets = targets::measure(&criteria.targets, &outcome.results);
+            // Runs are stored one at a time, because they share the `latest` links.
+            let _storing = lock(summary);
+            match keeping.keep_with_targets(test, seed, (options.replay)(seed), outcome, &targets) {
+                Ok(kept) => failure.folder = Some(kept.folder),
+                Err(error) => self.emit(Event::NotStored(seed, &error))?,
+            }
+        }
+        lock(summary).failures.push(failure);
+        Ok(())
+    }
+}
+
+fn lock(summary: &Mutex<SweepSummary>) -> MutexGuard<'_, SweepSummary> {
+    summary.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,101 @@
+//! Escapes foreign text for a terminal. [`excerpt`] puts it into one line of a message; [`printable`] guards whole outputs.
+
+use std::borrow::Cow;
+use std::fmt::Write;
+
+/// Escapes everything that a terminal would act on, except newlines and tabs. The escapes are JSON's, so a JSON document keeps its
+/// meaning.
+pub fn printable(text: &str) -> Cow<'_, str> {
+    let is_escaped = |letter: char| is_acted_on(letter) && !matches!(letter, '\n' | '\t');
+    if !text.contains(is_escaped) {
+        return Cow::Borrowed(text);
+    }
+    let mut shown = String::with_capacity(text.len());
+    for letter in text.replace("\r\n", "\n").chars() {
+        match is_escaped(letter) {
+            true => write!(shown, "\\u{:04x}", u32::from(letter)).expect("a string takes everything"),
+            false => shown.push(letter),
+        }
+    }
+    Cow::Owned(shown)
+}
+
+/// A text on one line, cut after `most` characters, with escapes for what a terminal would act on.
+pub fn excerpt(text: &str, most: usize) -> String {
+    let mut shown = String::new();
+    for (count, letter) in text.chars().enumerate() {
+        if count == most {
+            shown.push('…');
+            break;
+        }
+        if is_acted_on(letter) { shown.extend(letter.escape_default()) } else { shown.push(letter) }
+    }
+    shown
+}
+
+/// A message, or what was to be one, as it is quoted in a line: its beginning.
+pub fn quote(text: &str) -> String {
+    excerpt(text, 200)
+}
+
+/// Controls, and the marks that end lines, turn the direction of writing or begin a file.
+fn is_acted_on(letter: char) -> bool {
+    let is_mark = matches!(
+        letter,
+        '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}'
+    );
+    letter.is_control() || is_mark
+}
+
+/// A URL without the user, the password or the token that it may have.
+pub fn without_secrets(url: &str) -> String {
+    let host = url.find("://").map_or(0, |scheme| scheme + "://".len());
+    let secrets = url.rfind('@').filter(|at| *at > host).map_or(0, |at| at + 1 - host);
+    [&url[..host], &url[host + secrets..]].concat()
+}
+
+/// A text with `#` for each number in it: what is the same but for its numbers is said once.
+pub fn without_numbers(text: &str) -> String {
+    let mut plain = String::new();
+    for letter in text.chars() {
+        if !letter.is_ascii_digit() {
+            plain.push(letter);
+        } else if !plain.ends_with('#') {
+            plain.push('#');
+        }
+    }
+    plain
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{excerpt, printable, without_secrets};
+
+    #[test]
+    fn printable_text_keeps_its_lines_and_json_keeps_its_meaning() {
+        assert_eq!(printable("a\tb\r\nc\rd\u{1b}[2J"), "a\tb\nc\\u000dd\\u001b[2J");
+        let json = "[\"\u{9b}\u{7f}\u{202e}é\"]";
+        let shown = printable(json);
+        assert_eq!(shown, r#"["\u009b\u007f\u202eé"]"#);
+        assert_eq!(
+            glomers_checker::history::Value::from_json(&shown).ok(),
+            glomers_checker::history::Value::from_json(json).ok()
+        );
+    }
+
+    #[test]
+    fn what_is_shown_is_short_and_changes_no_terminal() {
+        assert_eq!(excerpt("café\n\u{1b}[2J\u{202e}", 99), r"café\n\u{1b}[2J\u{202e}");
+        assert_eq!(excerpt("ééé", 2), "éé…");
+        assert_eq!(excerpt("éé", 2), "éé");
+    }
+
+    #[test]
+    fn no_secret_of_a_url_is_told() {
+        for url in ["me:secret@h:4222", "nats://me:s@cret@h:4222", "tls://secret@h:4222", "h:4222"] {
+            let told = without_secrets(url);
+            assert!(told.ends_with("h:4222") && !told.contains('@') && !told.contains("cret"), "{told}");
+        }
+        assert_eq!(without_secrets("nats://me:secret@h"), "nats://h");
+    }
+}

@@ -1,0 +1,230 @@
+//! A read-only web server for a store: an index of its runs, their reports and their files. It also serves a store that
+//! Maelstrom wrote.
+
+use std::fmt::Write;
+use std::io::{self, Cursor, Read};
+use std::net::{IpAddr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::{fs, thread};
+
+use anyhow::{Result, anyhow};
+use glomers_checker::history::Value;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use serde::Deserialize;
+use tiny_http::{Header, Method, Request, Server, StatusCode};
+
+use super::markup::escaped;
+use super::recording::Recording;
+use super::{page, store};
+
+/// Where files are served, as in Jepsen's web interface.
+const FILES: &str = "/files";
+
+/// The characters of a file name that a link must encode.
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
+
+/// The index does not look for a verdict in a longer `results.edn`.
+const MAX_EDN_BYTES: u64 = 16 << 20;
+
+const HTML: &str = "text/html; charset=utf-8";
+const TEXT: &str = "text/plain; charset=utf-8";
+
+/// Stored pages may run their own scripts, but cannot contact any server.
+const POLICY: &str =
+    "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src 'self' data:";
+
+const STYLE: &str = ":root{color-scheme:light dark}body{font:15px system-ui;margin:2em}\
+    td,th{padding:.2em 1.5em .2em 0;text-align:left}.INVALID{color:#e5484d;font-weight:bold}";
+
+type Response = tiny_http::Response<Box<dyn Read>>;
+
+/// Serves one store.
+pub struct StoreServer {
+    http: Server,
+    /// Canonical, so that a requested path can be checked against it.
+    store: PathBuf,
+}
+
+impl StoreServer {
+    /// Starts listening.
+    pub fn start(store: &Path, address: SocketAddr) -> Result<StoreServer> {
+        let http = Server::http(address).map_err(|error| anyhow!("{error}"))?;
+        Ok(StoreServer { http, store: dunce::canonicalize(store)? })
+    }
+
+    /// The address of the index.
+    pub fn url(&self) -> String {
+        format!("http://{}/", self.http.server_addr())
+    }
+
+    /// Answers requests until the process ends.
+    pub fn serve(&self) {
+        thread::scope(|scope| {
+            for request in self.http.incoming_requests() {
+                scope.spawn(|| {
+                    let response = self.respond(&request);
+                    // The browser may have gone.
+                    let _ = request.respond(response);
+                });
+            }
+        });
+    }
+
+    fn respond(&self, request: &Request) -> Response {
+        if !is_for_loopback(request) {
+            return refused(403, "Open this server as localhost or 127.0.0.1.\n");
+        }
+        if !matches!(request.method(), Method::Get | Method::Head) {
+            return refused(405, "The store is read-only.\n");
+        }
+        let path = request.url().split('?').next().unwrap_or_default();
+        let response = match path.strip_prefix(FILES) {
+            Some(file) => self.file(percent_decode_str(file).decode_utf8_lossy().trim_matches('/')),
+            None if path == "/" => Ok(self.index()),
+            None => Err(io::ErrorKind::NotFound.into()),
+        };
+        response.unwrap_or_else(|error| match error.kind() {
+            io::ErrorKind::NotFound => refused(404, "The store has no such file.\n"),
+            _ => refused(500, &format!("Cannot read this file: {error}\n")),
+        })
+    }
+
+    /// All runs, the latest first.
+    fn index(&self) -> Response {
+        let mut runs: Vec<PathBuf> =
+            folders(&self.store).iter().flat_map(|workload| folders(workload)).collect();
+        runs.sort_by(|one, other| other.file_name().cmp(&one.file_name()));
+        let mut rows = String::from("<tr><th>workload<th>run<th>verdict<th>");
+        for run in &runs {
+            let (workload, verdict) = (name(run.parent().unwrap_or(run)), verdict(run));
+            let report = has_report(run).then(|| self.link(&run.join(page::NAME), "report"));
+            let (files, report) = (self.link(run, &name(run)), report.unwrap_or_default());
+            let workload = escaped(&workload);
+            let _ =
+                write!(rows, "\n<tr><td>{workload}<td>{files}<td class=\"{verdict}\">{verdict}<td>{report}");
+        }
+        html("Stored runs", &format!("<table>{rows}</table>"))
+    }
+
+    /// A file or a directory listing. Compressed files are served decompressed, and a missing report is made on request.
+    fn file(&self, relative: &str) -> io::Result<Response> {
+        let path = self.store.join(relative);
+        let run = path.parent().filter(|run| path.ends_with(page::NAME) && !path.exists() && has_report(run));
+        if let Some(run) = run {
+            let recording = Recording::read(&self.inside(run)?);
+            let recording = recording.map_err(|error| io::Error::other(format!("{error:#}")))?;
+            let mut report = Vec::new();
+            page::write_to(&recording, &mut report)?;
+            return Ok(content(HTML, Cursor::new(report)));
+        }
+        let path = self.inside(&store::file::find(&path))?;
+        if path.is_dir() {
+            return self.listing(&path);
+        }
+        if !path.is_file() {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        let kind = match path.extension().and_then(|extension| extension.to_str()) {
+            Some("html") => HTML,
+            Some("svg") => "image/svg+xml",
+            Some("png") => "image/png",
+            Some("jepsen" | "fressian") => "application/octet-stream",
+            _ => TEXT,
+        };
+        Ok(content(kind, store::file::open(&path)?))
+    }
+
+    /// Resolves `..` and links. Whatever lies outside the store does not exist.
+    fn inside(&self, path: &Path) -> io::Result<PathBuf> {
+        let resolved = dunce::canonicalize(path).ok().filter(|path| path.starts_with(&self.store));
+        resolved.ok_or_else(|| io::ErrorKind::NotFound.into())
+    }
+
+    fn listing(&self, folder: &Path) -> io::Result<Response> {
+        let mut entries: Vec<PathBuf> = fs::read_dir(folder)?.flatten().map(|entry| entry.path()).collect();
+        entries.sort();
+        let items: Vec<_> =
+            entries.iter().map(|path| format!("<li>{}", self.link(path, &name(path)))).collect();
+        let body = format!("<p><a href=\"/\">All runs</a><ul>\n{}\n</ul>", items.join("\n"));
+        Ok(html(&name(folder), &body))
+    }
+
+    fn link(&self, path: &Path, text: &str) -> String {
+        let mut url = FILES.to_owned();
+        for part in path.strip_prefix(&self.store).unwrap_or(path) {
+            let _ = write!(url, "/{}", utf8_percent_encode(&part.to_string_lossy(), ENCODED));
+        }
+        format!("<a href=\"{url}\">{}</a>", escaped(text))
+    }
+}
+
+/// Whether the browser used a loopback name. With any other, a foreign page may have led it here (DNS rebinding).
+fn is_for_loopback(request: &Request) -> bool {
+    let Some(host) = request.headers().iter().find(|header| header.field.equiv("Host")) else { return false };
+    let host = host.value.as_str();
+    let name = match host.strip_prefix('[') {
+        Some(bracketed) => bracketed.split(']').next(),
+        None => host.split(':').next(),
+    };
+    name.is_some_and(|name| name == "localhost" || name.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()))
+}
+
+/// The directories in a directory, without links such as `latest`.
+fn folders(folder: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries
+        .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
+        .map(|entry| entry.path())
+        .collect()
+}
+
+fn name(path: &Path) -> String {
+    path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+fn has_report(run: &Path) -> bool {
+    run.join(page::NAME).is_file() || run.join(store::TEST).is_file()
+}
+
+/// The verdict of a run in a word, from our results or from Maelstrom's.
+fn verdict(run: &Path) -> &'static str {
+    #[derive(Deserialize)]
+    struct Results {
+        #[serde(rename = "valid?")]
+        valid: serde_json::Value,
+    }
+    let ours = || {
+        let results: Results =
+            serde_json::from_reader(store::file::open(&run.join(store::RESULTS)).ok()?).ok()?;
+        Some(results.valid.as_bool())
+    };
+    let maelstroms = || {
+        let file = fs::File::open(run.join("results.edn")).ok()?;
+        let text = io::read_to_string(file.take(MAX_EDN_BYTES)).ok()?;
+        Some(Value::from_edn(&text).ok()?.get("valid?")?.as_bool())
+    };
+    match ours().or_else(maelstroms) {
+        Some(Some(true)) => "valid",
+        Some(Some(false)) => "INVALID",
+        Some(None) => "unknown",
+        None => "no readable results",
+    }
+}
+
+fn html(title: &str, body: &str) -> Response {
+    let title = escaped(title);
+    let page =
+        format!("<!doctype html>\n<title>{title}</title><style>{STYLE}</style><h1>{title}</h1>\n{body}\n");
+    content(HTML, Cursor::new(page))
+}
+
+fn refused(status: u16, why: &str) -> Response {
+    content(TEXT, Cursor::new(why.to_owned())).with_status_code(status)
+}
+
+fn content(kind: &str, body: impl Read + 'static) -> Response {
+    let headers =
+        [("Content-Type", kind), ("Content-Security-Policy", POLICY), ("X-Content-Type-Options", "nosniff")];
+    let headers = headers.map(|(name, value)| Header::from_bytes(name, value).expect("it is well formed"));
+    Response::new(StatusCode(200), headers.into(), Box::new(body), None, None)
+}

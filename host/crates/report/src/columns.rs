@@ -1,0 +1,353 @@
+//! The page's data: a header in JSON and columns behind it, each compressed, as text. The page's `data.js` reads what is
+//! written here.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+
+use base64::engine::general_purpose::STANDARD;
+use base64::write::EncoderWriter;
+use flate2::write::ZlibEncoder;
+use glomers_checker::checker::Anomaly;
+use glomers_checker::history::{History, Kind, Process, notation};
+use glomers_protocol::Names;
+use glomers_simulator::journal::{Happening, Journal};
+use glomers_simulator::log::Level;
+use glomers_simulator::nemesis::Span;
+use serde::de::IgnoredAny;
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::packing::{LEVEL, Packed, Packing, Texts};
+use super::recording::{About, Recording};
+use super::series::{self, Series};
+use super::sockets::columns::SegmentColumns;
+use super::sockets::connections::{Connection, Connections};
+use super::traffic::{Traffic, spreads_values};
+use super::why::Why;
+use super::{logs, payload, story, turns};
+
+/// Bytes of all bodies together; those of later messages are left out.
+const MAX_BODIES: usize = 64 << 20;
+
+/// Bytes of all values of operations together.
+const MAX_VALUES: usize = 32 << 20;
+
+/// Bytes of all operations in their readable notation together.
+const MAX_NOTATION: usize = 32 << 20;
+
+/// What stands before the columns.
+#[derive(Serialize)]
+struct Header<'a> {
+    about: &'a About,
+    results: &'a RawValue,
+    names: &'a [String],
+    types: &'a [String],
+    reasons: &'a [String],
+    functions: &'a [String],
+    faults: &'a [Span],
+    /// What people call each kind of finding.
+    titles: BTreeMap<&'static str, &'static str>,
+    /// The kinds of finding that only say that something was not done.
+    unavailability: Vec<Anomaly>,
+    /// Whether the run replays a schedule. The page then opens in event order.
+    #[serde(rename = "is-scenario")]
+    is_scenario: bool,
+    /// Latency and rate, the shortest windows first.
+    series: Vec<Series>,
+    /// How likely the run was to go wrong, if somebody has asked.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    why: Option<&'a Why>,
+    /// The operations and faults of a scenario or a short run.
+    timeline: Vec<story::Event>,
+    /// For a run without a timeline, the files that faults damaged.
+    damage: Vec<story::Event>,
+    /// The connections of simulated sockets.
+    connections: &'a [Connection],
+    /// Message counts, and how values spread.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    flow: Option<Traffic>,
+    /// What was left out, in sentences.
+    notes: Vec<String>,
+    /// How many of the last turns of nodes were left out.
+    #[serde(rename = "turns-omitted")]
+    turns_omitted: usize,
+    /// Each column's name and what it takes here.
+    columns: Vec<(&'static str, usize)>,
+}
+
+/// Writes a recording's data as base64.
+pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
+    let has_sockets = recording.messages.has_segments();
+    let connections = if has_sockets { Connections::of(&recording.messages) } else { Connections::default() };
+    let ((messages, types, mut notes), (operations, more_notes, functions, series, flow)) = rayon::join(
+        || {
+            let (mut types, mut notes) = (Names::default(), Vec::new());
+            (add_messages(&recording.messages, &connections, &mut types, &mut notes), types, notes)
+        },
+        || {
+            let (mut functions, mut notes) = (Names::default(), Vec::new());
+            let mut columns = add_operations(recording, &mut functions, &mut notes);
+            columns.push(("message-op", add_exchanges(recording)));
+            let series = series::at_any_zoom(&recording.history, recording.end_ns());
+            (columns, notes, functions, series, traffic(recording))
+        },
+    );
+    notes.extend(more_notes);
+    let logs = add_logs(recording, has_sockets, &mut notes);
+    let (turns, turns_omitted) = turns::add(recording);
+    if turns_omitted > 0 {
+        notes.push(format!(
+            "Node state for the last {turns_omitted} events is omitted to keep this file small. See turns.jsonl."
+        ));
+    }
+    let columns = [messages, operations, logs, turns].concat();
+    let timeline = timeline(recording);
+    let header = Header {
+        about: &recording.about,
+        results: serde_json::from_str(&recording.results)?,
+        names: recording.messages.names(),
+        types: types.all(),
+        reasons: recording.messages.reasons(),
+        functions: functions.all(),
+        faults: &recording.faults,
+        damage: if timeline.is_empty() { story::damage_events(recording) } else { Vec::new() },
+        timeline,
+        connections: &connections.all,
+        is_scenario: is_scenario(&recording.about),
+        unavailability: Anomaly::ALL.iter().copied().filter(|kind| kind.is_mere_unavailability()).collect(),
+        titles: Anomaly::ALL.iter().map(|anomaly| (anomaly.name(), anomaly.title())).collect(),
+        series,
+        flow,
+        why: recording.why.as_ref(),
+        notes,
+        turns_omitted,
+        columns: columns.iter().map(|(name, bytes)| (*name, bytes.len())).collect(),
+    };
+    let mut packer = ZlibEncoder::new(Vec::new(), LEVEL);
+    packer.write_all(&serde_json::to_vec(&header)?)?;
+    let header = packer.finish()?;
+    let mut text = EncoderWriter::new(out, &STANDARD);
+    text.write_all(&(header.len() as u32).to_le_bytes())?;
+    text.write_all(&header)?;
+    columns.iter().try_for_each(|(_, bytes)| text.write_all(bytes))?;
+    text.finish().map(drop)
+}
+
+/// Whether a run is a scenario, a shrunk run or a branch of the debugger. Stores record that only in the replay command.
+fn is_scenario(about: &About) -> bool {
+    let mut arguments = about.replay.split(' ').skip(1).peekable();
+    arguments.peek() == Some(&"debug") || arguments.any(|word| word.split('=').next() == Some("--schedule"))
+}
+
+/// The traffic between servers, if there was any and the run spreads values or has targets.
+fn traffic(Recording { about, results, messages, .. }: &Recording) -> Option<Traffic> {
+    #[derive(Deserialize)]
+    struct Results<'a> {
+        #[serde(borrow)]
+        workload: &'a RawValue,
+        targets: Option<IgnoredAny>,
+    }
+    let Results { workload, targets } = serde_json::from_str(results).ok()?;
+    let is_wanted = spreads_values(&about.workload) || targets.is_some();
+    let traffic = is_wanted.then(|| Traffic::of(messages, &about.workload, &about.nodes, workload.get()));
+    traffic.filter(|traffic| traffic.sent > 0)
+}
+
+fn timeline(recording: &Recording) -> Vec<story::Event> {
+    // A timeline names the node of each operation.
+    let has_nodes = !recording.about.nodes.is_empty();
+    match has_nodes && (is_scenario(&recording.about) || !story::of(recording).is_empty()) {
+        true => story::events(recording),
+        false => Vec::new(),
+    }
+}
+
+fn add_messages(
+    messages: &Journal,
+    connections: &Connections,
+    types: &mut Names,
+    notes: &mut Vec<String>,
+) -> Packed {
+    let [mut src, mut dest, mut kind, mut what, mut gap, mut back] =
+        std::array::from_fn(|_| Packing::default());
+    let mut bodies = Texts::within(MAX_BODIES);
+    let (mut segments, mut ids) = (SegmentColumns::new(connections), messages.messages());
+    let (mut now_ns, mut sent) = (0, 0u32);
+    for page in messages.pages() {
+        for ((message, body), id) in page.messages().zip(&mut ids) {
+            src.push(message.src.into());
+            dest.push(message.dest.into());
+            bodies.push(&segments.push(id, body).map_or_else(|| payload::readable(body), Into::into));
+        }
+        page.kinds().for_each(|of| kind.push(types.number(&of).into()));
+        for moment in &page.moments {
+            gap.push(moment.time_ns.saturating_sub(now_ns));
+            now_ns = now_ns.max(moment.time_ns);
+            what.push(moment.happening.code());
+            match moment.happening {
+                Happening::Sent => sent += 1,
+                _ => back.push((sent - 1 - moment.message).into()),
+            }
+        }
+    }
+    if bodies.omitted > 0 {
+        let (omitted, of) = (bodies.omitted, messages.len());
+        notes.push(format!(
+            "The bodies of the last {omitted} of {of} messages are omitted to keep this file small. See journal.jsonl."
+        ));
+    }
+    let columns = vec![
+        ("bodies", bodies.texts.end()),
+        ("body-length", bodies.lengths.end()),
+        ("message-src", src.end()),
+        ("message-dest", dest.end()),
+        ("message-type", kind.end()),
+        ("event-kind", what.end()),
+        ("event-gap", gap.end()),
+        ("event-back", back.end()),
+    ];
+    columns.into_iter().chain(segments.end()).collect()
+}
+
+/// Adds the clients' operations, each one row from its invocation to its completion.
+fn add_operations(recording: &Recording, functions: &mut Names, notes: &mut Vec<String>) -> Packed {
+    let history = &recording.history;
+    let [mut index, mut gap, mut process, mut function, mut outcome, mut steps, mut lasted] =
+        std::array::from_fn(|_| Packing::default());
+    let (mut texts, mut names) = (Texts::within(MAX_VALUES), Texts::within(MAX_NOTATION));
+    let (mut now_ns, mut last) = (0, 0);
+    for request in history.requests() {
+        let (Process::Client(number), Some(op)) = (request.process, history.op(request.index)) else {
+            continue;
+        };
+        let completion = history.partner(op.index).and_then(|index| history.op(index));
+        index.push((op.index - last) as u64);
+        gap.push(op.time_ns.saturating_sub(now_ns));
+        (last, now_ns) = (op.index, now_ns.max(op.time_ns));
+        process.push(number);
+        function.push(functions.number(&op.f).into());
+        outcome.push(outcome_of(completion.as_ref().map(|op| op.kind)) | if op.is_final { 4 } else { 0 });
+        names.push(&notation::operation(&op, completion.as_deref()));
+        texts.push_value(&op.value);
+        let Some(completion) = completion else {
+            steps.push(0);
+            lasted.push(0);
+            (0..2).for_each(|_| texts.push(""));
+            continue;
+        };
+        steps.push((completion.index - op.index) as u64);
+        lasted.push(completion.time_ns.saturating_sub(op.time_ns));
+        texts.push_value(&completion.value);
+        let error = completion.error.as_ref().map(ToString::to_string);
+        texts.push(completion.exception.as_deref().or(error.as_deref()).unwrap_or_default());
+    }
+    if texts.omitted + names.omitted > 0 {
+        notes.push(
+            "The values of the last operations are omitted to keep this file small. See history.jsonl."
+                .to_owned(),
+        );
+    }
+    vec![
+        ("op-texts", texts.texts.end()),
+        ("op-text-length", texts.lengths.end()),
+        ("op-names", names.texts.end()),
+        ("op-name-length", names.lengths.end()),
+        ("op-index", index.end()),
+        ("op-gap", gap.end()),
+        ("op-process", process.end()),
+        ("op-function", function.end()),
+        ("op-outcome", outcome.end()),
+        ("op-steps", steps.end()),
+        ("op-lasted", lasted.end()),
+    ]
+}
+
+/// For each message the operation that it belongs to: 0 for none, else how many rows further on than the last one
+/// that was named, with the sign in the lowest bit.
+fn add_exchanges(recording: &Recording) -> Vec<u8> {
+    let rows = Rows::of(&recording.history);
+    let mut exchanges = recording.exchanges.iter().peekable();
+    let (mut column, mut before) = (Packing::default(), 0);
+    for message in 0..recording.messages.len() {
+        let exchange = exchanges.next_if(|(exchanged, _)| *exchanged as usize == message);
+        let Some((_, operation)) = exchange else {
+            column.push(0);
+            continue;
+        };
+        let row = i64::from(rows.before(operation));
+        let step = row - std::mem::replace(&mut before, row);
+        column.push(1 + 2 * step.unsigned_abs() + u64::from(step < 0));
+    }
+    column.end()
+}
+
+/// Which row each operation has: how many clients' invocations come before it.
+struct Rows {
+    /// For each 64 records those that are such, as bits, and how many there are before them.
+    blocks: Vec<(u64, u32)>,
+}
+
+impl Rows {
+    fn of(history: &History) -> Rows {
+        let (mut blocks, mut count) = (vec![(0, 0); history.len().div_ceil(64)], 0);
+        for op in history.outlines() {
+            let (bits, before) = &mut blocks[op.index / 64];
+            if op.index % 64 == 0 {
+                *before = count;
+            }
+            *bits |= u64::from(op.is_request()) << (op.index % 64);
+            count += u32::from(op.is_request());
+        }
+        Rows { blocks }
+    }
+
+    fn before(&self, index: usize) -> u32 {
+        let (bits, before) = self.blocks[index / 64];
+        before + (bits & ((1 << (index % 64)) - 1)).count_ones()
+    }
+}
+
+fn outcome_of(kind: Option<Kind>) -> u64 {
+    match kind {
+        None | Some(Kind::Invoke) => 0,
+        Some(Kind::Ok) => 1,
+        Some(Kind::Fail) => 2,
+        Some(Kind::Info) => 3,
+    }
+}
+
+fn add_logs(recording: &Recording, has_sockets: bool, notes: &mut Vec<String>) -> Packed {
+    let logs = logs::merged(&recording.about.nodes, &recording.logs, recording.about.load_began_ns);
+    let (mut node, mut time, mut level) = (Packing::default(), Packing::default(), Packing::default());
+    let mut texts = Texts::within(logs::MAX_TEXT);
+    for line in &logs.lines {
+        node.push(line.node as u64);
+        // 0: a native node's log has no times.
+        time.push(line.time_ns.map_or(0, |time_ns| time_ns.saturating_add(1)));
+        let is_plain = has_sockets && line.level == Some(Level::Info);
+        level.push(level_of(is_plain.then(|| logs::named_severity(&line.text)).flatten().or(line.level)));
+        texts.push(&line.text);
+    }
+    if logs.omitted > 0 {
+        notes
+            .push(format!("{} log lines are omitted to keep this file small. See node-logs/.", logs.omitted));
+    }
+    vec![
+        ("log-texts", texts.texts.end()),
+        ("log-length", texts.lengths.end()),
+        ("log-node", node.end()),
+        ("log-time", time.end()),
+        ("log-level", level.end()),
+    ]
+}
+
+fn level_of(level: Option<Level>) -> u64 {
+    match level {
+        None => 0,
+        Some(Level::Trace) => 1,
+        Some(Level::Debug) => 2,
+        Some(Level::Info) => 3,
+        Some(Level::Warn) => 4,
+        Some(Level::Error) => 5,
+    }
+}

@@ -1,0 +1,171 @@
+//! Findings on the terminal: the violated property first, then the operations that show it. Verdicts, sweeps, scenarios,
+//! counterexamples and `check` all print findings through this module.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use glomers_checker::checker::verdict::{Finding, Involved, plain_seconds};
+use glomers_checker::history::{History, Kind, Op, notation};
+use glomers_protocol::excerpt;
+use glomers_simulator::results::Results;
+
+/// How many findings of each group are printed; `results.json` has the rest.
+const MAX_FINDINGS: usize = 5;
+/// How many operations of a finding are printed.
+const MAX_OPERATIONS: usize = 12;
+/// A line of more characters is wrapped.
+const MAX_LINE: usize = 240;
+/// The width to which such a line is wrapped.
+const WIDTH: usize = 120;
+/// The indentation of a finding's evidence.
+const EVIDENCE: &str = "      ";
+
+/// The findings of a run or a history, by group.
+pub struct Groups<'a> {
+    /// Why it is invalid.
+    pub violations: &'a [Finding],
+    /// Unexpected errors that nodes returned. They never change the verdict.
+    pub errors: &'a [Finding],
+    /// What could not be checked.
+    pub unjudged: &'a [Finding],
+    /// What is suspicious.
+    pub warnings: &'a [Finding],
+    /// All violations in one line, if the checker has such a line.
+    pub summary: Option<&'a str>,
+}
+
+impl Groups<'_> {
+    /// The first few findings of each group and the first of each kind. With a history, the first violation of each kind lists its
+    /// operations.
+    pub fn describe(&self, history: Option<&History>) -> String {
+        let mut text = group(self.violations, "", |finding, is_first| {
+            violation("  ", finding, history.filter(|_| is_first))
+        });
+        text.extend(self.summary.map(|summary| line("  ", summary)));
+        for (label, findings) in
+            [("inconclusive: ", self.unjudged), ("errors: ", self.errors), ("warning: ", self.warnings)]
+        {
+            text += &group(findings, label, |finding, _| {
+                line("  ", &format!("{label}{}", finding.text)) + &evidence(finding, None)
+            });
+        }
+        text
+    }
+}
+
+fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding, bool) -> String) -> String {
+    let (mut text, mut kinds, mut omitted) = (String::new(), BTreeSet::new(), 0);
+    for (place, finding) in findings.iter().enumerate() {
+        // A transaction that reads the same bad value twice has two findings with one text.
+        if place > 0 && findings[place - 1].text == finding.text {
+            continue;
+        }
+        let is_first = kinds.insert(finding.kind);
+        match is_first || place < MAX_FINDINGS {
+            true => text += &describe(finding, is_first),
+            false => omitted += 1,
+        }
+    }
+    if omitted > 0 {
+        omitted += findings.iter().map(|finding| finding.others).sum::<usize>();
+        text += &line("  ", &format!("{label}… and {omitted} more"));
+    }
+    text
+}
+
+/// A violation's headline at this indentation, followed by its evidence.
+pub fn violation(indent: &str, finding: &Finding, history: Option<&History>) -> String {
+    line(indent, &finding.headline()) + &evidence(finding, history)
+}
+
+/// A count with its noun, such as `2 nodes`.
+pub fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// `prefix` and the reason why a run is not valid or proves little, followed by the operations of its most serious violation and
+/// by the causes.
+pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
+    let mut text = line("", &format!("{prefix}{}", results.reason()));
+    text.extend(results.gravest().map(|finding| operations(&finding.involved, history)));
+    text.extend(results.explanation().into_iter().map(|detail| line(EVIDENCE, detail)));
+    text
+}
+
+/// The lines below a finding's headline: its operations, if there is a history, and its details.
+fn evidence(finding: &Finding, history: Option<&History>) -> String {
+    let mut text = history.map(|history| operations(&finding.involved, history)).unwrap_or_default();
+    text.extend(finding.details.iter().map(|detail| line(EVIDENCE, detail)));
+    text
+}
+
+/// A table with a row for each operation.
+fn operations(involved: &[Involved], history: &History) -> String {
+    let rows: Vec<[String; 5]> =
+        involved.iter().take(MAX_OPERATIONS).filter_map(|part| row(part, history)).collect();
+    // One long operation must not push the roles of all others to the right.
+    let width =
+        |column: usize| rows.iter().map(|row| row[column].chars().count()).filter(|width| *width <= 60).max();
+    let widths: [Option<usize>; 5] = std::array::from_fn(width);
+    let mut text = String::new();
+    for row in &rows {
+        let cells = row.iter().zip(widths).filter(|(_, width)| *width != Some(0));
+        let cells: Vec<String> =
+            cells.map(|(cell, width)| format!("{cell:<0$}", width.unwrap_or(0))).collect();
+        text += &format!("{EVIDENCE}{}\n", cells.join("  ").trim_end());
+    }
+    if involved.len() > MAX_OPERATIONS {
+        text += &line(EVIDENCE, &format!("… and {} more operations", involved.len() - MAX_OPERATIONS));
+    }
+    text
+}
+
+/// An operation's number, time span, node, notation and role.
+fn row(part: &Involved, history: &History) -> Option<[String; 5]> {
+    let op = history.op(part.op_index)?;
+    let partner = history.partner(op.index).and_then(|index| history.op(index));
+    let (invocation, completion): (Cow<'_, Op>, _) =
+        if op.kind == Kind::Invoke { (op, partner) } else { (partner?, Some(op)) };
+    let time = |op: &Op| plain_seconds(i64::try_from(op.time_ns).unwrap_or(i64::MAX));
+    let span = match &completion {
+        _ if !history.has_timestamps() => String::new(),
+        Some(end) if time(end) == time(&invocation) => format!("{} s", time(end)),
+        Some(end) => format!("{}–{} s", time(&invocation), time(end)),
+        None => format!("from {} s", time(&invocation)),
+    };
+    let cells = [
+        format!("operation {}", completion.as_ref().unwrap_or(&invocation).index),
+        span,
+        history.speaker(invocation.process),
+        notation::operation(&invocation, completion.as_deref()),
+        format!("({})", part.role),
+    ];
+    Some(cells.map(|cell| excerpt(&cell, usize::MAX)))
+}
+
+/// A text as one indented line, or as several if it is long. Control characters are escaped and continuation lines are indented, so
+/// a node's text cannot start a line.
+pub fn line(indent: &str, text: &str) -> String {
+    let text = excerpt(&text.replace('\t', "    "), usize::MAX);
+    if text.chars().count() <= MAX_LINE {
+        return format!("{indent}{text}\n");
+    }
+    let further = format!("{indent}  ");
+    let options = textwrap::Options::new(WIDTH).initial_indent(indent).subsequent_indent(&further);
+    // A path or a value without spaces stays whole, so that it can be copied.
+    let options = options.break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    textwrap::fill(&text, options) + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_line_is_wrapped_without_losing_a_word() {
+        let text = "a node's long-winded\ntext ".repeat(30);
+        let wrapped = line("  ", &text);
+        assert!(wrapped.lines().all(|line| line.starts_with("  ") && line.len() <= WIDTH), "{wrapped}");
+        assert!(wrapped.split_whitespace().eq(text.replace('\n', "\\n").split_whitespace()));
+    }
+}

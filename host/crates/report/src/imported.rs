@@ -1,0 +1,210 @@
+//! The recording of a history that another tool wrote. It has operations and a verdict, and perhaps times, faults and
+//! logs, but no messages. The page shows the panes that it has data for.
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::PathBuf;
+
+use anyhow::Result;
+use glomers_checker::checker::availability::AvailabilityResult;
+use glomers_checker::checker::stats::StatsResult;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Checked, Valid};
+use glomers_checker::history::{Contacts, History, Op, Process, Value};
+use glomers_simulator::journal::Journal;
+use glomers_simulator::log::Log;
+use glomers_simulator::nemesis::Span;
+use glomers_simulator::results::Perf;
+use serde::Serialize;
+
+use super::recording::{About, Recording, read_log};
+use super::spans::Exchanges;
+
+/// Without usable times, the page puts one record at each millisecond and labels the axis with indices.
+const STEP_NS: u64 = 1_000_000;
+
+/// Records that are closer together than this on average have counters for times, or another unit.
+const LEAST_MEAN_GAP_NS: u64 = 1_000;
+
+/// Times that begin later than this, a year, count from 1970 and not from the start of the test.
+const LATEST_START_NS: u64 = 365 * 24 * 3_600 * 1_000_000_000;
+
+/// What is known about a checked history.
+pub struct Imported {
+    /// The workload or checker.
+    pub workload: String,
+    /// The program that was tested, or else the history's name.
+    pub subject: String,
+    /// The command that checks it again.
+    pub command: String,
+    /// The options of its test.
+    pub options: serde_json::Map<String, serde_json::Value>,
+    /// Which process talked to which node.
+    pub contacts: Option<Contacts>,
+    /// The folder that holds `node-logs`.
+    pub folder: Option<PathBuf>,
+    /// Message counts, as in Maelstrom's results.
+    pub net: Option<Value>,
+    /// Whether the verdict requires each kind of operation to succeed.
+    pub requires_success: bool,
+    /// Counts of operations.
+    pub stats: StatsResult,
+    /// The share of operations that succeeded.
+    pub availability: AvailabilityResult,
+    /// The verdict and its findings.
+    pub checked: Checked,
+}
+
+/// The parts of `results.json` that the page reads.
+#[derive(Serialize)]
+struct Results<'a> {
+    #[serde(rename = "valid?")]
+    valid: Valid,
+    imported: Traits,
+    stats: &'a StatsResult,
+    availability: &'a AvailabilityResult,
+    perf: Option<Perf>,
+    net: Option<&'a Value>,
+    workload: &'a Checked,
+    violations: &'a [Finding],
+    unjudged: &'a [Finding],
+    warnings: &'a [Finding],
+}
+
+/// How the page must differ from that of a run.
+#[derive(Serialize)]
+#[serde(rename_all = "kebab-case")]
+struct Traits {
+    has_times: bool,
+    requires_success: bool,
+    process_names: BTreeMap<u64, String>,
+}
+
+impl Imported {
+    /// The recording of the history that was checked.
+    pub fn into_recording(mut self, history: History) -> Result<Recording> {
+        let origin_ns = self.origin_ns(&history);
+        let history = history.with_times(|op| match origin_ns {
+            Some(origin_ns) => op.time_ns.saturating_sub(origin_ns),
+            None => op.index as u64 * STEP_NS,
+        });
+        let Checked { violations, unjudged, warnings, .. } = &mut self.checked;
+        for finding in [violations, unjudged, warnings].into_iter().flatten() {
+            finding.time_ns = finding.op_index.and_then(|index| history.outline(index)).map(|op| op.time_ns);
+        }
+        let results = serde_json::to_string(&self.results(&history, origin_ns.is_some()))?;
+        let Contacts { nodes, workers } = self.contacts.unwrap_or(Contacts { nodes: Vec::new(), workers: 0 });
+        let log = |node: &String| {
+            let log = self.folder.as_ref().and_then(|folder| read_log(folder, node).ok());
+            log.unwrap_or_else(|| Log::Text(String::new()))
+        };
+        let logs = nodes.iter().map(log).collect();
+        let about = About {
+            workload: self.workload,
+            subject: self.subject,
+            nodes,
+            concurrency: workers,
+            seed: 0,
+            replay: self.command,
+            flags: String::new(),
+            options: self.options,
+            load_began_ns: 0,
+            ended_ns: history.outlines().map(|op| op.time_ns).max().unwrap_or_default(),
+        };
+        let (messages, exchanges, faults) = (Journal::default(), Exchanges::default(), faults(&history));
+        Ok(Recording {
+            about,
+            results,
+            history,
+            messages,
+            exchanges,
+            faults,
+            logs,
+            turns: Vec::new(),
+            why: None,
+        })
+    }
+
+    /// The time at which the axis begins; `None` if the history's times cannot be drawn.
+    fn origin_ns(&self, history: &History) -> Option<u64> {
+        let times = || history.outlines().map(|op| op.time_ns);
+        let (first_ns, last_ns) = (times().min()?, times().max()?);
+        let is_disordered =
+            self.checked.warnings.iter().any(|warning| warning.kind == Anomaly::DisorderedHistory);
+        let is_usable = !is_disordered && (last_ns - first_ns) / history.len() as u64 >= LEAST_MEAN_GAP_NS;
+        is_usable.then_some(if first_ns > LATEST_START_NS { first_ns } else { 0 })
+    }
+
+    fn results(&self, history: &History, has_times: bool) -> Results<'_> {
+        let Checked { valid, violations, unjudged, warnings, .. } = &self.checked;
+        let process_names = history.file_notes().process_names.clone();
+        let has_count =
+            |net: &Value, part: &str| net.get(part).and_then(|it| it.get("msg-count")?.as_i64()).is_some();
+        Results {
+            valid: *valid,
+            imported: Traits { has_times, requires_success: self.requires_success, process_names },
+            stats: &self.stats,
+            availability: &self.availability,
+            perf: has_times.then(|| Perf::of(history)),
+            net: self.net.as_ref().filter(|net| has_count(net, "all") && has_count(net, "servers")),
+            workload: &self.checked,
+            violations,
+            unjudged,
+            warnings,
+        }
+    }
+}
+
+/// The faults in a history, by Jepsen's conventions: `start-x` lasts until `stop-x`, `kill` until `start`, `pause` until
+/// `resume`. Any other action is a moment. Jepsen records each action twice, the second time with its effect.
+fn faults(history: &History) -> Vec<Span> {
+    let mut spans: Vec<Span> = Vec::new();
+    let mut open: HashMap<&str, usize> = HashMap::new();
+    let actions: Vec<&Op> = history.ops().iter().filter(|op| op.process == Process::Nemesis).collect();
+    let runs = actions.chunk_by(|first, second| first.f == second.f);
+    for records in runs.flat_map(|run| run.chunks(2)) {
+        let (first, last) = (records[0], records[records.len() - 1]);
+        let (family, edge) = edge_of(&first.f, open.contains_key("kill"));
+        if let Some(ended) = open.remove(family) {
+            spans[ended].to_ns = Some(last.time_ns);
+        }
+        if edge == Edge::Begin {
+            open.insert(family, spans.len());
+        }
+        spans.extend((edge != Edge::End).then(|| Span {
+            family: family.to_owned(),
+            from_ns: first.time_ns,
+            to_ns: (edge == Edge::Moment).then_some(first.time_ns),
+            nodes: Vec::new(),
+            effect: if is_cut(&last.value) { last.value.to_string() } else { "null".to_owned() },
+            losses: BTreeMap::new(),
+        }));
+    }
+    spans
+}
+
+#[derive(Clone, Copy, PartialEq)]
+enum Edge {
+    Begin,
+    End,
+    Moment,
+}
+
+/// The family of faults that an action belongs to, and what it does to it.
+fn edge_of(f: &str, is_killed: bool) -> (&str, Edge) {
+    match (f, f.split_once('-')) {
+        (_, Some(("start", family))) => (family, Edge::Begin),
+        (_, Some(("stop", family))) => (family, Edge::End),
+        ("kill" | "pause", _) => (f, Edge::Begin),
+        ("resume", _) => ("pause", Edge::End),
+        ("start", _) if is_killed => ("kill", Edge::End),
+        ("start", _) => ("fault", Edge::Begin),
+        ("stop", _) => ("fault", Edge::End),
+        _ => (f, Edge::Moment),
+    }
+}
+
+/// Whether a value is `[:isolated {node [node …] …}]`, the effect of a partition.
+fn is_cut(value: &Value) -> bool {
+    let Some([_, Value::Map(cut)]) = value.as_list() else { return false };
+    cut.iter().all(|(_, nodes)| nodes.as_list().is_some())
+}

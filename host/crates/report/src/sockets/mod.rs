@@ -1,0 +1,122 @@
+//! The traffic of simulated sockets in a readable form. This file describes one segment in words, `connections` groups the
+//! segments of a journal, and `columns` prepares them for the page.
+
+pub(super) mod columns;
+pub(super) mod connections;
+#[cfg(test)]
+mod tests;
+
+use glomers_protocol::excerpt;
+use glomers_protocol::segment::{Kind, Segment};
+use glomers_simulator::journal::{Journal, MessageId};
+
+/// The characters of a first line that a sentence quotes.
+const MAX_LINE: usize = 100;
+
+/// The same for a label.
+const MAX_LABEL: usize = 32;
+
+/// Binary data often has a few printable bytes before a line feed. A shorter line does not count as text there.
+const MIN_LINE_BEFORE_BINARY: usize = 4;
+
+/// A segment with the names of its machines.
+pub struct Addressed<'j> {
+    src: &'j str,
+    dest: &'j str,
+    segment: Segment,
+}
+
+impl<'j> Addressed<'j> {
+    /// A message of the journal, if it is a segment.
+    pub fn of(journal: &'j Journal, message: MessageId) -> Option<Addressed<'j>> {
+        let segment = Segment::parse(&journal.body(message))?;
+        Some(Addressed { src: journal.src(message), dest: journal.dest(message), segment })
+    }
+
+    /// The sending machine, with its port if that is the server's.
+    pub fn sender(&self) -> String {
+        if is_from_server(&self.segment) {
+            format!("{}:{}", self.src, self.segment.from)
+        } else {
+            self.src.into()
+        }
+    }
+
+    /// The receiving machine, with its port if that is the server's.
+    pub fn receiver(&self) -> String {
+        if is_from_server(&self.segment) {
+            self.dest.into()
+        } else {
+            format!("{}:{}", self.dest, self.segment.to)
+        }
+    }
+
+    /// The start of its first line, its size, or its type if it has no payload.
+    pub fn label(&self) -> String {
+        let kind = match self.segment.kind {
+            Kind::Data | Kind::Datagram => {
+                return quoted_line(&self.segment, MAX_LABEL).unwrap_or_else(|| size(&self.segment));
+            }
+            kind => serde_json::to_value(kind).unwrap_or_default(),
+        };
+        kind.as_str().unwrap_or_default().to_owned()
+    }
+
+    /// What it does, such as `n0 → n1:6222 "PING"` or `n0 connects to n1:7000`. The text is safe for a terminal.
+    pub fn sentence(&self) -> String {
+        let Addressed { src, dest, segment } = self;
+        let (sender, receiver, to) = (self.sender(), self.receiver(), segment.to);
+        let connection = match is_from_server(segment) {
+            true => format!("the connection from {dest}:{to}"),
+            false => format!("its connection to {dest}:{to}"),
+        };
+        match segment.kind {
+            Kind::Connect => format!("{src} connects to {dest}:{to}"),
+            Kind::Accept => format!("{sender} accepts {connection}"),
+            Kind::Refuse => format!("{sender} refuses {connection}"),
+            Kind::Window => format!("{src} has read {} bytes of {connection}", segment.offset),
+            Kind::Shutdown => format!("{src} stops writing to {connection}"),
+            Kind::Close => format!("{src} closes {connection}"),
+            Kind::Reset => format!("{src} resets {connection}"),
+            Kind::Data | Kind::Datagram => match quoted_line(segment, MAX_LINE) {
+                Some(line) => format!("{sender} → {receiver} {line}"),
+                None => format!("{sender} → {receiver}, {}", size(segment)),
+            },
+        }
+    }
+
+    /// The sentence, followed by what happens to the segment, such as `is lost`.
+    pub(super) fn with_fate(&self, predicate: &str) -> String {
+        let noun = if self.segment.kind == Kind::Datagram { "datagram" } else { "segment" };
+        format!("{}: the {noun} {predicate}", self.sentence())
+    }
+}
+
+/// The text at the start of a payload: all of it if it is text, and otherwise its first line, if that is.
+pub(super) fn leading_text(segment: &Segment) -> &str {
+    let is_binary = |letter: char| letter.is_ascii_control() && !letter.is_ascii_whitespace();
+    let whole = str::from_utf8(&segment.bytes).ok().filter(|text| !text.contains(is_binary));
+    whole
+        .or_else(|| segment.first_line().filter(|line| line.len() >= MIN_LINE_BEFORE_BINARY))
+        .unwrap_or_default()
+}
+
+fn is_from_server(segment: &Segment) -> bool {
+    match segment.kind {
+        Kind::Connect => false,
+        Kind::Accept | Kind::Refuse => true,
+        _ => segment.to != segment.server_port(),
+    }
+}
+
+fn quoted_line(segment: &Segment, most: usize) -> Option<String> {
+    let line = leading_text(segment).trim().lines().next()?;
+    Some(format!("\"{}\"", excerpt(line, most)))
+}
+
+fn size(segment: &Segment) -> String {
+    match segment.bytes.len() {
+        1 => "1 byte".to_owned(),
+        count => format!("{count} bytes"),
+    }
+}

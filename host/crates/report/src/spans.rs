@@ -1,0 +1,135 @@
+//! `spans.json`: how long each fault lasted, and which messages belong to which operation. The run loop knows it, and
+//! neither history nor journal say it.
+
+use std::borrow::Cow;
+use std::mem;
+use std::sync::Arc;
+
+use glomers_simulator::Run;
+use glomers_simulator::journal::{MessageId, Note};
+use glomers_simulator::nemesis::Span;
+use serde::ser::SerializeStruct;
+use serde::{Deserialize, Serialize, Serializer};
+
+/// The faults and exchanges in the file.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct Spans<'r> {
+    /// What the nemesis did, in the order in which it began.
+    pub faults: Cow<'r, [Span]>,
+    /// The messages of operations.
+    pub exchanges: Exchanges,
+}
+
+/// The file with its notes, which the released [`Spans`] cannot hold.
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct SpansFile<'r> {
+    pub faults: Cow<'r, [Span]>,
+    pub exchanges: Exchanges,
+    #[serde(default, skip_serializing_if = "<[Note]>::is_empty")]
+    pub notes: Cow<'r, [Note]>,
+}
+
+impl<'r> From<&'r Run> for SpansFile<'r> {
+    fn from(run: &'r Run) -> SpansFile<'r> {
+        let Spans { faults, exchanges } = run.into();
+        SpansFile { faults, exchanges, notes: Cow::Borrowed(&run.journal.notes) }
+    }
+}
+
+/// Messages with the operations that they belong to, in order of the messages. An operation is given by the index of
+/// its invocation.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize)]
+#[serde(try_from = "Steps")]
+pub struct Exchanges(pub Arc<Vec<(MessageId, u32)>>);
+
+/// As they are stored: from each pair to the next, since small numbers take little room.
+#[derive(Deserialize)]
+struct Steps {
+    messages: Vec<i64>,
+    operations: Vec<i64>,
+}
+
+impl<'r> From<&'r Run> for Spans<'r> {
+    fn from(run: &'r Run) -> Spans<'r> {
+        Spans { faults: Cow::Borrowed(&run.faults), exchanges: Exchanges(run.exchanges.clone()) }
+    }
+}
+
+impl Exchanges {
+    /// Each message with its operation.
+    pub fn iter(&self) -> impl Iterator<Item = (MessageId, usize)> {
+        self.0.iter().map(|(message, operation)| (*message, *operation as usize))
+    }
+}
+
+impl Serialize for Exchanges {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut steps = serializer.serialize_struct("Steps", 2)?;
+        steps.serialize_field("messages", &Column(&self.0, |(message, _)| message))?;
+        steps.serialize_field("operations", &Column(&self.0, |(_, operation)| operation))?;
+        steps.end()
+    }
+}
+
+/// One half of the pairs.
+struct Column<'e>(&'e [(MessageId, u32)], fn((MessageId, u32)) -> u32);
+
+impl Serialize for Column<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut before = 0;
+        serializer.collect_seq(self.0.iter().map(|pair| {
+            let number = i64::from((self.1)(*pair));
+            number - mem::replace(&mut before, number)
+        }))
+    }
+}
+
+impl TryFrom<Steps> for Exchanges {
+    type Error = &'static str;
+
+    fn try_from(steps: Steps) -> Result<Exchanges, &'static str> {
+        if steps.messages.len() != steps.operations.len() {
+            return Err("`messages` and `operations` differ in length");
+        }
+        let pairs = sums(steps.messages).zip(sums(steps.operations));
+        let pair = |(message, operation): (Option<i64>, Option<i64>)| {
+            Some((MessageId::try_from(message?).ok()?, u32::try_from(operation?).ok()?))
+        };
+        let pairs: Option<Vec<_>> = pairs.map(pair).collect();
+        pairs.map(|pairs| Exchanges(pairs.into())).ok_or("a message or operation number is out of range")
+    }
+}
+
+/// The numbers that these steps lead to; `None` from the first overflow on.
+fn sums(steps: Vec<i64>) -> impl Iterator<Item = Option<i64>> {
+    let mut sum = Some(0i64);
+    steps.into_iter().map(move |step| {
+        sum = sum.and_then(|sum| sum.checked_add(step));
+        sum
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_written_is_read_and_takes_little_room() {
+        let exchanges = Exchanges(vec![(1_000_000, 7), (1_000_001, 9), (1_000_005, 7)].into());
+        let text = serde_json::to_string(&exchanges).unwrap();
+        assert_eq!(text, r#"{"messages":[1000000,1,4],"operations":[7,2,-2]}"#);
+        assert_eq!(serde_json::from_str::<Exchanges>(&text).unwrap(), exchanges);
+    }
+
+    #[test]
+    fn damaged_exchanges_are_refused() {
+        for text in [
+            r#"{"messages":[1],"operations":[]}"#,
+            r#"{"messages":[-1],"operations":[0]}"#,
+            r#"{"messages":[0],"operations":[-1]}"#,
+            r#"{"messages":[1,9223372036854775807],"operations":[0,0]}"#,
+        ] {
+            assert!(serde_json::from_str::<Exchanges>(text).is_err(), "{text}");
+        }
+    }
+}

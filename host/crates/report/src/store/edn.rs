@@ -1,0 +1,219 @@
+//! `results.edn` and `history.edn`, for scripts and tools that read Maelstrom's store. They repeat `results.json` and
+//! `history.jsonl` with Maelstrom's keywords and layout, and are never compressed.
+
+use std::fmt::Write as _;
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+
+use glomers_checker::history::{History, Op, Process, Value, is_transaction};
+
+/// The verdict.
+pub const RESULTS: &str = "results.edn";
+/// What the clients saw, one operation in a line.
+pub const HISTORY: &str = "history.edn";
+
+/// A longer history is only written on request: it would slow down the run, and take more room than all other files.
+const MAX_RECORDS: usize = 200_000;
+const MAX_HISTORY_BYTES: usize = 32 << 20;
+
+/// The parts of Maelstrom's results, in its order.
+const PARTS: [&str; 6] = ["perf", "exceptions", "stats", "availability", "net", "workload"];
+
+/// The keys under which Maelstrom has keywords, not strings.
+const KEYWORD_FIELDS: [&str; 8] =
+    ["valid?", "type", "f", "anomaly-types", "not", "also-not", "error-types", "bad-error-types"];
+
+/// The width of Clojure's `pprint`. Scripts that use `grep` rely on its line breaks.
+const WIDTH: usize = 72;
+
+/// Writes `results.edn`, given the text of `results.json`.
+pub fn write_results(folder: &Path, json: &str) -> io::Result<()> {
+    let all = Value::from_json(json).or_else(|_| verdict_only(json))?;
+    let part = |key: &str| Some((key.into(), all.get(key)?.clone()));
+    // The host's own checks appear only where they explain the verdict.
+    let is_own_failure = |(key, part): &&(Value, Value)| {
+        !PARTS.contains(&key.as_str().unwrap_or_default())
+            && part.get("valid?").is_some_and(|it| it.as_bool() != Some(true))
+    };
+    let own = all.as_map().unwrap_or_default().iter().filter(is_own_failure).cloned();
+    let results = Value::Map(PARTS.into_iter().filter_map(part).chain(own).chain(part("valid?")).collect());
+    let mut text = String::new();
+    write_pretty(&mut text, &with_keywords(&results, false), 0);
+    fs::write(folder.join(RESULTS), text + "\n")
+}
+
+/// What remains of results that quote a value too deeply nested to parse.
+fn verdict_only(json: &str) -> io::Result<Value> {
+    let parts: std::collections::BTreeMap<&str, &serde_json::value::RawValue> = serde_json::from_str(json)?;
+    let parts =
+        parts.into_iter().filter_map(|(key, part)| Some((key.into(), Value::from_json(part.get()).ok()?)));
+    Ok(Value::Map(parts.collect()))
+}
+
+/// Writes `history.edn`, however long it is.
+pub fn write_history(folder: &Path, history: &History) -> io::Result<()> {
+    let mut out = BufWriter::new(File::create(folder.join(HISTORY))?);
+    let mut line = String::new();
+    for op in history.each() {
+        line.clear();
+        write_op(&mut line, &op);
+        out.write_all(line.as_bytes())?;
+    }
+    out.flush()
+}
+
+/// Writes `history.edn`, unless it would be long.
+pub(super) fn write_short_history(folder: &Path, history: &History) -> io::Result<()> {
+    let mut text = String::new();
+    let is_short = history.len() <= MAX_RECORDS
+        && history.each().all(|op| {
+            write_op(&mut text, &op);
+            text.len() <= MAX_HISTORY_BYTES
+        });
+    if is_short { fs::write(folder.join(HISTORY), text) } else { Ok(()) }
+}
+
+fn write_op(out: &mut String, op: &Op) {
+    let _ =
+        write!(out, "{{:index {}, :time {}, :type :{}, :process ", op.index, op.time_ns, op.kind.as_str());
+    let _ = write!(out, "{}{}", if op.process == Process::Nemesis { ":" } else { "" }, op.process);
+    let mut field = |name: &str, value: &Value| {
+        let _ = write!(out, ", :{name} ");
+        write_value(out, value);
+    };
+    field("f", &keyword(&(*op.f).into()));
+    field("value", value_with_keywords(op).as_ref().unwrap_or(&op.value));
+    op.error.iter().for_each(|error| field("error", &tagged(error)));
+    op.exception.iter().for_each(|text| field("exception", &(**text).into()));
+    let flags = [("final?", op.is_final), ("seek-to-beginning?", op.seek_to_beginning)];
+    flags.into_iter().filter(|(_, is_set)| *is_set).for_each(|(name, _)| field(name, &true.into()));
+    out.push_str("}\n");
+}
+
+/// An operation's value, if Maelstrom has keywords in it. What clients and nodes sent as data stays as it is.
+fn value_with_keywords(op: &Op) -> Option<Value> {
+    match (&*op.f, &op.value) {
+        (_, value) if op.process == Process::Nemesis => Some(tagged(value)),
+        ("echo", Value::Map(body)) => {
+            Some(Value::Map(body.iter().map(|(key, it)| (keyword(key), it.clone())).collect()))
+        }
+        ("send" | "poll", Value::List(steps)) => Some(steps.iter().map(tagged).collect()),
+        ("txn", value) if is_transaction(value) => Some(value.elements()?.map(tagged).collect()),
+        _ => None,
+    }
+}
+
+/// A name as a keyword, or a list with its first element as one.
+fn tagged(value: &Value) -> Value {
+    match value {
+        Value::List(parts) => {
+            parts.iter().take(1).map(keyword).chain(parts.iter().skip(1).cloned()).collect()
+        }
+        other => keyword(other),
+    }
+}
+
+/// A string as a keyword, if it can be one.
+fn keyword(value: &Value) -> Value {
+    let is_name = |text: &str| {
+        text.starts_with(|first: char| first.is_ascii_alphabetic())
+            && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_?'".contains(&byte))
+    };
+    match value {
+        Value::Str(text) if is_name(text) => Value::Name(format!(":{text}").into()),
+        other => other.clone(),
+    }
+}
+
+/// Results as Clojure has them: JSON has turned keywords, and keys that are numbers, into strings.
+fn with_keywords(value: &Value, are_names: bool) -> Value {
+    let entry = |(key, value): &(Value, Value)| {
+        let name = key.as_str().unwrap_or_default();
+        let number = Value::from_json(name).ok().filter(|it| matches!(it, Value::Int(_) | Value::Float(_)));
+        let key = number.filter(|number| number.to_string() == name).unwrap_or_else(|| keyword(key));
+        (
+            key,
+            if name == "value" {
+                value.clone()
+            } else {
+                with_keywords(value, KEYWORD_FIELDS.contains(&name))
+            },
+        )
+    };
+    match value {
+        Value::Map(entries) => Value::Map(entries.iter().map(entry).collect()),
+        Value::List(elements) => elements.iter().map(|element| with_keywords(element, are_names)).collect(),
+        name if are_names => keyword(name),
+        other => other.clone(),
+    }
+}
+
+/// A value as EDN, on one line.
+pub fn text(value: &Value) -> String {
+    let mut text = String::new();
+    write_value(&mut text, value);
+    text
+}
+
+/// Appends a value on one line.
+fn write_value(out: &mut String, value: &Value) {
+    match value {
+        Value::Null => out.push_str("nil"),
+        Value::Name(name) => out.push_str(name),
+        Value::Int(number) => _ = write!(out, "{number}"),
+        Value::BigInt(number) => _ = write!(out, "{number}N"),
+        // EDN reads JSON's booleans, floats and escapes.
+        Value::Bool(_) | Value::Float(_) | Value::Str(_) => _ = write!(out, "{value}"),
+        Value::List(_) | Value::Long(_) => {
+            write_each(out, ['[', ']'], " ", value.elements().into_iter().flatten(), write_value);
+        }
+        Value::Map(entries) => write_each(out, ['{', '}'], ", ", entries.iter(), |out, (key, value)| {
+            write_value(out, key);
+            out.push(' ');
+            write_value(out, value);
+        }),
+    }
+}
+
+/// Appends a value that begins in this column. A map that does not fit gets a line for each entry.
+fn write_pretty(out: &mut String, value: &Value, column: usize) {
+    let start = out.len();
+    write_value(out, value);
+    let is_long = column + out.len() - start > WIDTH;
+    let indent = " ".repeat(column + 1);
+    match value {
+        Value::Map(entries) if is_long => {
+            out.truncate(start);
+            write_each(out, ['{', '}'], &format!(",\n{indent}"), entries.iter(), |out, (key, value)| {
+                let key_start = out.len();
+                write_value(out, key);
+                out.push(' ');
+                let key_width = out.len() - key_start;
+                write_pretty(out, value, column + 1 + key_width);
+            });
+        }
+        Value::List(elements) if is_long && elements.iter().any(|element| element.as_map().is_some()) => {
+            out.truncate(start);
+            write_each(out, ['[', ']'], &format!("\n{indent}"), elements.iter(), |out, it| {
+                write_pretty(out, it, column + 1)
+            });
+        }
+        _ => {}
+    }
+}
+
+fn write_each<T>(
+    out: &mut String,
+    [opening, closing]: [char; 2],
+    separator: &str,
+    items: impl Iterator<Item = T>,
+    write: impl Fn(&mut String, T),
+) {
+    out.push(opening);
+    for (place, item) in items.enumerate() {
+        out.push_str(if place == 0 { "" } else { separator });
+        write(out, item);
+    }
+    out.push(closing);
+}

@@ -1,0 +1,126 @@
+//! The lines of a timeline that concern sockets. A run has thousands of segments, so similar events share one line.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+
+use glomers_checker::checker::verdict::seconds;
+use glomers_protocol::segment::Kind;
+use glomers_simulator::journal::MessageId;
+
+use super::Event;
+use crate::recording::Recording;
+use crate::sockets::Addressed;
+use crate::sockets::connections::{Connection, Connections, End};
+
+/// With more disturbed segments than this, each link gets one line.
+const MAX_DISTURBED: usize = 12;
+
+/// The lines about connections. The last ones are kept, because the anomaly shows there.
+const MAX_INCIDENT_LINES: usize = 10;
+
+/// Replaces the events of many lost, delayed or duplicated segments by the first one of each link, and a count.
+pub(super) fn collapse(recording: &Recording, events: &mut Vec<Event>) {
+    let journal = &recording.messages;
+    let segment_of = |event: &Event| event.message.filter(|id| Addressed::of(journal, *id).is_some());
+    if events.iter().filter_map(segment_of).count() <= MAX_DISTURBED {
+        return;
+    }
+    let mut links: BTreeMap<(&str, &str), Vec<Event>> = BTreeMap::new();
+    for event in std::mem::take(events) {
+        match segment_of(&event) {
+            Some(id) => links.entry((journal.src(id), journal.dest(id))).or_default().push(event),
+            None => events.push(event),
+        }
+    }
+    let link_line =
+        |group| first_of(group, ["disturbed segment on this link", "disturbed segments on this link"]);
+    events.extend(links.into_values().filter_map(link_line));
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Incident {
+    Stall,
+    Reset,
+    Refusal,
+    Reconnection,
+}
+
+impl Incident {
+    fn nouns(self) -> [&'static str; 2] {
+        match self {
+            Incident::Stall => ["stall", "stalls"],
+            Incident::Reset => ["reset", "resets"],
+            Incident::Refusal => ["refusal", "refusals"],
+            Incident::Reconnection => ["reconnection", "reconnections"],
+        }
+    }
+}
+
+/// The stalls, resets, refusals and reconnections in a period of the load: one line for each kind after each fault.
+pub(super) fn incidents(recording: &Recording, period_ns: &RangeInclusive<u64>) -> Vec<Event> {
+    let mut groups: BTreeMap<(usize, Incident), Vec<Event>> = BTreeMap::new();
+    for (incident, time_ns, message, text) in all_incidents(recording) {
+        let time_ns = time_ns.checked_sub(recording.about.load_began_ns);
+        let Some(time_ns) = time_ns.filter(|time_ns| period_ns.contains(time_ns)) else { continue };
+        let faults = recording.faults.partition_point(|fault| fault.from_ns <= time_ns);
+        let event = Event { message: Some(message), ..Event::context(time_ns, &text) };
+        groups.entry((faults, incident)).or_default().push(event);
+    }
+    let lines = groups.into_iter().filter_map(|((_, incident), group)| first_of(group, incident.nouns()));
+    let mut lines: Vec<Event> = lines.collect();
+    lines.sort_by_key(|event| event.time_ns);
+    lines.split_off(lines.len().saturating_sub(MAX_INCIDENT_LINES))
+}
+
+/// Each incident with its time on the run's clock, its segment and its sentence.
+fn all_incidents(recording: &Recording) -> Vec<(Incident, u64, MessageId, String)> {
+    let journal = &recording.messages;
+    let mut incidents = Vec::new();
+    // For a dialling machine and a listening port, since when their connections have been reset or refused.
+    let mut broken: BTreeMap<(u32, End), u64> = BTreeMap::new();
+    for Connection { ends: [(dialler, _), listener], accepted, ended, stalls, .. } in
+        Connections::of(journal).all
+    {
+        let from = &journal.names()[dialler as usize];
+        let to = format!("{}:{}", journal.names()[listener.0 as usize], listener.1);
+        let route = (dialler, listener);
+        if let Some(sent) =
+            accepted.filter(|sent| broken.get(&route).is_some_and(|since_ns| *since_ns <= sent.time_ns))
+        {
+            broken.remove(&route);
+            incidents.push((
+                Incident::Reconnection,
+                sent.time_ns,
+                sent.message,
+                format!("{from} reconnects to {to}"),
+            ));
+        }
+        for stall in stalls {
+            let until = stall.to_ns.map_or("and never resumes".to_owned(), |to_ns| {
+                format!("until {}", seconds(to_ns.saturating_sub(recording.about.load_began_ns)))
+            });
+            let text = format!("a connection from {from} to {to} stalls {until}");
+            incidents.push((Incident::Stall, stall.from_ns, stall.lost, text));
+        }
+        if let Some((kind @ (Kind::Reset | Kind::Refuse), sent)) = ended {
+            let incident = if kind == Kind::Reset { Incident::Reset } else { Incident::Refusal };
+            let text = Addressed::of(journal, sent.message).map(|segment| segment.sentence());
+            incidents.push((incident, sent.time_ns, sent.message, text.unwrap_or_default()));
+            broken.entry(route).or_insert(sent.time_ns);
+        }
+    }
+    incidents
+}
+
+/// The earliest event of a group, with a count of the others.
+fn first_of(mut group: Vec<Event>, [one, many]: [&str; 2]) -> Option<Event> {
+    group.sort_by_key(|event| event.time_ns);
+    let (others, last) = (group.len().checked_sub(1)?, seconds(group.last()?.time_ns));
+    let mut first = group.swap_remove(0);
+    match others {
+        0 => {}
+        1 => first.text += &format!(" (1 more {one} at {last})"),
+        _ => first.text += &format!(" ({others} more {many} by {last})"),
+    }
+    Some(first)
+}

@@ -1,0 +1,101 @@
+//! Chooses the few lines of the servers' logs that a timeline shows. It knows no log format. A line matters if it reports a
+//! problem, or if no line like it appeared before the load, which rules out the banner of a restart.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use glomers_protocol::excerpt;
+use glomers_simulator::log::{Entry, Line};
+
+use super::Event;
+use crate::logs::severity;
+use crate::recording::Recording;
+
+const MAX_LINES: usize = 10;
+
+/// The characters of a line that are shown.
+const MAX_TEXT: usize = 160;
+
+/// Logs have whole milliseconds. A line goes to the end of its millisecond, so that it follows the event that caused it.
+const REST_OF_MILLISECOND_NS: u64 = 999_999;
+
+/// Lines with the same [`shape`].
+struct Group {
+    first: Line,
+    time_ns: u64,
+    count: usize,
+}
+
+/// The most relevant lines in a period of the load. Each stands for all lines like it.
+pub(super) fn lines(recording: &Recording, period_ns: &RangeInclusive<u64>) -> Vec<Event> {
+    let (mut familiar, mut groups) = (BTreeSet::new(), BTreeMap::<String, Group>::new());
+    let logs = recording.about.nodes.iter().zip(&recording.logs);
+    for entry in logs.flat_map(|(node, log)| log.entries(node)) {
+        let Entry::Line(line) = entry else { continue };
+        match u64::try_from(line.time_ns) {
+            Err(_) => _ = familiar.insert(shape(&line.text)),
+            Ok(time_ns) if period_ns.contains(&time_ns) => {
+                let new = || Group { first: (*line).clone(), time_ns, count: 0 };
+                let group = groups.entry(shape(&line.text)).or_insert_with(new);
+                if time_ns < group.time_ns {
+                    *group = Group { count: group.count, ..new() };
+                }
+                group.count += 1;
+            }
+            Ok(_) => {}
+        }
+    }
+    let ranked = groups.into_iter().filter_map(|(shape, group)| {
+        let is_problem = severity(&group.first).is_some();
+        let is_new = !shape.is_empty() && !familiar.contains(&shape);
+        let rank = (!is_new, !is_problem, since_fault_ns(recording, group.time_ns));
+        (is_new || is_problem).then_some((rank, group))
+    });
+    let mut ranked: Vec<_> = ranked.collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().take(MAX_LINES).map(|(_, group)| group.event()).collect()
+}
+
+impl Group {
+    fn event(&self) -> Event {
+        let similar =
+            if self.count > 1 { format!(" ({} more like it)", self.count - 1) } else { String::new() };
+        let text =
+            format!("{} logs: {}{similar}", self.first.node, excerpt(&message(&self.first.text), MAX_TEXT));
+        Event::context(self.time_ns.saturating_add(REST_OF_MILLISECOND_NS), &text)
+    }
+}
+
+/// The time since a fault last began or ended. Lines before the first fault rank last.
+fn since_fault_ns(recording: &Recording, time_ns: u64) -> u64 {
+    let edges = recording.faults.iter().flat_map(|fault| [Some(fault.from_ns), fault.to_ns]).flatten();
+    let now_ns = time_ns.saturating_add(REST_OF_MILLISECOND_NS);
+    edges.filter_map(|edge_ns| now_ns.checked_sub(edge_ns)).min().unwrap_or(u64::MAX)
+}
+
+/// The ordinary words of a line, without its numbers, addresses and random IDs.
+fn shape(text: &str) -> String {
+    let is_ordinary = |word: &&str| {
+        let is_of_one_case =
+            word.chars().skip(1).all(char::is_lowercase) || word.chars().all(char::is_uppercase);
+        word.len() > 1 && word.chars().all(char::is_alphabetic) && is_of_one_case
+    };
+    let message = message(text);
+    message.split(|letter: char| !letter.is_alphanumeric()).filter(is_ordinary).collect::<Vec<_>>().join(" ")
+}
+
+/// A line without the time and process ID at its start. Of a structured line, its level, message and error.
+fn message(text: &str) -> String {
+    if let Ok(serde_json::Value::Object(fields)) = serde_json::from_str(text)
+        && (fields.contains_key("msg") || fields.contains_key("message"))
+    {
+        let parts = ["level", "msg", "message", "error"].iter().filter_map(|key| fields.get(*key)?.as_str());
+        return parts.collect::<Vec<_>>().join(": ");
+    }
+    let is_stamp = |word: &&str| {
+        let is_letter = |letter: char| letter.is_alphabetic() && !matches!(letter, 'T' | 'Z');
+        word.contains(|letter: char| letter.is_ascii_digit()) && !word.contains(is_letter)
+    };
+    let words: Vec<&str> = text.split_whitespace().skip_while(is_stamp).collect();
+    if words.is_empty() { text.to_owned() } else { words.join(" ") }
+}

@@ -1,0 +1,38 @@
+//! The performance targets of a run, as `results.json` stores them. A missed target does not change `valid?`.
+
+use glomers_simulator::results::Results;
+use serde::Serialize;
+
+/// A target, and the value that a run measured for it.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Measurement {
+    /// The metric, such as `msgs-per-op`.
+    pub name: String,
+    /// `None` if the run did not measure the metric.
+    pub value: Option<f64>,
+    /// The value must be less than this.
+    pub below: f64,
+    /// Whether it is.
+    #[serde(rename = "met?")]
+    pub is_met: bool,
+}
+
+impl Measurement {
+    /// Compares a value with its limit. A metric that was not measured misses its target.
+    pub fn new(name: String, value: Option<f64>, below: f64) -> Measurement {
+        Measurement { name, value, below, is_met: value.is_some_and(|value| value < below) }
+    }
+}
+
+/// The text of `results.json`. It has the key `targets` only if there are any.
+pub fn results_json(results: &Results, targets: &[Measurement]) -> serde_json::Result<String> {
+    #[derive(Serialize)]
+    struct WithTargets<'a> {
+        #[serde(flatten)]
+        results: &'a Results,
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        targets: &'a [Measurement],
+    }
+    serde_json::to_string_pretty(&WithTargets { results, targets })
+}

@@ -1,0 +1,164 @@
+//! Finds the integers in a message body, each with its field: its path in the body, starting with the message type.
+//!
+//! The items of a list share a field, and so do the members of a map whose keys contain digits, such as `n1` or `17`. An integer
+//! may be a number, a key, or part of a string that holds JSON or a list of numbers.
+
+use glomers_protocol::json::closing_quote;
+use rustc_hash::FxHashMap;
+
+/// The number of a field.
+pub(super) type Field = u32;
+
+/// The value in a client's request.
+pub(super) const REQUEST: Field = 0;
+/// The values in the reply to a client's read.
+pub(super) const READ: Field = 1;
+/// Message IDs, and fields beyond the limit. Nothing is found in or below it.
+const IGNORED: Field = 2;
+/// The parent of all message types.
+pub(super) const ROOT: Field = 3;
+
+/// Bounds the memory for bodies whose keys are data.
+const MAX_FIELDS: usize = 4096;
+
+/// A list inside a list or a map may be a tuple such as `[value, ttl]`, so its first positions are separate fields.
+const POSITIONS: [&str; 4] = ["[0]", "[1]", "[2]", "[3]"];
+
+/// Every field seen so far, as a tree.
+pub(super) struct Fields {
+    children: Vec<FxHashMap<Box<str>, Field>>,
+}
+
+/// An open object or list.
+#[derive(Clone, Copy)]
+enum Container {
+    Object(Field),
+    List { item: Field },
+    Tuple { field: Field, position: usize },
+}
+
+impl Default for Fields {
+    fn default() -> Fields {
+        Fields { children: vec![FxHashMap::default(); ROOT as usize + 1] }
+    }
+}
+
+impl Fields {
+    pub fn count(&self) -> usize {
+        self.children.len()
+    }
+
+    pub fn child(&mut self, parent: Field, step: &str) -> Field {
+        if let Some(child) = self.children[parent as usize].get(step) {
+            return *child;
+        }
+        if parent == IGNORED || self.count() == MAX_FIELDS {
+            return IGNORED;
+        }
+        let child = self.count() as Field;
+        self.children[parent as usize].insert(step.into(), child);
+        self.children.push(FxHashMap::default());
+        child
+    }
+
+    /// Appends the integers of a JSON text to `found`. Malformed text yields some of its integers, and never panics.
+    pub fn scan(&mut self, text: &str, mut field: Field, found: &mut Vec<(Field, i64)>) {
+        let (bytes, mut at) = (text.as_bytes(), 0);
+        let mut open = Vec::new();
+        // The object whose key comes next, and whether the next value is an item of a list or a map.
+        let (mut keyed, mut is_item) = (None, false);
+        while let Some(&byte) = bytes.get(at) {
+            at += 1;
+            match byte {
+                b'0'..=b'9' | b'-' => {
+                    let (number, length) = leading_integer(&text[at - 1..]);
+                    found.extend(number.filter(|_| field != IGNORED).map(|number| (field, number)));
+                    at += length - 1;
+                }
+                b',' => match open.last_mut() {
+                    Some(Container::List { item }) => (field, is_item) = (*item, true),
+                    Some(Container::Object(object)) => keyed = Some(*object),
+                    Some(Container::Tuple { field: tuple, position }) => {
+                        *position += 1;
+                        (field, is_item) =
+                            (self.child(*tuple, POSITIONS.get(*position).unwrap_or(&"[]")), true);
+                    }
+                    None => {}
+                },
+                b'"' => {
+                    let Some(end) = closing_quote(bytes, at) else { return };
+                    match keyed.take() {
+                        Some(object) => (field, is_item) = self.member(object, &text[at..end], found),
+                        None => self.scan_string(&text[at - 1..=end], field, found),
+                    }
+                    at = end + 1;
+                }
+                b'{' => {
+                    open.push(Container::Object(field));
+                    keyed = Some(field);
+                }
+                b'[' if is_item => {
+                    open.push(Container::Tuple { field, position: 0 });
+                    field = self.child(field, POSITIONS[0]);
+                }
+                b'[' => {
+                    (field, is_item) = (self.child(field, "[]"), true);
+                    open.push(Container::List { item: field });
+                }
+                b'}' | b']' => {
+                    open.pop();
+                    keyed = None;
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// The field of an object's member, and whether the object is a map.
+    fn member(&mut self, object: Field, key: &str, found: &mut Vec<(Field, i64)>) -> (Field, bool) {
+        if matches!(key, "msg_id" | "in_reply_to") {
+            return (IGNORED, false);
+        }
+        if !key.bytes().any(|byte| byte.is_ascii_digit()) {
+            return (self.child(object, key), false);
+        }
+        if let Some(number) = integer(key) {
+            found.extend(Some((self.child(object, "{}"), number)).filter(|(keys, _)| *keys != IGNORED));
+        }
+        (self.child(object, "*"), true)
+    }
+
+    /// `quoted` includes its quotes. Each level of nesting doubles the escapes, which bounds the recursion.
+    fn scan_string(&mut self, quoted: &str, field: Field, found: &mut Vec<(Field, i64)>) {
+        let text = &quoted[1..quoted.len() - 1];
+        if text.starts_with(['[', '{']) {
+            if let Ok(json) = serde_json::from_str::<String>(quoted) {
+                self.scan(&json, field, found);
+            }
+        } else if text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b',' | b' ')) {
+            self.scan(text, field, found);
+        }
+    }
+}
+
+/// The integer that a whole text spells.
+pub(super) fn integer(text: &str) -> Option<i64> {
+    let (number, length) = leading_integer(text);
+    number.filter(|_| length == text.len())
+}
+
+/// The number at the start of a text if it is an integer, such as `11` or `11.0`, and its length in any case.
+fn leading_integer(text: &str) -> (Option<i64>, usize) {
+    let (bytes, mut number, mut digits) = (text.as_bytes(), 0_i64, 0);
+    while let Some(digit @ b'0'..=b'9') = bytes.get(digits) {
+        number = number.wrapping_mul(10).wrapping_add(i64::from(digit - b'0'));
+        digits += 1;
+    }
+    if (1..=18).contains(&digits) && !matches!(bytes.get(digits), Some(b'.' | b'e' | b'E')) {
+        return (Some(number), digits);
+    }
+    let is_numeric = |byte: &&u8| matches!(byte, b'0'..=b'9' | b'-' | b'+' | b'.' | b'e' | b'E');
+    let text = &text[..bytes.iter().take_while(is_numeric).count()];
+    let whole = || text.parse().ok().filter(|float: &f64| float.fract() == 0.0).map(|float| float as i64);
+    (text.parse().ok().or_else(whole), text.len())
+}

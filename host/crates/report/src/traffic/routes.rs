@@ -1,0 +1,186 @@
+//! Counts messages by route: sender, receiver and type. The totals by type and by link are sums over routes.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use glomers_protocol::{Names, is_client, kind};
+use glomers_simulator::journal::{Happening, Journal, Message, MessageId, Moment};
+use rustc_hash::FxHashMap;
+use serde::Serialize;
+
+/// A protocol with more types than this puts data into their names.
+const MAX_TYPES: usize = 24;
+
+/// All links of 40 servers, the most that the report draws as a matrix.
+const MAX_LINKS: usize = 40 * 40;
+
+/// The messages of one type.
+#[derive(Debug, Serialize)]
+#[non_exhaustive]
+pub struct TypeCount {
+    /// Empty for messages without a type.
+    pub name: String,
+    /// How many were sent.
+    pub sent: usize,
+    /// How many were delivered to nodes, as opposed to services.
+    pub delivered: usize,
+    /// How many of those held no value that was new to the node. `None` unless values were traced.
+    pub redundant: Option<usize>,
+}
+
+/// The messages from one server to another.
+#[derive(Debug, Serialize)]
+#[non_exhaustive]
+pub struct LinkCount {
+    /// The sender.
+    pub from: String,
+    /// The receiver.
+    pub to: String,
+    /// How many were sent.
+    pub sent: usize,
+    /// How many were lost.
+    pub lost: usize,
+}
+
+/// A message's sender and receiver, as indices into the journal's names, and its type.
+#[derive(Clone, Copy)]
+pub(super) struct Envelope<'r> {
+    pub src: u32,
+    pub dest: u32,
+    /// Empty for a message to a client.
+    pub kind: &'r str,
+}
+
+#[derive(Default)]
+struct Route {
+    src: u32,
+    dest: u32,
+    kind: u32,
+    is_between_servers: bool,
+    /// Whether it leads from a server to a node.
+    is_to_node: bool,
+    sent: usize,
+    lost: usize,
+    /// Only counted if `is_to_node`.
+    delivered: usize,
+    /// Deliveries that brought a new value.
+    useful: usize,
+}
+
+pub(super) struct Routes<'j> {
+    names: &'j [String],
+    nodes: &'j [String],
+    kinds: Names,
+    routes: Vec<Route>,
+    numbers: FxHashMap<(u32, u32, u32), u32>,
+    /// The route of each message.
+    of_message: Vec<u32>,
+}
+
+impl<'j> Routes<'j> {
+    pub fn new(journal: &'j Journal, nodes: &'j [String]) -> Routes<'j> {
+        Routes {
+            names: journal.names(),
+            nodes,
+            kinds: Names::default(),
+            routes: Vec::new(),
+            numbers: FxHashMap::default(),
+            of_message: Vec::with_capacity(journal.len()),
+        }
+    }
+
+    /// Registers the journal's next message.
+    pub fn add(&mut self, Message { src, dest, .. }: Message, body: &str) {
+        let (from, to) = (&self.names[src as usize], &self.names[dest as usize]);
+        // Replies to reads are most of a large journal, and finding a type means scanning the body.
+        let name = if is_client(to) { None } else { kind(body) };
+        let kind = self.kinds.number(&name.unwrap_or_default());
+        let number = self.numbers.entry((src, dest, kind)).or_insert_with(|| {
+            let is_between_servers = !is_client(from) && !is_client(to);
+            let is_to_node = is_between_servers && self.nodes.contains(to);
+            self.routes.push(Route { src, dest, kind, is_between_servers, is_to_node, ..Route::default() });
+            self.routes.len() as u32 - 1
+        });
+        self.of_message.push(*number);
+    }
+
+    pub fn count(&mut self, moment: &Moment) {
+        let route = self.route_mut(moment.message);
+        match moment.happening {
+            Happening::Sent => route.sent += 1,
+            Happening::Received => route.delivered += usize::from(route.is_to_node),
+            Happening::Lost(_) => route.lost += 1,
+        }
+    }
+
+    /// Counts a delivery of this message as useful. Returns false, and does not, unless it went from a server to a node.
+    pub fn credit(&mut self, message: MessageId) -> bool {
+        let route = self.route_mut(message);
+        route.useful += usize::from(route.is_to_node);
+        route.is_to_node
+    }
+
+    fn route_mut(&mut self, message: MessageId) -> &mut Route {
+        &mut self.routes[self.of_message[message as usize] as usize]
+    }
+
+    pub fn envelope(&self, message: MessageId) -> Envelope<'_> {
+        let Route { src, dest, kind, .. } = self.routes[self.of_message[message as usize] as usize];
+        Envelope { src, dest, kind: &self.kinds.all()[kind as usize] }
+    }
+
+    fn between_servers(&self) -> impl Iterator<Item = &Route> {
+        self.routes.iter().filter(|route| route.is_between_servers)
+    }
+
+    pub fn sent(&self) -> usize {
+        self.between_servers().map(|route| route.sent).sum()
+    }
+
+    /// The deliveries to nodes, and how many of them were not credited.
+    pub fn deliveries(&self) -> (usize, usize) {
+        let delivered = self.routes.iter().map(|route| route.delivered).sum();
+        (delivered, delivered - self.routes.iter().map(|route| route.useful).sum::<usize>())
+    }
+
+    pub fn types(&self, is_traced: bool) -> Vec<TypeCount> {
+        let mut types = BTreeMap::new();
+        for route in self.between_servers() {
+            let name = &self.kinds.all()[route.kind as usize];
+            let count = types.entry(name).or_insert_with(|| TypeCount {
+                name: name.clone(),
+                sent: 0,
+                delivered: 0,
+                redundant: is_traced.then_some(0),
+            });
+            count.sent += route.sent;
+            count.delivered += route.delivered;
+            count.redundant = count.redundant.map(|redundant| redundant + route.delivered - route.useful);
+        }
+        let mut types: Vec<_> = types.into_values().collect();
+        types.sort_by_key(|count| Reverse(count.sent));
+        types.truncate(MAX_TYPES);
+        types
+    }
+
+    /// The busiest links, and the number of all links.
+    pub fn links(&self) -> (Vec<LinkCount>, usize) {
+        let mut links: BTreeMap<(u32, u32), (usize, usize)> = BTreeMap::new();
+        for route in self.between_servers() {
+            let (sent, lost) = links.entry((route.src, route.dest)).or_default();
+            *sent += route.sent;
+            *lost += route.lost;
+        }
+        let mut links: Vec<_> = links.into_iter().collect();
+        links.sort_by_key(|(_, (sent, _))| Reverse(*sent));
+        let name = |number: u32| self.names[number as usize].clone();
+        let busiest = links.iter().take(MAX_LINKS);
+        let busiest = busiest.map(|&((src, dest), (sent, lost))| LinkCount {
+            from: name(src),
+            to: name(dest),
+            sent,
+            lost,
+        });
+        (busiest.collect(), links.len())
+    }
+}

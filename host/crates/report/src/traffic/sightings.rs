@@ -1,0 +1,368 @@
+//! Reduces a journal to first sightings: when each place first sent, and first received, each value in each field.
+//!
+//! Repetitions are dropped, so the log stays small even if every body holds the whole set. A place is a node, or one key of a
+//! key-value service.
+
+use glomers_protocol::{Names, is_client, json, kind};
+use glomers_simulator::journal::{Happening, Journal, MessageId, Moment, Page};
+use rustc_hash::FxHashMap;
+
+use super::Untraced;
+use super::fields::{self, Field, Fields, READ, REQUEST, ROOT};
+use super::routes::Envelope;
+use super::value_set::ValueSet;
+use crate::participants::is_service;
+
+/// At 16 bytes each. A run of 25 nodes and 20,000 operations has about a million.
+const MAX_SIGHTINGS: usize = 8 << 20;
+
+/// Reads only verify the trace, and each returns the whole set. Beyond this many bytes, one byte in `READ_SAMPLING` is scanned.
+const ALL_READS_BYTES: usize = 16 << 20;
+const READ_SAMPLING: usize = 16;
+
+/// The number of a place. The nodes come first, in the cluster's order.
+pub(super) type Place = u32;
+
+/// The first time that a place sent or received a value in a field.
+#[derive(Clone, Copy)]
+pub(super) struct Sighting {
+    pub field: Field,
+    pub place: Place,
+    /// An index into [`Log::values`].
+    pub value: u32,
+    /// An index into the log's deliveries, or `SENT`.
+    pub delivery: u32,
+}
+
+const SENT: u32 = u32::MAX;
+
+impl Sighting {
+    pub fn is_sent(self) -> bool {
+        self.delivery == SENT
+    }
+}
+
+/// A message that reached a place.
+#[derive(Clone, Copy)]
+pub(super) struct Delivery {
+    pub message: MessageId,
+    /// `None` for a client.
+    pub from: Option<Place>,
+    pub sent_ns: u64,
+    pub arrived_ns: u64,
+}
+
+/// What the reads at one node returned.
+#[derive(Clone, Default)]
+struct Reads {
+    /// When the node received each read that was scanned.
+    asked_ns: Vec<u64>,
+    /// For each value, how many of those reads preceded the first that returned it.
+    misses: FxHashMap<u32, u32>,
+    /// The latest reply and when its read was received, if sampling skipped it.
+    skipped: Option<(MessageId, u64)>,
+    /// How often the node was initialized.
+    inits: u32,
+}
+
+/// The first sightings of a run.
+#[derive(Default)]
+pub(super) struct Log {
+    /// The values, in the order in which clients sent them.
+    pub values: Vec<i64>,
+    /// In the journal's order.
+    pub sightings: Vec<Sighting>,
+    /// For each field, whether it held a number that no client had sent.
+    pub is_refuted: Vec<bool>,
+    pub places: Names,
+    /// When each lost message was sent.
+    pub lost: FxHashMap<MessageId, u64>,
+    deliveries: Vec<Delivery>,
+    reads: Vec<Reads>,
+}
+
+impl Log {
+    pub fn node_count(&self) -> usize {
+        self.reads.len()
+    }
+
+    /// The delivery of a sighting that is not a send.
+    pub fn delivery(&self, sighting: Sighting) -> Delivery {
+        self.deliveries[sighting.delivery as usize]
+    }
+
+    /// Whether a place is a node that restarted, and so may have forgotten values.
+    pub fn has_restarted(&self, place: Place) -> bool {
+        self.reads.get(place as usize).is_some_and(|reads| reads.inits > 1)
+    }
+
+    /// When a node received a read that lacked a value, although the value had already arrived there.
+    pub fn late_read_ns(&self, arrival: Sighting) -> Option<u64> {
+        let reads = self.reads.get(arrival.place as usize)?;
+        let misses = reads.misses.get(&arrival.value).map_or(reads.asked_ns.len(), |misses| *misses as usize);
+        let asked_ns = *reads.asked_ns[..misses].last()?;
+        (asked_ns > self.delivery(arrival).arrived_ns).then_some(asked_ns)
+    }
+}
+
+/// A message on its way.
+struct Flight {
+    from: Option<Place>,
+    to: Place,
+    sent_ns: u64,
+    /// Its values that had not reached `to` in the same field when it was sent.
+    cargo: Vec<(Field, u32)>,
+    /// Set for a request to a service that expects a reply.
+    call: Option<Call>,
+}
+
+struct Call {
+    msg_id: i64,
+    /// The key without its digits, which tells a log's entries from its counter.
+    key_pattern: String,
+}
+
+/// Builds a [`Log`] from the moments of a journal.
+pub(super) struct Sightings<'j> {
+    journal: &'j Journal,
+    /// The type and the key of the request that adds a value.
+    adding: (&'j str, &'j str),
+    /// The place of each of the journal's names that is a node.
+    nodes: Vec<Option<Place>>,
+    log: Log,
+    numbers: FxHashMap<i64, u32>,
+    fields: Fields,
+    sent: FxHashMap<(Field, Place), ValueSet>,
+    received: FxHashMap<(Field, Place), ValueSet>,
+    flights: FxHashMap<MessageId, Flight>,
+    /// Requests that a service has received and not yet answered, by caller, service and `msg_id`.
+    calls: FxHashMap<(u32, u32, i64), (Flight, Delivery)>,
+    /// When each client's latest read was received.
+    asked_ns: FxHashMap<u32, u64>,
+    /// The bytes of all replies to reads, and of those that were scanned.
+    read_bytes: (usize, usize),
+    found: Vec<(Field, i64)>,
+    failure: Option<Untraced>,
+}
+
+impl<'j> Sightings<'j> {
+    pub fn new(journal: &'j Journal, nodes: &[String], kind: &'j str, key: &'j str) -> Sightings<'j> {
+        let mut log = Log::default();
+        for node in nodes {
+            log.places.number(node);
+        }
+        log.reads = vec![Reads::default(); log.places.all().len()];
+        Sightings {
+            journal,
+            adding: (kind, key),
+            nodes: journal.names().iter().map(|name| log.places.known(name)).collect(),
+            log,
+            numbers: FxHashMap::default(),
+            fields: Fields::default(),
+            sent: FxHashMap::default(),
+            received: FxHashMap::default(),
+            flights: FxHashMap::default(),
+            calls: FxHashMap::default(),
+            asked_ns: FxHashMap::default(),
+            read_bytes: (0, 0),
+            found: Vec::new(),
+            failure: None,
+        }
+    }
+
+    /// Takes the journal's next moment, with the page that holds it.
+    pub fn observe(&mut self, moment: &Moment, page: &Page, envelope: Envelope<'_>) {
+        if self.log.sightings.len() > MAX_SIGHTINGS {
+            self.failure = Some(Untraced::TooLarge);
+        }
+        let Moment { time_ns, happening, message } = *moment;
+        match happening {
+            _ if self.failure.is_some() => {}
+            Happening::Sent if self.is_client(envelope.dest) => {
+                self.reply(message, envelope, page.body(message))
+            }
+            Happening::Sent => {
+                let flight = self.launch(envelope, page.body(message), time_ns);
+                self.flights.extend(flight.map(|flight| (message, flight)));
+            }
+            Happening::Received => self.receive(message, envelope, time_ns),
+            Happening::Lost(_) => {
+                self.log.lost.extend(self.flights.remove(&message).map(|flight| (message, flight.sent_ns)));
+            }
+        }
+    }
+
+    pub fn finish(mut self) -> Result<Log, Untraced> {
+        self.failure.map_or(Ok(()), Err)?;
+        for node in 0..self.log.node_count() {
+            if let Some((message, asked_ns)) = self.log.reads[node].skipped {
+                self.scan_read(node as Place, &self.journal.body(message), asked_ns);
+            }
+        }
+        if self.log.reads.iter().all(|reads| reads.asked_ns.is_empty()) {
+            return Err(Untraced::NoReads);
+        }
+        self.log.is_refuted.resize(self.fields.count(), false);
+        Ok(self.log)
+    }
+
+    fn name(&self, number: u32) -> &'j str {
+        &self.journal.names()[number as usize]
+    }
+
+    fn is_client(&self, number: u32) -> bool {
+        is_client(self.name(number))
+    }
+
+    /// Records the values that a message sends. `None` if it does not travel between places, or adds no value from a client.
+    fn launch(&mut self, envelope: Envelope<'_>, body: &str, sent_ns: u64) -> Option<Flight> {
+        let Envelope { src, dest, kind } = envelope;
+        let (mut call, mut root) = (None, self.fields.child(ROOT, kind));
+        let (from, to) = match (self.nodes[src as usize], self.nodes[dest as usize]) {
+            (Some(from), Some(to)) => (from, to),
+            (None, Some(to)) if self.is_client(src) && kind == self.adding.0 => {
+                let cargo = vec![(REQUEST, self.register(body)?)];
+                return Some(Flight { from: None, to, sent_ns, cargo, call });
+            }
+            (Some(from), None) if is_service(self.name(dest)) => {
+                let key = json::field(body, "key").unwrap_or_default();
+                let key_pattern = key.replace(|letter: char| letter.is_ascii_digit(), "");
+                root = self.fields.child(root, &key_pattern);
+                call = integer_at(body, "msg_id").map(|msg_id| Call { msg_id, key_pattern });
+                let place = format!("{}[{}]", self.name(dest), key.trim_matches('"'));
+                (from, self.log.places.number(&place))
+            }
+            (None, Some(to)) if is_service(self.name(src)) => {
+                let (request, delivery) =
+                    self.calls.remove(&(dest, src, integer_at(body, "in_reply_to")?))?;
+                // A refused request, such as a failed compare-and-set, stores nothing.
+                if kind == "error" {
+                    return Some(Flight { from: Some(request.to), to, sent_ns, cargo: Vec::new(), call });
+                }
+                self.unload(&request, delivery);
+                root = self.fields.child(root, &request.call?.key_pattern);
+                (request.to, to)
+            }
+            _ => return None,
+        };
+        Some(Flight { from: Some(from), to, sent_ns, cargo: self.load(body, root, from, to), call })
+    }
+
+    /// The number of the value in a client's request.
+    fn register(&mut self, body: &str) -> Option<u32> {
+        let Some(value) = integer_at(body, self.adding.1) else {
+            self.failure = Some(Untraced::NotIntegers);
+            return None;
+        };
+        Some(*self.numbers.entry(value).or_insert_with(|| {
+            self.log.values.push(value);
+            self.log.values.len() as u32 - 1
+        }))
+    }
+
+    /// Records the values in a body as sent, and returns those that may be new to the receiver.
+    fn load(&mut self, body: &str, root: Field, from: Place, to: Place) -> Vec<(Field, u32)> {
+        self.found.clear();
+        self.fields.scan(body, root, &mut self.found);
+        self.log.is_refuted.resize(self.fields.count(), false);
+        let mut cargo = Vec::new();
+        for numbers in self.found.chunk_by(|a, b| a.0 == b.0) {
+            let field = numbers[0].0;
+            if self.log.is_refuted[field as usize] {
+                continue;
+            }
+            let sent = self.sent.entry((field, from)).or_default();
+            let received = self.received.entry((field, to)).or_default();
+            for (_, number) in numbers {
+                let Some(&value) = self.numbers.get(number) else {
+                    // A negative number is a common way to say "no value".
+                    self.log.is_refuted[field as usize] |= *number >= 0;
+                    continue;
+                };
+                if sent.insert(value) {
+                    self.log.sightings.push(Sighting { field, place: from, value, delivery: SENT });
+                }
+                if !received.contains(value) {
+                    cargo.push((field, value));
+                }
+            }
+        }
+        cargo
+    }
+
+    fn receive(&mut self, message: MessageId, envelope: Envelope<'_>, arrived_ns: u64) {
+        let Envelope { src, dest, kind } = envelope;
+        if self.is_client(dest) {
+            return;
+        }
+        if let Some(node) = self.nodes[dest as usize].filter(|_| self.is_client(src)) {
+            self.log.reads[node as usize].inits += u32::from(kind == "init");
+            match kind {
+                "read" => self.asked_ns.insert(src, arrived_ns),
+                _ => self.asked_ns.remove(&src),
+            };
+        }
+        let flight = self.flights.remove(&message).or_else(|| {
+            // This is a duplicate. It matters if the first copy was lost, or if a service will reply to it again.
+            let again = is_service(self.name(dest)).then_some(arrived_ns);
+            let sent_ns = self.log.lost.remove(&message).or(again)?;
+            self.launch(envelope, &self.journal.body(message), sent_ns)
+        });
+        let Some(flight) = flight else { return };
+        let delivery = Delivery { message, from: flight.from, sent_ns: flight.sent_ns, arrived_ns };
+        match &flight.call {
+            Some(call) => drop(self.calls.insert((src, dest, call.msg_id), (flight, delivery))),
+            None => self.unload(&flight, delivery),
+        }
+    }
+
+    /// Records the values of a message as received.
+    fn unload(&mut self, flight: &Flight, delivery: Delivery) {
+        let (before, index) = (self.log.sightings.len(), self.log.deliveries.len() as u32);
+        for &(field, value) in &flight.cargo {
+            if self.received.entry((field, flight.to)).or_default().insert(value) {
+                self.log.sightings.push(Sighting { field, place: flight.to, value, delivery: index });
+            }
+        }
+        if self.log.sightings.len() > before {
+            self.log.deliveries.push(delivery);
+        }
+    }
+
+    /// Takes a message to a client.
+    fn reply(&mut self, message: MessageId, Envelope { src, dest, .. }: Envelope<'_>, body: &str) {
+        let (Some(node), Some(&asked_ns)) = (self.nodes[src as usize], self.asked_ns.get(&dest)) else {
+            return;
+        };
+        let (all, scanned) = &mut self.read_bytes;
+        *all += body.len();
+        if *scanned > ALL_READS_BYTES + *all / READ_SAMPLING {
+            self.log.reads[node as usize].skipped = Some((message, asked_ns));
+            return;
+        }
+        *scanned += body.len();
+        self.scan_read(node, body, asked_ns);
+    }
+
+    fn scan_read(&mut self, node: Place, body: &str, asked_ns: u64) {
+        if kind(body).as_deref() != Some("read_ok") {
+            return;
+        }
+        self.found.clear();
+        self.fields.scan(body, READ, &mut self.found);
+        let (reads, returned) =
+            (&mut self.log.reads[node as usize], self.sent.entry((READ, node)).or_default());
+        for &value in self.found.iter().filter_map(|(_, number)| self.numbers.get(number)) {
+            if returned.insert(value) {
+                reads.misses.insert(value, reads.asked_ns.len() as u32);
+                self.log.sightings.push(Sighting { field: READ, place: node, value, delivery: SENT });
+            }
+        }
+        reads.asked_ns.push(asked_ns);
+        reads.skipped = None;
+    }
+}
+
+fn integer_at(body: &str, key: &str) -> Option<i64> {
+    fields::integer(json::field(body, key)?)
+}

@@ -1,0 +1,168 @@
+//! The verdict on the terminal: what was checked, what was found, the figures people compare, and how to replay it.
+
+use glomers_checker::checker::Valid;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::history::History;
+use glomers_protocol::excerpt;
+use glomers_simulator::results::Results;
+
+use super::findings::{Groups, line};
+
+/// What is known about a run besides its results.
+pub struct Occasion<'a> {
+    /// The workload's name.
+    pub workload: &'a str,
+    /// Number of nodes.
+    pub nodes: usize,
+    /// Length of the run on its own clock, in seconds.
+    pub seconds: f64,
+    /// How long it took, in seconds.
+    pub wall_seconds: f64,
+    /// Whether its clock is the real one.
+    pub is_real_time: bool,
+    /// How many operations `--rate` asks for, if it does.
+    pub wanted: Option<f64>,
+    /// How long a message takes between servers on average, in milliseconds.
+    pub latency_ms: u64,
+    /// What nodes complained of in their logs, if that may explain something.
+    pub complaint: Option<String>,
+    /// The command that replays it.
+    pub replay: &'a str,
+}
+
+/// Maelstrom's last words, unless a valid verdict says little: `doubt` is why.
+pub fn last_words(valid: Valid, doubt: Option<&str>) -> String {
+    match (valid, doubt) {
+        (Valid::True, Some(doubt)) => format!("No anomalies found, but {doubt}. ಠ~ಠ"),
+        (Valid::True, None) => "Everything looks good! ヽ(‘ー`)ノ".to_owned(),
+        (Valid::False, _) => "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻".to_owned(),
+        (Valid::Unknown, _) => "Errors occurred during analysis, but no anomalies found. ಠ~ಠ".to_owned(),
+    }
+}
+
+/// The verdict in a word.
+pub fn word(valid: Valid) -> &'static str {
+    match valid {
+        Valid::True => "valid",
+        Valid::False => "INVALID",
+        Valid::Unknown => "UNKNOWN",
+    }
+}
+
+/// The verdict without the operations of its findings. [`describe`] lists them.
+pub fn tell(occasion: &Occasion<'_>, results: &Results) -> String {
+    describe(occasion, results, None)
+}
+
+/// The verdict: the violated properties with their evidence, then the statistics and the command that replays the run.
+pub fn describe(occasion: &Occasion<'_>, results: &Results, history: Option<&History>) -> String {
+    let Occasion {
+        workload,
+        nodes,
+        seconds,
+        wall_seconds,
+        is_real_time,
+        wanted,
+        latency_ms,
+        complaint,
+        replay,
+    } = occasion;
+    let plural = if *nodes == 1 { "" } else { "s" };
+    let mut text = line("", &format!("{workload} on {nodes} node{plural}: {}", word(results.valid)));
+    let groups = Groups {
+        violations: &results.violations,
+        errors: &results.errors.findings,
+        unjudged: &results.unjudged,
+        warnings: &results.warnings,
+        summary: results.workload.summary.as_deref(),
+    };
+    text += &groups.describe(history);
+    let mut lines = Vec::from_iter(complaint.clone());
+    let lateness = lateness(*latency_ms).filter(|_| results.valid != Valid::True && *nodes > 1);
+    lines.extend(lateness.map(|lateness| format!("note: {lateness}")));
+    lines.push(match is_real_time {
+        true => format!("ran for {seconds:.1} s"),
+        false => format!("simulated {seconds:.1} s in {wall_seconds:.2} s"),
+    });
+    lines.extend(figures(results));
+    if let Some(wanted) = wanted.filter(|wanted| *wanted > 2.0 * results.stats.total.count as f64) {
+        let why = "the clients were waiting for replies or had no work; --concurrency sets their number";
+        lines.push(format!("note: --rate asked for about {wanted:.0} operations, but {why}"));
+    }
+    text.extend(lines.iter().map(|text| line("  ", text)));
+    // A command is never wrapped, so that it can be copied.
+    text + &format!("  replay: {}\n", excerpt(replay, usize::MAX))
+}
+
+/// Why nodes that are right may fail where messages take so long, if they may.
+fn lateness(latency_ms: u64) -> Option<&'static str> {
+    match latency_ms {
+        0..500 => None,
+        500..10_000 => Some(
+            "a round trip between nodes takes a second or more (--latency), and calls time out after \
+             one second by default",
+        ),
+        _ => Some(
+            "messages take longer than the ten quiet seconds before the final reads (--latency), so \
+             those reads miss the messages still in flight",
+        ),
+    }
+}
+
+/// What was found: the first few of each group and the first of each kind, a line each with its details below.
+pub fn findings(
+    violations: &[Finding],
+    errors: &[Finding],
+    unjudged: &[Finding],
+    warnings: &[Finding],
+) -> String {
+    Groups { violations, errors, unjudged, warnings, summary: None }.describe(None)
+}
+
+/// The figures people compare.
+pub fn figures(results: &Results) -> Vec<String> {
+    let counts = &results.stats.total;
+    // What the test did itself says nothing about the nodes.
+    let staged = results.stats.staged_count;
+    let crashes = match staged {
+        0 => String::new(),
+        1 => "; 1 client crashed on purpose".to_owned(),
+        count => format!("; {count} clients crashed on purpose"),
+    };
+    let mut figures = vec![format!(
+        "{} operations: {} ok, {} failed, {} of unknown outcome; availability {:.4}{crashes}",
+        counts.count - staged,
+        counts.ok_count,
+        counts.fail_count,
+        counts.info_count - staged,
+        results.availability.ok_fraction
+    )];
+    let latency = results
+        .perf
+        .latencies
+        .iter()
+        .map(|(f, quantiles)| format!("{f} {:.1}/{:.1}", quantiles["0.5"], quantiles["1"]));
+    let latency: Vec<_> = latency.collect();
+    if !latency.is_empty() {
+        figures.push(format!("operation latency, median/max in ms: {}", latency.join(", ")));
+    }
+    if let Some(per_op) = results.net.servers.msgs_per_op {
+        figures.push(format!(
+            "{per_op:.3} messages per operation between servers ({} in all)",
+            results.net.servers.msg_count
+        ));
+    }
+    if !results.nodes.swaps.is_empty() {
+        let done = results.nodes.swaps.iter().filter(|swap| swap.done).count();
+        figures.push(format!("plugins swapped: {done} of {} times", results.nodes.swaps.len()));
+    }
+    let stable = |quantile| results.figure(&["stable-latencies", quantile]);
+    if let (Some(median), Some(p95), Some(p99), Some(max)) =
+        (stable("0.5"), stable("0.95"), stable("0.99"), stable("1"))
+    {
+        figures.push(format!(
+            "stable latency, median/95 %/99 %/max in ms: {median:.0}/{p95:.0}/{p99:.0}/{max:.0}"
+        ));
+    }
+    figures
+}

@@ -1,0 +1,93 @@
+//! Remembers how to reach each situation that a hunt has seen, and chooses rare ones to continue from (Ecoffet et al., "First
+//! return, then explore", 2021). A run is reached again by its seed and its branches, so no state is stored.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use glomers_simulator::inspection::visits::{Class, Visit};
+use glomers_simulator::random::Seed;
+use glomers_simulator::strategies::Branch;
+use rand::distr::Distribution;
+use rand::distr::weighted::WeightedIndex;
+use rand::seq::IndexedRandom;
+use rustc_hash::FxHashMap;
+
+use super::Attempt;
+
+/// The situations that are remembered of each class. A plugin whose messages have random keys would fill the memory.
+const MAX_SITUATIONS: usize = 50_000;
+
+/// The branches of one run. Each makes it longer.
+const MAX_BRANCHES: usize = 6;
+
+/// About the events that a run takes after its branch.
+const CONTINUATION_EVENTS: u64 = 600;
+
+/// The situations that runs have reached.
+#[derive(Default)]
+pub(super) struct Frontier {
+    classes: BTreeMap<Class, Situations>,
+}
+
+#[derive(Default)]
+struct Situations {
+    all: Vec<Situation>,
+    places: FxHashMap<u64, usize>,
+}
+
+struct Situation {
+    /// The runs that have reached it, or were continued from it.
+    runs: u32,
+    example: Example,
+    /// The lowest cost of any example so far.
+    least_cost: u64,
+}
+
+/// A run that reaches a situation.
+struct Example {
+    attempt: Arc<Attempt>,
+    time_ns: u64,
+    /// The events that a continuation from there takes.
+    cost: u64,
+}
+
+impl Frontier {
+    /// Adds the situations that a run has reached after its last branch.
+    pub fn add(&mut self, attempt: &Attempt, visits: &[Visit]) {
+        if attempt.branches.len() >= MAX_BRANCHES {
+            return;
+        }
+        let from_ns = attempt.branches.last().map_or(0, |branch| branch.at_ns);
+        let attempt = Arc::new(attempt.clone());
+        for visit in visits.iter().filter(|visit| visit.time_ns >= from_ns) {
+            let Situations { all, places } = self.classes.entry(visit.class).or_default();
+            let cost = visit.events + CONTINUATION_EVENTS;
+            let example = Example { attempt: attempt.clone(), time_ns: visit.time_ns, cost };
+            if let Some(known) = places.get(&visit.situation).map(|place| &mut all[*place]) {
+                (known.runs, known.least_cost) = (known.runs + 1, known.least_cost.min(cost));
+                // Newer examples vary the circumstances, unless they cost much more.
+                if 2 * cost <= 3 * known.least_cost {
+                    known.example = example;
+                }
+            } else if all.len() < MAX_SITUATIONS {
+                places.insert(visit.situation, all.len());
+                all.push(Situation { runs: 1, example, least_cost: cost });
+            }
+        }
+    }
+
+    /// A run that `seed` continues from a situation. The rarer and the cheaper a situation is, the likelier it is chosen.
+    pub fn continuation(&mut self, seed: Seed) -> Option<Attempt> {
+        let rng = &mut seed.stream("continuation", 0);
+        let class = *self.classes.keys().copied().collect::<Vec<_>>().choose(rng)?;
+        let all = &mut self.classes.get_mut(&class)?.all;
+        let weight =
+            |situation: &Situation| 1 + (1 << 46) / u64::from(situation.runs).pow(2) / situation.example.cost;
+        let place = WeightedIndex::new(all.iter().map(weight)).ok()?.sample(rng);
+        let chosen = &mut all[place];
+        chosen.runs += 1;
+        let Example { attempt, time_ns, .. } = &chosen.example;
+        let branch = Branch { at_ns: time_ns + 1, seed };
+        Some(Attempt { seed: attempt.seed, branches: [&attempt.branches[..], &[branch]].concat() })
+    }
+}

@@ -1,0 +1,47 @@
+//! Decides when a hunt tries a high volume of operations, to reach code behind a threshold that has no setting.
+
+use std::collections::BTreeMap;
+
+use glomers_protocol::interface::Claim;
+use glomers_simulator::inspection::assertions::{Assertions, Name};
+
+/// About the events of a run with a high volume.
+const USUAL_EVENTS: u64 = 50_000;
+
+/// High volume gets one in this many events, while it reaches an assertion that ordinary runs miss, or has had few tries.
+const SHARE: u64 = 5;
+const TRIES: u64 = 6;
+
+/// The same after that. The code may be unreachable, or need something else.
+const FRUITLESS_SHARE: u64 = 32;
+
+/// What ordinary runs and runs with a high volume have reached and cost.
+#[derive(Default)]
+pub(super) struct Volume {
+    /// For each assertion, whether an ordinary run and a high-volume run have reached it.
+    reached: BTreeMap<Name, [bool; 2]>,
+    high_runs: u64,
+    events: [u64; 2],
+}
+
+impl Volume {
+    pub fn add(&mut self, is_high: bool, assertions: &Assertions, events: u64) {
+        let kind = usize::from(is_high);
+        self.high_runs += u64::from(is_high);
+        self.events[kind] += events;
+        for (name, first) in assertions.known.iter().filter(|((claim, _), _)| *claim != Claim::Unreachable) {
+            match self.reached.get_mut(name) {
+                Some(reached) => reached[kind] |= first.is_some(),
+                None => self.reached.entry(name.clone()).or_default()[kind] = first.is_some(),
+            }
+        }
+    }
+
+    /// Whether the next run should have a high volume.
+    pub fn is_due(&self) -> bool {
+        let missed: Vec<bool> =
+            self.reached.values().filter(|[ordinary, _]| !ordinary).map(|[_, high]| *high).collect();
+        let share = if missed.contains(&true) || self.high_runs < TRIES { SHARE } else { FRUITLESS_SHARE };
+        !missed.is_empty() && (self.events[1] + USUAL_EVENTS) * (share - 1) < self.events[0]
+    }
+}

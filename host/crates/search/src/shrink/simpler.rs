@@ -1,0 +1,341 @@
+//! Simpler variants of a run: each says the same with less. Whether it still shows the anomaly, only running it tells.
+
+use glomers_simulator::disks::Kept;
+use glomers_simulator::nemesis::{Action, Episode, Targets};
+use glomers_simulator::network::{Distribution, Latency, Links};
+use glomers_simulator::schedule::{Entry, Fate, Message, MessageName, Operation};
+use glomers_simulator::strategies::Variation;
+use glomers_simulator::workload::Invocation;
+
+use super::Candidate;
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// Writes kept by a crash of which each is tried alone.
+const MOST_KEPT: usize = 16;
+
+impl Candidate {
+    /// Without what begins at that time or later.
+    pub(super) fn ending_at(&self, end_ns: u64) -> Candidate {
+        let mut shorter = self.keeping(|entry| match entry {
+            Entry::Operation(operation) => operation.at_ns < end_ns,
+            Entry::Fault(fault) => fault.from_ns < end_ns,
+            _ => true,
+        });
+        shorter.test.time_limit_ns = end_ns.max(1);
+        shorter
+    }
+
+    /// With the last operation only, with the last two, and so on; of many, not every number.
+    pub(super) fn with_later_operations(&self) -> Vec<Candidate> {
+        let operations = self.size().operations;
+        let with = |count: usize| {
+            let mut before = operations - count;
+            let mut later = self.clone();
+            later.entries.retain(|entry| {
+                let is_early = matches!(entry, Entry::Operation(_)) && before > 0;
+                before -= usize::from(is_early);
+                !is_early
+            });
+            later
+        };
+        (1..operations).step_by(operations.div_ceil(16).max(1)).map(with).collect()
+    }
+
+    /// With a message that suffers only one of its two fates, in each way.
+    pub(super) fn with_simpler_fate(&self, place: usize) -> Vec<Candidate> {
+        let Some(Entry::Message(Message { name, fate })) = self.entries.get(place) else { return Vec::new() };
+        let with = |fate: Fate| {
+            let mut simpler = self.clone();
+            simpler.entries[place] = Entry::Message(Message { name: *name, fate });
+            simpler
+        };
+        let fates = [Fate { latency_ms: None, ..fate.clone() }, Fate { again_ms: None, ..fate.clone() }];
+        fates.into_iter().filter(|simpler| simpler != fate && *simpler != Fate::default()).map(with).collect()
+    }
+
+    /// With messages that arrive at once.
+    pub(super) fn without_latency(&self) -> Candidate {
+        let mut faster = self.clone();
+        faster.test.network.latency = Latency { mean_ms: 0, distribution: Distribution::Constant };
+        faster
+    }
+
+    /// With nodes that run whenever they want.
+    pub(super) fn without_jitter(&self) -> Candidate {
+        let mut faster = self.clone();
+        faster.test.scheduling_jitter_ns = 0;
+        faster
+    }
+
+    /// Without the liveness check, if there is one.
+    pub(super) fn without_liveness(&self) -> Option<Candidate> {
+        let mut shorter = self.clone();
+        shorter.test.liveness.scope.take().map(|_| shorter)
+    }
+
+    /// Without one of the things that a strategy has varied, in each way.
+    pub(super) fn with_less_variation(&self) -> Vec<Candidate> {
+        let with = |change: &dyn Fn(&mut Variation)| {
+            let mut simpler = self.clone();
+            change(&mut simpler.test.variation);
+            simpler
+        };
+        let settings = (0..self.test.variation.settings.len())
+            .map(|place| with(&|less| _ = less.settings.remove(place)));
+        let environment = (0..self.test.variation.environment.len())
+            .map(|place| with(&|less| _ = less.environment.remove(place)));
+        let others = [with(&|less| less.keeps_in_flight = false), with(&|less| less.slow_timers.clear())];
+        settings.chain(environment).chain(others).filter(|simpler| !simpler.is(self)).collect()
+    }
+
+    /// Without a node, its workers and all that concerns it; `None` if the workload cannot do without.
+    pub(super) fn without_node(&self, gone: usize) -> Option<Candidate> {
+        let count = self.test.options.nodes.len();
+        let left = count.checked_sub(1).filter(|left| *left > 0)?;
+        let mut smaller = self.clone();
+        smaller.test.options.nodes.remove(gone);
+        // Worker `w` talks to node `w` mod `count`.
+        smaller.test.options.concurrency = self.test.options.concurrency.div_ceil(count) * left;
+        let place = |place: usize| (place != gone).then(|| place - usize::from(place > gone));
+        let entries = self.entries.iter().filter_map(|entry| {
+            Some(match entry.clone() {
+                Entry::Start { node, after_ns } => Entry::Start { node: place(node)?, after_ns },
+                Entry::Turn { node, nth, after_ns } => Entry::Turn { node: place(node)?, nth, after_ns },
+                Entry::Sync { node, nth, after_ms } => Entry::Sync { node: place(node)?, nth, after_ms },
+                Entry::Crash { node, nth, kept } => Entry::Crash { node: place(node)?, nth, kept },
+                Entry::Link { src, dest, flaw } => Entry::Link { src: place(src)?, dest: place(dest)?, flaw },
+                Entry::Message(Message { name: MessageName { src, dest, nth }, fate }) => {
+                    let (src, dest) = (place(src as usize)? as u32, place(dest as usize)? as u32);
+                    Entry::Message(Message { name: MessageName { src, dest, nth }, fate })
+                }
+                Entry::Operation(operation) => {
+                    let node = place(operation.worker % count)?;
+                    Entry::Operation(Operation {
+                        worker: operation.worker / count * left + node,
+                        ..operation
+                    })
+                }
+                Entry::Fault(fault) => {
+                    Entry::Fault(Episode { action: without_target(&fault.action, gone, left)?, ..fault })
+                }
+            })
+        });
+        smaller.entries = entries.collect();
+        smaller.if_possible()
+    }
+
+    /// With all operations of a node by one worker, so that they follow each other.
+    pub(super) fn with_one_worker_a_node(&self) -> Option<Candidate> {
+        let (mut simpler, nodes) = (self.clone(), self.test.options.nodes.len());
+        for entry in &mut simpler.entries {
+            if let Entry::Operation(operation) = entry {
+                operation.worker %= nodes;
+            }
+        }
+        (simpler.entries != self.entries).then_some(simpler)
+    }
+
+    /// Without workers that nothing is asked of.
+    pub(super) fn without_idle_workers(&self) -> Option<Candidate> {
+        let workers = self.entries.iter().filter_map(|entry| match entry {
+            Entry::Operation(operation) => Some(operation.worker),
+            _ => None,
+        });
+        let (nodes, last) = (self.test.options.nodes.len(), workers.max()?);
+        // Some workloads want so many for each node.
+        let enough = (last / nodes + 1..).map(|each| each * nodes);
+        let mut smaller = self.clone();
+        for concurrency in enough.take_while(|count| *count < self.test.options.concurrency) {
+            smaller.test.options.concurrency = concurrency;
+            if let Some(possible) = smaller.clone().if_possible() {
+                return Some(possible);
+            }
+        }
+        None
+    }
+
+    /// With a fault that is there from the first moment on: a cut also in one direction, for what came through before.
+    pub(super) fn with_longer_fault(&self, place: usize) -> Vec<Candidate> {
+        let Some(Entry::Fault(fault)) = self.entries.get(place) else { return Vec::new() };
+        let first_ns = self.moments().min().unwrap_or_default();
+        // What has no length, such as a swap, cannot begin earlier and end when it did.
+        if fault.from_ns == first_ns || fault.until_ns == Some(fault.from_ns) {
+            return Vec::new();
+        }
+        let mut actions = vec![fault.action.clone()];
+        if let Action::StartPartition(_, cut) = &fault.action {
+            let count = self.test.options.nodes.len();
+            let half = |is_wanted: fn(usize, usize) -> bool| {
+                let cut =
+                    Links::such_that(count, |src, dest| is_wanted(src, dest) && cut.contains(src, dest));
+                Action::StartPartition(None, cut)
+            };
+            actions.extend([half(|src, dest| src < dest), half(|src, dest| src > dest)]);
+        }
+        let with = |action: Action| {
+            let mut simpler = self.clone();
+            simpler.entries[place] = Entry::Fault(Episode { from_ns: first_ns, action, ..fault.clone() });
+            simpler
+        };
+        actions.into_iter().map(with).collect()
+    }
+
+    /// With a fault that hits fewer nodes or links, in each way.
+    pub(super) fn with_smaller_fault(&self, place: usize) -> Vec<Candidate> {
+        let Some(Entry::Fault(fault)) = self.entries.get(place) else { return Vec::new() };
+        let with = |action: Action| {
+            let mut simpler = self.clone();
+            simpler.entries[place] = Entry::Fault(Episode { action, ..fault.clone() });
+            simpler
+        };
+        smaller_actions(&fault.action).into_iter().map(with).collect()
+    }
+
+    /// With a transaction that has a step less, in each way.
+    pub(super) fn with_shorter_transaction(&self, place: usize) -> Vec<Candidate> {
+        let Some(Entry::Operation(operation)) = self.entries.get(place) else { return Vec::new() };
+        let steps = operation.invocation.value.as_list().unwrap_or_default();
+        if steps.len() < 2 || !steps.iter().all(|step| step.as_list().is_some()) {
+            return Vec::new();
+        }
+        let without = |gone: usize| {
+            let mut shorter = self.clone();
+            let left = steps.iter().enumerate().filter(|(nth, _)| *nth != gone).map(|(_, step)| step.clone());
+            let invocation = Invocation { value: left.collect(), ..operation.invocation.clone() };
+            shorter.entries[place] = Entry::Operation(Operation { invocation, ..operation.clone() });
+            shorter
+        };
+        (0..steps.len()).map(without).collect()
+    }
+
+    /// With a crash that keeps fewer writes, in each way; of many a piece at a time.
+    pub(super) fn with_less_kept(&self, place: usize) -> Vec<Candidate> {
+        let Some(Entry::Crash { node, nth, kept }) = self.entries.get(place) else { return Vec::new() };
+        let with = |kept: Kept| {
+            let mut simpler = self.clone();
+            simpler.entries[place] = Entry::Crash { node: *node, nth: *nth, kept };
+            simpler
+        };
+        let length = kept.writes.len().div_ceil(MOST_KEPT).max(1);
+        let without = |gone: usize| {
+            let (before, after) = (kept.writes[..gone].iter(), kept.writes[gone..].iter().skip(length));
+            Kept { writes: before.chain(after).copied().collect(), ..kept.clone() }
+        };
+        // A write that is torn may as well be there, or not.
+        let all = kept.writes.len();
+        let whole = [all, all.saturating_sub(1)]
+            .map(|count| Kept { writes: kept.writes[..count].to_vec(), torn_after: None });
+        let fewer = (0..kept.writes.len()).step_by(length).filter(|_| kept.writes.len() > 1).map(without);
+        whole.into_iter().filter(|_| kept.torn_after.is_some()).chain(fewer).map(with).collect()
+    }
+
+    /// With the first thing at the very beginning, and all the rest as long after it as before.
+    pub(super) fn starting_at_once(&self) -> Option<Candidate> {
+        let first_ns = self.moments().min().filter(|first_ns| *first_ns > 0)?;
+        Some(self.at_other_times(|time_ns| time_ns - first_ns))
+    }
+
+    /// With so many milliseconds between one thing and the next.
+    pub(super) fn in_steps(&self, step_ms: u64) -> Candidate {
+        let mut moments: Vec<u64> = self.moments().collect();
+        moments.sort_unstable();
+        moments.dedup();
+        self.at_other_times(|time_ns| {
+            let nth = moments.partition_point(|moment| *moment < time_ns);
+            nth as u64 * step_ms * NS_PER_MS
+        })
+    }
+
+    /// With moments in multiples of so many milliseconds.
+    pub(super) fn rounded_to(&self, unit_ms: u64) -> Candidate {
+        let unit_ns = unit_ms * NS_PER_MS;
+        self.at_other_times(|time_ns| (time_ns + unit_ns / 2) / unit_ns * unit_ns)
+    }
+
+    fn moments(&self) -> impl Iterator<Item = u64> {
+        self.entries
+            .iter()
+            .flat_map(|entry| match entry {
+                Entry::Operation(operation) => [Some(operation.at_ns), None],
+                Entry::Fault(fault) => [Some(fault.from_ns), fault.until_ns],
+                _ => [None, None],
+            })
+            .flatten()
+    }
+
+    fn at_other_times(&self, other: impl Fn(u64) -> u64) -> Candidate {
+        let mut moved = self.clone();
+        for entry in &mut moved.entries {
+            match entry {
+                Entry::Operation(operation) => operation.at_ns = other(operation.at_ns),
+                Entry::Fault(fault) => {
+                    fault.from_ns = other(fault.from_ns);
+                    fault.until_ns = fault.until_ns.map(&other);
+                }
+                _ => {}
+            }
+        }
+        // The load lasts until the last thing has begun.
+        let last_ns = moved.moments().max().unwrap_or_default();
+        moved.test.time_limit_ns = last_ns + 100 * NS_PER_MS;
+        moved
+    }
+
+    fn if_possible(self) -> Option<Candidate> {
+        self.test.workload.begin(&self.test.options).is_ok().then_some(self)
+    }
+}
+
+/// The same fault in a cluster without this node; `None` if it hits nobody else.
+fn without_target(action: &Action, gone: usize, left: usize) -> Option<Action> {
+    let place = |place: usize| (place != gone).then(|| place - usize::from(place > gone));
+    let targets = |targets: &Targets| {
+        let nodes: Vec<_> = targets.nodes.iter().filter_map(|node| place(*node)).collect();
+        (!nodes.is_empty()).then_some(Targets { share: None, nodes })
+    };
+    if let Some(hit) = action.hit() {
+        return Some(action.hitting(targets(hit)?));
+    }
+    Some(match action {
+        Action::StartPartition(_, cut) => {
+            let was = |place: usize| place + usize::from(place >= gone);
+            let cut = Links::such_that(left, |src, dest| cut.contains(was(src), was(dest)));
+            cut.destinations().next()?;
+            Action::StartPartition(None, cut)
+        }
+        Action::StartSkew(skews) => {
+            let left: Vec<_> = skews.iter().filter_map(|(node, skew)| Some((place(*node)?, *skew))).collect();
+            (!left.is_empty()).then_some(Action::StartSkew(left))?
+        }
+        Action::Swap(node) => Action::Swap(place(*node)?),
+        other => other.clone(),
+    })
+}
+
+/// The same fault on one node less, or with one pair of nodes less that is cut off from each other.
+fn smaller_actions(action: &Action) -> Vec<Action> {
+    if let Some(targets) = action.hit() {
+        let all = (0..targets.nodes.len()).filter(|_| targets.nodes.len() > 1);
+        let without = |spared| {
+            let mut nodes = targets.nodes.clone();
+            nodes.remove(spared);
+            action.hitting(Targets { share: None, nodes })
+        };
+        return all.map(without).collect();
+    }
+    match action {
+        Action::StartPartition(_, cut) => {
+            let links: Vec<_> = cut.pairs().collect();
+            let without = |(src, dest): (usize, usize)| {
+                let mut fewer = cut.clone();
+                fewer.remove(src, dest);
+                fewer.remove(dest, src);
+                Action::StartPartition(None, fewer)
+            };
+            let pairs = links.iter().filter(|(src, dest)| src < dest || !links.contains(&(*dest, *src)));
+            pairs.filter(|_| links.len() > 2).map(|link| without(*link)).collect()
+        }
+        _ => Vec::new(),
+    }
+}

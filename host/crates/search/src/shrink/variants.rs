@@ -1,0 +1,148 @@
+//! Random smaller variants of a run from which no single entry can be removed. Such a run is often a local minimum: an entry
+//! only puts a node into its role, or only makes a message go out at the right time. With other nodes in the roles, or with
+//! another operation in its place, it is not needed.
+
+use glomers_simulator::nemesis::{Action, Episode, Targets};
+use glomers_simulator::network::Links;
+use glomers_simulator::random::Stream;
+use glomers_simulator::schedule::Entry;
+use rand::RngExt;
+use rand::seq::{IndexedRandom, IteratorRandom};
+
+use super::Candidate;
+use super::aim::Letter;
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// The longest time that a fresh cluster gets before the end of the run begins.
+const MAX_LEAD_NS: u64 = 1_500 * NS_PER_MS;
+
+impl Candidate {
+    /// A random variant with fewer entries. `letters` describe the message of each entry; those of the variant are returned
+    /// with it. Its messages still have to be aimed.
+    pub(super) fn variant(
+        &self,
+        letters: &[Option<Letter>],
+        can_start_timers: bool,
+        rng: &mut Stream,
+    ) -> Option<(Candidate, Vec<Option<Letter>>)> {
+        let (mut variant, mut letters) = (self.clone(), letters.to_vec());
+        // Operations that only start the timers are then not needed.
+        variant.test.variation.starts_timers |= can_start_timers && rng.random();
+        if rng.random_ratio(1, 4) {
+            return variant.without_prelude(&letters, rng);
+        }
+        for _ in 0..rng.random_range(1..=2) {
+            let place = rng.random_range(0..variant.entries.len());
+            letters.remove(place);
+            let removed = variant.entries.remove(place);
+            variant.make_up_for(removed, rng);
+        }
+        Some((variant, letters))
+    }
+
+    /// Changes something at random that may have the effect of a removed entry. No invocation is copied, because workloads rely
+    /// on unique values.
+    fn make_up_for(&mut self, removed: Entry, rng: &mut Stream) {
+        let (nodes, workers) = (self.test.options.nodes.len(), self.test.options.concurrency);
+        let Entry::Operation(removed) = removed else {
+            let pair = [(); 2].map(|()| rng.random_range(0..nodes));
+            return self.entries.iter_mut().for_each(|entry| exchange(entry, pair, nodes));
+        };
+        let operations = self.entries.iter_mut().filter_map(|entry| match entry {
+            Entry::Operation(operation) => Some(operation),
+            _ => None,
+        });
+        let Some(other) = operations.choose(rng) else { return };
+        match rng.random_range(0..4) {
+            0 => other.invocation = removed.invocation,
+            1 => (other.at_ns, other.worker) = (removed.at_ns, removed.worker),
+            2 => other.worker = rng.random_range(0..workers),
+            _ => {}
+        }
+    }
+
+    /// Without the entries before some moment: a fresh cluster often reaches the same state by itself.
+    fn without_prelude(
+        &self,
+        letters: &[Option<Letter>],
+        rng: &mut Stream,
+    ) -> Option<(Candidate, Vec<Option<Letter>>)> {
+        let timed = self.entries.iter().zip(letters).filter_map(|(entry, letter)| {
+            let time_ns = match entry {
+                Entry::Operation(operation) => operation.at_ns,
+                Entry::Fault(fault) => fault.from_ns,
+                _ => u64::try_from(letter.as_ref()?.time_ns).ok()?,
+            };
+            Some((time_ns, entry.clone(), letter.clone()))
+        });
+        let mut timed: Vec<_> = timed.collect();
+        timed.sort_by_key(|(time_ns, ..)| *time_ns);
+        let cut_ns = timed.get(1..timed.len().checked_sub(3)?)?.choose(rng)?.0;
+        let lead_ns = rng.random_range(0..=cut_ns.min(MAX_LEAD_NS) / NS_PER_MS) * NS_PER_MS;
+        let shift_ns = if rng.random() { 0 } else { cut_ns - lead_ns };
+        let nodes = self.test.options.nodes.len();
+        let pair = [(); 2].map(|()| rng.random_range(0..nodes));
+
+        // The first operation stays if nodes wait for one before they start.
+        let first = timed.iter().position(|(_, entry, _)| matches!(entry, Entry::Operation(_)));
+        let first = first.filter(|_| !self.test.variation.starts_timers);
+        let kept = timed
+            .into_iter()
+            .enumerate()
+            .filter(|(place, (time_ns, ..))| *time_ns >= cut_ns || Some(*place) == first);
+        let moved = kept.map(|(_, (_, mut entry, mut letter))| {
+            shift(&mut entry, shift_ns);
+            exchange(&mut entry, pair, nodes);
+            letter.iter_mut().for_each(|letter| letter.time_ns -= shift_ns as i64);
+            (entry, letter)
+        });
+        let (entries, letters): (Vec<Entry>, _) = moved.unzip();
+        let mut variant = Candidate { entries, test: self.test.clone() };
+        variant.test.time_limit_ns = self.test.time_limit_ns.saturating_sub(shift_ns).max(1);
+        (variant.entries.len() < self.entries.len()).then_some((variant, letters))
+    }
+}
+
+fn shift(entry: &mut Entry, earlier_ns: u64) {
+    match entry {
+        Entry::Operation(operation) => operation.at_ns = operation.at_ns.saturating_sub(earlier_ns),
+        Entry::Fault(fault) => {
+            fault.from_ns -= earlier_ns;
+            fault.until_ns = fault.until_ns.map(|until_ns| until_ns - earlier_ns);
+        }
+        _ => {}
+    }
+}
+
+/// Lets two of `count` nodes trade places.
+fn exchange(entry: &mut Entry, [one, other]: [usize; 2], count: usize) {
+    let partner = |node: usize| match node {
+        _ if node == one => other,
+        _ if node == other => one,
+        _ => node,
+    };
+    match entry {
+        Entry::Operation(operation) => {
+            operation.worker = operation.worker / count * count + partner(operation.worker % count);
+        }
+        Entry::Message(message) => {
+            message.name.src = partner(message.name.src as usize) as u32;
+            message.name.dest = partner(message.name.dest as usize) as u32;
+        }
+        Entry::Fault(Episode { action: Action::StartPartition(_, cut), .. }) => {
+            *cut = Links::such_that(count, |src, dest| cut.contains(partner(src), partner(dest)));
+        }
+        Entry::Fault(Episode { action: Action::StartSkew(skews), .. }) => {
+            skews.iter_mut().for_each(|(node, _)| *node = partner(*node));
+        }
+        Entry::Fault(Episode { action: Action::Swap(node), .. }) => *node = partner(*node),
+        Entry::Fault(Episode { action, .. }) => {
+            let Some(Targets { share, nodes }) = action.hit() else { return };
+            let mut nodes: Vec<usize> = nodes.iter().copied().map(partner).collect();
+            nodes.sort_unstable();
+            *action = action.hitting(Targets { share: *share, nodes });
+        }
+        _ => {}
+    }
+}

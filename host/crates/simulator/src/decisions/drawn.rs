@@ -1,0 +1,230 @@
+//! The seed's answers, from a random stream of its own for each question, so that one more draw here reshuffles nothing
+//! there.
+
+use std::ops::RangeInclusive;
+
+use glomers_protocol::services;
+use rand::RngExt;
+
+use super::adversary::{Adversary, Load};
+use super::planner::{Fork, Observation, Planner, Steps};
+use super::rounds::Rounds;
+use super::{Next, Odds, Passage};
+use crate::Test;
+use crate::disks::Kept;
+use crate::nemesis::{Action, Nemesis, Operator};
+use crate::network::{Latency, Links};
+use crate::random::{Probability, Seed, Stream, uniform};
+use crate::workload::{Draws, Invocation};
+
+#[derive(Debug)]
+pub(super) struct Drawn {
+    streams: Streams,
+    nemesis: Nemesis,
+    /// They replace the nemesis and the steady load, until the load ends.
+    pub rounds: Option<Rounds>,
+    pub adversary: Adversary,
+}
+
+#[derive(Debug)]
+struct Streams {
+    seed: Seed,
+    starts: Stream,
+    gaps: Stream,
+    workers: Stream,
+    generator: Stream,
+    /// Of each node.
+    turns: Vec<Stream>,
+    latencies: Stream,
+    losses: Stream,
+    duplications: Stream,
+    /// Of each node: how long its syncs take, and what its crashes keep.
+    disks: Vec<Stream>,
+    /// Of each node: where a crash cuts a value off.
+    tears: Vec<Stream>,
+    /// Of each service, in the order of [`services::NAMES`].
+    services: Vec<Stream>,
+}
+
+impl Streams {
+    fn of(seed: Seed, nodes: usize) -> Streams {
+        Streams {
+            seed,
+            starts: seed.stream("start", 0),
+            gaps: seed.stream("load", 0),
+            workers: seed.stream("worker", 0),
+            generator: seed.stream("generator", 0),
+            turns: (0..nodes as u64).map(|node| seed.stream("scheduling", node)).collect(),
+            latencies: seed.stream("latency", 0),
+            disks: (0..nodes as u64).map(|node| seed.stream("disk", node)).collect(),
+            tears: (0..nodes as u64).map(|node| seed.stream("tear", node)).collect(),
+            losses: seed.stream("loss", 0),
+            duplications: seed.stream("duplication", 0),
+            services: services::NAMES.map(|name| seed.stream(&format!("service/{name}"), 0)).into(),
+        }
+    }
+}
+
+/// The planners of a seed, as one.
+impl Planner for Drawn {
+    fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
+        self.adversary.observe(now_ns, observation, steps);
+        match &mut self.rounds {
+            Some(rounds) => rounds.observe(now_ns, observation, steps),
+            None => self.nemesis.observe(now_ns, observation, steps),
+        }
+    }
+
+    fn fork(&mut self, fork: &Fork) {
+        self.streams = Streams::of(fork.seed, self.streams.turns.len());
+        self.adversary.fork(fork);
+        self.nemesis.fork(fork);
+        self.rounds.iter_mut().for_each(|rounds| rounds.fork(fork));
+    }
+}
+
+impl Drawn {
+    pub fn new(test: &Test) -> Drawn {
+        let nodes = test.options.nodes.len();
+        let nemesis = Nemesis::new(&test.faults, test.nemesis_interval_ns, nodes, test.seed)
+            .with_operator(Operator::new(&test.variation.actions, &test.faults, nodes), test.seed);
+        let rounds = test.variation.rounds.map(|scale_ms| Rounds::new(test, scale_ms));
+        Drawn { nemesis, rounds, adversary: Adversary::of(test), streams: Streams::of(test.seed, nodes) }
+    }
+
+    #[cfg(test)]
+    pub fn without_faults(seed: Seed, nodes: usize) -> Drawn {
+        let nemesis = Nemesis::new(&crate::nemesis::Faults::default(), 0, nodes, seed);
+        let adversary = Adversary::new(Default::default(), nodes, seed);
+        Drawn { nemesis, rounds: None, adversary, streams: Streams::of(seed, nodes) }
+    }
+
+    /// Continues the rounds in progress with the choices of `seed`.
+    pub fn branch(&mut self, test: &Test, seed: Seed) {
+        self.streams = Streams::of(seed, self.streams.turns.len());
+        self.rounds.iter_mut().for_each(|rounds| rounds.reseed(test, seed));
+    }
+
+    /// Whether it draws from this seed.
+    pub fn is_of(&self, seed: Seed) -> bool {
+        seed == self.streams.seed
+    }
+
+    /// A new stream for the operations of rounds.
+    pub fn rounds_load(&self) -> Draws {
+        self.streams.seed.stream("rounds/load", 0)
+    }
+
+    pub fn start_after_ns(&mut self, mean_ns: u64) -> u64 {
+        uniform(&mut self.streams.starts, mean_ns)
+    }
+
+    /// Gives an operation to a random free worker that has one to do.
+    pub fn operation(
+        &mut self,
+        now_ns: u64,
+        free: &[usize],
+        mean_gap_ns: u64,
+        generate: &mut dyn FnMut(usize, &mut Draws) -> Option<Invocation>,
+    ) -> Next {
+        if free.is_empty() {
+            return Next { begins: None, after_ns: None, is_behind: true };
+        }
+        let (load, nodes) = (self.adversary.load(now_ns), self.streams.turns.len());
+        let wanted: Vec<usize>;
+        let free = match load {
+            Load::Even => free,
+            Load::Only(_) | Load::None => {
+                let is_wanted = |worker: &usize| load == Load::Only(worker % nodes);
+                wanted = free.iter().copied().filter(is_wanted).collect();
+                &wanted
+            }
+        };
+        let Streams { gaps, workers, generator, .. } = &mut self.streams;
+        let after_ns = uniform(gaps, mean_gap_ns);
+        if free.is_empty() {
+            return Next { begins: None, after_ns: Some(after_ns), is_behind: false };
+        }
+        let first = workers.random_range(0..free.len());
+        let in_turn = free[first..].iter().chain(&free[..first]);
+        let begins = in_turn.copied().find_map(|worker| Some((worker, generate(worker, generator)?)));
+        Next { begins, after_ns: Some(after_ns), is_behind: false }
+    }
+
+    pub fn turn_after_ns(&mut self, node: usize, mean_ns: u64) -> u64 {
+        uniform(&mut self.streams.turns[node], mean_ns)
+    }
+
+    pub fn sync_after_ms(&mut self, node: usize, latency: Latency) -> u64 {
+        latency.draw_ms(&mut self.streams.disks[node])
+    }
+
+    /// Nothing, everything, a beginning, any part, or a beginning whose end is torn: each as likely.
+    pub fn kept(&mut self, node: usize, unsynced: u32) -> Kept {
+        let rng = &mut self.streams.disks[node];
+        let (way, length) = (rng.random_range(0..5), rng.random_range(0..=unsynced));
+        let writes = match way {
+            0 => Vec::new(),
+            1 => (0..unsynced).collect(),
+            2 => (0..unsynced).filter(|_| rng.random()).collect(),
+            _ => (0..length).collect(),
+        };
+        let is_torn = way == 4 && !writes.is_empty();
+        // In thousandths, which a schedule tells in few digits.
+        let torn_after =
+            is_torn.then(|| f64::from(self.streams.tears[node].random_range(0..1000_u32)) / 1000.0);
+        Kept { writes, torn_after }
+    }
+
+    pub fn next_fault(&mut self) -> Option<(u64, Action)> {
+        self.nemesis.next()
+    }
+
+    pub fn passage(&mut self, now_ns: u64, ends: Option<(u32, u32)>, odds: Odds) -> Passage {
+        if odds.loss.happens(&mut self.streams.losses) {
+            return Passage::Lost;
+        }
+        let delay_ms = ends.map_or(0, |ends| self.adversary.delay_ms(now_ns, ends));
+        let after_ms = self.latency_ms(odds) + delay_ms;
+        let is_duplicated = odds.duplication.happens(&mut self.streams.duplications);
+        let again_after_ms = is_duplicated.then(|| self.latency_ms(odds) + delay_ms);
+        Passage::Arrives { after_ms, again_after_ms }
+    }
+
+    fn latency_ms(&mut self, odds: Odds) -> u64 {
+        odds.latency_ms(odds.latency.draw_ms(&mut self.streams.latencies))
+    }
+
+    pub fn version(&mut self, service: usize, versions: RangeInclusive<u64>) -> u64 {
+        self.streams.services[service].random_range(versions)
+    }
+
+    pub fn replica(&mut self, service: usize, replicas: usize) -> usize {
+        self.streams.services[service].random_range(0..replicas)
+    }
+
+    pub fn slow_links(&self, nodes: usize, probability: Probability) -> Links {
+        let mut rng = self.streams.seed.stream("slow-links", 0);
+        if probability == Probability::NEVER {
+            return Links::none(nodes);
+        }
+        Links::such_that(nodes, |_, _| probability.happens(&mut rng))
+    }
+
+    /// Of each pair of nodes with this probability one direction.
+    pub fn one_way_cuts(&self, nodes: usize, probability: Probability) -> Links {
+        let mut rng = self.streams.seed.stream("one-way-cuts", 0);
+        let mut cut = Links::none(nodes);
+        if probability == Probability::NEVER {
+            return cut;
+        }
+        for (low, high) in (0..nodes).flat_map(|high| (0..high).map(move |low| (low, high))) {
+            if !probability.happens(&mut rng) {
+                continue;
+            }
+            let (src, dest) = if rng.random() { (low, high) } else { (high, low) };
+            cut.insert(src, dest);
+        }
+        cut
+    }
+}

@@ -1,0 +1,88 @@
+//! The interface between the run loop and everything that plans faults: the steady nemesis, the adversary's ambushes, rounds
+//! and a schedule. Times are in nanoseconds since the load began.
+
+use crate::nemesis::{Action, Nemesis};
+use crate::random::Seed;
+
+/// Observes a run and plans its steps. A planner changes nothing itself; `run/steps` carries the steps out.
+pub(super) trait Planner {
+    /// Adds the steps that follow from an observation to `steps`.
+    fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps);
+
+    /// Prepares to continue a forked run. The steps planned so far are cancelled, and [`Observation::Start`] comes next.
+    fn fork(&mut self, fork: &Fork);
+}
+
+/// Steps, each with its time.
+pub(crate) type Steps = Vec<(u64, Step)>;
+
+/// An event of a run that a planner can react to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Observation {
+    /// The load begins, or continues after a fork.
+    Start,
+    /// A [`Step::Next`] has been carried out.
+    Advanced,
+    /// A [`Step::Timer`] has expired.
+    Timer(u32),
+    /// A node sends a message. `dest` is the receiver if that is a node, and a server is a node or a service.
+    Message { node: usize, dest: Option<usize>, is_to_server: bool, shape: u64 },
+    /// A node syncs its disk, so its durable state has changed.
+    Sync { node: usize },
+    /// A node acknowledges a client's write.
+    Acknowledgement { node: usize },
+    /// A node reaches a state that its code marks with a `sometimes` or `reachable` assertion.
+    Assertion { node: usize },
+    /// Another seed has taken over the rounds, right after an event of this node.
+    Branch { node: usize },
+}
+
+/// Something for the run loop to do.
+#[derive(Debug)]
+pub(crate) enum Step {
+    /// Carries out an action. A stop action ends all faults of its kind.
+    Act(Action),
+    /// The same for an action of a sequence, which is planned one action at a time.
+    Next(Action),
+    /// Ends the fault that this action began, and leaves others of its kind.
+    End(Action),
+    /// A client of this node reads or writes.
+    Operation { node: usize, is_write: bool },
+    /// Delivers the held messages.
+    Release,
+    /// Delivers copies of the last `count` messages that this node received before `before_ns`.
+    Repeat { node: usize, before_ns: u64, count: usize },
+    /// Passes this number back to the planner.
+    Timer(u32),
+}
+
+/// The point at which a seed takes over from a schedule.
+pub(super) struct Fork<'a> {
+    pub seed: Seed,
+    pub now_ns: u64,
+    /// The faults in progress, which the planners must end.
+    pub lasting: &'a [Action],
+    /// The actions that the schedule had left, in order of time.
+    pub remaining: &'a [(u64, Action)],
+}
+
+/// Plans the next action of a sequence, if the observation calls for it.
+pub(super) fn advance(
+    observation: Observation,
+    steps: &mut Steps,
+    next: impl FnOnce() -> Option<(u64, Action)>,
+) {
+    if matches!(observation, Observation::Start | Observation::Advanced) {
+        steps.extend(next().map(|(at_ns, action)| (at_ns, Step::Next(action))));
+    }
+}
+
+impl Planner for Nemesis {
+    fn observe(&mut self, _: u64, observation: Observation, steps: &mut Steps) {
+        advance(observation, steps, || self.next());
+    }
+
+    fn fork(&mut self, fork: &Fork) {
+        self.go_on_with(fork.seed, fork.now_ns, fork.lasting, fork.remaining.iter().cloned());
+    }
+}

@@ -1,0 +1,381 @@
+//! Plans a run as a sequence of short rounds (Bano et al., "Twins", 2021). Each round disrupts a node, and the next begins
+//! without healing. Clients write little, because steady load repairs a bad state before a read can see it.
+//!
+//! This only plans; `run/steps` carries the steps out. They are recorded as ordinary operations, faults and message fates.
+
+mod branch;
+mod faults;
+mod repeats;
+mod style;
+mod triggers;
+
+use std::mem;
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+
+use self::faults::Disruption;
+use self::repeats::Episodes;
+use self::style::Style;
+use self::triggers::{Cue, Trigger};
+use super::planner::{Fork, Observation, Planner, Step, Steps};
+use super::traffic::{Shapes, Traffic};
+use crate::Test;
+use crate::nemesis::{Action, Operator, Targets};
+use crate::random::{Seed, Stream, heavy_tail};
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// The round in progress.
+#[derive(Debug)]
+struct Round {
+    number: u32,
+    began_ns: u64,
+    disruption: Disruption,
+    victims: Vec<usize>,
+    faults: Vec<Action>,
+    /// What ends it early, and from when on.
+    trigger: Option<(Trigger, u64)>,
+    /// The node that set off the trigger.
+    actor: Option<usize>,
+    /// Messages sent by each node.
+    traffic: Traffic,
+}
+
+impl Round {
+    /// A round that disrupts nothing yet.
+    fn new(number: u32, began_ns: u64, nodes: usize) -> Round {
+        Round {
+            number,
+            began_ns,
+            disruption: Disruption::None,
+            victims: Vec::new(),
+            faults: Vec::new(),
+            trigger: None,
+            actor: None,
+            traffic: Traffic::new(nodes),
+        }
+    }
+}
+
+/// The planner of one run.
+#[derive(Debug)]
+pub(super) struct Rounds {
+    rng: Stream,
+    /// The stream of the rarer choices, such as which limits are exceeded.
+    tails: Stream,
+    nodes: usize,
+    style: Style,
+    shapes: Shapes,
+    episodes: Episodes,
+    operator: Option<Operator>,
+    round: Round,
+    has_started: bool,
+    /// The steps that follow from the current observation.
+    steps: Steps,
+    /// The time of the last step that was planned to happen at once.
+    cursor_ns: u64,
+}
+
+/// A seed's values for [`Rounds::rng`] and [`Rounds::tails`].
+fn streams(seed: Seed) -> (Stream, Stream) {
+    (seed.stream("rounds", 0), seed.stream("rounds/tails", 0))
+}
+
+fn one_of<T: Copy>(choices: &[T], rng: &mut Stream) -> T {
+    *choices.choose(rng).expect("there is a choice")
+}
+
+impl Planner for Rounds {
+    fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
+        match observation {
+            Observation::Start => self.start(now_ns),
+            Observation::Timer(round) => self.finish(now_ns, round),
+            Observation::Branch { node } => self.disturb(now_ns, node),
+            _ if self.has_started => self.notice(now_ns, observation),
+            _ => {}
+        }
+        steps.append(&mut self.steps);
+    }
+
+    /// Keeps the run's style. The faults in progress become those of the first round, and end with it.
+    fn fork(&mut self, fork: &Fork) {
+        (self.rng, self.tails) = streams(fork.seed);
+        self.round.faults = fork.lasting.to_vec();
+    }
+}
+
+impl Rounds {
+    /// The planner of a test whose long rounds last `scale_ms`.
+    pub fn new(test: &Test, scale_ms: u64) -> Rounds {
+        let (mut rng, mut tails) = streams(test.seed);
+        let nodes = test.options.nodes.len();
+        let style = Style::draw(test, scale_ms, &mut rng, &mut tails);
+        Rounds {
+            rng,
+            tails,
+            episodes: Episodes::default(),
+            nodes,
+            shapes: Shapes::new(style.scale_ns / 2),
+            style,
+            operator: Operator::new(&test.variation.actions, &test.faults, nodes),
+            round: Round::new(0, 0, nodes),
+            has_started: false,
+            steps: Vec::new(),
+            cursor_ns: 0,
+        }
+    }
+
+    /// Plans the first round, which disrupts no node and wakes all of them.
+    fn start(&mut self, now_ns: u64) {
+        (self.has_started, self.cursor_ns, self.round.began_ns) = (true, now_ns, now_ns);
+        if let Some(node) = self.style.slow_disk {
+            // It lasts for the whole run. After a fork it is already in progress.
+            let slow_disk = Action::StartSlowDisk(Targets { share: None, nodes: vec![node] });
+            if self.round.faults.extract_if(.., |fault| *fault == slow_disk).count() == 0 {
+                self.at_once(Step::Act(slow_disk));
+            }
+        }
+        (0..self.nodes).for_each(|node| self.at_once(Step::Operation { node, is_write: node == 0 }));
+        let length_ns = self.rng.random_range(self.style.scale_ns / 10..self.style.scale_ns * 3 / 4);
+        // Some clusters form under a fault.
+        let is_skipped = now_ns == 0 && self.tails.random_ratio(1, 10);
+        self.after(if is_skipped { 0 } else { length_ns }, Step::Timer(0));
+    }
+
+    /// Takes note of what a node does, which may end the round or restart the node.
+    fn notice(&mut self, now_ns: u64, observation: Observation) {
+        let Some((node, cue)) = Cue::of(observation, now_ns, &mut self.shapes) else { return };
+        if let (Observation::Message { shape, .. }, Some(Cue::RareMessage)) = (observation, cue) {
+            self.episodes.begin(node, shape, now_ns);
+        }
+        if self.round.victims.contains(&node) && !self.round.disruption.lets_speak() {
+            return;
+        }
+        if matches!(observation, Observation::Message { .. }) {
+            self.round.traffic.count(node);
+        }
+        let Some(cue) = cue else { return };
+        self.cursor_ns = self.cursor_ns.max(now_ns);
+        if cue == Cue::RareMessage && self.style.flaky == Some(node) && self.percent(60) {
+            self.restart(vec![node]);
+        } else if cue == Cue::RareMessage && self.tails.random_ratio(self.style.repeated_episodes, 100) {
+            self.repeat_episode(node);
+        } else if cue == Cue::Sync && self.tails.random_ratio(self.style.interrupted_syncs, 100) {
+            self.restart(vec![node]);
+        }
+        let Some((trigger, armed_ns)) = &mut self.round.trigger else { return };
+        trigger.nth -= u32::from(trigger.cue == cue && now_ns >= *armed_ns);
+        if trigger.nth == 0 {
+            (self.round.trigger, self.round.actor) = (None, Some(node));
+            let is_prompt = self.percent(if cue == Cue::Assertion { 90 } else { 55 });
+            let late_ns = if is_prompt { 0 } else { self.rng.random_range(0..8 * self.style.hop_ns) };
+            self.after(late_ns, Step::Timer(self.round.number));
+        }
+    }
+
+    /// Whether to hold a message between these servers until a round ends.
+    pub fn holds(&mut self, src: usize, dest: usize) -> bool {
+        let Round { disruption, victims, .. } = &self.round;
+        let is_cut_off = *disruption == Disruption::Hold && victims.contains(&src) != victims.contains(&dest);
+        is_cut_off || self.style.holds > 0 && self.percent(self.style.holds)
+    }
+
+    /// Whether messages may be repeated later.
+    pub fn repeats(&self) -> bool {
+        self.style.can_repeat
+    }
+
+    /// Ends this round, if it is the current one, and plans the next.
+    fn finish(&mut self, now_ns: u64, round: u32) {
+        if round != self.round.number {
+            return;
+        }
+        self.cursor_ns = self.cursor_ns.max(now_ns);
+        let (victims, disruption) = (self.choose_victims(), self.choose_disruption());
+        let faults = disruption.actions(&victims, self.nodes, &mut self.rng);
+        let next = Round { disruption, victims, faults, ..Round::new(round + 1, now_ns, self.nodes) };
+        let last = mem::replace(&mut self.round, next);
+        let busiest = last.traffic.busiest();
+        self.hand_over(last);
+        let length_ns = self.plan_end();
+        self.plan_load(length_ns);
+        self.plan_operator(busiest, length_ns);
+        self.plan_swap(busiest, length_ns);
+    }
+
+    fn choose_disruption(&mut self) -> Disruption {
+        let any = one_of(&self.style.disruptions, &mut self.rng);
+        match (
+            self.round.disruption,
+            if self.percent(self.style.focus) { self.style.usual_disruption } else { any },
+        ) {
+            // Twice in a row would be one long round.
+            (Disruption::Shatter, Disruption::Shatter) => Disruption::None,
+            (_, disruption) => disruption,
+        }
+    }
+
+    /// Mostly the node that has just acted or that sends most, which is the leader if there is one.
+    fn choose_victims(&mut self) -> Vec<usize> {
+        let busiest = self.round.traffic.busiest();
+        let (likeliest, any) = (self.round.actor.unwrap_or(busiest), self.rng.random_range(0..self.nodes));
+        let other = one_of(&[busiest, any, any], &mut self.rng);
+        let mut victims = vec![if self.percent(self.style.focus) { likeliest } else { other }];
+        let minority = (self.nodes - 1) / 2;
+        let more = self.rng.random_range(0..minority.max(1));
+        victims.extend((0..more).map(|_| self.rng.random_range(0..self.nodes)));
+        victims.sort_unstable();
+        victims.dedup();
+        victims
+    }
+
+    /// Begins the new faults before the old ones end, so that the cluster is never whole.
+    fn hand_over(&mut self, last: Round) {
+        for &node in &last.victims {
+            if self.percent(70) {
+                self.at_once(Step::Operation { node, is_write: false });
+            }
+        }
+        self.round.faults.clone().into_iter().for_each(|fault| self.at_once(Step::Act(fault)));
+        last.faults.into_iter().for_each(|fault| self.at_once(Step::End(fault)));
+        if self.percent(self.style.restarts) {
+            let is_all = self.percent(30);
+            self.restart(
+                (0..self.nodes).filter(|node| is_all || !self.round.victims.contains(node)).collect(),
+            );
+        }
+        let is_due = last.disruption == Disruption::Hold || self.percent(60);
+        if is_due && self.tails.random_ratio(1, self.style.patience) {
+            let late_ns =
+                if self.percent(50) { 0 } else { self.rng.random_range(0..self.style.scale_ns / 2) };
+            self.after(late_ns, Step::Release);
+        }
+        if self.percent(self.style.repeats) {
+            let returning = last.victims.first().copied().filter(|_| self.percent(70));
+            let node = returning.unwrap_or_else(|| self.rng.random_range(0..self.nodes));
+            self.repeat_past(node, last.began_ns);
+        }
+    }
+
+    /// Plans what ends the round. Returns its expected length.
+    fn plan_end(&mut self) -> u64 {
+        let scale_ns = self.style.scale_ns;
+        let mut length_ns = match self.percent(15) {
+            true => self.rng.random_range(0..scale_ns / 5),
+            false => self.rng.random_range(scale_ns * 2 / 5..scale_ns),
+        };
+        let trigger = if self.percent(self.style.focus) {
+            self.style.usual_trigger
+        } else {
+            Trigger::draw(&mut self.rng)
+        };
+        if self.round.disruption == Disruption::Shatter {
+            // Long enough for every node to time out.
+            length_ns = length_ns.max(scale_ns * 3 / 4);
+        }
+        let mut timeout_ns = length_ns;
+        if let Some(mut trigger) = trigger.filter(|_| self.style.has_triggers) {
+            if trigger.cue == Cue::Assertion {
+                trigger.nth = one_of(&[1, 1, 2, 2, 3], &mut self.rng);
+            }
+            trigger.nth *= heavy_tail(&mut self.tails, 8);
+            let mut armed_ns = 0;
+            if trigger.needs_writes() {
+                let others: Vec<usize> =
+                    (0..self.nodes).filter(|node| !self.round.victims.contains(node)).collect();
+                let node = others.choose(&mut self.rng).copied().unwrap_or_default();
+                self.write(node, length_ns, trigger.nth);
+                armed_ns = length_ns;
+            } else {
+                length_ns = scale_ns;
+            }
+            timeout_ns = length_ns + scale_ns / 3;
+            self.round.trigger = Some((trigger, self.cursor_ns + armed_ns));
+        }
+        self.after(timeout_ns, Step::Timer(self.round.number));
+        length_ns
+    }
+
+    /// A few writes and reads. A victim is likelier to get writes, which no other node sees.
+    fn plan_load(&mut self, length_ns: u64) {
+        for node in 0..self.nodes {
+            if self.round.victims.contains(&node) && self.percent(self.style.victim_writes) {
+                let least = one_of(&[1, 5], &mut self.rng);
+                self.write(node, 0, least);
+            }
+            if self.percent(self.style.writes) {
+                let after_ns = self.moment_in(length_ns);
+                self.write(node, after_ns, 1);
+            }
+            if self.percent(self.style.writes + 15) {
+                let after_ns = self.moment_in(length_ns);
+                self.after(after_ns, Step::Operation { node, is_write: false });
+            }
+        }
+    }
+
+    /// A few operator actions, which often overlap with each other or with a change of faults.
+    fn plan_operator(&mut self, busiest: usize, length_ns: u64) {
+        let Some(mut operator) = self.operator.take() else { return };
+        let count = one_of(&[0, 1, 1, 2, 3], &mut self.rng) * heavy_tail(&mut self.tails, 8);
+        let mut moments: Vec<u64> = (0..count).map(|_| self.moment_in(length_ns)).collect();
+        moments.sort_unstable();
+        for after_ns in moments {
+            let action = operator.next(Some(busiest), &mut self.rng);
+            self.after(after_ns, Step::Act(action));
+        }
+        self.operator = Some(operator);
+    }
+
+    /// In most rounds, swaps the plugin of the busiest node or of a random one.
+    fn plan_swap(&mut self, busiest: usize, length_ns: u64) {
+        if self.style.swaps && self.percent(60) {
+            let node = if self.percent(50) { busiest } else { self.rng.random_range(0..self.nodes) };
+            let after_ns = self.moment_in(length_ns);
+            self.after(after_ns, Step::Act(Action::Swap(node)));
+        }
+    }
+
+    /// A moment in a round, often near its start or its end.
+    fn moment_in(&mut self, length_ns: u64) -> u64 {
+        let near_ns = self.rng.random_range(0..4 * self.style.hop_ns);
+        match self.rng.random_range(0..4) {
+            0 => near_ns,
+            1 => length_ns.saturating_sub(near_ns),
+            _ => self.rng.random_range(0..=length_ns),
+        }
+    }
+
+    /// A burst of at least `least` writes, which overlap.
+    fn write(&mut self, node: usize, after_ns: u64, least: u32) {
+        let count = one_of(&[1, 1, 2, 3, 6, 8], &mut self.rng) * heavy_tail(&mut self.tails, 16);
+        let count = count.max(least);
+        let gap_ns = self.style.hop_ns / one_of(&[1, 2, 8], &mut self.rng);
+        for nth in 0..u64::from(count) {
+            self.after(after_ns + nth * gap_ns, Step::Operation { node, is_write: true });
+        }
+    }
+
+    fn restart(&mut self, nodes: Vec<usize>) {
+        if !nodes.is_empty() {
+            let kill = Action::Kill(Targets { share: None, nodes });
+            self.at_once(Step::Act(kill.clone()));
+            self.at_once(Step::End(kill));
+        }
+    }
+
+    /// Plans a step right after the previous such step. Every step has a moment of its own, so that a replay knows their order.
+    fn at_once(&mut self, step: Step) {
+        self.cursor_ns += self.rng.random_range(1..10_000);
+        self.steps.push((self.cursor_ns, step));
+    }
+
+    fn after(&mut self, after_ns: u64, step: Step) {
+        self.steps.push((self.cursor_ns + after_ns + self.rng.random_range(1..100_000), step));
+    }
+
+    fn percent(&mut self, percent: u32) -> bool {
+        self.rng.random_ratio(percent, 100)
+    }
+}

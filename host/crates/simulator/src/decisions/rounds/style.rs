@@ -1,0 +1,144 @@
+//! What all rounds of one run have in common. A deep bug needs several accidents in a row, and independent random choices
+//! seldom line up. So most runs follow one theme and leave out everything else.
+
+use rand::RngExt;
+
+use super::faults::Disruption;
+use super::triggers::{Cue, Trigger};
+use super::{NS_PER_MS, one_of};
+use crate::Test;
+use crate::nemesis::Fault;
+use crate::network::LinkMode;
+use crate::random::{Stream, heavy_tail};
+use crate::strategies::Strategy;
+
+/// The choices of one run. Fields that are `u32` are percentages, except `patience`.
+#[derive(Debug)]
+pub(super) struct Style {
+    /// The length of a long round.
+    pub scale_ns: u64,
+    /// About the time of one message and one sync.
+    pub hop_ns: u64,
+    /// Of rounds that have the usual disruption, the usual trigger, and the likeliest victim.
+    pub focus: u32,
+    pub usual_disruption: Disruption,
+    pub disruptions: Vec<Disruption>,
+    pub has_triggers: bool,
+    pub usual_trigger: Option<Trigger>,
+    /// Of nodes that get writes in a round.
+    pub writes: u32,
+    /// Of victims that get writes as the round begins.
+    pub victim_writes: u32,
+    /// Of rounds that begin by restarting the other nodes.
+    pub restarts: u32,
+    /// Of messages that are held.
+    pub holds: u32,
+    /// Of rounds after which old messages are repeated.
+    pub repeats: u32,
+    /// The factor by which held messages wait for more rounds.
+    pub patience: u32,
+    /// Of rare messages whose sender receives again what it got after the last such message.
+    pub repeated_episodes: u32,
+    /// Of syncs during which the node restarts.
+    pub interrupted_syncs: u32,
+    pub can_restart: bool,
+    pub can_repeat: bool,
+    /// A node that often restarts right after a rare message.
+    pub flaky: Option<usize>,
+    pub slow_disk: Option<usize>,
+    /// Whether rounds swap the plugin of a node.
+    pub swaps: bool,
+}
+
+impl Style {
+    pub fn draw(test: &Test, scale_ms: u64, rng: &mut Stream, tails: &mut Stream) -> Style {
+        let (nodes, faults) = (test.options.nodes.len(), &test.faults);
+        let can_reorder = test.variation.links == LinkMode::Unordered && !test.network.head_of_line;
+        let can_hold = test.strategies.contain(Strategy::Holds) && can_reorder;
+        let can_restart = test.strategies.contain(Strategy::Restarts) && faults.has(Fault::Kill);
+        let can_repeat = can_hold && faults.has(Fault::Duplicate);
+        let can_cut = faults.has(Fault::Partition);
+        let disruptions = Disruption::choose(faults, can_hold, rng);
+        let mut percent = |is_possible: bool, choices: &[u32]| u32::from(is_possible) * one_of(choices, rng);
+        let mixed = Style {
+            scale_ns: scale_ms * NS_PER_MS,
+            hop_ns: (test.network.latency.mean_ms + test.sync_latency.mean_ms).max(1) * NS_PER_MS,
+            focus: 60,
+            patience: heavy_tail(tails, 8),
+            repeated_episodes: u32::from(can_repeat) * one_of(&[0, 0, 30, 80], tails),
+            interrupted_syncs: u32::from(can_restart) * one_of(&[0, 0, 0, 0, 0, 3, 15], tails),
+            can_restart,
+            can_repeat,
+            writes: percent(true, &[5, 15, 40]),
+            victim_writes: percent(true, &[0, 30, 80]),
+            restarts: percent(can_restart, &[0, 0, 20, 60]),
+            holds: percent(can_hold, &[0, 0, 0, 2, 8]),
+            repeats: percent(can_repeat, &[0, 70]),
+            usual_disruption: one_of(&disruptions, rng),
+            disruptions,
+            has_triggers: test.strategies.contain(Strategy::Triggers),
+            usual_trigger: Trigger::draw(rng),
+            flaky: (can_restart && rng.random_ratio(1, 4)).then(|| rng.random_range(0..nodes)),
+            slow_disk: (faults.has(Fault::SlowDisk) && rng.random_ratio(1, 4))
+                .then(|| rng.random_range(0..nodes)),
+            swaps: faults.successor().is_some(),
+        };
+        match rng.random_range(0..20) {
+            0..6 if can_cut => mixed.succession(rng),
+            6..9 if can_cut => mixed.comeback(faults.has(Fault::Pause), rng),
+            9..12 if can_cut && can_restart => mixed.contention(rng.random_range(0..nodes)),
+            // Nearly every run that may cut links does.
+            _ if can_cut => mixed,
+            _ => mixed.with_a_fault(faults.kinds(), rng),
+        }
+    }
+
+    /// Makes one of the requested faults the usual disruption, if the run would otherwise inject none of them.
+    fn with_a_fault(mut self, faults: &[Fault], rng: &mut Stream) -> Style {
+        let has_fault = self.disruptions.iter().any(|disruption| matches!(disruption, Disruption::Fault(_)))
+            || self.restarts > 0
+            || self.slow_disk.is_some();
+        if !has_fault && !faults.is_empty() {
+            self.usual_disruption = Disruption::Fault(one_of(faults, rng));
+            self.disruptions.push(self.usual_disruption);
+        }
+        self
+    }
+
+    fn focused(self) -> Style {
+        Style {
+            focus: 95,
+            writes: 5,
+            restarts: 0,
+            interrupted_syncs: 0,
+            holds: 0,
+            flaky: None,
+            slow_disk: None,
+            ..self
+        }
+    }
+
+    /// Each node that takes the initiative is cut off, with writes that only it has.
+    fn succession(self, rng: &mut Stream) -> Style {
+        let trigger = match rng.random() {
+            true => Trigger { cue: Cue::Assertion, nth: 1 },
+            false => Trigger { cue: Cue::RareBroadcast, nth: one_of(&[1, 2, 2, 3, 3, 3], rng) },
+        };
+        let (usual_disruption, usual_trigger) = (Disruption::Isolate, Some(trigger));
+        Style { usual_disruption, usual_trigger, victim_writes: 85, repeats: 0, ..self.focused() }
+    }
+
+    /// A node returns just after the others have acknowledged a write, and is read.
+    fn comeback(self, can_pause: bool, rng: &mut Stream) -> Style {
+        let usual_disruption =
+            if can_pause && rng.random() { Disruption::Freeze } else { Disruption::Isolate };
+        let usual_trigger = Some(Trigger { cue: Cue::Acknowledgement, nth: 1 });
+        Style { usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
+    }
+
+    /// All nodes time out together and then compete, while one of them keeps restarting.
+    fn contention(self, flaky: usize) -> Style {
+        let (usual_disruption, flaky) = (Disruption::Shatter, Some(flaky));
+        Style { usual_disruption, usual_trigger: None, victim_writes: 0, repeats: 0, flaky, ..self.focused() }
+    }
+}

@@ -1,0 +1,328 @@
+//! Disks that crash like real ones: what was synced lasts, and of the rest a crash keeps what it likes.
+
+mod loss;
+
+use std::collections::VecDeque;
+
+use glomers_protocol::interface::disk::{Change, Contents, Disk, DiskLimits};
+use rustc_hash::FxHashSet;
+
+pub use self::loss::Loss;
+
+/// What one call has written.
+#[derive(Debug)]
+struct Write {
+    changes: Vec<Change>,
+    /// Whether a crash keeps all of it or nothing.
+    is_whole: bool,
+    /// When, on the run's clock.
+    time_ns: u64,
+    /// How many writes came before it.
+    number: u64,
+}
+
+/// What a crash keeps of what was not synced.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Kept {
+    /// These writes, by their places since the last sync, in ascending order.
+    pub writes: Vec<u32>,
+    /// Of the last of them only this share of its value, from the beginning, unless it must be kept whole.
+    pub torn_after: Option<f64>,
+}
+
+/// The disk of a simulated node, which outlives it.
+#[derive(Default)]
+pub struct SimulatedDisk {
+    contents: Contents,
+    /// What a crash cannot take away.
+    lasting: Contents,
+    /// What it can.
+    unsynced: VecDeque<Write>,
+    /// Unfinished syncs, each with the numbers of the writes that it covers, in ascending order.
+    syncs: VecDeque<(u64, Vec<u64>)>,
+    /// How many writes there have been.
+    writes: u64,
+    /// Whether a write survives only together with the earlier writes to its keys.
+    orders_keys: bool,
+    /// Syncs that have been asked for and nobody has heard of.
+    pub asked: Vec<u64>,
+    /// The time on the run's clock.
+    pub now_ns: u64,
+}
+
+impl SimulatedDisk {
+    /// An empty disk.
+    pub fn new(limits: DiskLimits) -> SimulatedDisk {
+        let (contents, lasting) = (Contents::new(limits), Contents::new(limits));
+        SimulatedDisk { contents, lasting, ..SimulatedDisk::default() }
+    }
+
+    /// An empty disk for a file system. A name or a sector goes through its states in order, so the removal of a file cannot
+    /// survive without the rename that gave the file its name.
+    #[cfg(any(test, feature = "wasm"))]
+    pub(crate) fn with_ordered_keys(limits: DiskLimits) -> SimulatedDisk {
+        SimulatedDisk { orders_keys: true, ..SimulatedDisk::new(limits) }
+    }
+
+    /// The places of the selected unsynced writes and of the writes that they depend on, in ascending order.
+    fn with_dependencies(&self, is_selected: impl Fn(u32, &Write) -> bool) -> Vec<u32> {
+        let (mut places, mut keys) = (Vec::new(), FxHashSet::default());
+        for (place, write) in (0..self.unsynced()).zip(&self.unsynced).rev() {
+            if is_selected(place, write) || write.changes.iter().any(|change| keys.contains(&change.key)) {
+                places.push(place);
+                keys.extend(write.changes.iter().filter(|_| self.orders_keys).map(|change| &change.key));
+            }
+        }
+        places.reverse();
+        places
+    }
+
+    /// Starts a sync of the earlier writes to some keys.
+    pub(crate) fn sync_keys(&mut self, call: u64, covers: impl Fn(&[u8]) -> bool) {
+        let is_covered = |_, write: &Write| {
+            write.changes.is_empty() || write.changes.iter().any(|change| covers(&change.key))
+        };
+        let places = self.with_dependencies(is_covered);
+        self.syncs
+            .push_back((call, places.iter().map(|place| self.unsynced[*place as usize].number).collect()));
+        self.asked.push(call);
+    }
+
+    /// Makes changes durable at once, together with the writes that they depend on.
+    #[cfg(any(test, feature = "wasm"))]
+    pub(crate) fn write_through(&mut self, changes: Vec<Change>) {
+        self.write(changes, true);
+        let places = self.with_dependencies(|place, _| place + 1 == self.unsynced());
+        self.persist(&places.iter().map(|place| self.unsynced[*place as usize].number).collect::<Vec<_>>());
+    }
+
+    /// Makes the writes with these numbers durable, unless they already are.
+    fn persist(&mut self, numbers: &[u64]) {
+        self.unsynced.retain(|write| {
+            let is_covered = numbers.binary_search(&write.number).is_ok();
+            write.changes.iter().filter(|_| is_covered).for_each(|change| self.lasting.apply(change));
+            !is_covered
+        });
+    }
+
+    /// A sync is done: the writes that it covers are durable.
+    pub fn finish(&mut self, call: u64) {
+        let Some(place) = self.syncs.iter().position(|(sync, _)| *sync == call) else { return };
+        let (_, numbers) = self.syncs.remove(place).expect("it is there");
+        self.persist(&numbers);
+    }
+
+    /// How many writes a crash could take away now.
+    pub fn unsynced(&self) -> u32 {
+        u32::try_from(self.unsynced.len()).unwrap_or(u32::MAX)
+    }
+
+    /// When each of them was written.
+    pub fn unsynced_ns(&self) -> Vec<u64> {
+        self.unsynced.iter().map(|write| write.time_ns).collect()
+    }
+
+    /// The node is gone, and with it what was not synced, but for what is kept.
+    pub fn crash(&mut self, kept: &Kept) -> Loss {
+        let mut loss = Loss::default();
+        let mut kept = kept.clone();
+        if self.orders_keys {
+            kept.writes = self.with_dependencies(|place, _| kept.writes.binary_search(&place).is_ok());
+        }
+        for (place, write) in (0..).zip(&self.unsynced) {
+            if kept.writes.binary_search(&place).is_err() && !write.changes.is_empty() {
+                loss.add_write(write.changes.iter().map(|change| change.key.as_slice()));
+            }
+        }
+        for (nth, place) in kept.writes.iter().enumerate() {
+            let Some(write) = self.unsynced.get(*place as usize) else { continue };
+            let is_last = nth + 1 == kept.writes.len();
+            let share = kept.torn_after.filter(|_| is_last && !write.is_whole);
+            for change in &write.changes {
+                let whole = change.value.as_ref();
+                loss.torn = whole.filter(|_| share.is_some()).map(|_| loss::name(&change.key)).or(loss.torn);
+                let left =
+                    |value: &Vec<u8>| value[..(value.len() as f64 * share.unwrap_or(1.0)) as usize].to_vec();
+                self.lasting.apply(&Change { key: change.key.clone(), value: whole.map(left) });
+            }
+        }
+        self.unsynced.clear();
+        self.abandon_syncs();
+        self.contents = self.lasting.clone();
+        loss
+    }
+
+    /// Forgets the syncs of a process that has ended. Its writes stay as they are, synced or not.
+    pub(crate) fn abandon_syncs(&mut self) {
+        self.syncs.clear();
+        self.asked.clear();
+    }
+
+    /// Whether anything was ever written.
+    pub fn is_used(&self) -> bool {
+        self.writes > 0
+    }
+
+    /// Everything is gone.
+    pub fn wipe(&mut self) {
+        self.crash(&Kept::default());
+        self.lasting.clear();
+        self.contents.clear();
+    }
+
+    /// A value that lasts cannot be read any more: that of the how manyth key, counted in a circle. Returns the key, as people
+    /// read it.
+    pub fn spoil(&mut self, place: u64) -> Option<String> {
+        let count = self.lasting.keys().count() as u64;
+        let key = self.lasting.keys().nth(place.checked_rem(count)? as usize)?.to_vec();
+        self.lasting.spoil(&key);
+        self.contents.spoil(&key);
+        Some(loss::name(&key))
+    }
+}
+
+impl Disk for SimulatedDisk {
+    fn contents(&mut self) -> &mut Contents {
+        &mut self.contents
+    }
+
+    fn write(&mut self, changes: Vec<Change>, is_whole: bool) {
+        self.unsynced.push_back(Write { changes, is_whole, time_ns: self.now_ns, number: self.writes });
+        self.writes += 1;
+    }
+
+    fn sync(&mut self, call: u64) -> bool {
+        self.sync_keys(call, |_| true);
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn write(disk: &mut SimulatedDisk, key: &str, value: &str, is_whole: bool) {
+        let changes = vec![Change { key: key.into(), value: Some(value.into()) }];
+        disk.contents().write(&changes).unwrap();
+        disk.write(changes, is_whole);
+    }
+
+    fn shown(disk: &mut SimulatedDisk) -> Vec<(String, String)> {
+        let text = |bytes| String::from_utf8(bytes).unwrap();
+        let entries = disk.contents().scan(b"", None, 99).unwrap();
+        entries.into_iter().map(|(key, value)| (text(key), text(value))).collect()
+    }
+
+    fn entries(expected: &[(&str, &str)]) -> Vec<(String, String)> {
+        expected.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect()
+    }
+
+    /// Of `a`, synced, and `b`, `c`, `d`, not synced, though a sync for `b` is under way.
+    fn after(kept: &[u32], torn_after: Option<f64>) -> Vec<(String, String)> {
+        let mut disk = SimulatedDisk::default();
+        write(&mut disk, "a", "first", false);
+        assert!(!disk.sync(1));
+        write(&mut disk, "b", "second", false);
+        disk.sync(2);
+        disk.finish(1);
+        write(&mut disk, "c", "third!", false);
+        write(&mut disk, "d", "fourth", true);
+        assert_eq!(disk.unsynced(), 3);
+        disk.crash(&Kept { writes: kept.to_vec(), torn_after });
+        shown(&mut disk)
+    }
+
+    #[test]
+    fn what_was_synced_lasts_and_of_the_rest_what_the_crash_keeps() {
+        assert_eq!(after(&[], None), entries(&[("a", "first")]));
+        assert_eq!(after(&[0], None), entries(&[("a", "first"), ("b", "second")]));
+        assert_eq!(after(&[1], Some(0.5)), entries(&[("a", "first"), ("c", "thi")]));
+        assert_eq!(after(&[1], Some(0.99)), entries(&[("a", "first"), ("c", "third")]));
+        assert_eq!(after(&[0, 2], Some(0.5)), entries(&[("a", "first"), ("b", "second"), ("d", "fourth")]));
+    }
+
+    #[test]
+    fn what_a_crash_has_taken_is_named_by_its_keys() {
+        let taken = |kept: &[u32], torn_after, is_whole| {
+            let mut disk = SimulatedDisk::default();
+            for key in ["log/1", "term", "term", "log/2"] {
+                write(&mut disk, key, "value", is_whole);
+            }
+            disk.crash(&Kept { writes: kept.to_vec(), torn_after }).to_string()
+        };
+        assert_eq!(taken(&[], None, false), "4 unsynced writes (log/1, term, log/2)");
+        let torn = "one unsynced write (log/2), and the unsynced end of term";
+        assert_eq!(taken(&[0, 1, 2], Some(0.5), false), torn);
+        assert_eq!(taken(&[0, 1, 2, 3], Some(0.5), true), "", "what must be kept whole is not torn");
+    }
+
+    #[test]
+    fn a_sync_of_some_keys_leaves_the_others_unsynced() {
+        let mut disk = SimulatedDisk::with_ordered_keys(DiskLimits::default());
+        write(&mut disk, "a", "1", true);
+        write(&mut disk, "b", "2", true);
+        disk.sync_keys(1, |key| key == b"b");
+        write(&mut disk, "b", "3", true);
+        disk.finish(1);
+        disk.crash(&Kept::default());
+        assert_eq!(shown(&mut disk), entries(&[("b", "2")]));
+    }
+
+    #[test]
+    fn with_ordered_keys_a_write_survives_only_with_the_earlier_writes_to_its_keys() {
+        let change =
+            |key: &str, value: Option<&str>| Change { key: key.into(), value: value.map(Into::into) };
+        let mut disk = SimulatedDisk::with_ordered_keys(DiskLimits::default());
+        disk.write_through(vec![change("old", Some("file"))]);
+        disk.write(vec![change("old", None), change("new", Some("file"))], true);
+        disk.write(vec![change("other", Some("file"))], true);
+        disk.write(vec![change("new", None)], true);
+        assert_eq!(disk.crash(&Kept { writes: vec![2], torn_after: None }).keys, ["other"]);
+        assert_eq!(shown(&mut disk), []);
+    }
+
+    #[test]
+    fn a_later_sync_that_is_done_first_is_for_all_before() {
+        let mut disk = SimulatedDisk::default();
+        write(&mut disk, "a", "1", false);
+        disk.sync(1);
+        write(&mut disk, "b", "2", false);
+        disk.sync(2);
+        disk.finish(2);
+        disk.finish(1);
+        disk.crash(&Kept::default());
+        assert_eq!(shown(&mut disk), entries(&[("a", "1"), ("b", "2")]));
+    }
+
+    #[test]
+    fn a_sync_of_an_earlier_life_is_not_taken_for_a_later_one() {
+        let mut disk = SimulatedDisk::default();
+        write(&mut disk, "a", "1", false);
+        disk.sync(1);
+        disk.sync(2);
+        disk.finish(1);
+        assert_eq!(disk.unsynced(), 0);
+        disk.crash(&Kept::default());
+        write(&mut disk, "b", "2", false);
+        disk.sync(2);
+        disk.finish(2);
+        disk.crash(&Kept::default());
+        assert_eq!(shown(&mut disk), entries(&[("a", "1"), ("b", "2")]));
+    }
+
+    #[test]
+    fn a_wiped_disk_is_empty_and_a_spoilt_one_lacks_a_value() {
+        let mut disk = SimulatedDisk::default();
+        assert_eq!(disk.spoil(3), None);
+        write(&mut disk, "a", "1", false);
+        write(&mut disk, "b", "2", false);
+        disk.sync(1);
+        disk.finish(1);
+        assert_eq!(disk.spoil(3), Some("b".to_owned()));
+        assert!(disk.contents().read(b"b").is_err());
+        disk.crash(&Kept::default());
+        assert!(disk.contents().read(b"b").is_err(), "it lasts");
+        disk.wipe();
+        assert_eq!(shown(&mut disk), []);
+    }
+}

@@ -1,0 +1,426 @@
+//! Every message that was sent, and what became of it (spec §5.5), from the run to the report. A journal is kept in [pages](Pages).
+
+mod counts;
+mod note;
+mod page;
+
+use std::collections::HashMap;
+use std::io::{self, Write};
+use std::ops::{Deref, Range};
+
+use glomers_checker::history::pages::{Opened, Pages};
+use glomers_checker::history::write_natural;
+use glomers_protocol::interface::TrapCause;
+use glomers_protocol::segment::Segment;
+use glomers_protocol::{Names, is_client, json, kind};
+use smol_str::SmolStr;
+
+use crate::inspection::visits::Visit;
+use crate::network::DropReason;
+
+pub use counts::{Counts, NetStats};
+pub use note::Note;
+pub use page::{Happening, Message, Moment, Page};
+
+/// The number of a message in a [`Journal`].
+pub type MessageId = u32;
+
+/// From whom to whom messages go.
+pub type Link = (SmolStr, SmolStr);
+
+/// All messages of a run and all that happened to them, in order. Names are kept once.
+#[derive(Debug, Default)]
+pub struct Journal {
+    names: Names,
+    reasons: Names,
+    pages: Pages<Page>,
+    /// The number of the first message on each page.
+    firsts: Vec<MessageId>,
+    /// How many moments there are.
+    happened: usize,
+    /// The size of all bodies.
+    bytes: u64,
+    clients: Counts,
+    servers: Counts,
+    has_segments: bool,
+    // The fields below are here because `Run` cannot gain a field compatibly.
+    /// The cause of each of the run's crashes.
+    pub(super) crash_causes: Vec<Option<TrapCause>>,
+    /// The node, the time and the warning of each swap whose state was not verified.
+    pub(super) swap_warnings: Vec<(String, u64, String)>,
+    /// The situations that the run reached during its load, if it measured coverage.
+    #[doc(hidden)]
+    pub visits: Vec<Visit>,
+    /// The node and the time of each wait for a turn, if the run followed a schedule.
+    #[doc(hidden)]
+    pub turns: Vec<(usize, u64)>,
+    /// The same for each disk sync.
+    #[doc(hidden)]
+    pub syncs: Vec<(usize, u64)>,
+    /// The node that was refused something which may work natively, and a clause about it. It voids a failure of the run.
+    pub(super) limitation: Option<(String, String)>,
+    /// The result of a run that measures its failover time.
+    #[doc(hidden)]
+    pub failover_ns: u64,
+    /// What its timeline shows besides operations, faults and messages.
+    #[doc(hidden)]
+    pub notes: Vec<Note>,
+}
+
+/// One of [`Journal::reasons`] as a phrase, such as `dropped by a partition`.
+#[doc(hidden)]
+pub fn describe_drop(reason: &str) -> &'static str {
+    let phrases = [
+        (DropReason::Partition, "dropped by a partition"),
+        (DropReason::Loss, "dropped by the network"),
+        (DropReason::Down, "dropped because its receiver was down"),
+        (DropReason::Unknown, "dropped because its receiver did not exist"),
+        (DropReason::Disconnected, "dropped because its connection was closed"),
+    ];
+    phrases.into_iter().find(|(known, _)| known.as_str() == reason).map_or("dropped", |(_, phrase)| phrase)
+}
+
+/// The body of a message.
+#[derive(Debug)]
+pub struct Text<'j>(Opened<'j, Page>, MessageId);
+
+impl Deref for Text<'_> {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        self.0.body(self.1)
+    }
+}
+
+impl Journal {
+    /// Notes that a message has been accepted.
+    pub fn send(&mut self, time_ns: u64, src: &str, dest: &str, body: &str) -> MessageId {
+        let message = self.messages().end;
+        assert!(message < MessageId::MAX, "fewer than four thousand million messages");
+        let (src, dest) = (self.names.number(src), self.names.number(dest));
+        if self.pages.last().is_none_or(Page::is_full) {
+            self.pages.push(self.pages.last().map_or_else(Page::default, Page::next));
+            self.firsts.push(message);
+        }
+        self.last_page().push(src, dest, body);
+        self.bytes += body.len() as u64;
+        self.has_segments = self.has_segments || Segment::parse(body).is_some();
+        self.note(time_ns, Happening::Sent, message);
+        message
+    }
+
+    /// Whether any message is a segment of a simulated socket.
+    #[doc(hidden)]
+    pub fn has_segments(&self) -> bool {
+        self.has_segments
+    }
+
+    /// Notes that a message has been handed over.
+    pub fn recv(&mut self, time_ns: u64, message: MessageId) {
+        self.note(time_ns, Happening::Received, message);
+    }
+
+    /// Notes that a message will not arrive.
+    pub fn drop(&mut self, time_ns: u64, message: MessageId, reason: &str) {
+        let reason = self.reasons.number(reason);
+        self.note(time_ns, Happening::Lost(reason), message);
+    }
+
+    fn note(&mut self, time_ns: u64, happening: Happening, message: MessageId) {
+        let (src, dest) = self.ends(message);
+        let is_of_client = is_client(src) || is_client(dest);
+        let counts = if is_of_client { &mut self.clients } else { &mut self.servers };
+        counts.add(happening);
+        self.last_page().moments.push(Moment { time_ns, happening, message });
+        self.happened += 1;
+    }
+
+    fn last_page(&mut self) -> &mut Page {
+        self.pages.last_mut().expect("a message was sent before anything happened to it")
+    }
+
+    /// The numbers of all messages, in the order in which they were sent.
+    pub fn messages(&self) -> Range<MessageId> {
+        0..self.pages.last().map_or(0, Page::end)
+    }
+
+    /// How many messages there are.
+    pub fn len(&self) -> usize {
+        self.messages().len()
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// How many moments there are.
+    pub fn happened(&self) -> usize {
+        self.happened
+    }
+
+    /// The size of all bodies.
+    pub(super) fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// How many messages were sent by or to a client.
+    pub(super) fn client_messages(&self) -> usize {
+        self.clients.msg_count
+    }
+
+    /// How many messages were sent between nodes, or between nodes and services.
+    pub(super) fn server_messages(&self) -> usize {
+        self.servers.msg_count
+    }
+
+    /// Clients, nodes and services that sent or were sent anything.
+    pub fn names(&self) -> &[String] {
+        self.names.all()
+    }
+
+    /// The types of all messages, each once; empty for those without one.
+    pub fn types(&self) -> Names {
+        let mut types = Names::default();
+        for page in self.pages() {
+            for kind in page.kinds() {
+                types.number(&kind);
+            }
+        }
+        types
+    }
+
+    /// The type of a message; empty if it has none.
+    pub fn kind(&self, message: MessageId) -> String {
+        kind(&self.body(message)).unwrap_or_default().into_owned()
+    }
+
+    /// Why messages were lost.
+    pub fn reasons(&self) -> &[String] {
+        self.reasons.all()
+    }
+
+    /// Whether this tells that a message went to nobody there is. It never came to the network, and schedules do not count it.
+    fn is_to_nobody(&self, happening: Happening) -> bool {
+        matches!(happening, Happening::Lost(reason) if self.reasons()[reason as usize] == DropReason::Unknown.as_str())
+    }
+
+    /// When each message was sent over these links, in the order in which schedules count them.
+    pub fn counted(&self, links: impl IntoIterator<Item = Link>) -> HashMap<Link, Vec<Moment>> {
+        let mut sent: HashMap<Link, Vec<Moment>> = links.into_iter().map(|link| (link, Vec::new())).collect();
+        if sent.is_empty() {
+            return sent;
+        }
+        for moment in self.moments() {
+            if moment.happening != Happening::Sent && !self.is_to_nobody(moment.happening) {
+                continue;
+            }
+            let link = (self.src(moment.message).into(), self.dest(moment.message).into());
+            let Some(sent) = sent.get_mut(&link) else { continue };
+            match moment.happening {
+                Happening::Sent => sent.push(moment),
+                _ => sent.retain(|earlier| earlier.message != moment.message),
+            }
+        }
+        sent
+    }
+
+    /// A message by its number.
+    #[inline]
+    pub fn message(&self, message: MessageId) -> Message {
+        match self.pages.last() {
+            Some(page) if page.first <= message => page.message(message),
+            _ => self.page_of(message).message(message),
+        }
+    }
+
+    /// Its sender and its receiver.
+    #[inline]
+    pub(super) fn ends(&self, message: MessageId) -> (&str, &str) {
+        let Message { src, dest, .. } = self.message(message);
+        (&self.names()[src as usize], &self.names()[dest as usize])
+    }
+
+    /// Who sent a message.
+    pub fn src(&self, message: MessageId) -> &str {
+        &self.names()[self.message(message).src as usize]
+    }
+
+    /// To whom.
+    pub fn dest(&self, message: MessageId) -> &str {
+        &self.names()[self.message(message).dest as usize]
+    }
+
+    /// Its body as it was sent.
+    pub fn body(&self, message: MessageId) -> Text<'_> {
+        Text(self.page_of(message), message)
+    }
+
+    fn page_of(&self, message: MessageId) -> Opened<'_, Page> {
+        // What is asked for was mostly sent just before.
+        if let Some(last) = self.pages.last().filter(|page| page.first <= message) {
+            return Opened::Plain(last);
+        }
+        let next = self.firsts.partition_point(|first| *first <= message);
+        self.pages.get(next - 1).expect("there is such a message")
+    }
+
+    /// All pages in order: the way to go over a long journal.
+    pub fn pages(&self) -> impl Iterator<Item = Opened<'_, Page>> {
+        self.pages.iter()
+    }
+
+    /// The page of a message, and all later ones.
+    pub(super) fn pages_since(&self, message: MessageId) -> impl Iterator<Item = Opened<'_, Page>> {
+        let start = self.firsts.partition_point(|first| *first <= message).saturating_sub(1);
+        (start..self.firsts.len()).filter_map(|place| self.pages.get(place))
+    }
+
+    /// Everything that happened, in order.
+    pub fn moments(&self) -> impl Iterator<Item = Moment> {
+        self.pages().flat_map(|page| (0..page.moments.len()).map(move |at| page.moments[at]))
+    }
+
+    /// Writes the journal as JSON lines.
+    pub fn write(&self, out: &mut impl Write) -> io::Result<()> {
+        let mut line = Vec::new();
+        for page in self.pages() {
+            for moment in &page.moments {
+                line.clear();
+                self.write_moment(&mut line, &page, moment);
+                out.write_all(&line)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Each moment as a line of JSON.
+    pub fn lines(&self) -> impl Iterator<Item = String> {
+        self.pages().flat_map(move |page| {
+            (0..page.moments.len()).map(move |at| {
+                let mut line = Vec::new();
+                self.write_moment(&mut line, &page, &page.moments[at]);
+                String::from_utf8(line).expect("written from strings").trim_end().to_owned()
+            })
+        })
+    }
+
+    fn write_moment(&self, line: &mut Vec<u8>, page: &Page, moment: &Moment) {
+        let Moment { time_ns, happening, message } = *moment;
+        let event = match happening {
+            Happening::Sent => "send",
+            Happening::Received => "recv",
+            Happening::Lost(_) => "drop",
+        };
+        write_natural(line, r#"{"time":"#, time_ns);
+        line.extend_from_slice(br#","type":""#);
+        line.extend_from_slice(event.as_bytes());
+        write_natural(line, r#"","id":"#, message.into());
+        match happening {
+            Happening::Sent => {
+                let Message { src, dest, .. } = page.message(message);
+                line.extend_from_slice(br#","src":"#);
+                json::write_string(line, &self.names()[src as usize]);
+                line.extend_from_slice(br#","dest":"#);
+                json::write_string(line, &self.names()[dest as usize]);
+                line.extend_from_slice(br#","body":"#);
+                line.extend_from_slice(page.body(message).as_bytes());
+            }
+            Happening::Received => {}
+            Happening::Lost(reason) => {
+                line.extend_from_slice(br#","reason":"#);
+                json::write_string(line, &self.reasons()[reason as usize]);
+            }
+        }
+        line.extend_from_slice(b"}\n");
+    }
+
+    /// A hash of everything in the journal: equal for equal runs.
+    pub fn hash(&self) -> blake3::Hash {
+        let mut hasher = blake3::Hasher::new();
+        self.write(&mut hasher).expect("a hasher takes everything");
+        hasher.finalize()
+    }
+
+    /// Message counts (spec §12.4). `invocations` are the clients' operations.
+    pub fn net_stats(&self, invocations: usize) -> NetStats {
+        NetStats::of(self.clients.clone(), self.servers.clone(), invocations)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn journal() -> Journal {
+        let mut journal = Journal::default();
+        let request = journal.send(0, "c1", "n1", r#"{"a":1.0}"#);
+        journal.recv(0, request);
+        let gossip = journal.send(5, "n1", "n2", "{}");
+        journal.drop(7, gossip, "partition");
+        journal.send(8, "n1", "seq-kv", "{}");
+        journal
+    }
+
+    #[test]
+    fn services_count_as_servers_and_drops_are_not_received() {
+        let stats = serde_json::to_value(journal().net_stats(2)).unwrap();
+        let expected = serde_json::json!({
+            "all": {"send-count": 3, "recv-count": 1, "msg-count": 3, "msgs-per-op": 1.5},
+            "clients": {"send-count": 1, "recv-count": 1, "msg-count": 1},
+            "servers": {"send-count": 2, "recv-count": 0, "msg-count": 2, "msgs-per-op": 1.0},
+            "valid?": true,
+        });
+        assert_eq!(stats, expected);
+        assert_eq!(journal().net_stats(0).all.msgs_per_op, None);
+    }
+
+    #[test]
+    fn every_entry_is_a_line_and_bodies_stand_as_they_were_sent() {
+        let mut text = Vec::new();
+        journal().write(&mut text).unwrap();
+        let text = String::from_utf8(text).unwrap();
+        let expected = [
+            r#"{"time":0,"type":"send","id":0,"src":"c1","dest":"n1","body":{"a":1.0}}"#,
+            r#"{"time":0,"type":"recv","id":0}"#,
+            r#"{"time":5,"type":"send","id":1,"src":"n1","dest":"n2","body":{}}"#,
+            r#"{"time":7,"type":"drop","id":1,"reason":"partition"}"#,
+            r#"{"time":8,"type":"send","id":2,"src":"n1","dest":"seq-kv","body":{}}"#,
+        ];
+        assert_eq!(text.lines().collect::<Vec<_>>(), expected);
+    }
+
+    #[test]
+    fn a_long_journal_is_packed_and_says_the_same() {
+        let body =
+            |number: u64| format!(r#"{{"type":"a{}","n":[{number}{}]}}"#, number % 2, ",7".repeat(20_000));
+        let mut journal = Journal::default();
+        for number in 0..3_000 {
+            let message = journal.send(number, "n1", "n2", &body(number));
+            // Some arrive much later.
+            if number % 3 == 0 {
+                journal.recv(number, message / 2);
+            }
+        }
+        assert!(journal.firsts.len() > 50, "most pages are packed");
+        for number in [0, 1, 40, 1_500, 39, 2_999] {
+            assert_eq!(*journal.body(number), body(number.into()));
+            assert_eq!(journal.kind(number), format!("a{}", number % 2));
+        }
+        assert_eq!(journal.moments().count(), journal.happened());
+        let mut text = Vec::new();
+        journal.write(&mut text).unwrap();
+        let lines: Vec<String> = String::from_utf8(text).unwrap().lines().map(str::to_owned).collect();
+        assert_eq!(lines.len(), 4_000);
+        assert!(journal.lines().eq(lines));
+        assert_eq!(journal.net_stats(0).all.recv_count, 1_000);
+    }
+
+    #[test]
+    fn equal_journals_hash_equally_and_others_do_not() {
+        assert_eq!(journal().hash(), journal().hash());
+        let mut other = journal();
+        other.recv(9, 1);
+        assert_ne!(journal().hash(), other.hash());
+    }
+}

@@ -1,0 +1,197 @@
+//! Liveness: what a cluster must do once its faults have ended, and the verdict on it. `run/recovery` makes the observations.
+
+use std::sync::Arc;
+
+use glomers_checker::checker::verdict::{Finding, InvolvedNode, seconds};
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_protocol::quote;
+use serde::{Deserialize, Serialize};
+
+use super::inspection::{Breach, Invariant};
+use super::journal::MessageId;
+
+/// Which faults end before the cluster has to make progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Scope {
+    /// All of them.
+    All,
+    /// First only those within a majority of the nodes, then all.
+    Majority,
+}
+
+/// What is checked at the end of a run. By default, nothing.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Liveness {
+    /// Whether nodes are probed, and under which faults.
+    pub scope: Option<Scope>,
+    /// How long each stage of the check waits for the cluster.
+    pub recovery_time_ns: u64,
+    /// Conditions over the states of all nodes that must become true.
+    pub invariants: Arc<[Invariant]>,
+}
+
+impl Liveness {
+    /// Whether the run ends with a check.
+    pub fn is_checked(&self) -> bool {
+        self.scope.is_some() || !self.invariants.is_empty()
+    }
+}
+
+/// What the check observed. Times are in nanoseconds since the load began.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Recovery {
+    /// When the faults ended.
+    pub healed_ns: u64,
+    /// When the check ended.
+    pub ended_ns: u64,
+    /// Why the cluster did not recover.
+    pub failure: Option<Failure>,
+}
+
+/// How a cluster failed to recover.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Failure {
+    /// These probes never completed.
+    Stuck(Vec<StuckProbe>),
+    /// No node of a majority completed its probes while the faults of the other nodes lasted.
+    StuckMajority(Vec<StuckProbe>),
+    /// The nodes returned different results for a read.
+    Diverged {
+        /// The read.
+        read: String,
+        /// Each node with its last result.
+        results: Vec<(String, String)>,
+    },
+    /// A final invariant did not become true.
+    Invariant(Breach),
+}
+
+/// A request that a node never completed.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct StuckProbe {
+    /// The node.
+    pub node: String,
+    /// The operation and its argument.
+    pub operation: String,
+    /// How often it was sent.
+    pub attempts: u32,
+    /// The error of the last attempt.
+    pub error: String,
+    /// The last request.
+    pub message: Option<MessageId>,
+}
+
+/// `liveness` in `results.json`.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub struct LivenessResult {
+    /// When the faults ended, in nanoseconds since the load began.
+    pub healed: u64,
+    /// When the cluster had passed every check, if it did.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recovered: Option<u64>,
+    /// The verdict.
+    #[serde(rename = "valid?")]
+    pub valid: Valid,
+    #[serde(skip)]
+    pub(super) violations: Vec<Finding>,
+    #[serde(skip)]
+    pub(super) unjudged: Vec<Finding>,
+}
+
+impl LivenessResult {
+    pub(super) fn of(recovery: &Recovery) -> LivenessResult {
+        let findings = recovery.failure.iter().map(|failure| failure.finding(recovery));
+        let (unjudged, violations): (Vec<_>, Vec<_>) =
+            findings.partition(|finding| finding.kind == Anomaly::UndecidedInvariant);
+        LivenessResult {
+            healed: recovery.healed_ns,
+            recovered: recovery.failure.is_none().then_some(recovery.ended_ns),
+            valid: Valid::of(&violations, &unjudged),
+            violations,
+            unjudged,
+        }
+    }
+}
+
+impl Failure {
+    fn finding(&self, recovery: &Recovery) -> Finding {
+        let (healed, waited) = (seconds(recovery.healed_ns), seconds(recovery.ended_ns - recovery.healed_ns));
+        let after = format!("{waited} after all faults ended at {healed}");
+        let finding = |kind, nodes: &[&str], text: String, details: Vec<String>| {
+            let node =
+                |node: &&str| InvolvedNode { node: (*node).to_owned(), time_ns: recovery.healed_ns as i64 };
+            Finding { details, ..Finding::of_nodes(kind, nodes.iter().map(node).collect(), text) }
+        };
+        match self {
+            Failure::Stuck(probes) | Failure::StuckMajority(probes) => {
+                let mut nodes: Vec<&str> = probes.iter().map(|probe| &*probe.node).collect();
+                nodes.dedup();
+                let (names, is_majority) = (nodes.join(", "), matches!(self, Failure::StuckMajority(_)));
+                let text = match is_majority {
+                    true => format!(
+                        "the majority {names} still cannot complete a request {waited} after its own \
+                         faults ended at {healed}, while the other nodes remain faulty"
+                    ),
+                    false => format!("{names} still cannot complete a request {after}"),
+                };
+                Finding {
+                    which: is_majority.then(|| "majority".to_owned()),
+                    messages: probes.iter().filter_map(|probe| probe.message).collect(),
+                    ..finding(
+                        Anomaly::NoProgress,
+                        &nodes,
+                        text,
+                        probes.iter().map(StuckProbe::describe).collect(),
+                    )
+                }
+            }
+            Failure::Diverged { read, results } => {
+                let nodes: Vec<&str> = results.iter().map(|(node, _)| &**node).collect();
+                let text = format!("nodes still return different results for `{read}` {after}");
+                finding(Anomaly::NotConverged, &nodes, text, differences(results))
+            }
+            Failure::Invariant(Breach { name, states, undecided, .. }) => {
+                let (kind, text) = match undecided {
+                    None => (
+                        Anomaly::BrokenInvariant,
+                        format!("a final invariant is still false {after}: {name}"),
+                    ),
+                    Some(reason) => (
+                        Anomaly::UndecidedInvariant,
+                        format!("a final invariant cannot be evaluated: {name}: {reason}"),
+                    ),
+                };
+                let nodes: Vec<&str> = states.iter().map(|(node, _)| &**node).collect();
+                let details =
+                    states.iter().map(|(node, state)| format!("{node}: {}", quote(&state.to_string())));
+                Finding { which: Some(name.clone()), ..finding(kind, &nodes, text, details.collect()) }
+            }
+        }
+    }
+}
+
+impl StuckProbe {
+    fn describe(&self) -> String {
+        let StuckProbe { node, operation, attempts, error, .. } = self;
+        format!("{node}: {} failed {attempts} times, last with {}", quote(operation), quote(error))
+    }
+}
+
+/// Each node's result from shortly before the first place where any two differ.
+fn differences(results: &[(String, String)]) -> Vec<String> {
+    const CONTEXT_BYTES: usize = 30;
+    let Some((_, first)) = results.first() else { return Vec::new() };
+    let shared =
+        |(_, other): &(String, String)| first.bytes().zip(other.bytes()).take_while(|(a, b)| a == b).count();
+    let start = first
+        .floor_char_boundary(results.iter().map(shared).min().unwrap_or(0).saturating_sub(CONTEXT_BYTES));
+    let omitted = if start > 0 { "…" } else { "" };
+    results.iter().map(|(node, result)| format!("{node}: {omitted}{}", quote(&result[start..]))).collect()
+}

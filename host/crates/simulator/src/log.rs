@@ -1,0 +1,210 @@
+//! What nodes log. A plugin's log is a list of lines, a process's log is its text as it came. Only this file knows how a
+//! line is written to `node-logs/`.
+
+pub(super) mod exceptions;
+
+use std::borrow::Cow;
+use std::fmt;
+
+use glomers_checker::checker::verdict::plain_seconds;
+use glomers_protocol::excerpt;
+use glomers_protocol::interface::{LastWords, log_prefix};
+use smol_str::SmolStr;
+
+pub use glomers_protocol::interface::{Level, Origin};
+
+const NS_PER_MS: i64 = 1_000_000;
+
+/// Characters of a complaint that are told.
+const MAX_TOLD: usize = 200;
+
+/// What one node logged.
+#[derive(Clone, Debug)]
+pub enum Log {
+    /// Of a plugin in virtual time.
+    Lines(Vec<Line>),
+    /// Standard error of a process, or the log of a stored run.
+    Text(String),
+}
+
+/// A line that a plugin logged, or the host about it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Line {
+    /// When, in nanoseconds: on the run's clock while the node lives, and [since the load began](Log::since) when the run is over.
+    pub time_ns: i64,
+    /// The node's name; empty before `init`.
+    pub node: SmolStr,
+    /// Its severity.
+    pub level: Level,
+    /// Who wrote it.
+    pub origin: Origin,
+    /// The message, without a line break.
+    pub text: String,
+}
+
+/// A line of a log, which may be any text if a process wrote it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Entry<'a> {
+    /// One of ours.
+    Line(Cow<'a, Line>),
+    /// Any other.
+    Text(&'a str),
+}
+
+impl Log {
+    /// The same with the times that all else is told by: in whole milliseconds since the load began, as they are written.
+    pub fn since(mut self, load_began_ns: u64) -> Log {
+        if let Log::Lines(lines) = &mut self {
+            for line in lines {
+                line.time_ns = (line.time_ns - load_began_ns as i64).div_euclid(NS_PER_MS) * NS_PER_MS;
+            }
+        }
+        self
+    }
+
+    /// What a plugin logged.
+    fn lines(&self) -> &[Line] {
+        match self {
+            Log::Lines(lines) => lines,
+            Log::Text(_) => &[],
+        }
+    }
+
+    /// The lines of the log of the node with this name.
+    pub fn entries<'a>(&'a self, node: &'a str) -> Box<dyn Iterator<Item = Entry<'a>> + 'a> {
+        match self {
+            Log::Lines(lines) => Box::new(lines.iter().map(|line| Entry::Line(Cow::Borrowed(line)))),
+            Log::Text(text) => {
+                Box::new(text.split_terminator('\n').map(|text| match Line::read(node, text) {
+                    Some(line) => Entry::Line(Cow::Owned(line)),
+                    None => Entry::Text(text.strip_suffix('\r').unwrap_or(text)),
+                }))
+            }
+        }
+    }
+}
+
+/// Whether a node logged an exception.
+#[doc(hidden)]
+pub fn has_exception(logs: &[Log]) -> bool {
+    logs.iter().any(|log| exceptions::find(log, "").next().is_some())
+}
+
+/// What plugins complained of, in a line: the first error that one logged, or else the first warning, and how often the same node
+/// logged any. None if there was neither, or if a node logged an exception, which the findings of the run quote.
+pub fn complaint(logs: &[Log]) -> Option<String> {
+    if has_exception(logs) {
+        return None;
+    }
+    let of = |level: Level| move |line: &&Line| line.level == level && line.origin != Origin::Host;
+    [(Level::Error, "errors"), (Level::Warn, "warnings")].into_iter().find_map(|(level, what)| {
+        let first = logs.iter().flat_map(Log::lines).filter(of(level)).min_by_key(|line| line.time_ns)?;
+        let of_node = logs.iter().flat_map(Log::lines).filter(|line| line.node == first.node);
+        // What is logged at one moment is mostly one complaint over several lines.
+        let lines: Vec<&Line> = of_node.filter(of(level)).collect();
+        let moments: Vec<_> = lines.chunk_by(|line, next| line.time_ns == next.time_ns).collect();
+        let mut words = LastWords::default();
+        moments.first()?.iter().for_each(|line| words.add(&line.text));
+        // An error is named behind its stack, a warning before its place.
+        let reason = words.tell().reason.filter(|_| level == Level::Error);
+        let text = reason.unwrap_or_else(|| first.text.clone());
+        let (node, time, text) = (&first.node, plain_seconds(first.time_ns), excerpt(&text, MAX_TOLD));
+        Some(match moments.len() {
+            1 => format!("{node} logged {what} at {time} s: {text}"),
+            times => format!("{node} logged {what} {times} times, first at {time} s: {text}"),
+        })
+    })
+}
+
+/// As in `node-logs/`.
+impl fmt::Display for Log {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Log::Lines(lines) => lines.iter().try_for_each(|line| writeln!(f, "{line}")),
+            Log::Text(text) => f.write_str(text),
+        }
+    }
+}
+
+/// `1.204 s n1 INFO plugin: text`.
+impl fmt::Display for Line {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let time = plain_seconds(self.time_ns);
+        write!(f, "{time} s {}{}", log_prefix(&self.node, self.level, self.origin), self.text)
+    }
+}
+
+impl Line {
+    /// Reads what `Display` writes of a line of this node; `None` if it is another text.
+    fn read(node: &str, line: &str) -> Option<Line> {
+        let (time, rest) = line.split_once(" s ")?;
+        let (sign, time) = time.strip_prefix('-').map_or((1, time), |time| (-1, time));
+        let (seconds, millis) = time.split_once('.')?;
+        let millis = millis.parse::<u16>().ok().filter(|_| millis.len() == 3)?;
+        let time_ms = i64::from(seconds.parse::<u32>().ok()?) * 1000 + i64::from(millis);
+        let (node, level, origin, text) = split_prefix(node, rest)?;
+        Some(Line {
+            time_ns: sign * time_ms * NS_PER_MS,
+            node: node.into(),
+            level,
+            origin,
+            text: text.to_owned(),
+        })
+    }
+}
+
+/// Splits a line of this node into the parts of its [`log_prefix`] and its text.
+fn split_prefix<'n, 'l>(node: &'n str, line: &'l str) -> Option<(&'n str, Level, Origin, &'l str)> {
+    const LEVELS: [Level; 5] = [Level::Trace, Level::Debug, Level::Info, Level::Warn, Level::Error];
+    const ORIGINS: [Origin; 4] = [Origin::Host, Origin::Plugin, Origin::Stdout, Origin::Stderr];
+    let (node, rest) = match line.strip_prefix(node) {
+        Some(rest) => (node, rest),
+        None => ("", line.strip_prefix('-')?),
+    };
+    let (level, rest) = rest.strip_prefix(' ')?.split_once(' ')?;
+    let (origin, text) = rest.split_once(": ")?;
+    let level = LEVELS.into_iter().find(|known| known.name() == level)?;
+    Some((node, level, ORIGINS.into_iter().find(|known| known.name() == origin)?, text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_written_is_the_line_read() {
+        for (node, text) in
+            [("n1", "all is well"), ("", ""), ("n1", "a: b\r"), ("n1", "9.000 s n1 INFO plugin: x")]
+        {
+            let (level, origin) = (Level::Warn, Origin::Stderr);
+            let line =
+                Line { time_ns: -61_007_000_000, node: node.into(), level, origin, text: text.to_owned() };
+            assert_eq!(Line::read("n1", &line.to_string()), Some(line));
+        }
+        let line = Line::read("n1", "1.204 s n1 INFO plugin: text").unwrap();
+        assert_eq!(
+            (line.time_ns, line.level, line.origin, &*line.text),
+            (1_204_000_000, Level::Info, Origin::Plugin, "text")
+        );
+        let Log::Lines(lines) = Log::Lines(vec![Line { time_ns: 1_000_000, ..line }]).since(1_000_001) else {
+            unreachable!("it stays a list")
+        };
+        assert!(lines[0].to_string().starts_with("-0.001 s n1 INFO"), "{}", lines[0]);
+    }
+
+    #[test]
+    fn a_line_that_only_looks_like_ours_stays_whole() {
+        for line in [
+            "1.5 s n1 INFO plugin: x",
+            "one.two s n1 INFO plugin: x",
+            "1.200 s n2 INFO plugin: x",
+            "1.200 s n1 LOUD plugin: x",
+            "1.200 s n1 INFO",
+            "99999999999999999999.000 s n1 INFO plugin: x",
+            "18446744073709551.615 s n1 INFO plugin: x",
+        ] {
+            let log = Log::Text(line.to_owned());
+            assert_eq!(log.entries("n1").collect::<Vec<_>>(), [Entry::Text(line)]);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+//! What a cluster of programs has besides its nodes' processes: network stacks, files and, beside servers, client programs. These
+//! keep working while a process is paused or killed.
+
+use crate::cluster::Delivery;
+use crate::nemesis::Fault;
+
+/// The machines of a cluster, named by the index of their node.
+pub trait Machines {
+    /// Whether the nodes' program can open sockets.
+    fn has_sockets(&self) -> bool;
+
+    /// Whether the nodes are servers. Each then has a client program, which receives the node's Maelstrom messages.
+    fn has_clients(&self) -> bool;
+
+    /// Hands over the segments that leave now, and each time at which a machine newly wants [`Machines::wake`].
+    fn flush(
+        &mut self,
+        now_ns: u64,
+        send: &mut dyn FnMut(&str, &str, &str),
+        plan: &mut dyn FnMut(usize, u64),
+    );
+
+    /// Runs the timers of a node's client program and of both network stacks.
+    fn wake(&mut self, node: usize, now_ns: u64);
+
+    /// Hands a message to a node's client program, or a segment to its machine.
+    fn deliver_to_client(&mut self, node: usize, now_ns: u64, message: Delivery<'_>);
+
+    /// Tells the machine that sent a segment that it was lost. It is that of `node`, or of its client program.
+    fn note_loss(&mut self, node: usize, now_ns: u64, segment: Delivery<'_>);
+
+    /// Ends a node's process, and leaves its operating system running.
+    fn end_process(&mut self, node: usize);
+
+    /// Aborts a node's connections with other machines.
+    fn reset_connections(&mut self, node: usize);
+
+    /// Applies `bit-flip` or `truncate` to a file of a node that is down. Returns what was done, if it has a file.
+    fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String>;
+
+    /// The first node that was refused something which may work natively, and a clause about it that follows its name.
+    fn limitation(&mut self) -> Option<(usize, String)>;
+}

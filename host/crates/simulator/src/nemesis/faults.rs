@@ -1,0 +1,153 @@
+//! A set of faults, as `--nemesis` takes it.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::{Fault, compat};
+
+/// A set of faults, and the plugin that nodes are swapped for while they run; as text a comma list, in which the plugin
+/// stands as `swap=FILE`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Faults {
+    faults: Vec<Fault>,
+    /// The same, as the released [`Faults::all`] lends them.
+    pub(super) released: Vec<compat::Fault>,
+    successor: Option<String>,
+    upgrade: Option<String>,
+    has_rollback: bool,
+}
+
+/// What stands before the plugin in a comma list of faults.
+const SWAP: &str = "swap=";
+
+/// The prefix of the plugin that nodes restart with.
+const UPGRADE: &str = "upgrade=";
+
+/// Allows nodes to return to their first plugin after an upgrade.
+const ROLLBACK: &str = "rollback";
+
+impl Faults {
+    /// Each of them.
+    #[doc(hidden)]
+    pub fn kinds(&self) -> &[Fault] {
+        &self.faults
+    }
+
+    /// Those that are chosen, and the swap, if there is one.
+    #[doc(hidden)]
+    pub fn only(&self, mut is_chosen: impl FnMut(Fault) -> bool) -> Faults {
+        let chosen = self.faults.iter().copied().filter(|fault| is_chosen(*fault));
+        self.with(chosen.collect())
+    }
+
+    /// These and those.
+    pub fn and(&self, others: &Faults) -> Faults {
+        self.with(self.faults.iter().chain(&others.faults).copied().collect())
+    }
+
+    /// The faults of `others`, with the swap and the upgrade of these.
+    fn with(&self, others: Faults) -> Faults {
+        Faults { faults: others.faults, released: others.released, ..self.clone() }
+    }
+
+    /// Whether this fault is among them.
+    #[doc(hidden)]
+    pub fn has(&self, fault: Fault) -> bool {
+        self.faults.contains(&fault)
+    }
+
+    /// The plugin for which each node's own is swapped, one node at a time.
+    pub fn successor(&self) -> Option<&str> {
+        self.successor.as_deref()
+    }
+
+    /// The plugin that nodes restart with, one node at a time.
+    pub fn upgrade(&self) -> Option<&str> {
+        self.upgrade.as_deref()
+    }
+
+    /// Whether upgraded nodes may restart with their first plugin.
+    pub fn has_rollback(&self) -> bool {
+        self.has_rollback
+    }
+}
+
+impl FromIterator<Fault> for Faults {
+    fn from_iter<T: IntoIterator<Item = Fault>>(named: T) -> Faults {
+        let named: Vec<Fault> = named.into_iter().collect();
+        let faults: Vec<Fault> = Fault::all().filter(|fault| named.contains(fault)).collect();
+        let released = faults.iter().copied().filter_map(compat::Fault::of).collect();
+        Faults { faults, released, ..Faults::default() }
+    }
+}
+
+impl FromStr for Faults {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Faults, String> {
+        let (mut named, mut versions) = (Vec::new(), Faults::default());
+        for name in text.split(',').map(str::trim) {
+            if name == SWAP || name == UPGRADE {
+                return Err(format!("`{name}` needs a plugin: {name}FILE"));
+            } else if let Some(file) = name.strip_prefix(SWAP) {
+                versions.successor = Some(file.to_owned());
+            } else if let Some(file) = name.strip_prefix(UPGRADE) {
+                versions.upgrade = Some(file.to_owned());
+            } else if name == ROLLBACK {
+                versions.has_rollback = true;
+            } else {
+                named.push(name.parse::<Fault>()?);
+            }
+        }
+        if versions.has_rollback && versions.upgrade.is_none() {
+            return Err(format!("`{ROLLBACK}` undoes an upgrade; add {UPGRADE}FILE"));
+        }
+        Ok(versions.and(&named.into_iter().collect()))
+    }
+}
+
+impl fmt::Display for Faults {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names = self.faults.iter().map(|fault| fault.as_str().to_owned());
+        let swap = self.successor.iter().map(|file| format!("{SWAP}{file}"));
+        let upgrade = self.upgrade.iter().map(|file| format!("{UPGRADE}{file}"));
+        let rollback = self.has_rollback.then(|| ROLLBACK.to_owned());
+        f.write_str(&names.chain(swap).chain(upgrade).chain(rollback).collect::<Vec<_>>().join(","))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_comma_list_is_a_set_of_faults() {
+        let faults: Faults = "kill, partition,kill".parse().unwrap();
+        assert_eq!(faults.to_string(), "partition,kill");
+        assert!(faults.has(Fault::Kill) && !faults.has(Fault::Pause));
+        let all = Fault::names().join(",") + ",swap=plugins/next.wasm,upgrade=v2,rollback";
+        assert_eq!(all.parse::<Faults>().unwrap().to_string(), all);
+    }
+
+    #[test]
+    fn a_swap_names_its_plugin() {
+        let faults: Faults = "swap=raft2,pause".parse().unwrap();
+        assert_eq!((faults.successor(), faults.has(Fault::Pause)), (Some("raft2"), true));
+        assert_eq!("swap=".parse::<Faults>().unwrap_err(), "`swap=` needs a plugin: swap=FILE");
+    }
+
+    #[test]
+    fn an_unknown_fault_is_told_the_known_ones() {
+        for (text, unknown) in [("partition,crash", "crash"), ("", ""), ("kill,", "")] {
+            assert_eq!(
+                text.parse::<Faults>().unwrap_err(),
+                format!(
+                    "unknown fault `{unknown}`; expected one of: partition, one-way, kill, pause, loss, \
+                     duplicate, slow, skew, wipe, corrupt, slow-disk, kill-server, pause-server, \
+                     kill-process, reset, bit-flip, truncate, \
+                     swap=FILE, upgrade=FILE, rollback"
+                )
+            );
+        }
+    }
+}

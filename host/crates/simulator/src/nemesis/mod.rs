@@ -1,0 +1,227 @@
+//! The nemesis: which faults begin and end when (spec §10). It only plans; the run loop carries the actions
+//! out on network, nodes and clocks, and records them.
+
+mod action;
+mod carrier;
+pub mod compat;
+mod faults;
+mod operator;
+mod skew;
+mod span;
+mod table;
+mod targets;
+
+use std::collections::VecDeque;
+
+use rand::seq::{IndexedMutRandom, IndexedRandom, SliceRandom};
+
+use super::network::Partition;
+use super::random::{Probability, Seed, Stream, uniform};
+
+pub use action::Action;
+pub use faults::Faults;
+pub(crate) use operator::Operator;
+pub use skew::Skew;
+pub(crate) use span::Spans;
+pub use span::{Episode, Span};
+pub(crate) use table::Start;
+pub use table::{Description, Fault, Requirement, describe};
+pub use targets::{Share, Targets};
+
+/// How many messages get lost while `loss` lasts.
+pub const LOSS: Probability = Probability::percent(30);
+
+/// How many messages arrive twice while `duplicate` lasts.
+pub const DUPLICATION: Probability = Probability::percent(20);
+
+/// The shortest mean gap between actions, so that the number of actions in a run is bounded.
+const MIN_INTERVAL_NS: u64 = 1_000_000;
+
+const OPERATOR_STREAM: &str = "nemesis/operator";
+
+/// A plan without end: an iterator over the actions, each with its time in nanoseconds since the load began,
+/// in the order of time.
+///
+/// Faults of different families come and go independently, each family on a schedule and a random stream of
+/// its own. Partitions and one-way cuts are one family: a start cuts in a way drawn from both. Kills and
+/// pauses are another: each step goes on with one of the two, drawn at random. Swaps begin after a first gap and
+/// go from node to node, round after round, each in an order of its own.
+#[derive(Debug)]
+pub struct Nemesis {
+    nodes: usize,
+    interval_ns: u64,
+    schedules: Vec<Schedule>,
+    /// Ends of faults that began under another plan, which has no such faults itself; in order of time.
+    inherited: VecDeque<(u64, Action)>,
+    /// The operator, if there is one: when it acts next, and its random stream.
+    operator: Option<(Operator, u64, Stream)>,
+}
+
+/// The next step of a family of faults.
+#[derive(Debug)]
+struct Schedule {
+    family: &'static str,
+    at_ns: u64,
+    cycles: Vec<Cycle>,
+    rng: Stream,
+}
+
+/// A fault that begins and ends in turn.
+#[derive(Debug)]
+struct Cycle {
+    kind: Kind,
+    is_active: bool,
+}
+
+#[derive(Debug)]
+enum Kind {
+    /// Faults that end together. One of them starts each time.
+    Faults(Vec<&'static Description>),
+    /// The nodes whose turn is still to come in this round.
+    Swap(Vec<usize>),
+}
+
+impl Nemesis {
+    /// The plan for a cluster of so many nodes. `interval_ns` is the mean time from one action of a family to
+    /// the next, at least a millisecond.
+    pub fn new(faults: &Faults, interval_ns: u64, nodes: usize, seed: Seed) -> Nemesis {
+        let interval_ns = interval_ns.max(MIN_INTERVAL_NS);
+        let schedule = |(family, kinds): (&'static str, Vec<Kind>)| {
+            let mut rng = seed.stream(&format!("nemesis/{family}"), 0);
+            let is_swap = matches!(kinds[..], [Kind::Swap(_)]);
+            let at_ns = if is_swap { uniform(&mut rng, interval_ns) } else { 0 };
+            let cycles = kinds.into_iter().map(|kind| Cycle { kind, is_active: false }).collect();
+            Schedule { family, at_ns, cycles, rng }
+        };
+        let schedules = families(faults).into_iter().map(schedule).collect();
+        Nemesis { nodes, interval_ns, schedules, inherited: VecDeque::new(), operator: None }
+    }
+
+    /// The same plan with the actions of an operator, who has a schedule of its own.
+    pub(crate) fn with_operator(self, operator: Option<Operator>, seed: Seed) -> Nemesis {
+        let mut rng = seed.stream(OPERATOR_STREAM, 0);
+        let at_ns = uniform(&mut rng, self.interval_ns);
+        Nemesis { operator: operator.map(|operator| (operator, at_ns, rng)), ..self }
+    }
+
+    /// Draws from another seed from now on, so long after the load began. Faults that last still end: at a time that is
+    /// drawn, or when the old plan, `ends`, has it if there are no such faults in this one.
+    pub(super) fn go_on_with(
+        &mut self,
+        seed: Seed,
+        now_ns: u64,
+        lasting: &[Action],
+        ends: impl IntoIterator<Item = (u64, Action)>,
+    ) {
+        if let Some((_, at_ns, rng)) = &mut self.operator {
+            *rng = seed.stream(OPERATOR_STREAM, 0);
+            *at_ns = now_ns.saturating_add(uniform(rng, self.interval_ns));
+        }
+        let mut open: Vec<&Action> = lasting.iter().collect();
+        for schedule in &mut self.schedules {
+            schedule.rng = seed.stream(&format!("nemesis/{}", schedule.family), 0);
+            // Before anything has happened it begins as every plan does.
+            let is_begun = now_ns > 0 || schedule.family == "swap";
+            let gap_ns = if is_begun { uniform(&mut schedule.rng, self.interval_ns) } else { 0 };
+            schedule.at_ns = now_ns.saturating_add(gap_ns);
+            for cycle in &mut schedule.cycles {
+                let (stop, count) = (cycle.kind.stop(), open.len());
+                open.retain(|fault| !stop.ends(fault));
+                cycle.is_active = open.len() < count;
+            }
+        }
+        for (at_ns, end) in ends {
+            let count = open.len();
+            open.retain(|fault| !end.ends(fault));
+            if open.len() < count {
+                self.inherited.push_back((at_ns, end));
+            }
+        }
+    }
+
+    /// What makes everything work again: an end to each fault of the plan, whether it lasts or not.
+    pub fn heal(&self) -> Vec<Action> {
+        self.schedules.iter().flat_map(|schedule| &schedule.cycles).map(|cycle| cycle.kind.stop()).collect()
+    }
+}
+
+impl Iterator for Nemesis {
+    type Item = (u64, Action);
+
+    /// `None` only if there are no faults.
+    fn next(&mut self) -> Option<(u64, Action)> {
+        let operator_ns = self.operator.as_ref().map(|(_, at_ns, _)| *at_ns);
+        let next_ns = self.schedules.iter().map(|schedule| schedule.at_ns).chain(operator_ns).min();
+        if let Some(end) = self.inherited.pop_front_if(|(at_ns, _)| next_ns.is_none_or(|next| *at_ns <= next))
+        {
+            return Some(end);
+        }
+        if let Some((operator, at_ns, rng)) = self.operator.as_mut().filter(|_| operator_ns == next_ns) {
+            let action = (*at_ns, operator.next(None, rng));
+            *at_ns = at_ns.saturating_add(uniform(rng, self.interval_ns));
+            return Some(action);
+        }
+        let schedule = self.schedules.iter_mut().min_by_key(|schedule| schedule.at_ns)?;
+        let at_ns = schedule.at_ns;
+        let action = schedule.step(self.nodes);
+        schedule.at_ns = at_ns.saturating_add(uniform(&mut schedule.rng, self.interval_ns));
+        Some((at_ns, action))
+    }
+}
+
+/// The faults by family, in the order of the table.
+fn families(faults: &Faults) -> Vec<(&'static str, Vec<Kind>)> {
+    let rows: Vec<_> = table::TABLE.iter().filter(|row| faults.has(row.fault)).collect();
+    let families = rows.chunk_by(|one, other| one.family == other.family).map(|family| {
+        let kinds = family.chunk_by(|one, other| one.stop == other.stop);
+        (family[0].family, kinds.map(|rows| Kind::Faults(rows.to_vec())).collect())
+    });
+    families.chain(faults.successor().map(|_| ("swap", vec![Kind::Swap(Vec::new())]))).collect()
+}
+
+impl Schedule {
+    fn step(&mut self, nodes: usize) -> Action {
+        let cycle = self.cycles.choose_mut(&mut self.rng).expect("a family is not empty");
+        match &mut cycle.kind {
+            Kind::Swap(turns) => Action::Swap(next_turn(turns, nodes, &mut self.rng)),
+            Kind::Faults(rows) => {
+                cycle.is_active = !cycle.is_active;
+                if cycle.is_active { start_one(rows, nodes, &mut self.rng) } else { cycle.kind.stop() }
+            }
+        }
+    }
+}
+
+/// Starts one of these faults on random victims.
+fn start_one(rows: &[&'static Description], nodes: usize, rng: &mut Stream) -> Action {
+    let shapes: Vec<Partition> = rows.iter().flat_map(|row| row.shapes()).copied().collect();
+    // Faults that cut links differ only in their shapes, all of which are equally likely.
+    let has_choice = rows.len() > 1 && shapes.is_empty();
+    let row = if has_choice { rows.choose(rng).expect("a family is not empty") } else { rows[0] };
+    let cut = |rng: &mut Stream| {
+        let shape = *shapes.choose(rng).expect("a cut has a shape");
+        (Some(shape), shape.draw(nodes, rng))
+    };
+    row.start(rng, |rng| Targets::draw(nodes, rng), cut)
+}
+
+/// Whose turn it is. When everyone has had one, the next round begins.
+fn next_turn(turns: &mut Vec<usize>, nodes: usize, rng: &mut Stream) -> usize {
+    if turns.is_empty() {
+        turns.extend(0..nodes);
+        turns.shuffle(rng);
+    }
+    turns.pop().expect("a cluster has nodes")
+}
+
+impl Kind {
+    fn stop(&self) -> Action {
+        match self {
+            Kind::Faults(rows) => rows[0].stop.clone(),
+            Kind::Swap(_) => Action::FinishSwap,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

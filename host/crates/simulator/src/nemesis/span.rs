@@ -1,0 +1,152 @@
+//! Faults as spans of time.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Action, Start, describe};
+use crate::disks::Loss;
+
+/// A fault from its beginning to its end. Times are in nanoseconds since the load began.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Span {
+    /// What kind of fault: `partition`, `kill`, …
+    pub family: String,
+    /// When it began.
+    #[serde(rename = "from")]
+    pub from_ns: u64,
+    /// When it ended; the time it began if it has no length, none if it lasted to the end of the run.
+    #[serde(rename = "to")]
+    pub to_ns: Option<u64>,
+    /// The nodes it hit, if it hit some by name.
+    pub nodes: Vec<String>,
+    /// What was done, as the history tells it, in JSON.
+    pub effect: String,
+    /// What it cost the disks of these nodes, by their names.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub losses: BTreeMap<String, Loss>,
+}
+
+/// A fault as the nemesis knows it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Episode {
+    /// When it begins, in nanoseconds since the load began.
+    pub from_ns: u64,
+    /// When it ends; otherwise it lasts until everything is healed after the load. Some have no length.
+    pub until_ns: Option<u64>,
+    /// What begins.
+    pub action: Action,
+}
+
+impl Episode {
+    fn is_ended_by(&self, action: &Action) -> bool {
+        self.until_ns.is_none() && action.ends(&self.action)
+    }
+}
+
+/// The faults of a run in the order in which they began.
+#[derive(Debug, Default)]
+pub(crate) struct Spans(Vec<Episode>);
+
+impl Spans {
+    /// Notes an action of the nemesis.
+    pub fn note(&mut self, time_ns: u64, action: &Action) {
+        match action.faults_begun() {
+            ..0 => {
+                // Two may be alike, and one of them lasts.
+                let most = if matches!(action, Action::End(_)) { 1 } else { usize::MAX };
+                let ended = self.0.iter_mut().filter(|fault| fault.is_ended_by(action)).take(most);
+                ended.for_each(|fault| fault.until_ns = Some(time_ns));
+            }
+            begun => self.0.push(Episode {
+                from_ns: time_ns,
+                until_ns: (begun == 0).then_some(time_ns),
+                action: action.clone(),
+            }),
+        }
+    }
+
+    /// Whether an action begins something, or ends something that lasts.
+    pub fn is_in_place(&self, action: &Action) -> bool {
+        action.faults_begun() >= 0 || self.0.iter().any(|fault| fault.is_ended_by(action))
+    }
+
+    /// How many last.
+    pub fn active(&self) -> usize {
+        self.0.iter().filter(|fault| fault.until_ns.is_none()).count()
+    }
+
+    /// What began them.
+    pub fn lasting(&self) -> Vec<Action> {
+        self.0.iter().filter(|fault| fault.until_ns.is_none()).map(|fault| fault.action.clone()).collect()
+    }
+
+    /// What began those that last and end as this one does, or by it.
+    pub fn alike(&self, action: &Action) -> Vec<Action> {
+        let end = action.end().unwrap_or_else(|| action.clone());
+        self.lasting().into_iter().filter(|begun| end.ends(begun)).collect()
+    }
+
+    pub fn all(&self) -> &[Episode] {
+        &self.0
+    }
+
+    pub fn into_all(self) -> Vec<Episode> {
+        self.0
+    }
+}
+
+impl Span {
+    /// A fault as people read of it. `nodes` are the cluster's.
+    pub fn of(fault: &Episode, nodes: &[String]) -> Span {
+        let hit = fault.action.targets(nodes.len());
+        Span {
+            family: fault.action.family().to_owned(),
+            from_ns: fault.from_ns,
+            to_ns: fault.until_ns,
+            nodes: hit.into_iter().map(|node| nodes[node].clone()).collect(),
+            effect: fault.action.effect(nodes).to_string(),
+            losses: BTreeMap::new(),
+        }
+    }
+
+    /// Whether no node could notice it. Loss and duplication hit the network, and so everybody.
+    pub fn hits_nobody(&self) -> bool {
+        let is_of_all =
+            self.family.parse().is_ok_and(|fault| matches!(describe(fault).start, Start::Network(_)));
+        self.nodes.is_empty() && !is_of_all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::nemesis::{Share, Targets};
+    use crate::network::{Links, Partition};
+
+    #[test]
+    fn faults_last_from_their_start_to_their_stop() {
+        let nodes = ["n1", "n2"].map(str::to_owned);
+        let mut cut = Links::none(2);
+        cut.insert(1, 0);
+        let actions = [
+            Action::StartPartition(Some(Partition::One), cut),
+            Action::Kill(Targets { share: Some(Share::One), nodes: vec![1] }),
+            Action::StopPartition,
+            Action::Swap(0),
+        ];
+        let mut spans = Spans::default();
+        for (time_ns, action) in (1..).zip(&actions) {
+            spans.note(time_ns, action);
+        }
+        let all: Vec<_> = spans.into_all().iter().map(|fault| Span::of(fault, &nodes)).collect();
+        let told: Vec<_> =
+            all.iter().map(|span| (&*span.family, span.from_ns, span.to_ns, span.nodes.join(" "))).collect();
+        let expected = [
+            ("partition", 1, Some(3), "n1".to_owned()),
+            ("kill", 2, None, "n2".to_owned()),
+            ("swap", 4, Some(4), "n1".to_owned()),
+        ];
+        assert_eq!(told, expected);
+    }
+}

@@ -1,0 +1,84 @@
+//! The client program of a server. It is an ordinary Maelstrom program on a machine of its own, which no fault hits.
+
+use glomers_runtime::node::disk::Contents;
+use glomers_runtime::program::{self, DiskCommand, Options, Process, SharedStack};
+use smol_str::SmolStr;
+
+use super::SimulatedProgram;
+use super::clock::Clock;
+use super::streams::Streams;
+use crate::cluster::{Death, Output};
+use crate::log::Line;
+
+pub(super) struct Client {
+    /// The name of its machine.
+    pub name: SmolStr,
+    pub stack: SharedStack,
+    pub streams: Streams,
+    /// How often it has run.
+    pub events: u64,
+    process: Option<Process>,
+    clock: Clock,
+    output: program::Output,
+}
+
+impl Client {
+    /// A client that has not run yet.
+    pub fn new(
+        name: SmolStr,
+        program: &SimulatedProgram,
+        options: &Options,
+        seed: u64,
+        stack: SharedStack,
+    ) -> Client {
+        let mut process = Process::new(&program.executable, options, seed, &Contents::new(options.disk));
+        process.attach(stack.clone());
+        let (streams, output) = Default::default();
+        Client { name, stack, streams, events: 0, process: Some(process), clock: Clock::new(0), output }
+    }
+
+    /// Applies an event, and runs the program until it blocks. It never restarts, so its syncs need no disk.
+    pub fn run(&mut self, now_ns: u64, event: impl FnOnce(&mut Process)) {
+        let Some(process) = &mut self.process else { return };
+        self.events += 1;
+        event(process);
+        let mut has_synced = true;
+        while std::mem::take(&mut has_synced) {
+            for command in process.run_for_disk(self.clock.read(now_ns), &mut self.output) {
+                if let DiskCommand::Sync(call, _) = command {
+                    process.synced(call);
+                    has_synced = true;
+                }
+            }
+        }
+        self.streams.read_stderr(&self.output.stderr, process.exit().is_some(), &self.name, now_ns);
+        self.output.stderr.clear();
+    }
+
+    pub fn next_alarm_ns(&self) -> Option<u64> {
+        self.clock.time_of(self.process.as_ref()?.next_alarm_ns()?)
+    }
+
+    pub fn limitation(&self) -> Option<String> {
+        self.process.as_ref()?.limitation()
+    }
+
+    /// Passes on its messages. If it has ended, returns why, as a clause that follows the node's name.
+    pub fn drain(&mut self, program: &SimulatedProgram, take: &mut dyn FnMut(Output<'_>)) -> Option<Death> {
+        let exit = self.process.as_ref().and_then(Process::exit);
+        self.streams.read_stdout(&self.output.stdout, exit.is_some(), take);
+        self.output.stdout.clear();
+        let (Death { reason, details }, _) = self.streams.death(exit?, program);
+        let reason = reason.strip_prefix("it ").unwrap_or(&reason);
+        let cause = self.limitation().map(|clause| format!(". Before that, it {clause}")).unwrap_or_default();
+        self.process = None;
+        Some(Death { reason: format!("lost its client program, which {reason}{cause}"), details })
+    }
+
+    /// Adds its log to that of its node.
+    pub fn add_log(self, node: &SmolStr, log: &mut Vec<Line>) {
+        let label = |line: Line| Line { node: node.clone(), text: format!("client: {}", line.text), ..line };
+        log.extend(self.streams.log.into_iter().map(label));
+        log.sort_by_key(|line| line.time_ns);
+    }
+}

@@ -1,0 +1,155 @@
+//! Connects the network stacks and the client programs of a [`ProgramCluster`] to the event loop.
+
+use glomers_protocol::segment::{Segment, client_of};
+use glomers_runtime::node::disk::Disk;
+use glomers_runtime::program::{Damage, Process, SharedStack};
+
+use super::{ProgramCluster, Slot};
+use crate::cluster::Delivery;
+use crate::machines::Machines;
+use crate::nemesis::Fault;
+
+impl ProgramCluster<'_> {
+    /// Gives a segment to a stack. Returns false if the message is none.
+    pub(super) fn receive_segment(&self, stack: Option<&SharedStack>, message: Delivery<'_>) -> bool {
+        let receive = |stack: &SharedStack| {
+            let (segment, sender) = (Segment::parse(message.body)?, self.hosts.address(message.src)?);
+            stack.lock().receive(sender, segment);
+            Some(())
+        };
+        stack.and_then(receive).is_some()
+    }
+
+    /// Marks a node whose stacks or client may have something to send.
+    pub(super) fn touch(&mut self, node: usize) {
+        if self.has_sockets && self.touched.last() != Some(&node) {
+            self.touched.push(node);
+        }
+    }
+
+    pub(super) fn run_client(&mut self, node: usize, now_ns: u64, event: impl FnOnce(&mut Process)) {
+        if let Some(client) = &mut self.nodes[node].client {
+            client.run(now_ns, event);
+            self.busy.push(node);
+        }
+        self.touch(node);
+    }
+}
+
+impl Machines for ProgramCluster<'_> {
+    fn has_sockets(&self) -> bool {
+        self.has_sockets
+    }
+
+    fn has_clients(&self) -> bool {
+        self.server.is_some()
+    }
+
+    fn flush(
+        &mut self,
+        now_ns: u64,
+        send: &mut dyn FnMut(&str, &str, &str),
+        plan: &mut dyn FnMut(usize, u64),
+    ) {
+        for node in self.touched.drain(..) {
+            let Slot { name, stack, client, wake_ns, .. } = &mut self.nodes[node];
+            let mut wanted_ns = client.as_ref().and_then(|client| client.next_alarm_ns());
+            let stacks = stack.iter().map(|stack| (&**name, stack));
+            for (name, stack) in stacks.chain(client.iter().map(|client| (&*client.name, &client.stack))) {
+                let mut stack = stack.lock();
+                for (receiver, segment) in stack.take_segments(now_ns) {
+                    send(
+                        name,
+                        self.hosts.name(receiver).expect("a stack sends only to machines"),
+                        &segment.to_body(),
+                    );
+                }
+                wanted_ns = wanted_ns.into_iter().chain(stack.next_segment_ns()).min();
+            }
+            if let Some(at_ns) =
+                wanted_ns.filter(|at_ns| wake_ns.is_none_or(|planned_ns| *at_ns < planned_ns))
+            {
+                *wake_ns = Some(at_ns);
+                plan(node, at_ns);
+            }
+        }
+    }
+
+    fn wake(&mut self, node: usize, now_ns: u64) {
+        let slot = &mut self.nodes[node];
+        slot.wake_ns.take_if(|wake_ns| *wake_ns <= now_ns);
+        match slot.client.as_ref().and_then(|client| client.next_alarm_ns()) {
+            Some(alarm_ns) if alarm_ns <= now_ns => self.run_client(node, now_ns, |_| {}),
+            _ => self.touch(node),
+        }
+    }
+
+    fn deliver_to_client(&mut self, node: usize, now_ns: u64, message: Delivery<'_>) {
+        let Delivery { id, src, dest, body } = message;
+        match self.receive_segment(self.nodes[node].client.as_ref().map(|client| &client.stack), message) {
+            true => self.run_client(node, now_ns, Process::wake_sockets),
+            false => self.run_client(node, now_ns, |process| {
+                process.write_input(&super::line_of(id, src, dest, body))
+            }),
+        }
+    }
+
+    fn note_loss(&mut self, node: usize, now_ns: u64, Delivery { src, dest, body, .. }: Delivery<'_>) {
+        let Slot { name, stack, client, .. } = &self.nodes[node];
+        let stack = if name == src { stack.as_ref() } else { client.as_ref().map(|client| &client.stack) };
+        if let (Some(stack), Some(segment), Some(receiver)) =
+            (stack, Segment::parse(body), self.hosts.address(dest))
+        {
+            stack.lock().note_loss(receiver, segment, now_ns);
+        }
+        self.touch(node);
+    }
+
+    fn end_process(&mut self, node: usize) {
+        self.drop_process(node);
+        self.nodes[node].stack.iter().for_each(|stack| stack.lock().close_all());
+        self.touch(node);
+    }
+
+    fn reset_connections(&mut self, node: usize) {
+        let Slot { stack, process, .. } = &mut self.nodes[node];
+        stack.iter().for_each(|stack| stack.lock().reset_connections());
+        process.iter_mut().for_each(Process::wake_sockets);
+        self.touch(node);
+    }
+
+    fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String> {
+        let damage = if fault == Fault::Truncate { Damage::Truncation } else { Damage::BitFlip };
+        let is_provided = |path: &str| {
+            self.server.is_some_and(|server| server.files.iter().any(|(given, _)| given == path))
+        };
+        let disk = &mut self.nodes[node].disk;
+        let (changes, text) =
+            damage.apply(disk.contents(), self.program.executable.model(), is_provided, seed)?;
+        changes.iter().for_each(|change| disk.contents().apply(change));
+        disk.write_through(changes);
+        Some(text)
+    }
+
+    fn limitation(&mut self) -> Option<(usize, String)> {
+        let missing = |stack: &SharedStack| {
+            let port = stack.lock().missing_service()?;
+            Some(format!(
+                "tried to reach port {port} of its own machine, on which no simulated program listens"
+            ))
+        };
+        self.nodes.iter().enumerate().find_map(|(node, slot)| {
+            let own = slot.limitation.clone().or_else(|| slot.process.as_ref()?.limitation());
+            let of_client = || {
+                let client = slot.client.as_ref()?;
+                let clause = client.limitation().or_else(|| missing(&client.stack))?;
+                Some(format!("has a client program, {}, that {clause}", client_of(&slot.name)))
+            };
+            let clause = own.or_else(|| missing(slot.stack.as_ref()?)).or_else(of_client)?;
+            Some((
+                node,
+                format!("{clause}. The run then failed, which that may explain. {}", self.program.fallback),
+            ))
+        })
+    }
+}

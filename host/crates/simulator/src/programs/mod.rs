@@ -1,0 +1,395 @@
+//! A cluster of ordinary stdio programs in virtual time. Each node is a [`Process`] whose standard input and output carry the
+//! messages, and whose files are on the node's simulated disk. If the program is a [`Server`], a client program carries the messages instead.
+
+mod client;
+mod clock;
+mod machines;
+mod pipe;
+mod server;
+mod streams;
+
+use std::sync::Arc;
+
+use rand::{Rng, RngExt};
+use smol_str::SmolStr;
+
+use self::client::Client;
+use self::clock::Clock;
+use self::pipe::Pipe;
+pub use self::server::{Placeholders, Server};
+use glomers_protocol::interface::Origin;
+use glomers_protocol::segment::client_of;
+use glomers_runtime::guest::TrapCause;
+use glomers_runtime::node::disk::Disk;
+use glomers_runtime::program::{
+    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, ProcessModel, SharedStack,
+};
+
+use self::streams::Streams;
+use super::Test;
+use super::cluster::{Cluster, Delivery, Output, Written};
+use super::disks::SimulatedDisk;
+use super::log::Log;
+use super::machines::Machines;
+use super::nemesis::Skew;
+use super::random::Seed;
+use super::stdio::line_of;
+
+/// How threads are delayed on an idle machine: rarely, and too briefly to change a latency figure.
+const IDLE_MACHINE: Preemption = Preemption { one_in: 16, max_delay_ns: 200_000 };
+
+/// With `--scheduling-jitter`, one in this many locks is delayed by up to the jitter.
+const BUSY_ONE_IN: u32 = 4;
+
+/// The bound on the error of a wall clock that is not skewed.
+const MAX_CLOCK_OFFSET_NS: u64 = 1_000;
+
+/// A program to simulate.
+#[derive(Clone)]
+pub struct SimulatedProgram {
+    /// The compiled program.
+    pub executable: Executable,
+    /// Its arguments, environment and limits.
+    pub options: Options,
+    /// The sentence that tells the user how to test the program if the simulator cannot run it.
+    pub fallback: String,
+}
+
+/// Programs as nodes.
+pub struct ProgramCluster<'p> {
+    program: &'p SimulatedProgram,
+    server: Option<&'p Server>,
+    options: Options,
+    seed: Seed,
+    names: Vec<String>,
+    has_sockets: bool,
+    hosts: Arc<Hosts>,
+    /// The nodes whose stacks or client programs may have changed since the last flush.
+    touched: Vec<usize>,
+    nodes: Vec<Slot>,
+    /// The nodes that have run since the last drain, in order.
+    busy: Vec<usize>,
+    has_synced: bool,
+    has_read_back: bool,
+    /// How often a node has run.
+    events: u64,
+}
+
+struct Slot {
+    name: SmolStr,
+    process: Option<Process>,
+    starts: u64,
+    /// The time of its last run.
+    now_ns: u64,
+    clock: Clock,
+    disk: SimulatedDisk,
+    input: Pipe,
+    output: program::Output,
+    streams: Streams,
+    trap_cause: Option<TrapCause>,
+    /// Present once it has started, if the program has sockets.
+    stack: Option<SharedStack>,
+    client: Option<Client>,
+    /// When its stacks or its client are planned to be woken.
+    wake_ns: Option<u64>,
+    /// What an earlier process was refused.
+    limitation: Option<String>,
+}
+
+impl<'p> ProgramCluster<'p> {
+    /// The nodes of a test, none of them started.
+    pub fn new(program: &'p SimulatedProgram, test: &Test) -> Self {
+        ProgramCluster::with_server(program, None, test)
+    }
+
+    /// The same. With a `server`, the program is one, and does not speak Maelstrom's protocol itself.
+    #[doc(hidden)]
+    pub fn with_server(program: &'p SimulatedProgram, server: Option<&'p Server>, test: &Test) -> Self {
+        let preemption = match test.scheduling_jitter_ns {
+            0 => IDLE_MACHINE,
+            max_delay_ns => Preemption { one_in: BUSY_ONE_IN, max_delay_ns },
+        };
+        // An operation takes about a message and a reply for each node.
+        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
+        let events = (2.0 * operations * test.options.nodes.len() as f64) as u64;
+        program.executable.prepare_for(events);
+        server.iter().for_each(|server| server.client.executable.prepare_for(0));
+        let (names, has_sockets) = (&test.options.nodes, program.executable.has_sockets());
+        let model = program.executable.model();
+        let slot = |(index, name): (u64, &String)| Slot {
+            name: name.into(),
+            process: None,
+            starts: 0,
+            now_ns: 0,
+            clock: Clock::new(test.seed.stream("clock offset", index).random_range(0..MAX_CLOCK_OFFSET_NS)),
+            disk: match model {
+                ProcessModel::V1 => SimulatedDisk::new(program.options.disk),
+                _ => SimulatedDisk::with_ordered_keys(program.options.disk),
+            },
+            input: Pipe::new(model, test, index),
+            output: program::Output::default(),
+            streams: Streams::default(),
+            trap_cause: None,
+            stack: None,
+            client: None,
+            wake_ns: None,
+            limitation: None,
+        };
+        let nodes = (0..).zip(&test.options.nodes).map(slot).collect();
+        let mut options = Options { preemption, ..program.options.clone() };
+        options.environment.extend_from_slice(&test.variation.environment);
+        ProgramCluster {
+            program,
+            server,
+            options,
+            seed: test.seed,
+            names: if server.is_some() { names.clone() } else { Vec::new() },
+            has_sockets,
+            hosts: Arc::new(if has_sockets { Hosts::new(names, server.is_some()) } else { Hosts::default() }),
+            touched: Vec::new(),
+            nodes,
+            busy: Vec::new(),
+            has_synced: false,
+            has_read_back: false,
+            events: 0,
+        }
+    }
+
+    /// Whether a node has synced a file, which shows that it means to survive a crash.
+    pub fn has_synced(&self) -> bool {
+        self.has_synced
+    }
+
+    /// Applies an event to a live node and runs it until it blocks.
+    fn run(&mut self, node: usize, now_ns: u64, event: impl FnOnce(&mut Process)) {
+        let Slot {
+            name, process: Some(process), clock, disk, input, output, streams, now_ns: ran_ns, ..
+        } = &mut self.nodes[node]
+        else {
+            return;
+        };
+        (*ran_ns, disk.now_ns) = (now_ns, now_ns);
+        self.events += 1;
+        event(process);
+        input.wake_up_ns = None;
+        let commands = process.run_for_disk(clock.read(now_ns), output);
+        self.has_read_back |= disk.is_used() && process.has_read_back();
+        streams.read_stderr(&output.stderr, process.exit().is_some(), name, now_ns);
+        output.stderr.clear();
+        if self.server.is_some() {
+            streams.read_log(Origin::Stdout, &output.stdout, process.exit().is_some(), name, now_ns);
+            output.stdout.clear();
+        }
+        for command in commands {
+            if let DiskCommand::Write(changes) | DiskCommand::Repair(changes) = &command {
+                changes.iter().for_each(|change| disk.contents().apply(change));
+            }
+            self.has_synced |= matches!(command, DiskCommand::Sync(..));
+            match command {
+                DiskCommand::Write(changes) => disk.write(changes, true),
+                DiskCommand::Repair(changes) => disk.write_through(changes),
+                DiskCommand::Sync(call, scope) => disk.sync_keys(call, |key| scope.covers(key)),
+                DiskCommand::Writeback(call) => _ = disk.sync(call),
+            }
+        }
+        self.busy.push(node);
+        self.touch(node);
+    }
+
+    /// A node's next process, on the machine that it has or gets now.
+    fn create_process(&mut self, node: usize, seed: u64) -> Process {
+        let (slot, executable) = (&mut self.nodes[node], &self.program.executable);
+        let placeholders = Placeholders { nodes: &self.names, node };
+        let expanded = self.server.map(|_| placeholders.expand_options(&self.options));
+        let mut process =
+            Process::new(executable, expanded.as_ref().unwrap_or(&self.options), seed, slot.disk.contents());
+        if self.has_sockets {
+            let stack = slot
+                .stack
+                .get_or_insert_with(|| SharedStack::new(Arc::clone(&self.hosts), Hosts::node_address(node)));
+            stack.lock().power_on();
+            process.attach(stack.clone());
+        }
+        if let Some(server) = self.server {
+            process.close_input();
+            server
+                .files
+                .iter()
+                .for_each(|(path, bytes)| process.provide_file(path, &placeholders.expand_file(bytes)));
+            slot.client.get_or_insert_with(|| {
+                let stack = SharedStack::new(Arc::clone(&self.hosts), Hosts::client_address(node));
+                let seed = self.seed.stream("client program", node as u64).next_u64();
+                Client::new(client_of(&slot.name).into(), &server.client, &server.client.options, seed, stack)
+            });
+        }
+        process
+    }
+
+    fn drop_process(&mut self, node: usize) {
+        let slot = &mut self.nodes[node];
+        let limitation = slot.process.take().and_then(|process| process.limitation());
+        slot.limitation = slot.limitation.take().or(limitation);
+        slot.output.stdout.clear();
+        slot.streams.read_stderr(&[], true, &slot.name, slot.now_ns);
+    }
+}
+
+/// Whether a program keeps state in files: it syncs them, or it reads them when it starts again. A log needs neither.
+pub fn keeps_state(program: &SimulatedProgram, test: &Test) -> bool {
+    cluster_keeps_state(|| ProgramCluster::new(program, test), test)
+}
+
+/// The same for the clusters that `new` creates.
+#[doc(hidden)]
+pub fn cluster_keeps_state<'p>(new: impl Fn() -> ProgramCluster<'p>, test: &Test) -> bool {
+    let run = |cluster: &mut ProgramCluster<'_>| {
+        if let Ok(mut workload) = test.workload.begin(&test.options) {
+            super::run(test, &mut *workload, cluster, &mut |_| {});
+        }
+    };
+    let mut cluster = new();
+    run(&mut cluster);
+    if !cluster.has_synced && cluster.nodes.iter().any(|slot| slot.disk.is_used()) {
+        let first = std::mem::replace(&mut cluster, new());
+        cluster.nodes.iter_mut().zip(first.nodes).for_each(|(slot, earlier)| slot.disk = earlier.disk);
+        run(&mut cluster);
+    }
+    cluster.has_synced || cluster.has_read_back
+}
+
+impl Cluster for ProgramCluster<'_> {
+    fn start(&mut self, node: usize, now_ns: u64) {
+        let slot = &mut self.nodes[node];
+        let seed = self.seed.stream(&format!("node/{node}"), slot.starts).next_u64();
+        slot.starts += 1;
+        slot.trap_cause = None;
+        slot.streams.restart();
+        self.nodes[node].process = Some(self.create_process(node, seed));
+        self.run(node, now_ns, |_| {});
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.drop_process(node);
+        self.nodes[node].stack.iter().for_each(|stack| stack.lock().power_off());
+    }
+
+    fn pause(&mut self, _node: usize, _paused: bool) {}
+
+    fn skew(&mut self, node: usize, skew: Option<Skew>, now_ns: u64) {
+        self.nodes[node].clock.set_skew(skew, now_ns);
+    }
+
+    /// Programs cannot hand over their state. The command line refuses this fault for them.
+    fn swap(&mut self, _node: usize, _again: bool, _now_ns: u64) {}
+
+    fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>) {
+        if self.receive_segment(self.nodes[node].stack.as_ref(), message) {
+            self.touch(node);
+            return self.run(node, now_ns, Process::wake_sockets);
+        }
+        let Delivery { id, src, dest, body } = message;
+        let (line, slot) = (line_of(id, src, dest, body), &mut self.nodes[node]);
+        if slot.input.is_left_unread(now_ns) {
+            slot.process.iter_mut().for_each(|process| process.write_input(&line));
+            return;
+        }
+        for part in line.chunks(slot.input.part_bytes(now_ns, line.len())) {
+            self.run(node, now_ns, |process| process.write_input(part));
+        }
+    }
+
+    fn expect_more(&mut self, node: usize) {
+        self.nodes[node].input.has_more = true;
+    }
+
+    fn fire(&mut self, node: usize, now_ns: u64) {
+        self.run(node, now_ns, |_| {});
+    }
+
+    fn next_alarm_ns(&mut self, node: usize) -> Option<u64> {
+        let slot = &self.nodes[node];
+        let timer_ns =
+            slot.process.as_ref()?.next_alarm_ns().and_then(|alarm_ns| slot.clock.time_of(alarm_ns));
+        timer_ns.into_iter().chain(slot.input.wake_up_ns).min()
+    }
+
+    fn may_have_output(&self) -> bool {
+        !self.busy.is_empty()
+    }
+
+    fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
+        for node in self.busy.drain(..) {
+            let slot = &mut self.nodes[node];
+            let exit = slot.process.as_ref().and_then(Process::exit);
+            slot.streams.read_stdout(&slot.output.stdout, exit.is_some(), &mut |output| take(node, output));
+            slot.output.stdout.clear();
+            slot.disk.asked.drain(..).for_each(|call| take(node, Output::Sync(call)));
+            if let Some(exit) = exit {
+                let (death, cause) = slot.streams.death(exit, self.program);
+                slot.limitation = slot.limitation.take().or_else(|| slot.process.as_ref()?.limitation());
+                (slot.process, slot.trap_cause) = (None, cause);
+                take(node, Output::Death(death));
+            }
+            // The server is what is tested, so a run without its client has no verdict.
+            if let (Some(client), Some(server)) = (&mut slot.client, self.server)
+                && let Some(death) = client.drain(&server.client, &mut |output| take(node, output))
+            {
+                slot.trap_cause = Some(TrapCause::Unsupported);
+                take(node, Output::Death(death));
+            }
+        }
+    }
+
+    fn wait(&mut self, until_ns: u64) -> u64 {
+        until_ns
+    }
+
+    fn synced(&mut self, node: usize, now_ns: u64, call: u64) {
+        self.run(node, now_ns, |process| process.synced(call));
+    }
+
+    fn disk(&mut self, node: usize) -> Option<&mut SimulatedDisk> {
+        Some(&mut self.nodes[node].disk)
+    }
+
+    fn machines(&mut self) -> Option<&mut dyn Machines> {
+        Some(self)
+    }
+
+    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
+        self.nodes[node].trap_cause
+    }
+
+    fn written(&mut self, node: usize) -> Written {
+        let slot = &mut self.nodes[node];
+        let own = slot.streams.written();
+        let Some(client) = &mut slot.client else { return own };
+        let Written { pipe, tail } = client.streams.written();
+        let of_server = own.tail.iter().map(|line| line.replacen(Origin::Stderr.name(), "server", 1));
+        Written { pipe, tail: of_server.chain(tail).collect() }
+    }
+
+    /// The run is over when this is called, so the output is only captured, and an exit is not a crash.
+    fn end_input(&mut self, node: usize) {
+        if self.server.is_some() {
+            return;
+        }
+        self.run(node, self.nodes[node].now_ns, Process::close_input);
+        let slot = &mut self.nodes[node];
+        slot.streams.read_stdout(&slot.output.stdout, true, &mut |_| {});
+        self.kill(node);
+    }
+
+    fn stop(&mut self) -> Vec<Log> {
+        self.program.executable.count_events(std::mem::take(&mut self.events));
+        for node in 0..self.nodes.len() {
+            self.kill(node);
+            let Slot { name, client, streams, .. } = &mut self.nodes[node];
+            if let (Some(client), Some(server)) = (client.take(), self.server) {
+                server.client.executable.count_events(client.events);
+                client.add_log(name, &mut streams.log);
+            }
+        }
+        self.nodes.iter_mut().map(|slot| Log::Lines(std::mem::take(&mut slot.streams.log))).collect()
+    }
+}

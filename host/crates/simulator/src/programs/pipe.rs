@@ -1,0 +1,56 @@
+//! Decides how messages fall into the reads of a program's standard input.
+//!
+//! Each choice depends on the seed and the time, and not on earlier choices. A bug therefore survives when the shrinker removes the
+//! operations before it.
+
+use glomers_runtime::program::{PIPE_BYTES, ProcessModel, mix};
+use rand::Rng;
+
+use super::IDLE_MACHINE;
+use crate::Test;
+
+/// Maelstrom writes a long line in parts of this size, which is that of Java's buffers.
+const WRITE_BYTES: usize = 8192;
+
+/// In one of this many turns, a node reads its waiting messages one at a time.
+const SEPARATE_ONE_IN: u64 = 4;
+
+/// The standard input of one node.
+pub(super) struct Pipe {
+    /// `None` in the first process model, in which each line gets one read.
+    seed: Option<u64>,
+    /// Whether the node runs as soon as a message arrives. Otherwise the schedule decides how long it waits.
+    is_idle: bool,
+    /// Whether another message follows the next one at once.
+    pub has_more: bool,
+    /// When the process wakes up for input that it has not read.
+    pub wake_up_ns: Option<u64>,
+}
+
+impl Pipe {
+    pub fn new(model: ProcessModel, test: &Test, node: u64) -> Pipe {
+        let seed = (model > ProcessModel::V1).then(|| test.seed.stream("pipe", node).next_u64());
+        Pipe { seed, is_idle: test.scheduling_jitter_ns == 0, has_more: false, wake_up_ns: None }
+    }
+
+    /// Whether a message that arrives now waits in the pipe, so that it can share a read with later ones.
+    pub fn is_left_unread(&mut self, now_ns: u64) -> bool {
+        let has_more = std::mem::take(&mut self.has_more);
+        let Some([sharing, delay, duration, _]) = self.choices(now_ns) else { return false };
+        if self.is_idle && delay % u64::from(IDLE_MACHINE.one_in) == 0 {
+            self.wake_up_ns.get_or_insert(now_ns + 1 + duration % IDLE_MACHINE.max_delay_ns);
+        }
+        has_more && sharing % SEPARATE_ONE_IN != 0 || self.wake_up_ns.is_some()
+    }
+
+    /// How much of a line the process sees at a time.
+    pub fn part_bytes(&self, now_ns: u64, line_bytes: usize) -> usize {
+        self.choices(now_ns)
+            .map_or(line_bytes, |[.., part]| if part % 2 == 0 { WRITE_BYTES } else { PIPE_BYTES })
+    }
+
+    fn choices(&self, now_ns: u64) -> Option<[u64; 4]> {
+        let base = mix(self.seed? ^ mix(now_ns));
+        Some([1, 2, 3, 4].map(|step| mix(base.wrapping_add(step))))
+    }
+}

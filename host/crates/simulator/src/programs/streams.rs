@@ -1,0 +1,134 @@
+//! Turns what a simulated program writes into messages, log lines and the report of its death.
+
+use glomers_runtime::guest::TrapCause;
+use glomers_runtime::program::{Exit, ProcessModel, Stop};
+use smol_str::SmolStr;
+
+use super::SimulatedProgram;
+use crate::cluster::{Death, Output, Written};
+use crate::log::{Level, Line, Origin};
+use crate::stdio::{Capture, LineBuffer, read_line};
+
+/// Bytes of standard error kept for each node. Later lines are dropped.
+const MAX_LOG: usize = 64 << 20;
+
+/// How Rust's standard library describes an operation that WASI lacks.
+const RUST_UNSUPPORTED: [&str; 8] = [
+    "not supported on this platform",
+    "no filesystem on wasm",
+    "no pids on this platform",
+    "hardware threads is not known",
+    "lock() not supported",
+    "lock_shared() not supported",
+    "kind: Unsupported, message:",
+    "(os error 52)",
+];
+
+/// How Rust and serde describe a number that is too large for its type, which may be `usize`.
+const RUST_OVERFLOW: [&str; 5] =
+    [" with overflow", "capacity overflow", "PosOverflow", "TryFromIntError", "`, expected usize"];
+
+/// The output streams of a node.
+#[derive(Default)]
+pub(super) struct Streams {
+    stdout: LineBuffer,
+    stderr: LineBuffer,
+    capture: Capture,
+    /// Standard error of all incarnations.
+    pub log: Vec<Line>,
+    log_bytes: usize,
+}
+
+impl Streams {
+    /// Forgets the last incarnation's output, except for the log.
+    pub fn restart(&mut self) {
+        *self =
+            Streams { log: std::mem::take(&mut self.log), log_bytes: self.log_bytes, ..Streams::default() };
+    }
+
+    /// Passes on the messages in these bytes. `is_end` also ends an unfinished line.
+    pub fn read_stdout(&mut self, bytes: &[u8], is_end: bool, take: &mut dyn FnMut(Output<'_>)) {
+        let Streams { stdout, capture, .. } = self;
+        capture.count_stdout(bytes.len());
+        let mut read = |line: &[u8]| {
+            capture.add_line(Origin::Stdout, line);
+            if let Some(reason) = read_line(line, take) {
+                capture.add_junk(line, &reason);
+            }
+        };
+        stdout.add(bytes, &mut read);
+        if is_end {
+            stdout.finish(read);
+        }
+    }
+
+    pub fn read_stderr(&mut self, bytes: &[u8], is_end: bool, node: &SmolStr, now_ns: u64) {
+        self.read_log(Origin::Stderr, bytes, is_end, node, now_ns);
+    }
+
+    /// Logs the lines in these bytes. A server's standard output is a log too, and may hold the reason for its exit.
+    pub fn read_log(&mut self, origin: Origin, bytes: &[u8], is_end: bool, node: &SmolStr, now_ns: u64) {
+        let Streams { stdout, stderr, capture, log, log_bytes } = self;
+        let buffer = if origin == Origin::Stdout { stdout } else { stderr };
+        let mut read = |line: &[u8]| {
+            capture.add_line(Origin::Stderr, line);
+            if *log_bytes < MAX_LOG {
+                *log_bytes += line.len() + size_of::<Line>();
+                let text = String::from_utf8_lossy(line).trim_end_matches('\r').to_owned();
+                // Programs log everything to standard error, so a line is no warning.
+                log.push(Line {
+                    time_ns: now_ns as i64,
+                    node: node.clone(),
+                    level: Level::Info,
+                    origin,
+                    text,
+                });
+            }
+        };
+        buffer.add(bytes, &mut read);
+        if is_end {
+            buffer.finish(read);
+        }
+    }
+
+    pub fn written(&mut self) -> Written {
+        self.capture.set_partial(Origin::Stdout, self.stdout.rest());
+        self.capture.set_partial(Origin::Stderr, self.stderr.rest());
+        self.capture.written()
+    }
+
+    /// Explains an exit. If the simulator is the cause, the reason ends with the program's fallback.
+    pub fn death(&self, exit: &Exit, program: &SimulatedProgram) -> (Death, Option<TrapCause>) {
+        let words = self.capture.last_words("").tell();
+        let mentions = |phrases: &[&str]| {
+            words.reason.as_ref().is_some_and(|reason| phrases.iter().any(|phrase| reason.contains(phrase)))
+        };
+        let is_unported = mentions(&RUST_UNSUPPORTED);
+        // A negative number fits no `usize`.
+        let has_overflowed = program.executable.model() >= ProcessModel::V2
+            && mentions(&RUST_OVERFLOW)
+            && !mentions(&["integer `-"]);
+        let last_words =
+            words.reason.map(|reason| format!("; its last output: {reason}")).unwrap_or_default();
+        let frames = match &exit.stop {
+            Stop::Status(_) if !words.frames.is_empty() => &words.frames,
+            _ => &exit.frames,
+        };
+        let details = frames.iter().map(|frame| format!("at {frame}")).collect();
+        let limitation = match &exit.stop {
+            Stop::Unsupported(reason) => reason.clone(),
+            _ if is_unported => {
+                format!("uses a feature that WASI lacks, such as sockets or subprocesses{last_words}")
+            }
+            _ if has_overflowed => format!(
+                "overflowed an integer. A native build may not, because `usize` has only 32 bits on WebAssembly{last_words}"
+            ),
+            stop if stop.is_limitation() => format!("{stop}{last_words}"),
+            stop => return (Death { reason: format!("it {stop}{last_words}"), details }, None),
+        };
+        (
+            Death { reason: format!("{limitation}. {}", program.fallback), details },
+            Some(TrapCause::Unsupported),
+        )
+    }
+}

@@ -1,0 +1,108 @@
+//! Each way not to answer is told from the others.
+
+use super::*;
+use crate::cluster::Pipe;
+
+/// Why n1 has not answered `init` of c0, when these messages came since: source, destination, body.
+fn why(messages: &[(&str, &str, &str)], written: &Written) -> Cause {
+    let mut journal = Journal::default();
+    journal.send(0, "c0", "n1", r#"{"type":"init","msg_id":1}"#);
+    journal.send(0, "c1", "n2", r#"{"type":"init","msg_id":1}"#);
+    for (src, dest, body) in messages {
+        journal.send(1, src, dest, body);
+    }
+    let nodes = ["n1", "n2"].map(str::to_owned);
+    why_unanswered(&journal, Asked { node: "n1", client: "c0", nodes: &nodes }, written)
+}
+
+fn told(messages: &[(&str, &str, &str)]) -> String {
+    why(messages, &Written { pipe: Some(Pipe::default()), ..Written::default() }).to_string()
+}
+
+#[test]
+fn a_message_that_quotes_the_request_wrongly_is_shown_with_what_it_quotes() {
+    for (in_reply_to, expected) in [
+        (r#","InReplyTo":1"#, "it sent a message with `InReplyTo` instead of `in_reply_to`: "),
+        ("", "it sent a message without `in_reply_to`: "),
+        (r#","in_reply_to":null"#, "it sent a message whose `in_reply_to` is null; it must be 1: "),
+        (
+            r#","in_reply_to":"1""#,
+            r#"it sent a message whose `in_reply_to` is "1", which is a string; it must be 1: "#,
+        ),
+        (r#","in_reply_to":17"#, "it sent a message whose `in_reply_to` is 17; it must be 1: "),
+        (
+            r#","in_reply_to":1.0"#,
+            "it sent a message whose `in_reply_to` is 1.0, which is not an integer; it must be 1: ",
+        ),
+        (
+            r#","in_reply_to":[1]"#,
+            "it sent a message whose `in_reply_to` is [1], which is not a number; it must be 1: ",
+        ),
+    ] {
+        let body = format!(r#"{{"type":"init_ok"{in_reply_to}}}"#);
+        assert_eq!(told(&[("n1", "c0", &body)]), format!("{expected}{body}"));
+    }
+}
+
+#[test]
+fn an_answer_to_somebody_else_is_told_from_a_message_to_a_peer() {
+    let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
+    assert_eq!(
+        told(&[("n1", "n2", r#"{"type":"hello"}"#), ("n1", "n1", ok)]),
+        format!(r#"it sent its reply to "n1" instead of the requester "c0": {ok}"#)
+    );
+    assert_eq!(
+        told(&[("n1", "n2", r#"{"type":"hello"}"#), ("n2", "c1", ok)]),
+        r#"it sent a message to "n2" and none to the requester "c0": {"type":"hello"}"#
+    );
+    assert_eq!(
+        told(&[("echo", "c", ok)]),
+        format!(r#"it sent a message from "echo", which does not exist, instead of "n1": {ok}"#)
+    );
+}
+
+#[test]
+fn a_reply_that_another_client_awaits_is_not_misaddressed() {
+    let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
+    let (request, reply) = (("c2", "n1", r#"{"type":"init","msg_id":1}"#), ("n1", "c2", ok));
+    assert_eq!(told(&[request, reply]), "it replied to other requests, but not to `init`");
+    assert!(told(&[request, reply, reply]).starts_with(r#"it sent its reply to "c2" instead of"#));
+}
+
+#[test]
+fn an_answer_that_goes_the_way_of_its_request_is_told() {
+    for body in [r#"{"type":"init_ok","in_reply_to":1}"#, r#"{"type":"init","msg_id":1}"#] {
+        assert_eq!(
+            told(&[("c0", "n1", body)]),
+            format!(r#"it sent a message from "c0" to "n1", in the same direction as the request: {body}"#)
+        );
+    }
+}
+
+#[test]
+fn a_node_that_answers_everybody_else_is_not_blamed_for_these_answers() {
+    let ok = r#"{"type":"echo_ok","in_reply_to":1}"#;
+    assert_eq!(told(&[("n1", "c7", ok)]), "it replied to other requests, but not to `init`");
+}
+
+#[test]
+fn what_other_nodes_send_is_not_held_against_this_one() {
+    let ok = r#"{"type":"init_ok","in_reply_to":1}"#;
+    assert_eq!(told(&[("n2", "c1", ok), ("n2", "n1", "{}")]), "it wrote nothing to standard output");
+    assert_eq!(why(&[], &Written::default()), Cause::Nothing(false, "init".to_owned()));
+    assert_eq!(why(&[("n1", "c0", "{}")], &Written::default()).message(), Some(2));
+}
+
+#[test]
+fn a_line_without_an_end_counts_before_lines_that_are_no_messages() {
+    let junk = Some(("starting".to_owned(), "not JSON".to_owned()));
+    let partial = Some(Partial { bytes: 300, begin: "x".repeat(300) });
+    let pipe = Pipe { bytes: 310, partial, junk };
+    let written = Written { pipe: Some(pipe.clone()), ..Written::default() };
+    let spelt = Partial { bytes: 4, begin: r"{}\n".to_owned() };
+    assert!(spelt.to_string().contains("is a backslash and an n"));
+    let text = why(&[], &written).to_string();
+    assert_eq!(text, format!("it wrote 300 bytes without a newline: {}…", "x".repeat(200)));
+    let written = Written { pipe: Some(Pipe { partial: None, ..pipe }), ..Written::default() };
+    assert_eq!(why(&[], &written).to_string(), "a line of its output is not a message: not JSON: starting");
+}

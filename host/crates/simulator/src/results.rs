@@ -1,0 +1,375 @@
+//! What a run amounts to: every checker's result under Maelstrom's keys (spec §14), the verdict over all, and the
+//! findings.
+
+mod causes;
+mod doubt;
+mod fault_coverage;
+mod inside;
+mod nodes;
+mod replication;
+mod swaps;
+mod watched;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers_checker::checker::availability::{self, AvailabilityResult};
+use glomers_checker::checker::quantiles::{USUAL, quantile};
+use glomers_checker::checker::stats::StatsResult;
+use glomers_checker::checker::verdict::{Explain, Finding, NO_CLIENTS, seconds};
+use glomers_checker::checker::{Anomaly, Checked, Problem, Valid};
+use glomers_checker::history::{History, Kind};
+use glomers_protocol::{ErrorCode, without_numbers};
+use rustc_hash::FxHashMap;
+use serde::Serialize;
+
+use super::journal::NetStats;
+use super::liveness::LivenessResult;
+use super::{Aborted, Run, Strict, Test};
+use crate::workload::monitor::Watched;
+use crate::workload::{self, Errors, Workload};
+
+pub use self::fault_coverage::is_harmless;
+pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
+use self::nodes::offence_findings;
+pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
+
+/// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
+const MIN_TRIES: usize = 30;
+
+/// `results.json`.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Results {
+    /// Latencies of operations. Always valid.
+    pub perf: Perf,
+    /// Replies that clients could not understand. Always valid.
+    pub exceptions: Exceptions,
+    /// Counts of operations.
+    pub stats: StatsResult,
+    /// The share of operations that succeeded.
+    pub availability: AvailabilityResult,
+    /// Counts of messages.
+    pub net: NetStats,
+    /// Nodes that died or misbehaved. Beyond Maelstrom, which gives no verdict when a node has died.
+    pub nodes: Nodes,
+    /// What plugins asserted. Beyond Maelstrom, as are invariants.
+    pub assertions: Assertions,
+    /// What was to hold over all nodes at every moment.
+    pub invariants: Invariants,
+    /// Whether the cluster recovered from its faults. Only with `--liveness` or `--final-invariant`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub liveness: Option<LivenessResult>,
+    /// The errors that nodes answered. Beyond Maelstrom; not part of the verdict.
+    pub errors: Errors,
+    /// The workload's own checker.
+    pub workload: Checked,
+    /// Why the run could not begin, if it could not. Nothing was judged then, and all verdicts are unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub aborted: Option<Aborted>,
+    /// What the run was drawn from.
+    pub seed: u64,
+    /// The worst verdict of all parts.
+    #[serde(rename = "valid?")]
+    pub valid: Valid,
+    /// Why it proves little, though it is valid: words to follow "no anomalies found, but".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<String>,
+    /// Why it is not valid. Empty unless it is invalid.
+    pub violations: Vec<Finding>,
+    /// What could not be judged, whatever the verdict.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unjudged: Vec<Finding>,
+    /// What is suspicious.
+    pub warnings: Vec<Finding>,
+}
+
+/// Quantiles of the latencies of operations that succeeded, in milliseconds, by operation.
+#[derive(Debug, Serialize)]
+pub struct Perf {
+    /// For each operation a map from quantile to milliseconds.
+    pub latencies: BTreeMap<String, BTreeMap<&'static str, f64>>,
+    #[serde(rename = "valid?")]
+    valid: bool,
+}
+
+/// Operations that ended with an exception.
+#[derive(Debug, Serialize)]
+pub struct Exceptions {
+    /// Each kind of exception with how often it happened and an example.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub exceptions: Vec<Exception>,
+    #[serde(rename = "valid?")]
+    valid: bool,
+}
+
+/// One kind of exception.
+#[derive(Debug, Serialize)]
+pub struct Exception {
+    /// How often.
+    pub count: usize,
+    /// The message, the first time. Others may have other numbers.
+    pub class: String,
+    /// The index of the first operation it happened to.
+    pub example: usize,
+}
+
+impl Results {
+    /// Judges a run, or says why there is nothing to be judged.
+    pub fn of(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
+        let judged = Results::judged(test, workload, run);
+        match &run.aborted {
+            Some(aborted) => judged.without_run(aborted),
+            None => causes::explain(judged, &test.options.nodes, run),
+        }
+    }
+
+    /// The results of a run that could not begin. It proves nothing, good or bad.
+    fn without_run(mut self, aborted: &Aborted) -> Results {
+        let reason = [vec![aborted.sentence()], aborted.failure.advice()].concat().join("; ");
+        self.violations = vec![aborted.finding(reason)];
+        (self.valid, self.stats.total.valid, self.availability.valid) =
+            (Valid::Unknown, Valid::Unknown, Valid::Unknown);
+        (self.workload, self.aborted) = (Checked::unknown(), Some(aborted.clone()));
+        self.doubt = None;
+        self
+    }
+
+    fn judged(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
+        let history = &run.history;
+        let stats = workload::stats(workload, history);
+        let availability = availability::check(history, test.availability);
+        let is_all_strict = test.strict == Some(Strict::All);
+        let nodes = Nodes::of(run, is_all_strict);
+        let mut checked = workload.check(history);
+        let wanted = workload.watches();
+        if wanted != Watched::default() {
+            let nodes = &test.options.nodes;
+            let seen = workload.watch(&mut |watcher| watched::tell(run, nodes, wanted, watcher));
+            checked = Checked::all(vec![("clients", checked), ("monitor", seen)]);
+        }
+        if checked.valid == Valid::True && run.aborted.is_none() && history.requests().next().is_none() {
+            checked.warnings.push(Finding::nothing_judged(NO_CLIENTS));
+        }
+        if test.strict.is_some() {
+            checked.hold_strictly();
+        }
+        let (assertions, invariants) = (Assertions::of(run), Invariants::of(run));
+        let liveness = run.recovery.as_ref().map(LivenessResult::of);
+        let recovered = liveness.as_ref().map_or(Valid::True, |liveness| liveness.valid);
+        let no_swap = swaps::none_succeeded(test, run);
+        let swapped = if no_swap.is_some() { Valid::Unknown } else { Valid::True };
+        let inside = Valid::worst([assertions.valid, invariants.valid, recovered, swapped]);
+        let valid = Valid::worst([stats.total.valid, availability.valid, nodes.valid, checked.valid, inside]);
+        let (misdeeds, oddities): (Vec<_>, Vec<_>) =
+            nodes.offences.iter().partition(|offence| is_all_strict && offence.is_invalid_if_strict);
+        let mut violations = nodes.deaths();
+        violations.extend(offence_findings(&misdeeds));
+        violations.extend(checked.violations.iter().cloned());
+        violations.extend(assertions.findings(run).into_iter().chain(invariants.findings(run, false)));
+        violations.extend(liveness.iter().flat_map(|liveness| liveness.violations.clone()));
+        violations.extend_from_slice(availability.violations());
+        let incidental = if violations.is_empty() { Vec::new() } else { rarely_tried(history, &stats) };
+        let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
+        let is_relevant = |finding: &&Finding| !finding.which.as_deref().is_some_and(is_incidental);
+        violations.extend(stats.violations().iter().filter(is_relevant).cloned());
+        let offences = offence_findings(&oddities)
+            .chain(nodes.refusals())
+            .chain(swaps::unverified(run))
+            .chain(fault_coverage::warning(test, run));
+        let exceptions = Exceptions::of(history);
+        let mut warnings: Vec<Finding> =
+            offences.chain(exceptions.findings(history)).chain(checked.warnings.iter().cloned()).collect();
+        // That a verdict says nothing is what must not be overlooked.
+        warnings.sort_by_key(|warning| !warning.says_that_nothing_was_judged());
+        let mut errors = Errors::of(history, valid, &nodes.reasons());
+        let only_expected: Vec<&String> =
+            incidental.iter().filter(|f| errors.unexpected(f, &stats.by_f[*f]) == 0).collect();
+        errors.findings.retain(|finding| {
+            let op = finding.op_index.and_then(|op| history.outline(op));
+            op.is_none_or(|op| only_expected.iter().all(|f| *f != op.f))
+        });
+        let doubt =
+            (valid == Valid::True).then(|| doubt::of(test, run, workload, &stats, &errors, &warnings));
+        let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true)).chain(no_swap);
+        let unjudged =
+            unjudged.chain(liveness.iter().flat_map(|liveness| liveness.unjudged.clone())).collect();
+        Results {
+            perf: Perf::of(history),
+            exceptions,
+            stats,
+            availability,
+            net: run.journal.net_stats(history.requests().count()),
+            errors,
+            nodes,
+            assertions,
+            invariants,
+            liveness,
+            workload: checked,
+            aborted: None,
+            seed: test.seed.0,
+            valid,
+            doubt: doubt.flatten(),
+            violations,
+            unjudged,
+            warnings,
+        }
+    }
+
+    /// Why the run is not valid, or proves little, in a line. If operations merely did not succeed, it adds the errors of the nodes.
+    pub fn reason(&self) -> String {
+        let of_doubt = self.warnings.iter().filter(|warning| warning.says_that_nothing_was_judged());
+        let violation = self.gravest().filter(|_| self.aborted.is_none());
+        let first = self.gravest().or_else(|| self.unjudged.iter().chain(of_doubt).next());
+        if let Some(grave) = violation.filter(|finding| !finding.kind.is_mere_unavailability()) {
+            return grave.headline();
+        }
+        let answered = self.errors.findings.iter().chain(self.misunderstood_replies()).next();
+        let reasons: Vec<_> =
+            first.into_iter().chain(answered).map(|finding| finding.text.as_str()).collect();
+        let fallback = || self.doubt.as_deref().unwrap_or("no reason is known").to_owned();
+        if reasons.is_empty() { fallback() } else { reasons.join("; ") }
+    }
+
+    /// The lines that explain [`Results::reason`]: the details of its finding, which include the causes.
+    #[doc(hidden)]
+    pub fn explanation(&self) -> Vec<&str> {
+        let details =
+            self.gravest().or(self.unjudged.first()).into_iter().flat_map(|finding| &finding.details);
+        let logged = self.warnings.iter().filter(|warning| causes::is_logged_exception(warning));
+        let logged = logged.flat_map(|warning| [&warning.text].into_iter().chain(&warning.details));
+        details.chain(logged).map(String::as_str).collect()
+    }
+
+    /// The warnings about replies that a client could not understand.
+    fn misunderstood_replies(&self) -> impl Iterator<Item = &Finding> {
+        let exceptions = self.warnings.iter().filter(|warning| warning.kind == Anomaly::UnhandledException);
+        exceptions.filter(|warning| !causes::is_logged_exception(warning))
+    }
+
+    /// What is wrong, each problem once.
+    pub fn problems(&self) -> BTreeSet<Problem> {
+        self.violations.iter().map(Finding::problem).collect()
+    }
+
+    /// What is wrong and is meant by this text, as [`Problem::is`] has it.
+    pub fn problem(&self, text: &str) -> Option<Problem> {
+        // A scenario may expect an operation without success that `violations` leaves out.
+        let unsuccessful =
+            self.stats.violations().iter().filter(|_| self.aborted.is_none()).map(Finding::problem);
+        self.problems().into_iter().chain(unsuccessful).find(|problem| problem.is(text))
+    }
+
+    /// The first thing that is wrong, but for what only was not done, if there is anything else.
+    pub fn gravest(&self) -> Option<&Finding> {
+        self.violations.get(self.place_of_gravest())
+    }
+
+    fn place_of_gravest(&self) -> usize {
+        self.violations.iter().position(|finding| !finding.kind.is_mere_unavailability()).unwrap_or(0)
+    }
+
+    /// Whether all that is wrong is that something was not done, which under faults nobody can promise. An availability that was
+    /// asked for is a promise, and a node that breaks over a request or does not answer as it should is no good reason.
+    pub fn is_merely_undone(&self) -> bool {
+        let is_broken = self.errors.have_any(&[ErrorCode::CRASH, ErrorCode::MALFORMED_REQUEST])
+            || self.misunderstood_replies().next().is_some();
+        let is_mere = |finding: &Finding| {
+            finding.kind.is_mere_unavailability() && finding.kind != Anomaly::NotAvailable
+        };
+        self.valid != Valid::True
+            && self.aborted.is_none()
+            && !is_broken
+            && self.violations.iter().chain(&self.unjudged).all(is_mere)
+    }
+
+    /// Whether nodes did anything, or said that they could not do it just then. Others may know nothing of what they were asked.
+    pub fn shows_some_sense(&self) -> bool {
+        let passing = [ErrorCode::TIMEOUT, ErrorCode::TEMPORARILY_UNAVAILABLE];
+        self.stats.total.ok_count > 0 || self.errors.have_any(&passing)
+    }
+
+    /// What is suspicious in a run in which nothing is wrong.
+    pub fn doubts(&self) -> impl Iterator<Item = &Finding> {
+        let undone = self.violations.iter().chain(&self.unjudged).filter(|_| self.is_merely_undone());
+        undone.chain(self.warnings.iter().filter(|_| self.valid == Valid::True))
+    }
+
+    /// Whether it means something that nothing is wrong: there was something to judge, and more than one kind of operation
+    /// succeeded, if there is more than one. A register need not have a `cas`.
+    pub fn is_telling(&self) -> bool {
+        let by_f = &self.stats.by_f;
+        let succeeded = by_f.values().filter(|counts| counts.ok_count > 0).count();
+        let lacks_swap = self.unjudged.iter().any(|finding| finding.kind == Anomaly::SwapRefused);
+        self.valid == Valid::True
+            || (self.workload.valid == Valid::True && succeeded >= by_f.len().min(2) && !lacks_swap)
+    }
+
+    /// A figure of the workload's own result, by its path.
+    pub fn figure(&self, path: &[&str]) -> Option<f64> {
+        let mut value = &serde_json::from_str::<serde_json::Value>(self.workload.result.get()).ok()?;
+        for key in path {
+            value = value.get(key)?;
+        }
+        value.as_f64()
+    }
+}
+
+/// The operations that never succeeded, but that the load tried so rarely that this says nothing next to another violation.
+/// Shrinking leaves such operations behind.
+fn rarely_tried(history: &History, stats: &StatsResult) -> Vec<String> {
+    let is_rare = |f: &String| {
+        let tries = history.requests().filter(|op| op.f == *f);
+        let of_load = tries.filter(|op| history.op(op.index).is_some_and(|op| !op.is_final));
+        of_load.take(MIN_TRIES).count() < MIN_TRIES
+    };
+    stats.violations().iter().filter_map(|finding| finding.which.clone()).filter(is_rare).collect()
+}
+
+impl Perf {
+    /// The latencies of a history's successful operations.
+    pub fn of(history: &History) -> Perf {
+        let mut latencies: BTreeMap<String, Vec<u64>> = BTreeMap::new();
+        for (invocation, completion) in history.completed().filter(|(_, end)| end.kind == Kind::Ok) {
+            let latency_ns = completion.time_ns.saturating_sub(invocation.time_ns);
+            latencies.entry(completion.f.to_string()).or_default().push(latency_ns);
+        }
+        let latencies = latencies.into_iter().map(|(f, samples)| (f, quantiles(samples))).collect();
+        Perf { latencies, valid: true }
+    }
+}
+
+/// The usual quantiles, in milliseconds.
+fn quantiles(mut samples_ns: Vec<u64>) -> BTreeMap<&'static str, f64> {
+    samples_ns.sort_unstable();
+    let in_ms = |(name, fraction)| Some((name, quantile(&samples_ns, fraction)? as f64 / 1e6));
+    USUAL.into_iter().filter_map(in_ms).collect()
+}
+
+impl Exceptions {
+    fn of(history: &History) -> Exceptions {
+        let mut exceptions: Vec<Exception> = Vec::new();
+        let mut places: FxHashMap<String, usize> = FxHashMap::default();
+        for (_, end) in history.completed().filter(|(_, end)| end.kind == Kind::Info) {
+            let Some(op) = history.op(end.index) else { continue };
+            let Some(text) = &op.exception else { continue };
+            let place = *places.entry(without_numbers(text)).or_insert(exceptions.len());
+            match exceptions.get_mut(place) {
+                Some(exception) => exception.count += 1,
+                None => exceptions.push(Exception { count: 1, class: text.to_string(), example: op.index }),
+            }
+        }
+        Exceptions { exceptions, valid: true }
+    }
+
+    fn findings(&self, history: &History) -> Vec<Finding> {
+        let finding = |exception: &Exception| {
+            let op = history.op(exception.example)?;
+            let Exception { count, class, .. } = exception;
+            let times = if *count == 1 { String::new() } else { format!(" ({count} times)") };
+            let time = seconds(op.time_ns);
+            let text = format!("`{}` of process {} at {time}: {class}{times}", op.f, op.process);
+            Some(Finding::at(Anomaly::UnhandledException, &op, text))
+        };
+        self.exceptions.iter().filter_map(finding).collect()
+    }
+}

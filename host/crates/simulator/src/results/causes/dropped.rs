@@ -1,0 +1,207 @@
+//! Finds the dropped message that carried a lost element to a node that never received it otherwise.
+//!
+//! Elements are small integers, and so are terms, sequence numbers and hop counts. A field therefore counts as carrying elements
+//! only if, throughout the run, it held nothing but elements that its sender had received before.
+
+use std::collections::BTreeMap;
+
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::history::{History, Op, Value};
+use glomers_protocol::{excerpt, is_client, kind};
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::scalars::{self, Field};
+use super::{add_of, listed};
+use crate::Run;
+use crate::journal::{Happening, Journal, MessageId, describe_drop};
+
+/// How many dropped messages a finding names, each to another receiver.
+const MAX_MESSAGES: usize = 4;
+
+/// Characters of a message type that are quoted.
+const MAX_TYPE: usize = 60;
+
+/// The number of a scalar that a client added.
+type Element = usize;
+
+/// A place in [`Journal::names`].
+type Participant = u32;
+
+/// The dropped messages that had one element in one field, and the same receiver.
+#[derive(Clone, Copy)]
+struct Drops {
+    first: MessageId,
+    /// When the first was dropped, on the run's clock.
+    time_ns: u64,
+    /// Why, as a place in [`Journal::reasons`].
+    reason: u32,
+    /// Whether there was more than one.
+    is_repeated: bool,
+}
+
+/// The messages with one lost element to one receiver.
+#[derive(Default)]
+struct Attempts {
+    dropped: FxHashMap<Field, Drops>,
+    /// The fields in which it arrived.
+    received: FxHashSet<Field>,
+    is_from_client: bool,
+}
+
+/// What the journal shows about the lost elements.
+struct Trace<'r> {
+    journal: &'r Journal,
+    elements: FxHashMap<String, Element>,
+    /// For each element, by receiver. It has only lost elements, and only receivers that missed a message with the element.
+    attempts: Vec<BTreeMap<Participant, Attempts>>,
+    /// The fields that do not carry elements.
+    unrelated: FxHashSet<Field>,
+}
+
+/// Adds to each lost element the messages whose loss kept it from a node.
+pub(super) fn explain(findings: &mut [Finding], run: &Run) {
+    let (history, journal) = (&run.history, &run.journal);
+    if journal.reasons().is_empty() {
+        return;
+    }
+    let lost = findings.iter_mut().filter_map(|finding| {
+        let add = add_of(finding, history)?;
+        Some((scalars::only(&add.value.to_string())?, add, finding))
+    });
+    let lost: Vec<_> = lost.collect();
+    let Some((_, add, _)) = lost.first() else { return };
+    let mut trace = Trace::new(journal, history, &add.f);
+    trace.find_drops(lost.iter().map(|(scalar, ..)| scalar));
+    if trace.attempts.iter().all(BTreeMap::is_empty) {
+        return;
+    }
+    trace.follow_deliveries();
+    let held = last_reads(history);
+    for (scalar, add, finding) in lost {
+        let mut drops = trace.decisive_drops(&scalar);
+        // An element may also arrive in a form that cannot be recognised, such as a range.
+        drops.retain(|drops| {
+            held.get(journal.dest(drops.first)).is_none_or(|held| !held.contains(&add.value))
+        });
+        let reader = finding.op_index.and_then(|op| history.node_of(history.outline(op)?.process));
+        drops.sort_by_key(|drops| (Some(journal.dest(drops.first)) != reader, drops.first));
+        finding.details.extend(describe(&drops, &add.value, run));
+        finding.messages.extend(drops.iter().take(MAX_MESSAGES).map(|drops| drops.first));
+    }
+}
+
+impl<'r> Trace<'r> {
+    /// `add` is the name of the operation that adds elements.
+    fn new(journal: &'r Journal, history: &History, add: &str) -> Trace<'r> {
+        let mut elements = FxHashMap::default();
+        for op in history.invocations().filter(|op| op.f == add) {
+            scalars::each(&op.value.to_string(), 0, &mut |_, scalar| {
+                let next = elements.len();
+                elements.entry(scalar.to_owned()).or_insert(next);
+            });
+        }
+        let attempts = std::iter::repeat_with(BTreeMap::new).take(elements.len()).collect();
+        Trace { journal, elements, attempts, unrelated: FxHashSet::default() }
+    }
+
+    /// Notes the dropped messages between servers that contain one of these scalars.
+    fn find_drops<'s>(&mut self, lost: impl Iterator<Item = &'s String>) {
+        let Trace { journal, elements, attempts, .. } = self;
+        let lost: FxHashMap<&str, Element> =
+            lost.filter_map(|scalar| Some((scalar.as_str(), *elements.get(scalar)?))).collect();
+        for moment in journal.moments() {
+            let (Happening::Lost(reason), message) = (moment.happening, moment.message) else { continue };
+            if is_client(journal.src(message)) || is_client(journal.dest(message)) {
+                continue;
+            }
+            let dest = journal.message(message).dest;
+            scan(journal, message, |field, scalar| {
+                let Some(&element) = lost.get(scalar) else { return };
+                let first = Drops { first: message, time_ns: moment.time_ns, reason, is_repeated: false };
+                let drops = attempts[element].entry(dest).or_default().dropped.entry(field).or_insert(first);
+                drops.is_repeated |= drops.first != message;
+            });
+        }
+    }
+
+    /// Notes which lost elements arrived after all, and which fields hold something other than elements.
+    fn follow_deliveries(&mut self) {
+        let Trace { journal, elements, attempts, unrelated } = self;
+        let clients: Vec<bool> = journal.names().iter().map(|name| is_client(name)).collect();
+        // For each server, the elements that it has received in any field.
+        let mut known: Vec<Vec<bool>> = clients
+            .iter()
+            .map(|is_client| vec![false; if *is_client { 0 } else { elements.len() }])
+            .collect();
+        for moment in journal.moments() {
+            let message = journal.message(moment.message);
+            let (src, dest) = (message.src as usize, message.dest as usize);
+            match moment.happening {
+                _ if clients[dest] => {}
+                Happening::Sent if !clients[src] => scan(journal, moment.message, |field, scalar| {
+                    if !elements.get(scalar).is_some_and(|element| known[src][*element]) {
+                        unrelated.insert(field);
+                    }
+                }),
+                Happening::Received => scan(journal, moment.message, |field, scalar| {
+                    let Some(&element) = elements.get(scalar) else { return };
+                    known[dest][element] = true;
+                    if let Some(attempts) = attempts[element].get_mut(&message.dest) {
+                        attempts.is_from_client |= clients[src];
+                        attempts.received.insert(field);
+                    }
+                }),
+                Happening::Sent | Happening::Lost(_) => {}
+            }
+        }
+    }
+
+    /// For each server that never received an element, the dropped messages that carried it there.
+    fn decisive_drops(&self, scalar: &str) -> Vec<Drops> {
+        let carries = |field: &Field| !self.unrelated.contains(field);
+        let decisive = |attempts: &Attempts| {
+            let drops =
+                || attempts.dropped.iter().filter(|(field, _)| carries(field)).map(|(_, drops)| *drops);
+            let is_received = attempts.is_from_client || attempts.received.iter().any(carries);
+            let first = drops().min_by_key(|drops| drops.first).filter(|_| !is_received)?;
+            let is_repeated = drops().any(|other| other.is_repeated || other.first != first.first);
+            Some(Drops { is_repeated, ..first })
+        };
+        let attempts =
+            self.elements.get(scalar).into_iter().flat_map(|element| self.attempts[*element].values());
+        attempts.filter_map(decisive).collect()
+    }
+}
+
+fn scan(journal: &Journal, message: MessageId, mut visit: impl FnMut(Field, &str)) {
+    let body = journal.body(message);
+    scalars::each(&body, scalars::root(&kind(&body).unwrap_or_default()), &mut visit);
+}
+
+/// The elements in the last read of each node.
+fn last_reads(history: &History) -> FxHashMap<&str, FxHashSet<&Value>> {
+    let reads = history.oks("read").filter_map(|read| Some((history.node_of(read.process)?, read)));
+    let last: FxHashMap<&str, &Op> = reads.collect();
+    last.into_iter()
+        .map(|(node, read)| (node, read.value.elements().into_iter().flatten().collect()))
+        .collect()
+}
+
+/// Describes the first drop, and names the receivers of the others.
+fn describe(drops: &[Drops], element: &Value, run: &Run) -> Option<String> {
+    let (Drops { first, time_ns, reason, is_repeated }, others) = drops.split_first()?;
+    let (journal, element) = (&run.journal, element.told());
+    let (kind, src, dest) =
+        (excerpt(&journal.kind(*first), MAX_TYPE), journal.src(*first), journal.dest(*first));
+    let how = describe_drop(&journal.reasons()[*reason as usize]);
+    let when = seconds(time_ns.saturating_sub(run.load_began_ns));
+    let afterwards = match is_repeated {
+        false => format!("no other message brought {element} to {dest}"),
+        true => format!("the other messages with {element} did not reach {dest} either"),
+    };
+    let others: Vec<&str> = others.iter().map(|other| journal.dest(other.first)).collect();
+    let also = if others.is_empty() { String::new() } else { format!(" (likewise {})", listed(&others)) };
+    Some(format!(
+        "the `{kind}` that carried {element} from {src} to {dest} was {how} at {when}; {afterwards}{also}"
+    ))
+}

@@ -1,0 +1,292 @@
+//! Finds the stale read from `seq-kv` behind a violation. The service may serve old versions, so correct programs get stale reads
+//! all the time. One is blamed only if the node did not correct it and it fits what went wrong.
+
+use std::num::NonZeroUsize;
+use std::ops::RangeInclusive;
+
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::{Anomaly, counter};
+use glomers_checker::history::{Op, Value};
+use glomers_protocol::json;
+use glomers_protocol::services::kv::{self, Operation};
+use glomers_protocol::services::{Choices, Services};
+use rustc_hash::FxHashMap;
+
+use super::{add_of, scalars};
+use crate::Run;
+use crate::journal::{Happening, MessageId};
+use crate::schedule::{Entry, server};
+
+const SERVICE: &str = "seq-kv";
+
+/// How many findings are explained. Each takes a pass over the service's replies.
+const MAX_FINDINGS: usize = 16;
+
+/// A reply of the service that a node received.
+struct Reply<'r> {
+    node: &'r str,
+    key: Value,
+    message: MessageId,
+    /// How many messages had been sent when it arrived. It orders events that have the same time.
+    arrival: MessageId,
+    /// When it arrived, in nanoseconds since the load began.
+    time_ns: u64,
+    content: Content,
+}
+
+enum Content {
+    Stale(Stale),
+    /// It acknowledges a `write`, which replaced this value.
+    Overwrote(Option<Value>),
+    /// A current value, or the outcome of a `cas`.
+    Other,
+}
+
+/// A read that did not return the current value. A value is `None` if the key did not exist.
+struct Stale {
+    versions: u64,
+    returned: Option<Value>,
+    current: Option<Value>,
+}
+
+type StaleReply<'a> = (&'a Reply<'a>, &'a Stale);
+
+/// Adds to each finding the stale reads that explain it.
+pub(super) fn explain(findings: &mut [Finding], nodes: &[String], run: &Run) {
+    let is_open =
+        |finding: &&mut Finding| finding.op_index.is_some() && !finding.kind.is_mere_unavailability();
+    let mut findings = findings.iter_mut().filter(is_open).take(MAX_FINDINGS).peekable();
+    let replies = if findings.peek().is_some() { replay(nodes, run) } else { Vec::new() };
+    if !replies.iter().any(|reply| matches!(reply.content, Content::Stale(_))) {
+        return;
+    }
+    let overwrites = overwrites(&replies);
+    let mut sums = None;
+    for finding in findings {
+        let (read, overwrite) = match finding.kind {
+            Anomaly::ImpossibleSum => {
+                let sums = sums.get_or_insert_with(|| counter::check(&run.history).acceptable);
+                behind_sum(finding, sums, &replies, &overwrites, run).unwrap_or_default()
+            }
+            Anomaly::LostElement => {
+                behind_lost_element(finding, &replies, &overwrites, run).unwrap_or_default()
+            }
+            _ => (during_operations(finding, &replies, run), None),
+        };
+        finding
+            .details
+            .extend(read.into_iter().flat_map(describe_read).chain(overwrite.map(describe_overwrite)));
+        finding.messages.extend(read.map(|(reply, _)| reply.message));
+    }
+}
+
+/// The stale read that a node relied on, and the stale read after which a node overwrote the current value.
+type Blamed<'a> = (Option<StaleReply<'a>>, Option<StaleReply<'a>>);
+
+/// For a counter, a stale read counts if the current value would have brought the result closer to an acceptable sum.
+fn behind_sum<'a>(
+    finding: &Finding,
+    sums: &[counter::Interval],
+    replies: &'a [Reply<'a>],
+    overwrites: &[StaleReply<'a>],
+    run: &Run,
+) -> Option<Blamed<'a>> {
+    let read = run.history.op(finding.op_index?)?;
+    let (node, result) = (run.history.node_of(read.process)?, i128::from(read.value.as_i64()?));
+    let end = *messages_of(&read, run)?.end();
+    let error = |sum: i128| sums.iter().map(|(low, high)| sum.abs_diff(sum.clamp(*low, *high))).min();
+    let fits = |(_, stale): &StaleReply<'_>| {
+        error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) < error(result)
+    };
+    // The result may come from a cache or from another node, so a stale value that equals it counts wherever it was read.
+    let earlier = replies.iter().take_while(|reply| reply.arrival <= end).filter_map(stale);
+    let same =
+        earlier.filter(|(_, stale)| stale.returned.is_some() && total(stale.returned.as_ref()) == result);
+    let own = uncorrected(replies, end).into_iter().filter(|(reply, _)| reply.node == node).rfind(fits);
+    let blamed =
+        own.or_else(|| same.filter(fits).max_by_key(|(reply, _)| (reply.node == node, reply.arrival)));
+    let is_too_low = sums.first().is_some_and(|(low, _)| result < *low);
+    let is_loss = |(_, stale): &&StaleReply<'_>| {
+        (total(stale.current.as_ref()) > total(stale.returned.as_ref())) == is_too_low
+    };
+    // If the read accounts for the whole error, no update is missing from the store.
+    let is_complete = blamed.is_some_and(|(_, stale)| {
+        error(result + total(stale.current.as_ref()) - total(stale.returned.as_ref())) == Some(0)
+    });
+    Some((blamed, overwrites.iter().find(is_loss).copied().filter(|_| !is_complete)))
+}
+
+/// For a set, a stale read counts if it lacks the element and the current value has it.
+fn behind_lost_element<'a>(
+    finding: &Finding,
+    replies: &'a [Reply<'a>],
+    overwrites: &[StaleReply<'a>],
+    run: &Run,
+) -> Option<Blamed<'a>> {
+    let element = scalars::only(&add_of(finding, &run.history)?.value.to_string())?;
+    let has = |value: &Option<Value>| {
+        let collection = value.as_ref().filter(|value| value.as_i64().is_none());
+        collection.is_some_and(|value| scalars::contains(&value.to_string(), &element))
+    };
+    let hides = |(_, stale): &StaleReply<'_>| has(&stale.current) && !has(&stale.returned);
+    let read = uncorrected(replies, MessageId::MAX).into_iter().rfind(hides);
+    Some((read, overwrites.iter().copied().rfind(hides).filter(|_| read.is_none())))
+}
+
+/// For other violations, a stale read counts if the node got it while it served one of the violation's operations.
+fn during_operations<'a>(finding: &Finding, replies: &'a [Reply<'a>], run: &Run) -> Option<StaleReply<'a>> {
+    let ops = finding.op_index.into_iter().chain(finding.involved.iter().map(|part| part.op_index));
+    ops.take(MAX_FINDINGS).find_map(|op| {
+        let op = run.history.op(op)?;
+        let (node, messages) = (run.history.node_of(op.process)?, messages_of(&op, run)?);
+        let during = &replies[replies.partition_point(|reply| reply.arrival <= *messages.start())..];
+        // A `write` does not correct the read that it is based on.
+        let during = during
+            .iter()
+            .filter(|reply| reply.node == node && !matches!(reply.content, Content::Overwrote(_)));
+        uncorrected(during, *messages.end()).pop()
+    })
+}
+
+/// From the first request of an operation to its last reply.
+fn messages_of(op: &Op, run: &Run) -> Option<RangeInclusive<MessageId>> {
+    let invocation = run.history.partner(op.index).map_or(op.index, |partner| partner.min(op.index));
+    let mut messages =
+        run.exchanges.iter().filter(|(_, of)| *of as usize == invocation).map(|(message, _)| *message);
+    Some(messages.next()?..=messages.next_back()?)
+}
+
+/// The stale reads that were a node's latest information about a key when message `end` was sent, in order of arrival.
+fn uncorrected<'a>(replies: impl IntoIterator<Item = &'a Reply<'a>>, end: MessageId) -> Vec<StaleReply<'a>> {
+    let earlier = replies.into_iter().take_while(|reply| reply.arrival <= end);
+    let latest: FxHashMap<_, _> = earlier.map(|reply| ((reply.node, &reply.key), reply)).collect();
+    let mut reads: Vec<_> = latest.into_values().filter_map(stale).collect();
+    reads.sort_by_key(|(reply, _)| (reply.arrival, reply.message));
+    reads
+}
+
+/// The stale reads after which the node replaced the value that it had missed, by a `write` rather than a `cas`.
+fn overwrites<'a>(replies: &'a [Reply<'a>]) -> Vec<StaleReply<'a>> {
+    let mut latest = FxHashMap::default();
+    let overwrite = |reply: &'a Reply<'a>| {
+        let read = stale(latest.insert((reply.node, &reply.key), reply)?)?;
+        matches!(&reply.content, Content::Overwrote(replaced) if *replaced == read.1.current).then_some(read)
+    };
+    replies.iter().filter_map(overwrite).collect()
+}
+
+fn stale<'a>(reply: &'a Reply<'a>) -> Option<StaleReply<'a>> {
+    match &reply.content {
+        Content::Stale(stale) => Some((reply, stale)),
+        Content::Overwrote(_) | Content::Other => None,
+    }
+}
+
+/// The sum of the integers in a stored value, which may be a count or a map of counts.
+fn total(value: Option<&Value>) -> i128 {
+    let mut sum = 0;
+    let text = value.map(Value::to_string).unwrap_or_default();
+    scalars::each(&text, 0, &mut |_, scalar| sum += scalar.parse::<i64>().map_or(0, i128::from));
+    sum
+}
+
+/// Serves the version that is this far behind the newest.
+struct Behind(u64);
+
+impl Choices for Behind {
+    fn version(&mut self, versions: RangeInclusive<u64>) -> u64 {
+        versions.end().saturating_sub(self.0).max(*versions.start())
+    }
+
+    fn replica(&mut self, _replicas: usize) -> usize {
+        0
+    }
+}
+
+/// Sends the run's requests to a new `seq-kv`, to learn what each key held at the time. Empty if no old version was served.
+fn replay<'r>(nodes: &'r [String], run: &'r Run) -> Vec<Reply<'r>> {
+    let behind = run.decided.iter().filter_map(|entry| match entry {
+        Entry::Message(message) if message.fate.versions_back > 0 => {
+            Some(((server(nodes, message.name.dest as usize), message.name.nth), message.fate.versions_back))
+        }
+        _ => None,
+    });
+    let behind: FxHashMap<(&str, u32), u64> = behind.collect();
+    if behind.is_empty() {
+        return Vec::new();
+    }
+    let (journal, mut services) = (&run.journal, Services::new(NonZeroUsize::MIN, false));
+    let (mut counts, mut in_flight) = (FxHashMap::<&str, u32>::default(), FxHashMap::default());
+    let (mut replies, mut request, mut sent) = (Vec::new(), None, 0);
+    for moment in journal.moments() {
+        let (message, node) = (moment.message, journal.dest(moment.message));
+        sent += MessageId::from(moment.happening == Happening::Sent);
+        match moment.happening {
+            Happening::Received if node == SERVICE => request = Some(message),
+            // The service replies at once.
+            Happening::Sent if journal.src(message) == SERVICE => {
+                let nth = counts.entry(node).and_modify(|count| *count += 1).or_insert(1);
+                let versions = behind.get(&(node, *nth)).copied().unwrap_or(0);
+                let served = request
+                    .take()
+                    .and_then(|request| serve(&mut services, node, &journal.body(request), versions));
+                in_flight.extend(served.map(|served| (message, served)));
+            }
+            Happening::Received if let Some((key, content)) = in_flight.remove(&message) => {
+                let time_ns = moment.time_ns.saturating_sub(run.load_began_ns);
+                replies.push(Reply { node, key, message, arrival: sent, time_ns, content });
+            }
+            _ => {}
+        }
+    }
+    replies
+}
+
+/// Serves a request from a version that is `versions` old. Returns its key and what the reply means.
+fn serve(services: &mut Services, node: &str, body: &str, versions: u64) -> Option<(Value, Content)> {
+    let kv::Request { key, operation } = kv::read(body).ok()?.1.ok()?;
+    let mut value_in_reply = |src: &str, body: &str, versions| {
+        let reply = services.handle(SERVICE, src, body, &mut Behind(versions))?.ok()?;
+        Value::from_json(json::field(&reply, "value")?).ok()
+    };
+    // A read by another requester changes nothing for the nodes.
+    let current = value_in_reply(SERVICE, &format!(r#"{{"type":"read","key":{key}}}"#), 0);
+    let returned = value_in_reply(node, body, versions);
+    let content = match operation {
+        Operation::Read if returned != current => Content::Stale(Stale { versions, returned, current }),
+        Operation::Write(_) => Content::Overwrote(current),
+        // A `cas` that changes nothing can succeed on an old version, so it says nothing about the current one.
+        Operation::Cas { from, to, .. } if from == to && current.as_ref() != Some(&from) => return None,
+        Operation::Read | Operation::Cas { .. } => Content::Other,
+    };
+    Some((key, content))
+}
+
+fn describe_read((reply, stale): StaleReply<'_>) -> [String; 2] {
+    let (node, when, versions) = (reply.node, seconds(reply.time_ns), stale.versions);
+    let plural = if versions == 1 { "" } else { "s" };
+    let text = format!(
+        "{node} read a stale value from seq-kv at {when}, {versions} version{plural} old; sequential \
+         consistency allows this, so write a new value to seq-kv before a read that must be current"
+    );
+    [text, format!("  {}", describe_values(reply, stale))]
+}
+
+fn describe_overwrite((reply, stale): StaleReply<'_>) -> String {
+    let (node, when, values) = (reply.node, seconds(reply.time_ns), describe_values(reply, stale));
+    format!(
+        "{node} overwrote an update after a stale read from seq-kv at {when}: {values}; use `cas` instead of `write`"
+    )
+}
+
+fn describe_values(reply: &Reply<'_>, stale: &Stale) -> String {
+    let show = |value: &Option<Value>| {
+        value.as_ref().map_or_else(|| "no value".to_owned(), |value| value.told().to_string())
+    };
+    format!(
+        "key {} held {}, but the read returned {}",
+        reply.key.told(),
+        show(&stale.current),
+        show(&stale.returned)
+    )
+}

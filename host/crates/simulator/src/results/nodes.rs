@@ -1,0 +1,218 @@
+//! What became of the nodes of a run: who died, who misbehaved, whose plugin was swapped; as data and as findings.
+
+use glomers_checker::checker::verdict::{Finding, InvolvedNode, seconds};
+use glomers_checker::checker::{Anomaly, Valid};
+use serde::Serialize;
+
+use crate::journal::MessageId;
+use crate::offence::{MUTED, Offence};
+use crate::{Crash, Run, Swap};
+
+/// How many lines of details a death has; a process may have written many.
+const MAX_DETAILS: usize = 10;
+
+/// What became of the nodes.
+#[derive(Debug, Serialize)]
+pub struct Nodes {
+    /// Nodes that died by themselves, with the reason, the time in nanoseconds since the load began, and what is known.
+    pub crashes: Vec<CrashReport>,
+    /// What nodes did that they should not.
+    pub offences: Vec<OffenceReport>,
+    /// Swaps of plugins, done and refused.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub swaps: Vec<SwapReport>,
+    #[serde(rename = "valid?")]
+    pub(super) valid: Valid,
+}
+
+/// How a node died.
+#[derive(Debug, Serialize)]
+pub struct CrashReport {
+    /// Its name.
+    pub node: String,
+    /// Nanoseconds since the load began; negative before.
+    pub time: i64,
+    /// The reason in one line.
+    pub reason: String,
+    /// The author's own functions, innermost first (`at FUNCTION`), or the last lines of a process.
+    pub details: Vec<String>,
+}
+
+/// A node's plugin that was to be swapped.
+#[derive(Debug, Serialize)]
+pub struct SwapReport {
+    /// The node's name.
+    pub node: String,
+    /// Nanoseconds since the load began; negative before.
+    pub time: i64,
+    /// Whether it was swapped.
+    pub done: bool,
+    /// With what, or why not.
+    pub text: String,
+}
+
+/// What a node did that it should not.
+#[derive(Debug, Serialize)]
+pub struct OffenceReport {
+    /// Its name.
+    pub node: String,
+    /// The first time, in nanoseconds since the load began; negative before.
+    pub time: i64,
+    /// What kind of misbehaviour.
+    pub kind: Anomaly,
+    /// Whether Maelstrom would read nothing further from the node.
+    #[serde(rename = "fatal-under-maelstrom")]
+    pub is_fatal: bool,
+    /// Whether it makes the run invalid under `--strict`.
+    #[serde(skip)]
+    pub(super) is_invalid_if_strict: bool,
+    /// What tells it from other offences of its kind.
+    #[serde(skip)]
+    cause: Option<String>,
+    /// The first message that shows it.
+    #[serde(skip)]
+    message: Option<MessageId>,
+    /// What, the first time, in words.
+    pub text: String,
+    /// The beginning of what it wrote, the first time.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quote: Option<String>,
+    /// How often.
+    pub count: usize,
+}
+
+impl Nodes {
+    /// `is_strict`: whether an offence for which Maelstrom would stop reading a node makes the run invalid.
+    pub(super) fn of(run: &Run, is_strict: bool) -> Nodes {
+        let time = |time_ns: u64| time_ns as i64 - run.load_began_ns as i64;
+        let crash = |crash: &Crash| CrashReport {
+            node: crash.node.clone(),
+            time: time(crash.time_ns),
+            reason: crash.death.reason.clone(),
+            details: crash.death.details.clone(),
+        };
+        let offence = |offence: &Offence| OffenceReport {
+            node: offence.culprit.clone(),
+            time: time(offence.time_ns),
+            kind: offence.kind.anomaly(),
+            is_fatal: offence.kind.is_fatal_under_maelstrom(),
+            is_invalid_if_strict: offence.kind.is_invalid_if_strict(),
+            cause: offence.cause(),
+            message: offence.message,
+            text: offence.text.clone(),
+            quote: offence.quote.clone(),
+            count: offence.count,
+        };
+        let swap = |swap: &Swap| SwapReport {
+            node: swap.node.clone(),
+            time: time(swap.time_ns),
+            done: swap.outcome.is_ok(),
+            text: swap.outcome.clone().unwrap_or_else(|reason| reason),
+        };
+        let is_strictly_invalid =
+            is_strict && run.offences.iter().any(|offence| offence.kind.is_invalid_if_strict());
+        Nodes {
+            crashes: run.crashes.iter().map(crash).collect(),
+            offences: run.offences.iter().map(offence).collect(),
+            swaps: run.swaps.iter().map(swap).collect(),
+            valid: Valid::from(run.crashes.is_empty() && !is_strictly_invalid),
+        }
+    }
+
+    /// Why nodes died.
+    pub(super) fn reasons(&self) -> Vec<&str> {
+        self.crashes.iter().map(|crash| crash.reason.as_str()).collect()
+    }
+
+    /// The deaths, those of one reason together.
+    pub(super) fn deaths(&self) -> Vec<Finding> {
+        let mut alike: Vec<Vec<&CrashReport>> = Vec::new();
+        for crash in &self.crashes {
+            match alike.iter_mut().find(|known| known[0].reason == crash.reason) {
+                Some(known) => known.push(crash),
+                None => alike.push(vec![crash]),
+            }
+        }
+        alike.iter().map(|crashes| CrashReport::finding(crashes)).collect()
+    }
+
+    /// The swaps that were refused.
+    pub(super) fn refusals(&self) -> impl Iterator<Item = Finding> {
+        self.swaps.iter().filter(|swap| !swap.done).map(SwapReport::finding)
+    }
+}
+
+pub(super) fn involved(node: &str, time_ns: i64) -> InvolvedNode {
+    InvolvedNode { node: node.to_owned(), time_ns }
+}
+
+impl CrashReport {
+    /// Deaths of the same reason, the first of them first.
+    fn finding(alike: &[&CrashReport]) -> Finding {
+        let first = alike[0];
+        let time = |crash: &CrashReport| seconds(u64::try_from(crash.time).unwrap_or_default());
+        let others = alike[1..].iter().map(|crash| format!(", {} at {}", crash.node, time(crash)));
+        let (node, others) = (&first.node, others.collect::<String>());
+        let text = format!("node {node} died at {}{others}: {}", time(first), first.reason);
+        let nodes = alike.iter().map(|crash| involved(&crash.node, crash.time)).collect();
+        // Frames are few; of a process's lines the last ones say most.
+        let details = first.details.iter().skip(first.details.len().saturating_sub(MAX_DETAILS));
+        Finding { details: details.cloned().collect(), ..Finding::of_nodes(Anomaly::NodeDied, nodes, text) }
+    }
+}
+
+impl SwapReport {
+    fn finding(&self) -> Finding {
+        let time = seconds(u64::try_from(self.time).unwrap_or_default());
+        let text = format!("{} was not swapped at {time}: {}", self.node, self.text);
+        Finding::of_nodes(Anomaly::SwapRefused, vec![involved(&self.node, self.time)], text)
+    }
+}
+
+/// What nodes did, one finding for each kind and cause. It describes the first case and names the other nodes.
+pub(super) fn offence_findings<'o>(offences: &'o [&'o OffenceReport]) -> impl Iterator<Item = Finding> + 'o {
+    /// How many nodes are named after the first.
+    const NAMED: usize = 4;
+    let is_first = |at: usize| offences[..at].iter().all(|earlier| !earlier.is_like(offences[at]));
+    let firsts = (0..offences.len()).filter(move |at| is_first(*at));
+    firsts.map(|at| {
+        let first = offences[at];
+        let alike: Vec<_> = offences[at..].iter().filter(|other| other.is_like(first)).collect();
+        let others: Vec<_> = alike[1..].iter().map(|other| &*other.node).collect();
+        let mut also = others[..others.len().min(NAMED)].join(", ");
+        if others.len() > NAMED {
+            also += &format!(" and {} more", others.len() - NAMED);
+        }
+        let nodes = alike.iter().map(|offence| involved(&offence.node, offence.time)).collect();
+        let messages = alike.iter().filter_map(|offence| offence.message).collect();
+        Finding { messages, ..Finding::of_nodes(first.kind, nodes, first.told(&also)) }
+    })
+}
+
+impl OffenceReport {
+    fn is_like(&self, other: &OffenceReport) -> bool {
+        self.kind == other.kind && self.cause == other.cause
+    }
+
+    /// `also` names other nodes that did the same.
+    fn told(&self, also: &str) -> String {
+        let when = match u64::try_from(self.time) {
+            Ok(time_ns) => format!("at {}", seconds(time_ns)),
+            Err(_) => format!("{} before the load began", seconds(self.time.unsigned_abs())),
+        };
+        let mut text = format!("{} {when}: {}", self.node, self.text);
+        if let Some(quote) = self.quote.as_ref().filter(|quote| !quote.is_empty()) {
+            text += &format!(": {quote}");
+        }
+        if self.is_fatal {
+            text += &format!("; {MUTED}");
+        }
+        if self.count > 1 {
+            text += &format!(" ({} times)", self.count);
+        }
+        if !also.is_empty() {
+            text += &format!("; also {also}");
+        }
+        text
+    }
+}

@@ -1,0 +1,36 @@
+//! What the swaps of a run prove: a test of a swap passes only if a swap succeeded.
+
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::{Finding, seconds};
+
+use super::nodes::involved;
+use crate::{Run, Test};
+
+/// Why the run has no verdict, if it tests a swap and none succeeded.
+pub(super) fn none_succeeded(test: &Test, run: &Run) -> Option<Finding> {
+    if run.aborted.is_some() || run.swaps.iter().any(|swap| swap.outcome.is_ok()) {
+        return None;
+    }
+    // A schedule, or a run of a hunt, can leave out swaps on purpose.
+    let is_expected = test.script.is_none() && test.variation.rounds.is_none();
+    let reason = match run.swaps.first() {
+        Some(swap) => swap.outcome.as_ref().err()?.as_str(),
+        None if is_expected && test.faults.successor().is_some() => {
+            "no node was running when its swap was due"
+        }
+        None => return None,
+    };
+    Some(Finding::overall(
+        Anomaly::SwapRefused,
+        format!("no swap succeeded, so the new plugin is untested: {reason}"),
+    ))
+}
+
+/// A warning about the first swap whose state was not verified.
+pub(super) fn unverified(run: &Run) -> Option<Finding> {
+    let ((node, time_ns, warning), others) = run.journal.swap_warnings.split_first()?;
+    let time_ns = time_ns.saturating_sub(run.load_began_ns);
+    let count = if others.is_empty() { String::new() } else { format!(" ({} swaps)", others.len() + 1) };
+    let text = format!("{node} was swapped at {}, but {warning}{count}", seconds(time_ns));
+    Some(Finding::of_nodes(Anomaly::NothingJudged, vec![involved(node, time_ns as i64)], text))
+}

@@ -1,0 +1,97 @@
+//! Nodes' disks: how long a sync takes, and what is left after a crash.
+
+use super::{Event, Life, Loop, NS_PER_MS, Sync};
+use crate::DiskCrash;
+use crate::decisions::planner::Observation;
+use crate::disks::{Kept, SimulatedDisk};
+use crate::inspection::coverage::shape_of;
+use crate::inspection::turns::Cause;
+
+/// How many times as long as usual a slow disk takes to sync.
+const SLOWNESS: u64 = 50;
+
+impl Loop<'_> {
+    /// A node wants what it has written to last, because of this.
+    pub(super) fn plan_sync(&mut self, node: usize, call: u64, cause: Cause) {
+        let state = &self.nodes.all[node];
+        let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
+        let after_ms = self.world.decisions.sync_after_ms(node, self.test.sync_latency, slowness);
+        self.world.journal.syncs.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
+        let usual_ms = self.test.sync_latency.mean_ms * slowness;
+        if after_ms != usual_ms {
+            self.note(node, |name| {
+                format!("a disk sync of {name} takes {after_ms} ms instead of {usual_ms} ms")
+            });
+        }
+        let after_ns = after_ms.saturating_mul(NS_PER_MS);
+        let message = match cause {
+            Cause::Message(message) => Some(message),
+            Cause::Sync(message) => message,
+            _ => None,
+        };
+        let sync = Sync { call, message };
+        self.world.notice(Observation::Sync { node });
+        if let Some(visits) = &mut self.inside.visits {
+            let writes = self.nodes.cluster.disk(node).map_or(0, |disk| disk.unsynced());
+            visits.add_sync(node, shape_of(cause, &self.world.shapes), writes, self.world.moment());
+        }
+        self.world.plan_after(after_ns, Event::Synced { node, life_ns, sync });
+    }
+
+    /// A node's disk is done with a sync. The node hears of it as soon as it runs.
+    pub(super) fn sync(&mut self, node: usize, life_ns: u64, sync: Sync) {
+        let state = &mut self.nodes.all[node];
+        if state.began_ns != life_ns || matches!(state.life, Life::Absent | Life::Killed | Life::Dead) {
+            return;
+        }
+        self.on_disk(node, |disk| disk.finish(sync.call));
+        if self.nodes.all[node].is_up() && !self.has_turns() {
+            return self.tell_synced(node, sync);
+        }
+        self.nodes.all[node].synced.push(sync);
+        if self.nodes.all[node].is_up() {
+            self.plan_turn(node);
+        }
+    }
+
+    pub(super) fn tell_synced(&mut self, node: usize, Sync { call, message }: Sync) {
+        if self.nodes.all[node].is_up() {
+            self.turn(node, Cause::Sync(message), |cluster, world| cluster.synced(node, world.now_ns, call));
+        }
+    }
+
+    /// A node is gone: its disk keeps what was synced, and some of the rest.
+    pub(super) fn crash_disk(&mut self, node: usize) {
+        let Some(disk) = self.nodes.cluster.disk(node) else { return };
+        let kept = match disk.unsynced() {
+            0 => Kept::default(),
+            unsynced => self.world.decisions.kept(node, unsynced),
+        };
+        let unsynced_ns = disk.unsynced_ns();
+        // Also if nothing can be lost: the next life counts its syncs from 1 again, and must not hear of these.
+        let loss = disk.crash(&kept);
+        if kept != Kept::default() {
+            let (count, all) = (kept.writes.len(), unsynced_ns.len());
+            let tear = if kept.torn_after.is_some() { ", the last one only in part" } else { "" };
+            self.note(node, |name| {
+                format!("the disk of {name} keeps {count} of {all} unsynced writes{tear}")
+            });
+        }
+        let crash = DiskCrash { unsynced_ns, loss };
+        self.incidents.disks.insert((self.world.since_load_ns(), node), crash);
+    }
+
+    /// A value on the disk of a node that is gone cannot be read any more.
+    pub(super) fn spoil_disk(&mut self, node: usize, place: u64) {
+        let spoilt = self.nodes.cluster.disk(node).and_then(|disk| disk.spoil(place));
+        let crash = self.incidents.disks.entry((self.world.since_load_ns(), node)).or_default();
+        crash.loss.unreadable = spoilt;
+    }
+
+    /// Does something to a node's disk, if the bench has it.
+    pub(super) fn on_disk(&mut self, node: usize, act: impl FnOnce(&mut SimulatedDisk)) {
+        if let Some(disk) = self.nodes.cluster.disk(node) {
+            act(disk);
+        }
+    }
+}

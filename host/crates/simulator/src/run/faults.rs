@@ -1,0 +1,188 @@
+//! Applies the start and stop actions of faults, and records them in the history.
+
+use glomers_checker::history::{Kind, Op, Process, Value};
+
+use super::{Life, Loop};
+use crate::disks::SimulatedDisk;
+use crate::inspection::turns::Cause;
+use crate::nemesis::Action;
+use crate::network::{DropReason, Links};
+
+impl Loop<'_> {
+    /// Carries out an action of the nemesis, between two records of it.
+    pub(super) fn act(&mut self, action: Action) {
+        let (f, intent, effect) = (action.f(), action.intent(), action.effect(self.nodes.names));
+        self.incidents.faults.note(self.world.since_load_ns(), &action);
+        self.record_fault(f, intent);
+        let action = match action {
+            Action::End(fault) => fault.end().expect("it has lasted"),
+            other => other,
+        };
+        // Several of a kind may last. Whom one of them still hits stays as it is.
+        let alike = self.incidents.faults.alike(&action);
+        let mut hit: Vec<usize> = alike.iter().flat_map(|fault| fault.targets(self.nodes.len())).collect();
+        hit.sort_unstable();
+        let (network, everyone) = (&mut self.world.network, 0..self.nodes.len());
+        let spared = everyone.clone().filter(|node| hit.binary_search(node).is_err());
+        match action {
+            Action::StartPartition(..) | Action::StopPartition => self.cut_links(&alike),
+            Action::KillServers(targets) => {
+                self.nodes.cluster.on_broker(|broker| broker.kill_servers(&targets.nodes))
+            }
+            Action::RestartServers => self.nodes.cluster.on_broker(|broker| broker.restart_servers(&hit)),
+            Action::PauseServers(targets) => {
+                self.nodes.cluster.on_broker(|broker| broker.pause_servers(&targets.nodes))
+            }
+            Action::ResumeServers => self.nodes.cluster.on_broker(|broker| broker.resume_servers(&hit)),
+            Action::Kill(targets) => targets.nodes.iter().for_each(|&node| self.kill(node)),
+            Action::Wipe(targets) => targets.nodes.iter().for_each(|&node| {
+                self.kill(node);
+                self.on_disk(node, SimulatedDisk::wipe);
+            }),
+            Action::Corrupt(targets, place) => targets.nodes.iter().for_each(|&node| {
+                self.kill(node);
+                self.spoil_disk(node, place);
+            }),
+            Action::StartSlowDisk(_) | Action::StopSlowDisk => {
+                spared.for_each(|node| self.nodes.all[node].has_slow_disk = false);
+                hit.iter().for_each(|&node| self.nodes.all[node].has_slow_disk = true);
+            }
+            Action::Restart => spared.for_each(|node| {
+                if self.nodes.all[node].life == Life::Killed {
+                    self.start_node(node);
+                }
+            }),
+            Action::Pause(targets) => targets.nodes.iter().for_each(|&node| self.pause(node)),
+            Action::Resume => spared.for_each(|node| self.resume(node)),
+            Action::StartLoss(_) | Action::StopLoss => match alike.last() {
+                Some(Action::StartLoss(probability)) => network.start_loss(*probability),
+                _ => network.stop_loss(),
+            },
+            Action::StartDuplicate(_) | Action::StopDuplicate => match alike.last() {
+                Some(Action::StartDuplicate(probability)) => network.start_duplication(*probability),
+                _ => network.stop_duplication(),
+            },
+            Action::StartSlow(_) | Action::StopSlow => {
+                network.stop_slow();
+                network.start_slow(&hit);
+            }
+            Action::StartSkew(_) | Action::StopSkew => everyone.for_each(|node| {
+                let skew = alike.iter().rev().find_map(|fault| fault.skew_of(node));
+                self.nodes.cluster.skew(node, skew, self.world.now_ns);
+            }),
+            Action::Swap(node) => self.swap(node, true),
+            Action::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
+            Action::Operator(ref name, ref targets) => match action.fault() {
+                None => targets.nodes.iter().for_each(|&node| self.announce_action(name, node)),
+                Some(fault) => targets.nodes.iter().for_each(|&node| self.hit_machine(node, fault)),
+            },
+            Action::Upgrade(targets) => {
+                targets.nodes.iter().for_each(|&node| self.change_version(node, true))
+            }
+            Action::Rollback(targets) => {
+                targets.nodes.iter().for_each(|&node| self.change_version(node, false))
+            }
+            Action::End(_) => unreachable!("it is what it ends by now"),
+        }
+        self.update_connections();
+        self.record_fault(f, effect);
+    }
+
+    pub(super) fn kill(&mut self, node: usize) {
+        let has_power = self.nodes.all[node].life == Life::Killed && self.world.network.has_power(node);
+        if self.nodes.all[node].is_alive() || has_power {
+            self.end_life(node, |this| {
+                this.world.network.power_off(node);
+                this.nodes.cluster.kill(node);
+                this.crash_disk(node);
+            });
+        }
+    }
+
+    /// Kills a node's process and spares its operating system.
+    pub(super) fn kill_process(&mut self, node: usize) {
+        if self.nodes.all[node].is_alive() {
+            self.end_life(node, |this| {
+                this.on_machines(|machines| machines.end_process(node))
+                    .unwrap_or_else(|| this.nodes.cluster.kill(node));
+                this.on_disk(node, SimulatedDisk::abandon_syncs);
+            });
+        }
+    }
+
+    fn end_life(&mut self, node: usize, kill: impl FnOnce(&mut Self)) {
+        self.sample_states();
+        self.name_if_unready(node);
+        self.world.network.take_down(node);
+        kill(self);
+        self.nodes.all[node].declared_state = None;
+        self.look(node, Cause::End, self.world.journal.messages().end);
+        for message in self.nodes.all[node].held.drain(..) {
+            self.world.lose(message, DropReason::Down);
+        }
+        self.nodes.all[node].enter(Life::Killed, self.world.now_ns);
+    }
+
+    /// Cuts what these partitions cut together, and nothing else.
+    fn cut_links(&mut self, partitions: &[Action]) {
+        let mut cut: Option<Links> = None;
+        for partition in partitions {
+            let Action::StartPartition(_, links) = partition else { continue };
+            match &mut cut {
+                Some(cut) => links.pairs().for_each(|(src, dest)| cut.insert(src, dest)),
+                None => cut = Some(links.clone()),
+            }
+        }
+        match (self.nodes.cluster.carrier(), cut) {
+            (Some(broker), cut) => broker.cut(cut.as_ref()),
+            (None, Some(cut)) => self.world.network.partition(cut),
+            (None, None) => self.world.network.heal(),
+        }
+    }
+
+    fn pause(&mut self, node: usize) {
+        if self.nodes.all[node].is_up() {
+            self.nodes.all[node].life = Life::Paused { is_swap_due: false };
+            self.nodes.cluster.pause(node, true);
+        }
+    }
+
+    fn resume(&mut self, node: usize) {
+        let state = &mut self.nodes.all[node];
+        let Life::Paused { is_swap_due } = state.life else { return };
+        state.life = Life::Up;
+        (state.turn_ns, state.resumed_ns) = (None, Some(self.world.now_ns));
+        self.nodes.cluster.pause(node, false);
+        if is_swap_due {
+            self.swap(node, true);
+        }
+        self.run_node(node);
+    }
+
+    /// Swaps a node's plugin. A stopped node can do nothing; it is swapped as soon as it goes on. One that is down has nothing to
+    /// hand over; it is swapped when it has been started and initialised again.
+    pub(super) fn swap(&mut self, node: usize, again: bool) {
+        let state = &mut self.nodes.all[node];
+        state.open_swap = Some(again);
+        if let Life::Paused { is_swap_due } = &mut state.life {
+            *is_swap_due = true;
+        } else if state.is_up() && state.is_ready {
+            self.turn(node, Cause::Swap, |cluster, world| cluster.swap(node, again, world.now_ns));
+        }
+    }
+
+    fn record_fault(&mut self, f: &'static str, value: Value) {
+        self.operations.records.push(&Op {
+            index: self.operations.records.len(),
+            time_ns: self.world.since_load_ns(),
+            kind: Kind::Info,
+            process: Process::Nemesis,
+            f: f.into(),
+            value,
+            error: None,
+            exception: None,
+            is_final: false,
+            seek_to_beginning: false,
+        });
+    }
+}

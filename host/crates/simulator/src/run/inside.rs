@@ -1,0 +1,221 @@
+//! What the run loop sees of nodes' insides, if anybody wants to know.
+
+use serde_json::Value;
+
+use super::{Loop, World};
+use crate::Test;
+use crate::cluster::Cluster;
+use crate::inspection::condition::Seen;
+use crate::inspection::coverage::{Coverage, shape_of};
+use crate::inspection::invariants::{Checker, parse};
+use crate::inspection::turns::{Cause, Turn};
+use crate::inspection::visits::Visits;
+use crate::inspection::{Breach, Inspection, Invariant, difference};
+use crate::journal::MessageId;
+
+/// Bytes of all states that are looked at to remember how they change: some seconds of work.
+const MAX_READ: usize = 4 << 30;
+
+/// Bytes of all changes that are remembered.
+const MAX_REMEMBERED: usize = 512 << 20;
+
+/// Events between two samples. `inspect` costs about as much as an event, and a bad state usually lasts.
+const SAMPLE_EVENTS: usize = 64;
+
+/// What a node shows from then on.
+const TOO_MUCH: &str = r#""omitted: the node states of this run exceed the size limit""#;
+
+/// What has been seen so far.
+pub(super) struct Inside<'t> {
+    inspection: &'t Inspection,
+    names: &'t [String],
+    /// What each node shows; none if it is down or shows nothing.
+    texts: Vec<Option<String>>,
+    /// The same as values, if turns are remembered.
+    values: Vec<Option<Value>>,
+    invariants: Checker<'t>,
+    /// If states are sampled, the nodes of the events since the last sample.
+    unsampled: Option<Vec<usize>>,
+    /// Bytes of states and of changes, as far as turns are remembered.
+    read: usize,
+    remembered: usize,
+    pub turns: Vec<Turn>,
+    pub breaches: Vec<Breach>,
+    pub coverage: Coverage,
+    /// Present during the rounds of a run that measures coverage.
+    pub visits: Option<Visits>,
+    /// The node of the latest event.
+    pub last_node: usize,
+}
+
+impl<'t> Inside<'t> {
+    pub fn new(test: &'t Test) -> Inside<'t> {
+        let (inspection, names) = (&test.inspection, &test.options.nodes);
+        let nodes = names.len();
+        let is_sampled = test.variation.samples_states && inspection.covers && !inspection.remembers;
+        Inside {
+            inspection,
+            names,
+            unsampled: is_sampled.then(Vec::new),
+            texts: vec![None; nodes],
+            values: vec![None; nodes],
+            invariants: Checker::new(&inspection.invariants, names),
+            read: 0,
+            remembered: 0,
+            turns: Vec::new(),
+            breaches: Vec::new(),
+            coverage: Coverage::default(),
+            visits: None,
+            last_node: 0,
+        }
+    }
+
+    /// How a node's state differs from the one that was remembered last.
+    fn change(&mut self, node: usize) -> Option<Value> {
+        let Some(value) = self.texts[node].as_deref().map(parse) else {
+            self.values[node] = None;
+            return Some(serde_json::json!([]));
+        };
+        let change = match &self.values[node] {
+            Some(before) => difference::between(before, &value),
+            None => Some(serde_json::json!([value])),
+        };
+        self.read += size(&value);
+        self.remembered += change.as_ref().map_or(0, size);
+        self.values[node] = Some(value);
+        change
+    }
+
+    /// Takes a node's state. Returns whether it has changed.
+    fn update(&mut self, node: usize, text: Option<String>) -> bool {
+        if text == self.texts[node] {
+            return false;
+        }
+        if !self.inspection.invariants.is_empty() {
+            self.invariants.update(node, text.as_deref());
+        }
+        self.texts[node] = text;
+        true
+    }
+
+    /// Checks the invariants after an event of `node`. All states must be up to date.
+    fn check(&mut self, node: usize, cause: Cause, world: &World) {
+        let names = self.names;
+        for (invariant, undecided) in self.invariants.check(world.since_load_ns() as f64 / 1e9) {
+            let named = names.iter().zip(&self.texts);
+            let states: Vec<_> =
+                named.filter_map(|(name, text)| Some((name.clone(), parse(text.as_ref()?)))).collect();
+            // A state that cannot be shown is words.
+            let in_words = states.iter().find_map(|(name, state)| Some((name, state.as_str()?)));
+            let undecided = undecided.map(|reason| match in_words {
+                Some((name, words)) => format!("{name}: {words} ({reason})"),
+                None => reason,
+            });
+            self.breaches.push(Breach {
+                name: invariant.name.clone(),
+                node: names[node].clone(),
+                time_ns: world.now_ns,
+                cause,
+                states,
+                undecided,
+            });
+        }
+    }
+}
+
+/// About how many bytes of memory a value takes.
+fn size(value: &Value) -> usize {
+    let inner = match value {
+        Value::String(text) => text.len(),
+        Value::Array(elements) => elements.iter().map(size).sum(),
+        Value::Object(members) => members.iter().map(|(key, value)| key.len() + size(value)).sum(),
+        _ => 0,
+    };
+    size_of::<Value>() + inner
+}
+
+impl Loop<'_> {
+    /// Lets a node do something, and takes what comes of it.
+    pub(super) fn turn(&mut self, node: usize, cause: Cause, act: impl FnOnce(&mut dyn Cluster, &World)) {
+        let first = self.world.journal.messages().end;
+        self.loops.note_turn(node, self.world.now_ns, cause, first);
+        act(self.nodes.cluster, &self.world);
+        self.plan_alarm(node);
+        self.collect_outputs(cause);
+        if self.test.inspection.covers {
+            self.inside.coverage.add_turn(cause, first, &self.world.shapes);
+        }
+        if let Some(visits) = &mut self.inside.visits {
+            let (shapes, moment) = (&self.world.shapes, self.world.moment());
+            let cause = shape_of(cause, shapes);
+            shapes[first as usize..].iter().for_each(|shape| visits.add_message(node, cause, *shape, moment));
+        }
+        self.inside.last_node = node;
+        self.look(node, cause, first);
+    }
+
+    /// The first of these invariants that does not hold now.
+    pub(super) fn first_breach(&mut self, invariants: &[Invariant]) -> Option<Breach> {
+        let (now_ns, names) = (self.world.now_ns, self.nodes.names);
+        let shown =
+            |(node, name): (usize, &String)| Some((name.clone(), parse(&self.nodes.state(node, now_ns)?)));
+        let states: Vec<(String, Value)> = names.iter().enumerate().filter_map(shown).collect();
+        self.collect_outputs(Cause::End);
+        let seen: Vec<Seen> = states.iter().map(|(name, state)| Seen::new(name, state)).collect();
+        let seconds = self.world.since_load_ns() as f64 / 1e9;
+        let (name, undecided) = invariants.iter().find_map(|invariant| {
+            match invariant.condition.holds(seen.iter(), seconds) {
+                Ok(true) => None,
+                outcome => Some((invariant.name.clone(), outcome.err())),
+            }
+        })?;
+        Some(Breach { name, node: String::new(), time_ns: now_ns, cause: Cause::End, states, undecided })
+    }
+
+    /// Checks the invariants now, if the run only samples states. The replay of a finding locates the event that broke one.
+    pub(super) fn sample_states(&mut self) {
+        let Some(mut nodes) = self.inside.unsampled.take() else { return };
+        nodes.sort_unstable();
+        nodes.dedup();
+        for node in nodes.drain(..) {
+            let text = self.nodes.state(node, self.world.now_ns);
+            self.inside.update(node, text);
+        }
+        self.inside.unsampled = Some(nodes);
+        self.collect_outputs(Cause::Timer);
+        self.inside.check(self.inside.last_node, Cause::Timer, &self.world);
+    }
+
+    /// Notes what a node has done since there was a message `first`, and what it holds now.
+    pub(super) fn look(&mut self, node: usize, cause: Cause, first: MessageId) {
+        if !self.test.inspection.looks() {
+            return;
+        }
+        if let Some(unsampled) = &mut self.inside.unsampled {
+            unsampled.push(node);
+            if unsampled.len() >= SAMPLE_EVENTS {
+                self.sample_states();
+            }
+            return;
+        }
+        let text = match self.inside.read > MAX_READ || self.inside.remembered > MAX_REMEMBERED {
+            _ if self.test.inspection.omits_states => None,
+            true => self.nodes.all[node].is_up().then(|| TOO_MUCH.to_owned()),
+            false => self.nodes.state(node, self.world.now_ns),
+        };
+        // A plugin may die of being looked at.
+        self.collect_outputs(cause);
+        let sent = [first, self.world.journal.messages().end];
+        let mut turn = Turn { time_ns: self.world.now_ns, node, cause, sent, change: None };
+        let remembers = self.test.inspection.remembers;
+        if self.inside.update(node, text) {
+            turn.change = remembers.then(|| self.inside.change(node)).flatten();
+            self.inside.check(node, cause, &self.world);
+        }
+        // Most timers find nothing to do.
+        let is_idle = cause == Cause::Timer && turn.change.is_none() && turn.messages().is_empty();
+        if remembers && !is_idle {
+            self.inside.turns.push(turn);
+        }
+    }
+}

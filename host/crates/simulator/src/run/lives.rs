@@ -1,0 +1,248 @@
+//! The lives of nodes: started, woken, given their turn, dead, mute.
+
+use std::mem;
+
+use glomers_checker::checker::verdict::seconds;
+use glomers_protocol::interface::{DroppedReply, Origin, TrapCause};
+use glomers_protocol::{json, quote};
+
+use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase, notes};
+use crate::clients::{self, Owner};
+use crate::cluster::{Death, Written};
+use crate::inspection::turns::Cause;
+use crate::network::DropReason;
+use crate::offence::Kind as Offending;
+use crate::readiness::{self, Aborted, Asked, Failure};
+
+impl Loop<'_> {
+    /// Starts a node and sends it `init`, from a client made for that.
+    pub(super) fn start_node(&mut self, node: usize) {
+        // A client program outlives its server, and is initialised only once.
+        let is_ready = self.world.has_clients && self.nodes.all[node].life != Life::Absent;
+        self.nodes.all[node].enter(Life::Up, self.world.now_ns);
+        self.nodes.all[node].is_ready = is_ready;
+        self.world.network.bring_up(node);
+        self.turn(node, Cause::Start, |cluster, world| cluster.start(node, world.now_ns));
+        if is_ready {
+            return;
+        }
+        let client = self.clients.open(Owner::Init(node));
+        let name = serde_json::to_string(&self.nodes.names[node]).expect("strings can be written");
+        let body = format!(r#"{{"type":"init","node_id":{name},"node_ids":{}}}"#, self.nodes.names_as_json);
+        self.request(client, node, &body, INIT_TIMEOUT_NS);
+    }
+
+    pub(super) fn plan_alarm(&mut self, node: usize) {
+        let Some(wanted_ns) = self.nodes.cluster.next_alarm_ns(node) else { return };
+        let state = &mut self.nodes.all[node];
+        if state.alarm_ns.is_some() && wanted_ns >= state.wanted_alarm_ns {
+            return;
+        }
+        let name = &self.nodes.names[node];
+        let slowness = if self.has_slow_timers { self.test.variation.timer_slowness(name) } else { 1 };
+        let alarm_ns = wanted_ns
+            .saturating_add(wanted_ns.saturating_sub(self.world.now_ns).saturating_mul(slowness - 1));
+        if state.alarm_ns.is_none_or(|planned_ns| alarm_ns < planned_ns) {
+            (state.alarm_ns, state.wanted_alarm_ns) = (Some(alarm_ns), wanted_ns);
+            self.loops.note_alarm(node, self.world.now_ns, alarm_ns);
+            self.world.plan(alarm_ns, Event::Alarm { node });
+        }
+    }
+
+    /// Lets all timers run at normal speed, including those that are already delayed.
+    pub(super) fn end_slow_timers(&mut self) {
+        if !std::mem::take(&mut self.has_slow_timers) {
+            return;
+        }
+        for (node, state) in self.nodes.all.iter_mut().enumerate() {
+            let due_ns = state.wanted_alarm_ns.max(self.world.now_ns);
+            if state.alarm_ns.is_some_and(|alarm_ns| due_ns < alarm_ns) {
+                state.alarm_ns = Some(due_ns);
+                self.world.plan(due_ns, Event::Alarm { node });
+            }
+        }
+    }
+
+    pub(super) fn wake(&mut self, node: usize) {
+        let state = &mut self.nodes.all[node];
+        if state.alarm_ns.is_some_and(|alarm_ns| alarm_ns <= self.world.now_ns) {
+            state.alarm_ns = None;
+        }
+        if !state.is_up() {
+            return;
+        }
+        if self.has_turns() {
+            return self.plan_turn(node);
+        }
+        self.fire(node);
+    }
+
+    fn fire(&mut self, node: usize) {
+        self.turn(node, Cause::Timer, |cluster, world| cluster.fire(node, world.now_ns));
+    }
+
+    /// Whether nodes have to wait for their turn before they do anything.
+    pub(super) fn has_turns(&self) -> bool {
+        self.test.scheduling_jitter_ns > 0
+    }
+
+    pub(super) fn plan_turn(&mut self, node: usize) {
+        if self.nodes.all[node].turn_ns.is_some() {
+            return;
+        }
+        let mean_ns = self.test.scheduling_jitter_ns / 2;
+        let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
+        self.world.journal.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
+        if wait_ns > 0 {
+            self.note(node, |name| format!("{name} waits {} for a processor", notes::duration(wait_ns)));
+        }
+        let turn_ns = self.world.now_ns + wait_ns;
+        self.nodes.all[node].turn_ns = Some(turn_ns);
+        self.world.plan(turn_ns, Event::Turn { node });
+    }
+
+    /// Lets a node do all that it has to do by now.
+    pub(super) fn take_turn(&mut self, node: usize) {
+        if self.nodes.all[node].turn_ns != Some(self.world.now_ns) || !self.nodes.all[node].is_up() {
+            return;
+        }
+        self.nodes.all[node].turn_ns = None;
+        self.run_node(node);
+    }
+
+    pub(super) fn run_node(&mut self, node: usize) {
+        let mut held = mem::take(&mut self.nodes.all[node].held);
+        while let Some(message) = held.pop_front() {
+            if !held.is_empty() {
+                self.nodes.cluster.expect_more(node);
+            }
+            self.deliver(node, message);
+        }
+        for sync in mem::take(&mut self.nodes.all[node].synced) {
+            self.tell_synced(node, sync);
+        }
+        if self.nodes.all[node].is_up() {
+            self.fire(node);
+        }
+    }
+
+    pub(super) fn bury(&mut self, node: usize, death: Death) {
+        let state = &mut self.nodes.all[node];
+        (state.life, state.declared_state) = (Life::Dead, None);
+        for message in state.held.drain(..) {
+            self.world.lose(message, DropReason::Down);
+        }
+        let cause = self.nodes.cluster.trap_cause(node);
+        if cause == Some(TrapCause::Unsupported) {
+            let (node, time_ns) = (self.nodes.names[node].clone(), self.world.now_ns);
+            let failure = Failure::Unsupported { reason: death.reason };
+            self.incidents.aborted.get_or_insert(Aborted { node, time_ns, failure, details: death.details });
+            return;
+        }
+        if state.damages > 0 {
+            // To stop is a correct response to a damaged file.
+            self.on_machines(|machines| machines.end_process(node));
+            return self.add_note(format!(
+                "{}, which has a damaged file, stops: {}",
+                self.nodes.names[node], death.reason
+            ));
+        }
+        if !state.is_ready && self.phase == Phase::Preparation {
+            let mut details = death.details.clone();
+            if details.is_empty() {
+                details = self.nodes.cluster.written(node).tail;
+                details.retain(|line| !line.contains(&death.reason));
+            }
+            self.fail_to_begin(node, Failure::Died { reason: death.reason.clone() }, details);
+        }
+        self.world.journal.crash_causes.push(cause);
+        self.incidents.crashed(&self.nodes.names[node], self.world.now_ns, death);
+        self.on_machines(|machines| machines.end_process(node));
+    }
+
+    /// At the end of its life, a node that was restarted and has not answered `init` is named, though its time for that was not over:
+    /// if it has answered others, or has had long enough.
+    pub(super) fn name_if_unready(&mut self, node: usize) {
+        let (now_ns, latencies_ns) = (self.world.now_ns, 10 * self.test.options.latency_ms * NS_PER_MS);
+        let state = &self.nodes.all[node];
+        let has_time = now_ns - state.began_ns < INIT_TIMEOUT_NS;
+        if state.is_ready || !state.is_up() || !has_time || self.phase == Phase::Preparation {
+            return;
+        }
+        // An answer may be on its way for longer than others.
+        let others_ns = state.began_ns + 500 * NS_PER_MS + latencies_ns;
+        let has_answered = state.answers.last_ns.is_some_and(|last_ns| last_ns > others_ns);
+        let is_slow = state.has_run_since(now_ns.saturating_sub(3_000 * NS_PER_MS + latencies_ns));
+        let what = match (has_answered, is_slow) {
+            (true, _) => "has replied to other requests since, but not to `init`",
+            (false, true) => "has not replied to `init` since",
+            (false, false) => return,
+        };
+        let since = seconds(state.began_ns.saturating_sub(self.world.load_began_ns));
+        let text = || format!("it was restarted at {since}, and {what}");
+        self.incidents.offences.note(&self.nodes.names[node], now_ns, Offending::NotRestarted, text);
+    }
+
+    /// A node that has left every request unanswered to the end is named, whatever else is wrong with it.
+    pub(super) fn name_mute_nodes(&mut self) {
+        let mut has_looked = false;
+        for (index, (node, name)) in self.nodes.all.iter().zip(self.nodes.names).enumerate() {
+            let count = node.answers.unanswered;
+            if count == 0 || matches!(node.life, Life::Killed | Life::Dead) {
+                continue;
+            }
+            let since_load = |time_ns: u64| seconds(time_ns.saturating_sub(self.world.load_began_ns));
+            let (since_ns, since) = match node.answers.last_ns {
+                Some(last_ns) if last_ns >= node.began_ns => {
+                    (last_ns, format!("after {}", since_load(last_ns)))
+                }
+                _ if node.began_ns > self.world.load_began_ns => {
+                    (node.began_ns, format!("after it was restarted at {}", since_load(node.began_ns)))
+                }
+                _ => (self.world.load_began_ns, "to any client".to_owned()),
+            };
+            let requests = if count == 1 { "1 request" } else { &*format!("{count} requests") };
+            let written = self.nodes.cluster.written(index);
+            let partial = written.pipe.as_ref().and_then(|pipe| pipe.partial.clone());
+            let text = format!("it sent no reply {since}: {requests} timed out");
+            // What a node that is not silent writes meanwhile has not been held back.
+            let cause = self.why_unanswered(index, &written);
+            let is_silent = matches!(cause, Some(readiness::Cause::Nothing(..)));
+            // Whoever waits for its input to end takes a while, and others are like the first.
+            let is_looked_at = is_silent && !has_looked;
+            has_looked |= is_silent;
+            let mut held_back = || readiness::held_back(self.nodes.cluster, index, &written);
+            let said = if let Some(partial) = partial {
+                (format!("{text}; it has written {partial}"), Some(partial.begin))
+            } else if let Some(line) = is_looked_at.then(&mut held_back).flatten() {
+                let why = "it wrote output only after its input was closed; flush standard output after each message";
+                (format!("{text}; {why}"), Some(quote(&line)))
+            } else {
+                (text + &why_mute(cause, &written, self.nodes.cluster.dropped_reply(index)), None)
+            };
+            self.incidents.offences.note_quoting(name, since_ns, Offending::Mute, || said);
+        }
+    }
+
+    /// Why a process has not answered the first client that gave up. A plugin cannot send its answer to anybody else.
+    fn why_unanswered(&self, node: usize, written: &Written) -> Option<readiness::Cause> {
+        let client = clients::id(self.nodes.all[node].answers.asked_by.filter(|_| written.pipe.is_some())?);
+        let asked = Asked { node: &self.nodes.names[node], client: &client, nodes: self.nodes.names };
+        Some(readiness::why_unanswered(&self.world.journal, asked, written))
+    }
+}
+
+/// What may have kept a node from answering, as far as it shows: an answer to somebody else, or its last complaint. Else what to
+/// look at.
+fn why_mute(cause: Option<readiness::Cause>, written: &Written, dropped: Option<DroppedReply>) -> String {
+    if let Some(readiness::Cause::OtherDest(sent, dest, client)) = &cause {
+        let kind = json::field(&sent.body, "type").unwrap_or("a reply");
+        format!("; its {kind} to {client} went to {dest}")
+    } else if let Some(complaint) = written.lines_from(Origin::Stderr).next_back() {
+        format!("; its last line on standard error: {}", quote(complaint))
+    } else {
+        let silence = cause.filter(|cause| matches!(cause, readiness::Cause::Nothing(..)));
+        let hint = dropped.map(|reply| reply.to_string()).or_else(|| silence?.advice());
+        hint.map_or_else(String::new, |hint| format!("; {hint}"))
+    }
+}

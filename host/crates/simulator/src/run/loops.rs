@@ -1,0 +1,217 @@
+//! Stops a run whose nodes send messages without end, and names the cycle. The decision depends only on the run's events.
+//!
+//! An ordinary run pays for a few comparisons per event. Only when its traffic outgrows the load does [`Watch`] rebuild the causal
+//! [`trace`] of the latest messages and apply the [`rules`]. Two fixed limits end the loops that no rule recognizes.
+
+mod content;
+mod counters;
+mod finding;
+mod rules;
+mod trace;
+
+use std::collections::VecDeque;
+
+use self::counters::Counters;
+use self::finding::Finding;
+use self::rules::Context;
+use self::trace::{SLACK_NS, TimedTurn, Trace};
+use super::{Loop, QUIET_NS};
+use crate::inspection::turns::Cause;
+use crate::journal::{Journal, MessageId};
+
+/// The limit on events at one instant, and its allowance for each link between nodes. An all-to-all broadcast takes four.
+const INSTANT_EVENTS: u64 = 300_000;
+const INSTANT_EVENTS_PER_LINK: u64 = 100;
+
+/// The traffic between two checkpoints. A unit of traffic is a message, or a KiB of bodies.
+const STRETCH: u64 = 1024;
+
+/// The checkpoints whose messages are examined, and those over which the rate is measured.
+const WINDOW: usize = 96;
+const RATE_WINDOW: usize = 8;
+
+/// Runs with fewer messages per operation, or per second, are not examined.
+const BUSY_PER_OPERATION: u64 = 32;
+const BUSY_PER_SECOND: f64 = 1_000.0;
+
+/// A longer wait is a timer of the node's own. A shorter one may be a delay that the simulator imposed on a program.
+const MAX_DELAY_NS: u64 = 250_000;
+
+/// Decides when a run is examined.
+pub(super) struct Watch {
+    /// The present instant, and how many events had been planned when it began.
+    instant: (u64, u64),
+    max_instant_events: u64,
+    max_messages: f64,
+    checkpoints: VecDeque<Checkpoint>,
+    next_checkpoint: u64,
+    /// The next examination waits for this much traffic and for this rate. Both rise, so that a wasteful run is examined rarely.
+    next_examination: u64,
+    next_rate: f64,
+    pause: u64,
+    nodes: Vec<Timing>,
+    timed_turns: VecDeque<TimedTurn>,
+    counters: Counters,
+    has_stopped: bool,
+}
+
+/// The totals of the journal at some time.
+#[derive(Clone, Copy, Default)]
+struct Checkpoint {
+    time_ns: u64,
+    messages: MessageId,
+    bytes: u64,
+    operations: u64,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Timing {
+    /// When the node's earliest timer is due.
+    timer_ns: Option<u64>,
+    delivered_ns: u64,
+}
+
+impl Watch {
+    pub fn new(nodes: usize, max_messages: f64) -> Watch {
+        Watch {
+            instant: (0, 0),
+            max_instant_events: INSTANT_EVENTS + INSTANT_EVENTS_PER_LINK * (nodes as u64).pow(2),
+            max_messages,
+            checkpoints: VecDeque::from([Checkpoint::default()]),
+            next_checkpoint: STRETCH,
+            next_examination: rules::MIN_MESSAGES as u64,
+            next_rate: BUSY_PER_SECOND,
+            pause: STRETCH,
+            nodes: vec![Timing::default(); nodes],
+            timed_turns: VecDeque::new(),
+            counters: Counters::default(),
+            has_stopped: false,
+        }
+    }
+
+    /// Notes when a node wants to be woken.
+    #[inline]
+    pub fn note_alarm(&mut self, node: usize, now_ns: u64, alarm_ns: u64) {
+        if alarm_ns.saturating_sub(now_ns) > MAX_DELAY_NS {
+            let timer_ns = &mut self.nodes[node].timer_ns;
+            *timer_ns = Some(timer_ns.map_or(alarm_ns, |earlier_ns| earlier_ns.min(alarm_ns)));
+        }
+    }
+
+    /// Notes that a node is about to run. If a timer is due, the journal alone would blame its messages on the last delivery.
+    #[inline]
+    pub fn note_turn(&mut self, node: usize, now_ns: u64, cause: Cause, first: MessageId) {
+        let timing = &mut self.nodes[node];
+        if matches!(cause, Cause::Message(_)) {
+            timing.delivered_ns = now_ns;
+        }
+        if timing.timer_ns.is_none_or(|timer_ns| timer_ns > now_ns) {
+            return;
+        }
+        if !matches!(cause, Cause::Message(_)) {
+            timing.timer_ns = None;
+        }
+        if now_ns - timing.delivered_ns <= SLACK_NS {
+            self.timed_turns.push_back(TimedTurn { node, time_ns: now_ns, first });
+        }
+    }
+
+    /// Adds a checkpoint. Returns it with the one from which the rate is measured.
+    fn add_checkpoint(&mut self, journal: &Journal, time_ns: u64) -> [Checkpoint; 2] {
+        let (messages, operations) = (journal.messages().end, journal.client_messages() as u64 / 2);
+        let latest = Checkpoint { time_ns, messages, bytes: journal.bytes(), operations };
+        self.checkpoints.push_back(latest);
+        if self.checkpoints.len() > WINDOW {
+            self.checkpoints.pop_front();
+        }
+        while self.timed_turns.pop_front_if(|turn| turn.first < self.checkpoints[0].messages).is_some() {}
+        self.next_checkpoint = traffic(journal) + STRETCH;
+        [self.checkpoints[self.checkpoints.len().saturating_sub(RATE_WINDOW + 1)], latest]
+    }
+}
+
+fn traffic(journal: &Journal) -> u64 {
+    journal.len() as u64 + journal.bytes() / 1024
+}
+
+impl Loop<'_> {
+    /// Whether the nodes are in a message loop, which ends the run.
+    #[inline]
+    pub(super) fn is_looping(&mut self) -> bool {
+        let (watch, world) = (&mut self.loops, &self.world);
+        if watch.instant.0 != world.now_ns {
+            watch.instant = (world.now_ns, world.planned());
+        }
+        let stands_still = world.planned() - watch.instant.1 >= watch.max_instant_events;
+        let is_at_limit = stands_still || world.journal.len() as f64 >= watch.max_messages;
+        if !watch.has_stopped && (is_at_limit || traffic(&world.journal) >= watch.next_checkpoint) {
+            self.look_for_loop(is_at_limit, stands_still);
+        }
+        self.loops.has_stopped
+    }
+
+    #[cold]
+    fn look_for_loop(&mut self, is_at_limit: bool, stands_still: bool) {
+        let stretch = self.loops.add_checkpoint(&self.world.journal, self.world.now_ns);
+        let finding =
+            if is_at_limit { Some(Finding::at_limit(&self.trace())) } else { self.examine(stretch) };
+        let Some(finding) = finding else { return };
+        let is_instant = stands_still || finding.is_prompt() && self.test.scheduling_jitter_ns == 0;
+        let is_timeless = is_instant && self.test.network.latency.mean_ms == 0;
+        let aborted = finding.aborted(&self.world.journal, self.world.now_ns, is_timeless);
+        self.incidents.aborted.get_or_insert(aborted);
+        self.loops.has_stopped = true;
+    }
+
+    /// Applies the rules, if the traffic between two checkpoints calls for it. They cannot tell what segments mean.
+    fn examine(&mut self, [from, to]: [Checkpoint; 2]) -> Option<Finding> {
+        let traffic = traffic(&self.world.journal);
+        if traffic < self.loops.next_examination || !self.test.stops_loops() || self.world.has_segments {
+            return None;
+        }
+        let (context, messages) = (self.context(to.operations), u64::from(to.messages - from.messages));
+        let rate = messages as f64 * 1e9 / (to.time_ns - from.time_ns).max(1) as f64;
+        let is_busy = messages > BUSY_PER_OPERATION * (to.operations - from.operations)
+            && rate >= self.loops.next_rate.min(context.endless_rate);
+        // Every other message may be a short acknowledgement.
+        let has_long_bodies = 2 * (to.bytes - from.bytes) > messages * context.explained_bytes();
+        if !is_busy && !has_long_bodies {
+            return None;
+        }
+        let mut trace = self.trace();
+        let watch = &mut self.loops;
+        watch.counters.mark(&mut trace);
+        // Long chains get a few more looks even at the same rate, because their evidence grows with time.
+        watch.next_rate = match trace.has_long_chains() {
+            true if watch.pause < 4 * STRETCH => watch.next_rate,
+            true => watch.next_rate.max(1.1 * rate),
+            false => watch.next_rate.max(1.6 * rate),
+        };
+        watch.next_examination = traffic + watch.pause;
+        watch.pause += watch.pause / 3;
+        rules::find(&trace, &context)
+    }
+
+    fn trace(&self) -> Trace {
+        let (watch, world) = (&self.loops, &self.world);
+        Trace::of(
+            &world.journal,
+            watch.checkpoints[0].messages,
+            &watch.timed_turns,
+            self.nodes.names,
+            world.now_ns,
+        )
+    }
+
+    fn context(&self, operations: u64) -> Context {
+        let end_ns = self.test.time_limit_ns.saturating_add(QUIET_NS);
+        let seconds_left = (end_ns.saturating_sub(self.world.since_load_ns()) as f64 / 1e9).max(1.0);
+        Context {
+            operations,
+            actors: self.nodes.len().max(self.test.options.concurrency),
+            endless_rate: self.loops.max_messages / seconds_left,
+            has_faults: self.incidents.faults.active() > 0,
+            are_nodes_up: self.nodes.all.iter().all(|node| node.is_up()),
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! The part of the event loop that serves [`Machines`]: segments, client programs, and the faults of both.
+
+use glomers_protocol::segment::node_of_client;
+use rand::Rng;
+
+use super::{Event, Life, Loop, World};
+use crate::cluster::Delivery;
+use crate::inspection::turns::Cause;
+use crate::journal::{MessageId, Note};
+use crate::machines::Machines;
+use crate::nemesis::Fault;
+use crate::network::{DropReason, Receiver};
+
+impl Loop<'_> {
+    pub(super) fn on_machines<T>(&mut self, act: impl FnOnce(&mut dyn Machines) -> T) -> Option<T> {
+        self.nodes.cluster.machines().map(act)
+    }
+
+    /// Reports lost segments to their senders, and posts new ones. Posting may lose them at once.
+    pub(super) fn exchange_segments(&mut self) {
+        let (world, Some(machines)) = (&mut self.world, self.nodes.cluster.machines()) else { return };
+        let mut alarms = Vec::new();
+        loop {
+            for id in std::mem::take(&mut world.lost_segments) {
+                let ((src, dest), body) = (world.journal.ends(id), world.journal.body(id));
+                if let Some(node) = world.machine_of(src) {
+                    machines.note_loss(node, world.now_ns, Delivery { id, src, dest, body: &body });
+                }
+            }
+            let (now_ns, plan) = (world.now_ns, &mut |node, at_ns| alarms.push((node, at_ns)));
+            machines.flush(now_ns, &mut |src, dest, body| _ = world.post(src, dest, body), plan);
+            if world.lost_segments.is_empty() {
+                break;
+            }
+        }
+        alarms
+            .into_iter()
+            .for_each(|(node, at_ns)| world.plan(at_ns.max(world.now_ns), Event::Machine { node }));
+    }
+
+    pub(super) fn wake_machine(&mut self, node: usize) {
+        self.turn(node, Cause::Timer, |cluster, world| {
+            cluster.machines().into_iter().for_each(|machines| machines.wake(node, world.now_ns));
+        });
+    }
+
+    /// Delivers a message that is for a node's machine or client program, and so does not depend on the node's process.
+    pub(super) fn arrive_at_machine(&mut self, id: MessageId, receiver: Receiver) {
+        let (src, dest) = self.world.journal.ends(id);
+        let node = self.world.machine_of(dest).expect("the receiver is a machine");
+        if let Err(reason) = self.world.network.arrive_at(src, dest, receiver) {
+            return self.world.lose(id, reason);
+        }
+        match (receiver, self.nodes.all[node].life) {
+            (_, Life::Absent) => self.world.lose(id, DropReason::Down),
+            (Receiver::Machine, Life::Up | Life::Paused { .. }) => self.hand_to_node(node, id),
+            _ => {
+                self.world.journal.recv(self.world.now_ns, id);
+                self.turn(node, Cause::Message(id), |cluster, World { now_ns, journal, .. }| {
+                    let ((src, dest), body) = (journal.ends(id), journal.body(id));
+                    let message = Delivery { id, src, dest, body: &body };
+                    match cluster.machines() {
+                        Some(machines) if receiver == Receiver::Client => {
+                            machines.deliver_to_client(node, *now_ns, message)
+                        }
+                        _ => cluster.deliver(node, *now_ns, message),
+                    }
+                });
+            }
+        }
+    }
+
+    /// Starts a fault of a machine.
+    pub(super) fn hit_machine(&mut self, node: usize, fault: Fault) {
+        if fault == Fault::Reset {
+            self.on_machines(|machines| machines.reset_connections(node));
+            if self.nodes.all[node].is_up() {
+                self.world.plan_after(0, Event::Alarm { node });
+            }
+        } else {
+            self.kill_process(node);
+        }
+        if matches!(fault, Fault::BitFlip | Fault::Truncate) {
+            self.damage_file(node, fault);
+        }
+        self.collect_outputs(Cause::End);
+    }
+
+    /// No system can survive the loss of most of its copies, so only a minority of the nodes is ever damaged.
+    fn damage_file(&mut self, node: usize, fault: Fault) {
+        let others =
+            self.nodes.all.iter().enumerate().filter(|(other, state)| *other != node && state.damages > 0);
+        if others.count() >= ((self.nodes.len() - 1) / 2).max(1) {
+            return;
+        }
+        let seed = self.test.seed.stream(&format!("damage/{node}"), self.nodes.all[node].damages).next_u64();
+        if let Some(text) = self.on_machines(|machines| machines.damage_file(node, fault, seed)).flatten() {
+            self.nodes.all[node].damages += 1;
+            self.add_note(format!("on the disk of {}, {text}", self.nodes.names[node]));
+        }
+    }
+
+    /// Adds a line to the timeline of any run.
+    pub(super) fn add_note(&mut self, text: String) {
+        self.world.journal.notes.push(Note { time_ns: self.world.since_load_ns(), text, message: None });
+    }
+}
+
+impl World {
+    /// The node whose machine, or whose client program's machine, has this name.
+    pub(super) fn machine_of(&self, name: &str) -> Option<usize> {
+        self.network.node(name).or_else(|| self.network.node(node_of_client(name)?))
+    }
+}

@@ -1,0 +1,242 @@
+//! The way of a message through the run loop: out of a node, through the world, to its receiver.
+
+use glomers_checker::checker::verdict::seconds;
+use glomers_checker::history::Value;
+use glomers_protocol::interface::{Claim, is_declaration};
+use glomers_protocol::{Body, services};
+
+use super::nodes::{Life, Node, Nodes};
+use super::world::World;
+use super::{Incidents, Loop};
+use crate::clients::Clients;
+use crate::cluster::{Delivery, Output, SwapIncident};
+use crate::decisions::planner::Observation;
+use crate::inspection::assertions::Outcome;
+use crate::inspection::turns::Cause;
+use crate::journal::MessageId;
+use crate::network::{DropReason, Receiver};
+use crate::offence::Kind as Offending;
+
+impl Loop<'_> {
+    /// Takes what has come out of nodes, which is for this cause.
+    #[inline]
+    pub(super) fn collect_outputs(&mut self, cause: Cause) {
+        if self.nodes.cluster.may_have_output() {
+            self.drain_outputs(cause);
+        }
+        if self.world.has_sockets {
+            self.exchange_segments();
+        }
+        self.close_broken_connections();
+    }
+
+    fn drain_outputs(&mut self, cause: Cause) {
+        let Loop { world, clients, incidents, inside, nodes: Nodes { names, all, cluster, .. }, .. } = self;
+        let (mut deaths, mut said, mut syncs) = (Vec::new(), Vec::new(), Vec::new());
+        let is_strict = cluster.carrier().is_none();
+        cluster.drain(&mut |node, output| match output {
+            Output::Message { src, dest, body } => {
+                Outgoing { world, clients, incidents, names, nodes: all, node, is_strict }
+                    .post(src, dest, body);
+            }
+            Output::Death(death) => deaths.push((node, death)),
+            Output::Offence { kind, text, quote } => {
+                let said = || (text, quote);
+                incidents.offences.note_quoting(&names[node], world.now_ns, kind, said);
+            }
+            Output::Swap(outcome) => {
+                all[node].open_swap = None;
+                incidents.swapped(&names[node], world.now_ns, outcome);
+            }
+            Output::Assertion(assertion) => said.push((node, assertion)),
+            Output::Sync(call) => syncs.push((node, call)),
+        });
+        for (node, assertion) in said {
+            if assertion.outcome == Outcome::Seen && assertion.name.0 != Claim::Always {
+                world.notice(Observation::Assertion { node });
+                if let Some(visits) = &mut inside.visits {
+                    visits.add_assertion(&assertion.name.1, world.moment());
+                }
+            }
+            let state = || cluster.inspect(node, world.now_ns);
+            incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
+        }
+        for (node, incident) in cluster.take_swap_incidents() {
+            match incident {
+                SwapIncident::Unverified(text) => {
+                    world.journal.swap_warnings.push((names[node].clone(), world.now_ns, text));
+                }
+                SwapIncident::RolledBack(mut death, cause) => {
+                    death.reason += " (in the new version; the node rolled back to the old one)";
+                    world.journal.crash_causes.push(cause);
+                    incidents.crashed(&names[node], world.now_ns, death);
+                }
+            }
+        }
+        for (node, call) in syncs {
+            self.plan_sync(node, call, cause);
+        }
+        for (node, death) in deaths {
+            self.bury(node, death);
+        }
+    }
+
+    pub(super) fn arrive(&mut self, message: MessageId, incarnation: u32) {
+        let (src, dest) = self.world.journal.ends(message);
+        if self.world.has_sockets {
+            let receiver = self.world.receiver(dest, &self.world.journal.body(message));
+            if receiver != Receiver::Process {
+                self.arrive_at_machine(message, receiver);
+                return self.world.delivered(message);
+            }
+        }
+        // A reply is lost with its caller: the next life numbers its calls from 1 again.
+        let is_reply =
+            || Body::scan(&self.world.journal.body(message)).is_ok_and(|body| body.in_reply_to.is_some());
+        let next_life =
+            self.world.network.surviving(src, dest).filter(|life| *life != incarnation && !is_reply());
+        let incarnation = next_life.unwrap_or(incarnation);
+        if let Err(reason) = self.world.network.arrive_in_order(src, dest, incarnation) {
+            self.world.lose(message, reason);
+        } else if let Some(node) = self.world.network.node(dest) {
+            self.hand_to_node(node, message);
+        } else if self.clients.ever_named(dest).is_some() {
+            self.hand_to_client(message);
+        } else {
+            self.hand_to_service(message);
+        }
+        self.world.delivered(message);
+    }
+
+    pub(super) fn hand_to_node(&mut self, node: usize, message: MessageId) {
+        match self.nodes.all[node].life {
+            Life::Up if self.has_turns() => {
+                self.nodes.all[node].held.push_back(message);
+                self.plan_turn(node);
+            }
+            Life::Up => self.deliver(node, message),
+            Life::Paused { .. } => self.nodes.all[node].held.push_back(message),
+            Life::Absent | Life::Killed | Life::Dead => self.world.lose(message, DropReason::Down),
+        }
+    }
+
+    pub(super) fn deliver(&mut self, node: usize, message: MessageId) {
+        if !self.nodes.all[node].is_up() {
+            return self.hand_to_node(node, message);
+        }
+        self.world.journal.recv(self.world.now_ns, message);
+        self.turn(node, Cause::Message(message), |cluster, World { now_ns, journal, .. }| {
+            let ((src, dest), body) = (journal.ends(message), journal.body(message));
+            cluster.deliver(node, *now_ns, Delivery { id: message, src, dest, body: &body });
+        });
+    }
+
+    fn hand_to_service(&mut self, message: MessageId) {
+        let Some((kind, text)) = self.world.serve(message) else { return };
+        let src = self.world.journal.src(message);
+        self.incidents.offences.note(src, self.world.now_ns, kind, || text).shown_by(message);
+    }
+}
+
+/// A message on its way out of a node, and all that must be known to accept it.
+struct Outgoing<'a> {
+    world: &'a mut World,
+    clients: &'a Clients,
+    incidents: &'a mut Incidents,
+    names: &'a [String],
+    nodes: &'a mut [Node],
+    /// Who has written it.
+    node: usize,
+    /// Whether it is wrong to write to somebody who is not there yet or any more, as under Maelstrom.
+    is_strict: bool,
+}
+
+impl Outgoing<'_> {
+    /// Accepts the message, unless nobody is there to receive it.
+    fn post(self, src: &str, dest: &str, body: &str) {
+        let (name, message) = (&self.names[self.node], self.world.journal.messages().end);
+        if is_declaration(dest, body) {
+            match self.incidents.declaration.add(body) {
+                Ok(None) => {}
+                Ok(Some(state)) => self.nodes[self.node].declared_state = Some(state.to_owned()),
+                Err(reason) => {
+                    let text = || format!("its `declare` message is invalid and was ignored: {reason}");
+                    self.incidents.offences.note(name, self.world.now_ns, Offending::BadRequest, text);
+                }
+            }
+            return;
+        }
+        if src != name
+            && let Some((kind, note)) = match self.find(src) {
+                Ok(()) if self.passes_on(src, body) => None,
+                Ok(()) => Some((Offending::FalseSource, "; Maelstrom would accept it")),
+                Err(_) => Some((Offending::UnknownSource, ", which does not exist")),
+            }
+        {
+            let text = || format!("it sent a message to {dest} with the sender {src}{note}");
+            self.incidents.offences.note(name, self.world.now_ns, kind, text).shown_by(message);
+        }
+        let Err(kind) = self.find(dest) else {
+            self.world.post(src, dest, body);
+            return;
+        };
+        let closed_ns = self.clients.ever_named(dest).and_then(|client| self.clients.closed_ns(client));
+        let is_answer =
+            kind == Offending::TooLate && Body::scan(body).is_ok_and(|fields| fields.in_reply_to.is_some());
+        if is_answer {
+            // It is slow, and not mute.
+            self.nodes[self.node].answers.answered(self.world.now_ns);
+        }
+        let is_offence = match kind {
+            // It could not know while it was stopped.
+            Offending::TooLate => self.is_strict && closed_ns > self.nodes[self.node].resumed_ns,
+            Offending::TooEarly => self.is_strict,
+            _ => true,
+        };
+        if is_offence {
+            let text = || match kind {
+                Offending::TooEarly => format!("it sent a message to {dest} before {dest} had started"),
+                Offending::TooLate if let Some(request) = self.clients.second_reply(dest, body) => {
+                    format!("it replied to {request} twice, and that client had closed after the first reply")
+                }
+                Offending::TooLate if is_answer => {
+                    let late = seconds(self.world.now_ns.saturating_sub(closed_ns.unwrap_or_default()));
+                    format!("it replied to {dest} {late} after that client had closed")
+                }
+                Offending::TooLate => format!("it sent a message to {dest}, a client that had closed"),
+                _ => format!("it sent a message to {dest}, which does not exist"),
+            };
+            self.incidents.offences.note(name, self.world.now_ns, kind, text).shown_by(message);
+        }
+        self.world.post_to_nobody(src, dest, body);
+    }
+
+    /// Whether this is a message from `src` that the node has received itself and hands on unchanged, as Maelstrom's own Raft
+    /// does with requests that are for its leader.
+    fn passes_on(&self, src: &str, body: &str) -> bool {
+        let (name, journal) = (&self.names[self.node], &self.world.journal);
+        // What is handed on came just before. Only who lies has the whole journal searched, and that once.
+        if self.incidents.offences.have(name, Offending::FalseSource) {
+            return false;
+        }
+        let body = Value::from_json(body).ok();
+        let is_same = |message| {
+            journal.dest(message) == name
+                && journal.src(message) == src
+                && Value::from_json(&journal.body(message)).ok() == body
+        };
+        journal.messages().rev().any(is_same)
+    }
+
+    /// Whether anybody has that name now, or what it is to write to them.
+    fn find(&self, dest: &str) -> Result<(), Offending> {
+        if let Some(node) = self.world.network.node(dest) {
+            return if self.nodes[node].life == Life::Absent { Err(Offending::TooEarly) } else { Ok(()) };
+        }
+        match self.clients.ever_named(dest) {
+            Some(_) if self.clients.named(dest).is_none() => Err(Offending::TooLate),
+            None if !services::NAMES.contains(&dest) => Err(Offending::UnknownDestination),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,442 @@
+//! The run loop and its phases (spec §11): init, set-up, load with faults, quiet, final operations. It brings together
+//! what each of its files knows: the [`world`] between clients and nodes, the [`lives`] of nodes, [`operations`] and
+//! their [`requests`], [`faults`], and the [`incidents`] that are told in the end.
+
+mod connections;
+mod disks;
+mod faults;
+mod incidents;
+mod inside;
+mod lives;
+mod loops;
+mod machines;
+mod messages;
+mod nodes;
+mod notes;
+mod operations;
+mod operator;
+mod recovery;
+mod requests;
+mod rounds;
+mod steps;
+#[cfg(test)]
+pub mod tests;
+mod world;
+
+use std::sync::atomic::Ordering::Relaxed;
+
+use glomers_checker::history::{Contacts, History};
+
+use self::incidents::Incidents;
+use self::inside::Inside;
+use self::loops::Watch;
+use self::nodes::{Life, Nodes};
+use self::operations::Operations;
+use self::world::World;
+use crate::clients::{self, Clients, Owner};
+use crate::cluster::Cluster;
+use crate::decisions::planner::Step;
+use crate::inspection::turns::Cause;
+use crate::inspection::visits::Visits;
+use crate::journal::MessageId;
+use crate::offence::Kind as Offending;
+use crate::operator::ADD_NODE;
+use crate::random::Seed;
+use crate::readiness::{self, Asked, Failure, Request};
+use crate::schedule::Entry;
+use crate::strategies::Branch;
+use crate::workload::Workload;
+use crate::{Aborted, Progress, Run, Test};
+
+const NS_PER_MS: u64 = 1_000_000;
+
+/// How long a node may take to answer `init` (spec §4.1) and the workload's set-up (spec §9.3).
+const INIT_TIMEOUT_NS: u64 = 10_000 * NS_PER_MS;
+const SETUP_TIMEOUT_NS: u64 = 5_000 * NS_PER_MS;
+
+/// A client program answers `init` only when its server works, which may take several elections.
+const SERVER_INIT_TIMEOUT_NS: u64 = 120_000 * NS_PER_MS;
+
+/// The least time that servers get between the end of the load and the final operations.
+const SERVER_QUIET_NS: u64 = 30_000 * NS_PER_MS;
+
+/// Between the end of the load and the final operations (spec §11.3).
+const QUIET_NS: u64 = 10_000 * NS_PER_MS;
+
+/// How often the progress is told, in events.
+const PROGRESS_EVENTS: u64 = 1 << 10;
+
+/// The same on the run's clock, for runs in which little happens.
+const PROGRESS_NS: u64 = 250_000_000;
+
+/// Something that happens at a planned time.
+#[derive(Debug)]
+enum Event {
+    /// A node is started.
+    Start { node: usize },
+    /// A message is due.
+    Arrive { message: MessageId, incarnation: u32 },
+    /// A node may want to be woken.
+    Alarm { node: usize },
+    /// A node's client program or network stack may want to be woken.
+    Machine { node: usize },
+    /// A node's disk is done with a sync that it asked for in the life that began then.
+    Synced { node: usize, life_ns: u64, sync: Sync },
+    /// It is a node's turn to run.
+    Turn { node: usize },
+    /// A client has waited long enough for this request, which it made at this time.
+    Timeout { client: usize, msg_id: i64, since_ns: u64 },
+    /// The next operation of the load.
+    Load,
+    /// A planner's step, unless another seed has taken over since. It is boxed because hundreds of thousands of timeouts may
+    /// be waiting, and each event is as large as the largest.
+    Step { step: Box<Step>, forks: u32 },
+    /// Two nodes try to open their connection again.
+    Reconnect { one: usize, other: usize },
+    /// The operator adds a node that it had removed.
+    Readmit { node: usize },
+    /// A seed takes over from the schedule.
+    Fork,
+    /// The run continues with the choices of another seed.
+    Branch { seed: Seed },
+    /// A worker looks for its next final operation.
+    Final { worker: usize },
+    /// A worker begins the final operation it has chosen.
+    BeginFinal { worker: usize },
+}
+
+/// A sync that a node has asked for.
+#[derive(Clone, Copy, Debug)]
+struct Sync {
+    /// The node's own number for it.
+    call: u64,
+    /// The message that it was asked for, if it was for one.
+    message: Option<MessageId>,
+}
+
+/// How far a run has come.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    /// Nodes are started, initialised and set up. One that does not get ready ends the run.
+    Preparation,
+    /// Operations and faults begin.
+    Load,
+    /// Nothing new begins until everybody has finished and the network has been quiet for a while.
+    Quiet,
+    /// The final operations.
+    Final {
+        /// Since when, on the run's clock.
+        since_ns: u64,
+    },
+}
+
+/// A run in progress.
+pub(super) struct Loop<'t> {
+    test: &'t Test,
+    progress: &'t mut dyn FnMut(Progress),
+    phase: Phase,
+    /// Whether `--slow-timers` still applies. It ends with the other faults.
+    has_slow_timers: bool,
+    world: World,
+    nodes: Nodes<'t>,
+    clients: Clients,
+    operations: Operations<'t>,
+    /// The workload that generates liveness probes, until they begin.
+    prober: Option<&'t mut dyn Workload>,
+    /// The operations that are checked, once probes have taken their place in `operations`.
+    checked: Option<Operations<'t>>,
+    incidents: Incidents,
+    inside: Inside<'t>,
+    /// When it was last said how far the run has come.
+    told_ns: u64,
+    loops: Watch,
+}
+
+impl<'t> Loop<'t> {
+    pub fn new(
+        test: &'t Test,
+        workload: &'t mut dyn Workload,
+        cluster: &'t mut dyn Cluster,
+        progress: &'t mut dyn FnMut(Progress),
+    ) -> Loop<'t> {
+        let mut world = World::new(test);
+        if let Some(machines) = cluster.machines() {
+            (world.has_sockets, world.has_clients) = (machines.has_sockets(), machines.has_clients());
+        }
+        Loop {
+            test,
+            progress,
+            phase: Phase::Preparation,
+            has_slow_timers: !test.variation.slow_timers.is_empty(),
+            world,
+            nodes: Nodes::new(&test.options.nodes, cluster),
+            clients: Clients::default(),
+            operations: Operations::new(workload, test.options.concurrency),
+            prober: None,
+            checked: None,
+            incidents: Incidents::default(),
+            inside: Inside::new(test),
+            told_ns: 0,
+            loops: Watch::new(test.options.nodes.len(), test.endless_messages()),
+        }
+    }
+
+    /// The same run, with a second instance of the workload for liveness probes.
+    pub fn probing_with(self, prober: Option<&'t mut dyn Workload>) -> Loop<'t> {
+        Loop { prober, ..self }
+    }
+
+    pub fn run(mut self) -> Run {
+        self.prepare();
+        let mut recovery = None;
+        if self.incidents.aborted.is_none() && self.test.variation.measures_failover {
+            self.world.journal.failover_ns = self.measure_failover();
+        } else if self.incidents.aborted.is_none() {
+            self.load();
+            let lasting = self.incidents.faults.lasting();
+            if self.operations.workload.has_final_phase() {
+                self.finish();
+            }
+            recovery = self.check_recovery(&lasting);
+        }
+        self.sample_states();
+        (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
+        self.name_mute_nodes();
+        let limitation = self.on_machines(|machines| machines.limitation()).flatten();
+        self.world.journal.limitation =
+            limitation.map(|(node, clause)| (self.nodes.names[node].clone(), clause));
+        let Loop { test, mut world, nodes, operations, incidents, inside, .. } = self;
+        let has_written =
+            (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
+        let events = world.planned();
+        let (mut decided, idle) = world.decisions.into_noted();
+        notes::add_decisions(test, &decided, world.load_began_ns, &mut world.journal);
+        let mut exchanges = operations.exchanges;
+        exchanges.sort_unstable();
+        let contacts = Contacts { nodes: nodes.names.to_vec(), workers: test.options.concurrency };
+        let spans = incidents.faults.all().iter().map(|fault| incidents.span(fault, nodes.names)).collect();
+        decided.extend(incidents.faults.into_all().into_iter().map(Entry::Fault));
+        Run {
+            history: History::of_run(operations.records)
+                .expect("the run loop records operations in pairs")
+                .between(contacts),
+            exchanges: exchanges.into(),
+            crashes: incidents.crashes,
+            offences: incidents.offences.into_all(),
+            swaps: incidents.swaps,
+            assertions: incidents.assertions,
+            breaches: inside.breaches,
+            turns: inside.turns,
+            coverage: inside.coverage,
+            faults: spans,
+            disks: incidents.disks,
+            has_written,
+            decided,
+            idle,
+            aborted: incidents.aborted,
+            logs: nodes.cluster.stop().into_iter().map(|log| log.since(world.load_began_ns)).collect(),
+            load_began_ns: world.load_began_ns,
+            load_ended_ns: test.time_limit_ns,
+            ended_ns: world.now_ns,
+            events,
+            recovery,
+            declaration: incidents.declaration,
+            journal: world.journal,
+        }
+    }
+
+    // Phases
+
+    /// Starts and initialises all nodes, and sets them up.
+    fn prepare(&mut self) {
+        let mut latest_ns = 0;
+        for node in 0..self.nodes.len() {
+            let after_ns = self.world.decisions.start_after_ns(node, self.test.start_spread_ns / 2);
+            self.world.plan_after(after_ns, Event::Start { node });
+            latest_ns = after_ns.max(latest_ns);
+        }
+        self.advance(self.world.now_ns + latest_ns, |this| {
+            this.nodes.all.iter().all(|node| node.life != Life::Absent)
+        });
+        self.await_nodes(
+            if self.world.has_clients { SERVER_INIT_TIMEOUT_NS } else { INIT_TIMEOUT_NS },
+            Request::Init,
+        );
+        if self.incidents.aborted.is_some() {
+            return;
+        }
+        // One at a time: a topology is as long as the cluster is large.
+        for (node, name) in self.test.options.nodes.iter().enumerate() {
+            let client = self.clients.open(Owner::Setup(node));
+            let Some(body) = self.operations.workload.setup(name) else { continue };
+            self.nodes.all[node].is_ready = false;
+            self.request(client, node, &body, SETUP_TIMEOUT_NS);
+        }
+        self.await_nodes(SETUP_TIMEOUT_NS, Request::Setup);
+    }
+
+    fn await_nodes(&mut self, timeout_ns: u64, request: Request) {
+        let until_ns = self.world.now_ns + timeout_ns;
+        let is_over =
+            |this: &Self| this.incidents.aborted.is_some() || this.nodes.all.iter().all(|node| node.is_ready);
+        self.advance(until_ns, is_over);
+        let mut late = (0..self.nodes.len()).filter(|node| !self.nodes.all[*node].is_ready);
+        let Some(node) = late.next().filter(|_| self.incidents.aborted.is_none()) else { return };
+        let others = late.map(|node| self.nodes.names[node].clone()).collect();
+        let owner = if request == Request::Init { Owner::Init(node) } else { Owner::Setup(node) };
+        let Some(client) = self.clients.last_of(owner) else { return }; // The run was ended before the node was started.
+        let names = self.nodes.names;
+        let asked = Asked { node: &names[node], client: &clients::id(client), nodes: names };
+        let (cause, details) = readiness::examine(self.nodes.cluster, node, &self.world.journal, asked);
+        let within_s = timeout_ns / 1_000_000_000;
+        self.fail_to_begin(node, Failure::Unanswered { request, within_s, cause, others }, details);
+    }
+
+    /// A node that does not become ready keeps the run from beginning; one that was started again is an offence.
+    fn fail_to_begin(&mut self, node: usize, failure: Failure, details: Vec<String>) {
+        let (node, time_ns) = (&self.nodes.names[node], self.world.now_ns);
+        if self.phase != Phase::Preparation {
+            let text = || failure.told_of_restarted();
+            self.incidents.offences.note(node, time_ns, Offending::NotRestarted, text);
+        } else if self.incidents.aborted.is_none() {
+            self.incidents.aborted = Some(Aborted { node: node.clone(), time_ns, failure, details });
+        }
+    }
+
+    /// The main phase, and what is still in flight at its end.
+    fn load(&mut self) {
+        self.phase = Phase::Load;
+        self.world.begin_load(self.test);
+        let scale_ms = self.test.variation.rounds.filter(|_| self.test.inspection.covers);
+        self.inside.visits = scale_ms.map(|scale_ms| Visits::new(scale_ms * NS_PER_MS / 2));
+        self.update_connections();
+        for node in (0..self.nodes.len()).filter(|_| self.test.variation.starts_timers) {
+            self.turn(node, Cause::Timer, |cluster, world| cluster.start_timers(node, world.now_ns));
+        }
+        if let Some(after_ns) = self.world.decisions.fork_ns() {
+            self.world.plan_first(0, after_ns, Event::Fork);
+        }
+        for &Branch { at_ns, seed } in
+            self.test.variation.branches.iter().filter(|_| self.test.script.is_none())
+        {
+            self.world.plan_first(0, at_ns, Event::Branch { seed });
+        }
+        if !self.world.decisions.has_rounds() && (self.test.rate > 0.0 || self.test.script.is_some()) {
+            self.plan_operation(0);
+        }
+        self.world.start_planners();
+        self.advance(self.world.now_ns + self.test.time_limit_ns, |_| false);
+        self.world.end_rounds();
+        self.world.journal.visits = self.inside.visits.take().map(Visits::into_list).unwrap_or_default();
+        self.phase = Phase::Quiet;
+        self.advance(u64::MAX, |this| this.operations.are_done());
+    }
+
+    /// Ends all faults.
+    fn heal(&mut self) {
+        for action in self.world.decisions.heal() {
+            self.act(action);
+        }
+        self.end_slow_timers();
+        self.world.network.is_calm = true;
+        self.plan_readmissions();
+        self.nodes.cluster.on_broker(|broker| broker.settle());
+        self.world.now_ns = self.nodes.cluster.wait(self.world.now_ns).max(self.world.now_ns);
+    }
+
+    /// Gives the cluster time to recover.
+    fn stay_quiet(&mut self) {
+        let least_ns = if self.world.has_clients { SERVER_QUIET_NS } else { QUIET_NS };
+        self.advance(self.world.now_ns + least_ns.max(3 * self.test.variation.failover_ns), |_| false);
+    }
+
+    /// Heals everything, waits a while, and does the final operations.
+    fn finish(&mut self) {
+        self.heal();
+        self.stay_quiet();
+        self.phase = Phase::Final { since_ns: self.world.now_ns };
+        for worker in self.world.decisions.final_order(self.operations.workers.len()) {
+            self.world.plan_after(0, Event::Final { worker });
+        }
+        self.advance(u64::MAX, |this| {
+            this.operations.are_done() && this.operations.workers.iter().all(|worker| worker.is_done)
+        });
+    }
+
+    // The loop
+
+    /// Lets things happen until `is_done`, or until a time.
+    fn advance(&mut self, until_ns: u64, is_done: impl Fn(&Self) -> bool) {
+        while !is_done(self) && !self.is_ended() && !self.has_lost_workload() && !self.is_looping() {
+            let next_ns = self.world.next_ns().unwrap_or(u64::MAX).min(until_ns);
+            self.world.now_ns = self.nodes.cluster.wait(next_ns).max(self.world.now_ns);
+            self.collect_outputs(Cause::Timer);
+            match self.world.pop_due(until_ns) {
+                Some(event) => self.happen(event),
+                None if self.world.now_ns >= until_ns => return,
+                None => {}
+            }
+            // A sender learns of a loss at once. The time of the next event differs between a run and its replay.
+            if !self.world.lost_segments.is_empty() {
+                self.exchange_segments();
+            }
+            let is_later = self.world.now_ns >= self.told_ns.saturating_add(PROGRESS_NS);
+            if is_later || self.world.planned().is_multiple_of(PROGRESS_EVENTS) {
+                self.told_ns = self.world.now_ns;
+                self.tell_progress();
+            }
+        }
+    }
+
+    /// Whether the run ends before its time, because whoever wanted it has seen enough.
+    fn is_ended(&self) -> bool {
+        let (events, messages) = (self.world.planned(), self.world.journal.server_messages());
+        events >= self.test.max_events
+            || self.test.variation.budget.is_some_and(|budget| budget.is_spent(events, messages))
+            || self.test.ends_at_crash && !self.incidents.crashes.is_empty()
+            || self.test.given_up.load(Relaxed)
+            || matches!(self.incidents.aborted, Some(Aborted { failure: Failure::Unsupported { .. }, .. }))
+    }
+
+    /// Whether the workload has failed, which ends the run.
+    fn has_lost_workload(&mut self) -> bool {
+        let failure = self.operations.workload.failure().or_else(|| self.operations.endless.clone());
+        let Some(trap) = failure else { return false };
+        let (node, time_ns) = (String::new(), self.world.now_ns);
+        let failure = Failure::Workload { reason: trap.reason };
+        self.incidents.aborted.get_or_insert(Aborted { node, time_ns, failure, details: trap.frames });
+        true
+    }
+
+    fn tell_progress(&mut self) {
+        (self.progress)(Progress {
+            time_ns: self.world.since_load_ns(),
+            ops: self.operations.completed,
+            faults: self.incidents.faults.active(),
+        });
+    }
+
+    fn happen(&mut self, event: Event) {
+        match event {
+            Event::Start { node } => self.start_node(node),
+            Event::Arrive { message, incarnation } => self.arrive(message, incarnation),
+            Event::Alarm { node } => self.wake(node),
+            Event::Machine { node } => self.wake_machine(node),
+            Event::Synced { node, life_ns, sync } => self.sync(node, life_ns, sync),
+            Event::Turn { node } => self.take_turn(node),
+            Event::Timeout { client, msg_id, since_ns } => self.time_out(client, msg_id, since_ns),
+            Event::Load => self.next_operation(),
+            Event::Step { step, forks } => self.take_step(*step, forks),
+            Event::Reconnect { one, other } => self.reconnect(one, other),
+            Event::Readmit { node } => self.announce_action(ADD_NODE, node),
+            Event::Fork => self.fork(),
+            Event::Branch { seed } => self.world.branch(self.test, seed, self.inside.last_node),
+            Event::Final { worker } => self.next_final(worker),
+            Event::BeginFinal { worker } => {
+                if let Some(invocation) = self.operations.workers[worker].next_final.take() {
+                    self.begin(worker, invocation, true);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! Writes the [`Note`]s that describe a short schedule's entries other than operations and faults.
+
+use glomers_checker::checker::verdict::seconds;
+
+use super::{Loop, NS_PER_MS, Phase};
+use crate::Test;
+use crate::journal::{Journal, Link, Note};
+use crate::schedule::{Entry, Fate, Flaw, Message, server};
+
+/// A schedule with more entries is too long for a timeline.
+const MAX_ENTRIES: usize = 400;
+
+fn has_notes(test: &Test) -> bool {
+    test.script
+        .as_ref()
+        .is_some_and(|script| script.fork.is_none() && script.schedule.entries.len() <= MAX_ENTRIES)
+}
+
+impl Loop<'_> {
+    /// Notes a decision about a node that takes effect now.
+    pub(super) fn note(&mut self, node: usize, text: impl FnOnce(&str) -> String) {
+        if has_notes(self.test) {
+            let time_ns = if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() };
+            self.world.journal.notes.push(Note {
+                time_ns,
+                text: text(&self.nodes.names[node]),
+                message: None,
+            });
+        }
+    }
+}
+
+/// Notes the decisions about starts, links and messages, once the run is over.
+pub(super) fn add_decisions(test: &Test, decided: &[Entry], load_began_ns: u64, journal: &mut Journal) {
+    if !has_notes(test) {
+        return;
+    }
+    let name = |place: usize| server(&test.options.nodes, place);
+    let link = |Message { name: message, .. }: &Message| -> Link {
+        (name(message.src as usize).into(), name(message.dest as usize).into())
+    };
+    let sent = journal.counted(decided.iter().filter_map(|entry| match entry {
+        Entry::Message(message) => Some(link(message)),
+        _ => None,
+    }));
+    let at_start = |text| Some(Note { time_ns: 0, text, message: None });
+    journal.notes.extend(decided.iter().filter_map(|entry| match entry {
+        Entry::Start { node, after_ns } => {
+            at_start(format!("before the load, {} starts {} late", name(*node), duration(*after_ns)))
+        }
+        Entry::Link { src, dest, flaw } => {
+            let flaw = if *flaw == Flaw::Cut { "cut" } else { "slow" };
+            at_start(format!("the link from {} to {} is {flaw} for the whole run", name(*src), name(*dest)))
+        }
+        Entry::Message(message) => {
+            let moment = sent[&link(message)].get((message.name.nth as usize).checked_sub(1)?)?;
+            let time_ns = moment.time_ns.saturating_sub(load_began_ns);
+            let text = describe(&message.fate, time_ns, test.network.latency.mean_ms);
+            Some(Note { time_ns, text, message: Some(moment.message) })
+        }
+        _ => None,
+    }));
+}
+
+/// What happens to a message that is sent at `sent_ns`.
+fn describe(fate: &Fate, sent_ns: u64, usual_ms: u64) -> String {
+    if fate.is_lost {
+        return "is lost".to_owned();
+    }
+    let arrival = |after_ms: u64| seconds(sent_ns.saturating_add(after_ms.saturating_mul(NS_PER_MS)));
+    let latency = fate.latency_ms.map(|ms| match ms > usual_ms {
+        true => format!("is delayed until {}", arrival(ms)),
+        false => format!("arrives early, at {}", arrival(ms)),
+    });
+    let copy = fate.again_ms.map(|ms| format!("arrives twice, the second time at {}", arrival(ms)));
+    let version = match fate.versions_back {
+        0 => None,
+        1 => Some("is 1 version out of date".to_owned()),
+        back => Some(format!("is {back} versions out of date")),
+    };
+    let replica = (!fate.replicas.is_empty()).then(|| "involves another replica than the first".to_owned());
+    [version, replica, latency, copy].into_iter().flatten().collect::<Vec<_>>().join(" and ")
+}
+
+/// A short time, to the microsecond.
+pub(super) fn duration(time_ns: u64) -> String {
+    format!("{} ms", (time_ns / 1_000) as f64 / 1e3)
+}

@@ -1,0 +1,317 @@
+//! The workload's operations: begun by workers, followed through requests and replies, completed, recorded.
+
+use std::{fmt, mem};
+
+use glomers_checker::history::{Kind, Op, Process, Records, Sharing, Value};
+use glomers_protocol::interface::Trap;
+
+use super::recovery::{Probed, is_refusal};
+use super::{Event, Loop, NS_PER_MS, Phase};
+use crate::clients::{InHand, Outcome, Owner, Worker};
+use crate::decisions::planner::Observation;
+use crate::journal::MessageId;
+use crate::workload::{Draws, Final, Invocation, Step, Workload};
+
+/// The workload, and what has come of it so far.
+pub(super) struct Operations<'t> {
+    pub workload: &'t mut dyn Workload,
+    pub workers: Vec<Worker>,
+    /// Workers that have no operation in hand, in their order.
+    pub free: Vec<usize>,
+    /// The history.
+    pub records: Records,
+    /// What the records share.
+    pub sharing: Sharing,
+    /// Which messages belong to which operations.
+    pub exchanges: Vec<(MessageId, u32)>,
+    pub completed: usize,
+    /// An operation is due but no worker is free.
+    is_behind: bool,
+    /// How often the load will look for an operation, as far as that is planned.
+    planned_loads: usize,
+    /// An operation that would never end, which is the workload's failure.
+    pub endless: Option<Trap>,
+    /// How probes have ended since the liveness check last looked. `None` outside that check.
+    pub probed: Option<Vec<Probed>>,
+    /// For each worker, whether its operation has a request that no node has served.
+    is_unserved: Vec<bool>,
+}
+
+/// Requests of one operation after which nobody believes in its end.
+const MAX_REQUESTS: u32 = 10_000;
+
+impl<'t> Operations<'t> {
+    pub fn new(workload: &'t mut dyn Workload, concurrency: usize) -> Operations<'t> {
+        let worker = |worker| Worker { process: worker as u64, ..Worker::default() };
+        Operations {
+            workload,
+            workers: (0..concurrency).map(worker).collect(),
+            free: (0..concurrency).collect(),
+            records: Records::default(),
+            sharing: Sharing::default(),
+            exchanges: Vec::new(),
+            completed: 0,
+            is_behind: false,
+            planned_loads: 0,
+            endless: None,
+            probed: None,
+            is_unserved: vec![false; concurrency],
+        }
+    }
+
+    /// Notes that a message belongs to an operation, if it does.
+    pub fn exchange(&mut self, message: MessageId, operation: Option<usize>) {
+        self.exchanges.extend(operation.map(|operation| (message, operation as u32)));
+    }
+
+    /// Whether no worker has an operation in hand.
+    pub fn are_done(&self) -> bool {
+        self.free.len() == self.workers.len()
+    }
+
+    fn take_in_hand(&mut self, worker: usize, in_hand: InHand) {
+        self.workers[worker].busy = Some(in_hand);
+        if let Ok(place) = self.free.binary_search(&worker) {
+            self.free.remove(place);
+        }
+    }
+
+    fn let_go(&mut self, worker: usize) -> Option<InHand> {
+        if let Err(place) = self.free.binary_search(&worker) {
+            self.free.insert(place, worker);
+        }
+        self.workers[worker].busy.take()
+    }
+
+    /// The operation that a worker has in hand, by the index of its invocation.
+    pub fn of(&self, worker: usize) -> Option<usize> {
+        self.workers[worker].busy.as_ref().map(|in_hand| in_hand.index)
+    }
+
+    /// Counts a request of the operation that a worker has in hand. Says so if it is one too many.
+    fn count_request(&mut self, worker: usize) -> Option<Trap> {
+        let in_hand = self.workers[worker].busy.as_mut()?;
+        in_hand.requests += 1;
+        (in_hand.requests > MAX_REQUESTS).then(|| {
+            let f = &in_hand.invocation.f;
+            Trap::new(format!("its operation `{f}` exceeded the limit of {MAX_REQUESTS} requests"))
+        })
+    }
+
+    /// Whether what a worker has in hand can be repeated without harm.
+    pub fn is_read(&self, worker: usize) -> bool {
+        let in_hand = self.workers[worker].busy.as_ref();
+        let kind = in_hand.and_then(|in_hand| self.workload.operation(&in_hand.invocation.f));
+        kind.is_some_and(|kind| kind.is_read)
+    }
+
+    /// What the workload makes of an error that a worker got, if it has an opinion of its own.
+    fn refuse(&mut self, worker: usize, body: &Value) -> Option<Step> {
+        let code = body.get("code")?.as_i64()?;
+        let text = body.get("text").and_then(Value::as_str).unwrap_or_default();
+        let in_hand = self.workers[worker].busy.as_ref()?;
+        self.workload.refuse(worker, &in_hand.invocation, code, text)
+    }
+
+    /// Records the beginning of an operation; returns its index.
+    fn invoke(&mut self, worker: usize, time_ns: u64, invocation: &Invocation, is_final: bool) -> usize {
+        let op = self.record(worker, time_ns, invocation.clone(), is_final);
+        self.records.push(&op);
+        op.index
+    }
+
+    /// Records how the operation that a worker has in hand ended.
+    fn complete(&mut self, worker: usize, time_ns: u64, in_hand: InHand, outcome: Outcome) -> Op {
+        let invoked = self.record(worker, time_ns, in_hand.invocation, in_hand.is_final);
+        let op = match outcome {
+            Outcome::Ok(value) => Op { kind: Kind::Ok, value: self.sharing.share(value), ..invoked },
+            Outcome::Fail(error) => Op { kind: Kind::Fail, error: Some(error.into()), ..invoked },
+            Outcome::Info(error) => Op { kind: Kind::Info, error: Some(error.into()), ..invoked },
+            Outcome::Exception(text) => {
+                let error = Some(Value::from(&*text).into());
+                Op { kind: Kind::Info, error, exception: Some(text.into()), ..invoked }
+            }
+            Outcome::Crash => Op { kind: Kind::Info, ..invoked },
+        };
+        self.workload.observe(worker, &op);
+        self.records.push(&op);
+        self.completed += 1;
+        op
+    }
+
+    fn record(&mut self, worker: usize, time_ns: u64, invocation: Invocation, is_final: bool) -> Op {
+        Op {
+            index: self.records.len(),
+            time_ns,
+            kind: Kind::Invoke,
+            process: Process::Client(self.workers[worker].process),
+            f: invocation.f,
+            value: invocation.value,
+            error: None,
+            exception: None,
+            is_final,
+            seek_to_beginning: invocation.seek_to_beginning,
+        }
+    }
+}
+
+impl Loop<'_> {
+    /// The node that a worker talks to.
+    pub(super) fn node_of(&self, worker: usize) -> usize {
+        self.test.options.node_of(worker)
+    }
+
+    /// Gives an operation to a random free worker that has one to do.
+    pub(super) fn next_operation(&mut self) {
+        if self.checked.is_some() {
+            return; // It was planned for the load, and probes have taken over.
+        }
+        self.operations.planned_loads -= 1;
+        let since_load_ns = self.world.since_load_ns();
+        // After a fork, rounds may have replaced the steady load.
+        if self.phase != Phase::Load || since_load_ns >= self.test.time_limit_ns || self.world.has_rounds() {
+            return;
+        }
+        let Operations { workload, free, .. } = &mut self.operations;
+        let elapsed_ms = since_load_ns / NS_PER_MS;
+        let mut generate = |worker, draws: &mut Draws| workload.next(worker, elapsed_ms, draws);
+        let mean_gap_ns = (1e9 / self.test.rate) as u64;
+        let next = self.world.decisions.operation(since_load_ns, free, mean_gap_ns, &mut generate);
+        self.operations.is_behind = next.is_behind;
+        if let Some(after_ns) = next.after_ns {
+            self.plan_operation(after_ns);
+        }
+        if let Some((worker, invocation)) = next.begins {
+            self.begin(worker, invocation, false);
+        }
+    }
+
+    pub(super) fn plan_operation(&mut self, after_ns: u64) {
+        self.operations.planned_loads += 1;
+        self.world.plan_first(1, after_ns, Event::Load);
+    }
+
+    /// A seed takes over from the schedule.
+    pub(super) fn fork(&mut self) {
+        let (now_ns, lasting) = (self.world.since_load_ns(), self.incidents.faults.lasting());
+        if self.world.decisions.fork(now_ns, &lasting) {
+            self.world.forks += 1;
+            self.world.start_planners();
+        }
+        if self.operations.planned_loads == 0 && !self.operations.is_behind {
+            self.plan_operation(0);
+        }
+    }
+
+    pub(super) fn next_final(&mut self, worker: usize) {
+        let Phase::Final { since_ns } = self.phase else { return };
+        let elapsed_ms = (self.world.now_ns - since_ns) / NS_PER_MS;
+        match self.operations.workload.next_final(worker, elapsed_ms) {
+            Final::Done => self.operations.workers[worker].is_done = true,
+            Final::Invoke(invocation, after_ms) => {
+                self.operations.workers[worker].next_final = Some(invocation);
+                self.world.plan_after(after_ms * NS_PER_MS, Event::BeginFinal { worker });
+            }
+        }
+    }
+
+    pub(super) fn begin(&mut self, worker: usize, mut invocation: Invocation, is_final: bool) {
+        invocation.value = self.operations.sharing.share(invocation.value);
+        if self.operations.workers[worker].client.is_none() {
+            self.operations.workers[worker].client = Some(self.clients.open(Owner::Worker(worker)));
+        }
+        let index = self.operations.invoke(worker, self.world.since_load_ns(), &invocation, is_final);
+        let step = self.operations.workload.begin(worker, &invocation);
+        self.operations.take_in_hand(worker, InHand { index, invocation, is_final, requests: 0 });
+        self.follow(worker, step);
+    }
+
+    fn follow(&mut self, worker: usize, step: Step) {
+        match step {
+            Step::Ok(value) => self.complete(worker, Outcome::Ok(value)),
+            Step::Fail(reason) => self.complete(worker, Outcome::Fail(Value::from(&*reason))),
+            Step::Info(reason) => self.complete(worker, Outcome::Info(Value::from(&*reason))),
+            Step::Crash => self.complete(worker, Outcome::Crash),
+            Step::Request(body) => {
+                self.operations.is_unserved[worker] = true;
+                if let Some(endless) = self.operations.count_request(worker) {
+                    self.operations.endless.get_or_insert(endless);
+                    return;
+                }
+                let client =
+                    self.operations.workers[worker].client.expect("a worker opens a client before it begins");
+                let timeout_ns = self.operations.workload.clients().timeout_ms * NS_PER_MS;
+                self.request(client, self.node_of(worker), &body, timeout_ns);
+            }
+        }
+    }
+
+    pub(super) fn replied(&mut self, worker: usize, body: Value) {
+        let node = self.node_of(worker);
+        self.nodes.all[node].answers.answered(self.world.now_ns);
+        self.operations.is_unserved[worker] = is_refusal(&body);
+        if body.get("type").and_then(Value::as_str) == Some("error") {
+            if let Some(step) = self.operations.refuse(worker, &body) {
+                return self.follow(worker, step);
+            }
+            let is_idempotent = self.operations.is_read(worker);
+            let outcome = Outcome::error(&body, self.operations.workload.clients(), is_idempotent);
+            return self.complete(worker, outcome);
+        }
+        let Some(in_hand) = &self.operations.workers[worker].busy else { return };
+        match self.operations.workload.reply(worker, &in_hand.invocation, body) {
+            Ok(step) => self.follow(worker, step),
+            Err(malformed) => {
+                let outcome = self.malformed(node, &malformed);
+                self.complete(worker, outcome);
+            }
+        }
+    }
+
+    /// A reply that is not as it must be, and why (spec §3.3).
+    fn malformed(&self, node: usize, why: &impl fmt::Display) -> Outcome {
+        let node = &self.nodes.names[node];
+        Outcome::Exception(format!("Malformed RPC response from {node}: {why}"))
+    }
+
+    pub(super) fn complete(&mut self, worker: usize, outcome: Outcome) {
+        let is_served = !mem::take(&mut self.operations.is_unserved[worker]);
+        let Some(in_hand) = self.operations.let_go(worker) else { return };
+        let (is_final, is_planned) = (in_hand.is_final, matches!(outcome, Outcome::Crash));
+        let invocation = in_hand.index;
+        let op = self.operations.complete(worker, self.world.since_load_ns(), in_hand, outcome);
+        if self.test.inspection.covers {
+            self.inside.coverage.add_outcome(&op);
+        }
+        if op.kind == Kind::Info {
+            self.crash_process(worker, is_planned);
+        }
+        if op.kind == Kind::Ok && self.world.has_rounds() && self.is_write(&op) {
+            self.world.notice(Observation::Acknowledgement { node: self.node_of(worker) });
+        }
+        if let Some(probed) = &mut self.operations.probed {
+            probed.push(Probed { worker, invocation, op, is_served });
+        } else if is_final {
+            self.world.plan_after(0, Event::Final { worker });
+        } else if mem::take(&mut self.operations.is_behind) {
+            // After all that happens now, so that others may get free too.
+            self.operations.planned_loads += 1;
+            self.world.plan_after(0, Event::Load);
+        }
+    }
+
+    /// After an operation whose outcome nobody knows its process does nothing any more (spec §6.3). A client that has crashed
+    /// as planned is gone, whatever others do.
+    fn crash_process(&mut self, worker: usize, is_planned: bool) {
+        let Operations { workload, workers, .. } = &mut self.operations;
+        let count = workers.len() as u64;
+        workers[worker].process += count;
+        if workload.clients().reusable && !is_planned {
+            return;
+        }
+        if let Some(client) = workers[worker].client.take() {
+            self.clients.close(client, self.world.now_ns);
+        }
+        workload.reconnect(worker);
+    }
+}

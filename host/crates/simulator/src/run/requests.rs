@@ -1,0 +1,174 @@
+//! Clients' requests and what comes of them: the answer they wait for, something else, or nothing in time.
+
+use glomers_checker::checker::verdict::seconds;
+use glomers_checker::history::Value;
+use glomers_protocol::quote;
+
+use super::recovery::is_refusal;
+use super::{Event, INIT_TIMEOUT_NS, Loop, Phase, SETUP_TIMEOUT_NS};
+use crate::clients::{self, Outcome, Owner, Stray};
+use crate::journal::MessageId;
+use crate::network::DropReason;
+use crate::offence::Kind as Offending;
+use crate::readiness::{self, Asked, Failure, Request};
+
+const MAX_REPEATED_SETUPS: u32 = 4;
+
+impl Loop<'_> {
+    /// Sends a client's request to a node.
+    pub(super) fn request(&mut self, client: usize, node: usize, body: &str, timeout_ns: u64) {
+        let operation = match self.clients.get(client).owner {
+            Owner::Worker(worker) => self.operations.of(worker),
+            Owner::Init(_) | Owner::Setup(_) => None,
+        };
+        let msg_id = self.clients.get(client).ask(operation);
+        let comma = if body == "{}" { "" } else { "," };
+        let beginning = &body[..body.len() - 1];
+        let body = [beginning, comma, r#""msg_id":"#, itoa::Buffer::new().format(msg_id), "}"].concat();
+        let message = self.world.post(&clients::id(client), &self.nodes.names[node], &body);
+        self.operations.exchange(message, operation);
+        let since_ns = self.world.now_ns;
+        self.world.plan_after(timeout_ns, Event::Timeout { client, msg_id, since_ns });
+    }
+
+    /// A message for a client: the reply it waits for, or nothing to it (spec §3.3).
+    pub(super) fn hand_to_client(&mut self, message: MessageId) {
+        let Some(client) = self.clients.named(self.world.journal.dest(message)) else {
+            let (dest, body) = (self.world.journal.dest(message), self.world.journal.body(message));
+            let repeated = self.clients.second_reply(dest, &body);
+            drop(body);
+            if let Some(request) = repeated {
+                self.answers_nothing(message, &format!("it replied to {request} twice"));
+            }
+            self.world.lose(message, DropReason::Unknown);
+            return;
+        };
+        self.world.journal.recv(self.world.now_ns, message);
+        let body = match self.operations.sharing.read(&self.world.journal.body(message)) {
+            Ok(body) => body,
+            Err(error) => {
+                return self.answers_nothing(message, &format!("its body cannot be parsed: {error}"));
+            }
+        };
+        let state = self.clients.get(client);
+        let waiting_for = state.waiting_for;
+        match state.take(&body) {
+            Ok(()) => match state.owner {
+                Owner::Init(node) => self.initialised(client, node, &body),
+                Owner::Setup(node) => self.set_up(client, node, &body),
+                Owner::Worker(worker) => {
+                    let operation = self.operations.of(worker);
+                    self.operations.exchange(message, operation);
+                    self.replied(worker, body);
+                }
+            },
+            Err(Stray::Late(request)) => {
+                self.operations.exchange(message, request.operation);
+                self.answers_late(message, request.since_ns);
+            }
+            Err(stray) => self.answers_nothing(message, &stray.reason(waiting_for)),
+        }
+    }
+
+    /// An answer nobody waits for any longer: the node is slow, and not mute.
+    fn answers_late(&mut self, message: MessageId, since_ns: u64) {
+        let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
+        if let Some(node) = self.world.network.node(src) {
+            self.nodes.all[node].answers.answered(self.world.now_ns);
+            if self.nodes.all[node].resumed_ns >= Some(since_ns) {
+                return; // It could not know.
+            }
+        }
+        if self.nodes.cluster.carrier().is_some() {
+            return; // Partitions hold its answers back, and nobody minds.
+        }
+        let late = seconds(self.world.now_ns.saturating_sub(since_ns));
+        let text = || format!("it replied to {dest} {late} after the request had timed out");
+        self.incidents.offences.note(src, self.world.now_ns, Offending::Late, text).shown_by(message);
+    }
+
+    fn answers_nothing(&mut self, message: MessageId, reason: &str) {
+        let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
+        let body = self.world.journal.body(message);
+        let text = || {
+            let text = format!("its message to {dest} matches no pending request: {reason}");
+            (text, Some(quote(&body)))
+        };
+        let offence =
+            self.incidents.offences.note_quoting(src, self.world.now_ns, Offending::AnswersNothing, text);
+        offence.shown_by(message);
+    }
+
+    fn initialised(&mut self, client: usize, node: usize, body: &Value) {
+        self.clients.close(client, self.world.now_ns);
+        if body.get("type").and_then(Value::as_str) == Some("init_ok") {
+            self.nodes.all[node].is_ready = true;
+            if let Some(again) = self.nodes.all[node].open_swap {
+                self.swap(node, again);
+            }
+            return;
+        }
+        let details = self.nodes.cluster.written(node).tail;
+        self.fail_to_begin(node, Failure::not_init_ok(body), details);
+    }
+
+    fn set_up(&mut self, client: usize, node: usize, body: &Value) {
+        // Maelstrom repeats no set-up, so only a workload component does. A cluster that is still forming may refuse it.
+        let may_repeat = self.test.workload.descriptor().is_none()
+            && self.nodes.all[node].repeated_setups < MAX_REPEATED_SETUPS;
+        if may_repeat
+            && is_refusal(body)
+            && let Some(request) = self.operations.workload.setup(&self.nodes.names[node])
+        {
+            self.nodes.all[node].repeated_setups += 1;
+            return self.request(client, node, &request, SETUP_TIMEOUT_NS);
+        }
+        match self.operations.workload.set_up(&self.nodes.names[node], body) {
+            Ok(()) => self.nodes.all[node].is_ready = true,
+            Err(malformed) => {
+                let details = self.nodes.cluster.written(node).tail;
+                self.fail_to_begin(node, Failure::malformed_setup(body, &malformed), details);
+            }
+        }
+    }
+
+    pub(super) fn time_out(&mut self, client: usize, msg_id: i64, since_ns: u64) {
+        let owner = self.clients.get(client).owner;
+        if self.phase == Phase::Preparation && !matches!(owner, Owner::Worker(_)) {
+            return; // `await_nodes` decides how long it waits.
+        }
+        if !self.clients.get(client).give_up(msg_id, self.world.now_ns) {
+            return;
+        }
+        match owner {
+            Owner::Worker(worker) => {
+                let node = self.node_of(worker);
+                // A node that was down or stopped meanwhile cannot be blamed.
+                if self.nodes.all[node].has_run_since(since_ns) {
+                    self.nodes.all[node].answers.missed(client);
+                }
+                let is_idempotent = self.operations.is_read(worker);
+                self.complete(worker, Outcome::timeout(self.operations.workload.clients(), is_idempotent));
+            }
+            Owner::Init(node) if self.phase != Phase::Preparation => self.give_up_restarted(node, client),
+            Owner::Init(_) | Owner::Setup(_) => {}
+        }
+    }
+
+    /// A node that was started again has not answered `init` of this client. One that is down or stopped has an excuse.
+    fn give_up_restarted(&mut self, node: usize, client: usize) {
+        let is_awaited = self.clients.last_of(Owner::Init(node)) == Some(client);
+        if !is_awaited || !self.nodes.all[node].is_up() {
+            return;
+        }
+        let (names, written) = (self.nodes.names, self.nodes.cluster.written(node));
+        let asked = Asked { node: &names[node], client: &clients::id(client), nodes: names };
+        let cause = readiness::why_unanswered(&self.world.journal, asked, &written);
+        let (request, within_s) = (Request::Init, INIT_TIMEOUT_NS / 1_000_000_000);
+        self.fail_to_begin(
+            node,
+            Failure::Unanswered { request, within_s, cause, others: Vec::new() },
+            Vec::new(),
+        );
+    }
+}

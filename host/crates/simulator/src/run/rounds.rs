@@ -1,0 +1,129 @@
+//! The steps that only rounds plan: sparse operations, and the late delivery of held and repeated messages.
+
+use std::mem;
+
+use glomers_checker::history::Op;
+use rand::seq::SliceRandom;
+
+use super::{Event, Loop, NS_PER_MS, World};
+use crate::Test;
+use crate::decisions::Deferral;
+use crate::decisions::planner::Observation;
+use crate::journal::MessageId;
+use crate::network::{Receiver, Transit};
+use crate::random::Seed;
+use crate::workload::Draws;
+use crate::workload::probes::{Data, SparseLoad};
+
+/// The load and the deferred messages of rounds, while they last.
+pub(super) struct Director {
+    load: SparseLoad,
+    draws: Draws,
+    held: Vec<Sent>,
+    /// Messages between nodes that can be repeated, the oldest first.
+    repeatable: Vec<Sent>,
+}
+
+/// A message whose fate is still open.
+#[derive(Clone, Copy)]
+struct Sent {
+    message: MessageId,
+    dest: usize,
+    /// The time from which its latency counts.
+    sent_ns: u64,
+    transit: Transit,
+    deferral: Deferral,
+    /// Its place in the order of events.
+    ticket: u64,
+}
+
+impl World {
+    /// Prepares for rounds, if they plan the load from now on.
+    pub(super) fn begin_rounds(&mut self) {
+        self.director = self.decisions.has_rounds().then(|| Director {
+            load: SparseLoad::default(),
+            draws: self.decisions.rounds_load(),
+            held: Vec::new(),
+            repeatable: Vec::new(),
+        });
+    }
+
+    pub(super) fn end_rounds(&mut self) {
+        self.release();
+        self.director = None;
+        self.decisions.end_rounds();
+    }
+
+    /// Lets the rounds continue with another seed. `node` has just acted.
+    pub(super) fn branch(&mut self, test: &Test, seed: Seed, node: usize) {
+        let Some(director) = &mut self.director else { return };
+        self.decisions.branch(test, seed);
+        director.draws = self.decisions.rounds_load();
+        self.notice(Observation::Branch { node });
+    }
+
+    pub(super) fn has_rounds(&self) -> bool {
+        self.director.is_some()
+    }
+
+    /// Looks at a message that is about to be dispatched. Returns whether a round holds it instead.
+    pub(super) fn intercept(&mut self, message: MessageId, receiver: Receiver, transit: Transit) -> bool {
+        let (src, dest) = (self.journal.src(message), self.journal.dest(message));
+        let is_between_nodes = self.network.node(src).and(self.network.node(dest)).is_some() && src != dest;
+        let ends = self.network.ends(src, dest).filter(|_| transit.duplicate_due_ns.is_none());
+        let (Some(director), Some(ends)) = (&mut self.director, ends) else { return false };
+        let Some(deferral) = self.decisions.defer(ends, is_between_nodes) else { return false };
+        let ticket = self.scheduler.reserve();
+        let sent_ns = self.now_ns + receiver.overhead_ns();
+        let sent = Sent { message, dest: ends.1 as usize, sent_ns, transit, deferral, ticket };
+        if deferral.is_held { &mut director.held } else { &mut director.repeatable }.push(sent);
+        deferral.is_held
+    }
+
+    /// Delivers the held messages in the order in which they were sent.
+    pub(super) fn release(&mut self) {
+        let held = self.director.as_mut().map(|director| mem::take(&mut director.held)).unwrap_or_default();
+        for (place, sent) in held.into_iter().enumerate() {
+            self.deliver_late(sent, place);
+        }
+    }
+
+    pub(super) fn repeat(&mut self, node: usize, before_ns: u64, count: usize) {
+        let Some(Director { repeatable, .. }) = &mut self.director else { return };
+        let is_old = |sent: &Sent| sent.dest == node && sent.transit.due_ns < self.load_began_ns + before_ns;
+        let latest = repeatable.iter().enumerate().rev().filter(|(_, sent)| is_old(sent)).take(count);
+        let Some((first, _)) = latest.last() else { return };
+        let old: Vec<Sent> = repeatable.extract_if(first.., |sent| is_old(sent)).collect();
+        for (place, sent) in old.into_iter().enumerate() {
+            self.deliver_late(sent, place);
+        }
+    }
+
+    /// Plans the arrival of the message at `place` in a batch. A schedule records its latency in whole
+    /// milliseconds, so the messages of a batch arrive a millisecond apart.
+    fn deliver_late(&mut self, sent: Sent, place: usize) {
+        let latency_ms = (self.now_ns.max(sent.transit.due_ns) - sent.sent_ns) / NS_PER_MS + 1 + place as u64;
+        let event = Event::Arrive { message: sent.message, incarnation: sent.transit.incarnation };
+        self.scheduler.plan_as_of(sent.ticket, sent.sent_ns + latency_ms * NS_PER_MS, event);
+        self.decisions.note_delivery(sent.deferral, latency_ms);
+    }
+}
+
+impl Loop<'_> {
+    /// Begins an operation at a node, unless all its workers are busy.
+    pub(super) fn operate(&mut self, node: usize, is_write: bool) {
+        let elapsed_ms = self.world.since_load_ns() / NS_PER_MS;
+        let free = self.operations.free.iter().copied();
+        let mut workers: Vec<usize> = free.filter(|worker| self.node_of(*worker) == node).collect();
+        let Some(Director { load, draws, .. }) = &mut self.world.director else { return };
+        workers.shuffle(draws);
+        let workload = (Data::of(&self.test.workload), &mut *self.operations.workload as _);
+        if let Some((worker, invocation)) = load.next(workload, is_write, &workers, elapsed_ms, draws) {
+            self.begin(worker, invocation, false);
+        }
+    }
+
+    pub(super) fn is_write(&self, op: &Op) -> bool {
+        Data::of(&self.test.workload).is_write(&op.f, &op.value)
+    }
+}

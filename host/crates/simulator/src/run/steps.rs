@@ -1,0 +1,45 @@
+//! Passes observations to the planners, and carries out the steps that they return.
+
+use super::{Event, Loop, Phase, World};
+use crate::decisions::planner::{Observation, Step};
+
+impl World {
+    /// Starts the planners, when the load begins or after a fork.
+    pub(super) fn start_planners(&mut self) {
+        self.begin_rounds();
+        self.notice(Observation::Start);
+    }
+
+    pub(super) fn notice(&mut self, observation: Observation) {
+        for (at_ns, step) in self.decisions.observe(self.since_load_ns(), observation) {
+            let event = Event::Step { step: Box::new(step), forks: self.forks };
+            self.plan(self.load_began_ns.saturating_add(at_ns), event);
+        }
+    }
+}
+
+impl Loop<'_> {
+    /// Carries out a step that was planned after `forks` forks, unless the load has ended or a later fork has cancelled it.
+    pub(super) fn take_step(&mut self, step: Step, forks: u32) {
+        // A schedule may end a fault exactly at the time limit, but rounds stop before it.
+        let is_late = self.world.has_rounds() && self.world.since_load_ns() >= self.test.time_limit_ns;
+        if self.phase != Phase::Load || is_late || forks != self.world.forks {
+            return;
+        }
+        match step {
+            Step::Act(action) => self.act(action),
+            Step::Next(action) => {
+                // Faults that a schedule ends at the same time may have ended together already.
+                if self.incidents.faults.is_in_place(&action) {
+                    self.act(action);
+                }
+                self.world.notice(Observation::Advanced);
+            }
+            Step::End(fault) => self.end_fault(fault),
+            Step::Operation { node, is_write } => self.operate(node, is_write),
+            Step::Release => self.world.release(),
+            Step::Repeat { node, before_ns, count } => self.world.repeat(node, before_ns, count),
+            Step::Timer(number) => self.world.notice(Observation::Timer(number)),
+        }
+    }
+}

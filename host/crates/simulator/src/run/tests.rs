@@ -1,0 +1,427 @@
+//! The loop with nodes that are functions: what each of its files makes of a cluster, in virtual time.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use glomers_checker::history::Kind;
+use glomers_protocol::Body;
+
+use super::*;
+use crate::cluster::{Death, Delivery, Output, Written};
+use crate::log::Log;
+use crate::nemesis::{Action, Episode, Share, Skew, Targets};
+use crate::network::{self, Latency};
+use crate::random::{Probability, Seed};
+use crate::schedule::{Entry, Fate, MessageName, Schedule, Scripted};
+use crate::workload;
+
+const MS: u64 = NS_PER_MS;
+
+/// A node's answers to a message: to whom, and what.
+type Answer = fn(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)>;
+
+/// Nodes that answer at once, as a function says, and what was done to them.
+struct Fake {
+    answer: Answer,
+    names: Vec<String>,
+    out: Vec<(usize, String, String)>,
+    deaths: Vec<usize>,
+    told: Vec<String>,
+}
+
+impl Fake {
+    fn new(test: &Test, answer: Answer) -> Fake {
+        let (out, deaths, told) = (Vec::new(), Vec::new(), Vec::new());
+        Fake { answer, names: test.options.nodes.clone(), out, deaths, told }
+    }
+}
+
+impl Cluster for Fake {
+    fn start(&mut self, node: usize, _now_ns: u64) {
+        self.told.push(format!("start {node}"));
+    }
+
+    fn kill(&mut self, node: usize) {
+        self.told.push(format!("kill {node}"));
+    }
+
+    fn pause(&mut self, node: usize, paused: bool) {
+        self.told.push(format!("{} {node}", if paused { "pause" } else { "resume" }));
+    }
+
+    fn skew(&mut self, _node: usize, _skew: Option<Skew>, _now_ns: u64) {}
+
+    fn swap(&mut self, node: usize, _again: bool, _now_ns: u64) {
+        self.told.push(format!("swap {node}"));
+    }
+
+    fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>) {
+        let kind = Body::scan(message.body).unwrap().kind.and_then(|kind| kind.decode()).unwrap();
+        self.told.push(format!("{kind} {node} {}", now_ns / MS));
+        if kind == "die" {
+            self.deaths.push(node);
+        }
+        let answers = (self.answer)(node, &kind, message);
+        self.out.extend(answers.into_iter().map(|(dest, body)| (node, dest, body)));
+    }
+
+    fn fire(&mut self, _node: usize, _now_ns: u64) {}
+
+    fn next_alarm_ns(&mut self, _node: usize) -> Option<u64> {
+        None
+    }
+
+    fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
+        for (node, dest, body) in self.out.drain(..) {
+            take(node, Output::Message { src: &self.names[node], dest: &dest, body: &body });
+        }
+        for node in self.deaths.drain(..) {
+            take(node, Output::Death(Death { reason: "it was told to".to_owned(), details: Vec::new() }));
+        }
+    }
+
+    fn wait(&mut self, until_ns: u64) -> u64 {
+        until_ns
+    }
+
+    fn written(&mut self, _node: usize) -> Written {
+        Written::default()
+    }
+
+    fn stop(&mut self) -> Vec<Log> {
+        self.names.iter().map(|_| Log::Lines(Vec::new())).collect()
+    }
+}
+
+pub fn test(workload: &str, nodes: usize) -> Test {
+    let options = workload::Options {
+        nodes: (0..nodes).map(|node| format!("n{node}")).collect(),
+        concurrency: nodes,
+        latency_ms: 0,
+        flags: workload::Flags::default(),
+    };
+    Test::plain(workload::Definition::named(workload).unwrap(), options)
+}
+
+/// `text` with the number of the request in the place of `#`.
+fn reply(message: Delivery<'_>, text: &str) -> Vec<(String, String)> {
+    let msg_id = Body::scan(message.body).unwrap().msg_id;
+    let Some(glomers_protocol::MsgId::Int(msg_id)) = msg_id else { return Vec::new() };
+    vec![(message.src.to_owned(), format!(r#"{{{text},"in_reply_to":{msg_id}}}"#))]
+}
+
+/// Answers as a node of unique-ids should.
+fn answer(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)> {
+    match kind {
+        "init" => reply(message, r#""type":"init_ok""#),
+        "generate" => reply(message, &format!(r#""type":"generate_ok","id":"{node}-{}""#, message.id)),
+        _ => Vec::new(),
+    }
+}
+
+/// Runs a whole test of unique-ids.
+fn run(test: &Test, answer: Answer) -> Run {
+    let mut workload = test.workload.begin(&test.options).unwrap();
+    let mut fake = Fake::new(test, answer);
+    Loop::new(test, &mut *workload, &mut fake, &mut |_| {}).run()
+}
+
+/// Prepares a cluster, has `act` do something to it, and returns what its nodes were told from then on.
+fn told(test: &Test, act: impl FnOnce(&mut Loop<'_>)) -> Vec<String> {
+    let mut workload = test.workload.begin(&test.options).unwrap();
+    let mut fake = Fake::new(test, answer);
+    let mut quiet = |_| {};
+    let mut begun = Loop::new(test, &mut *workload, &mut fake, &mut quiet);
+    begun.prepare();
+    assert!(begun.incidents.aborted.is_none());
+    begun.phase = Phase::Quiet;
+    act(&mut begun);
+    fake.told.split_off(2 * test.options.nodes.len())
+}
+
+fn one(node: usize) -> Targets {
+    Targets { share: Some(Share::One), nodes: vec![node] }
+}
+
+/// Lets everything happen that is due within so many milliseconds.
+fn pass(run: &mut Loop<'_>, ms: u64) {
+    run.advance(run.world.now_ns + ms * MS, |_| false);
+}
+
+#[test]
+fn each_worker_talks_to_its_own_node_and_every_message_belongs_to_its_operation() {
+    let run = run(&test("unique-ids", 3), answer);
+    assert!(run.history.completions().count() > 5);
+    for completion in run.history.completions() {
+        let invocation = run.history.invocation_of(completion.index).unwrap();
+        let of_this = run.exchanges.iter().filter(|(_, operation)| *operation as usize == invocation.index);
+        let ends: Vec<_> =
+            of_this.map(|(message, _)| (run.journal.src(*message), run.journal.dest(*message))).collect();
+        let node = format!("n{}", invocation.process.to_string().parse::<usize>().unwrap() % 3);
+        assert_eq!((ends.len(), ends[0].1, ends[1].0), (2, &*node, &*node));
+    }
+}
+
+#[test]
+fn a_node_that_does_not_answer_init_ends_the_run() {
+    let run = run(&test("unique-ids", 3), |node, kind, message| match node {
+        1 => Vec::new(),
+        _ => answer(node, kind, message),
+    });
+    let aborted = run.aborted.unwrap();
+    assert_eq!((&*aborted.node, aborted.time_ns, run.history.ops().len()), ("n1", 10_000 * MS, 0));
+}
+
+#[test]
+fn silence_leaves_every_outcome_open() {
+    let silent: Answer = |node, kind, message| match kind {
+        "generate" => Vec::new(),
+        _ => answer(node, kind, message),
+    };
+    let run = run(&test("unique-ids", 1), silent);
+    let ends: Vec<_> = run.history.completions().map(|op| op.kind).collect();
+    assert!(!ends.is_empty() && ends.iter().all(|kind| *kind == Kind::Info), "{ends:?}");
+    assert_eq!(run.offences[0].kind, Offending::Mute);
+}
+
+#[test]
+fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_short() {
+    let forgetful: Answer = |node, kind, message| match kind {
+        // The first of each node comes before anything else.
+        "init" if message.id > 6 => Vec::new(),
+        _ => answer(node, kind, message),
+    };
+    let action = Action::Kill(one(0));
+    let kill = Entry::Fault(Episode { from_ns: 100 * MS, until_ns: Some(700 * MS), action });
+    // Its client waits for five seconds before it asks again.
+    let short = Test { time_limit_ns: 8_000 * MS, rate: 50.0, ..test("unique-ids", 3) };
+    let killed = scripted(&short, Schedule { entries: vec![kill] }, Some((300 * MS, Seed(2))));
+    let told: Vec<_> = run(&killed, forgetful).offences.into_iter().map(|offence| offence.text).collect();
+    assert_eq!(
+        told,
+        ["it was restarted at 0.700 s, and has replied to other requests since, but not to `init`"]
+    );
+    assert!(run(&killed, answer).offences.is_empty());
+    // Nobody asks it anything else before the load is over.
+    let told: Vec<_> = run(&Test { time_limit_ns: 2_000 * MS, ..killed }, forgetful).offences;
+    assert_eq!(told[0].text, "it was restarted at 0.700 s, and has not replied to `init` since");
+}
+
+#[test]
+fn a_paused_node_gets_what_came_meanwhile_when_it_goes_on() {
+    let told = told(&test("unique-ids", 2), |run| {
+        run.act(Action::Pause(one(1)));
+        run.world.post("n0", "n1", r#"{"type":"a"}"#);
+        run.world.post("n0", "n1", r#"{"type":"b"}"#);
+        pass(run, 10);
+        run.act(Action::Resume);
+    });
+    assert_eq!(told, ["pause 1", "resume 1", "a 1 10", "b 1 10"]);
+}
+
+#[test]
+fn a_killed_node_loses_what_is_on_its_way_and_begins_anew() {
+    let network =
+        network::Options { latency: Latency { mean_ms: 5, ..Latency::default() }, ..Default::default() };
+    let told = told(&Test { network, ..test("unique-ids", 2) }, |run| {
+        run.world.post("n0", "n1", r#"{"type":"a"}"#);
+        run.act(Action::Kill(one(1)));
+        run.act(Action::Restart);
+        pass(run, 10);
+        run.world.post("n0", "n1", r#"{"type":"b"}"#);
+        pass(run, 10);
+    });
+    assert_eq!(told, ["kill 1", "start 1", "init 1 0", "b 1 15"]);
+}
+
+#[test]
+fn a_stopped_node_is_swapped_when_it_goes_on() {
+    let told = told(&test("unique-ids", 1), |run| {
+        run.act(Action::Pause(one(0)));
+        run.act(Action::Swap(0));
+        run.act(Action::Resume);
+    });
+    assert_eq!(told, ["pause 0", "resume 0", "swap 0"]);
+}
+
+#[test]
+fn a_node_that_dies_receives_nothing_further() {
+    let told = told(&test("unique-ids", 2), |run| {
+        run.world.post("n0", "n1", r#"{"type":"die"}"#);
+        run.world.post("n0", "n1", r#"{"type":"a"}"#);
+        pass(run, 1);
+        assert_eq!(run.incidents.crashes[0].node, "n1");
+    });
+    assert_eq!(told, ["die 1 0"]);
+}
+
+#[test]
+fn a_message_to_nobody_or_in_a_false_name_is_an_offence() {
+    let run = run(&test("unique-ids", 2), |node, kind, message| match (node, kind) {
+        (0, "generate") => vec![("n7".to_owned(), "{}".to_owned())],
+        _ => answer(node, kind, message),
+    });
+    let kinds: Vec<_> = run.offences.iter().map(|offence| (&*offence.culprit, offence.kind)).collect();
+    assert_eq!(kinds, [("n0", Offending::UnknownDestination), ("n0", Offending::Mute)]);
+}
+
+#[test]
+fn a_node_that_waits_for_its_turn_gets_all_at_once() {
+    let told = told(&Test { scheduling_jitter_ns: 1_000 * MS, ..test("unique-ids", 2) }, |run| {
+        run.world.post("n0", "n1", r#"{"type":"a"}"#);
+        pass(run, 1);
+        run.world.post("n0", "n1", r#"{"type":"b"}"#);
+        pass(run, 1_000);
+    });
+    let [a, b] = &told[..] else { panic!("{told:?}") };
+    assert_eq!(a.split_once(' ').unwrap().1, b.split_once(' ').unwrap().1);
+}
+
+/// Answers, and has every other node told of it.
+fn answer_and_tell(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String)> {
+    let mut out = answer(node, kind, message);
+    if kind == "generate" {
+        out.extend(
+            (0..3)
+                .filter(|peer| *peer != node)
+                .map(|peer| (format!("n{peer}"), format!(r#"{{"type":"told","of":{}}}"#, message.id))),
+        );
+    }
+    out
+}
+
+/// A test in which everything is drawn that a message can meet.
+fn rough() -> Test {
+    let network = network::Options {
+        latency: Latency { mean_ms: 20, distribution: network::Distribution::Exponential },
+        loss: Probability::percent(10),
+        duplication: Probability::percent(10),
+        ..network::Options::default()
+    };
+    let faults = "partition,kill,pause,loss".parse().unwrap();
+    Test { network, faults, nemesis_interval_ns: 200 * MS, rate: 50.0, ..test("unique-ids", 3) }
+}
+
+fn decided(test: &Test, run: &Run) -> Schedule {
+    let workload = test.workload.begin(&test.options).unwrap();
+    Schedule { entries: run.decisions(&test.options, &*workload).collect() }
+}
+
+fn scripted(test: &Test, schedule: Schedule, fork: Option<(u64, Seed)>) -> Test {
+    Test { script: Some(Arc::new(Scripted { schedule, fork })), ..test.clone() }
+}
+
+#[test]
+fn a_schedule_gives_the_run_it_was_made_of() {
+    let test = rough();
+    let first = run(&test, answer_and_tell);
+    let again = run(&scripted(&test, decided(&test, &first), None), answer_and_tell);
+    assert!(first.journal.happened() > 200);
+    assert_eq!(first.journal.hash(), again.journal.hash());
+    assert_eq!(again.idle, [0; 0]);
+}
+
+#[test]
+fn a_seed_that_takes_over_at_any_moment_goes_on_as_if_nothing_had_been() {
+    let test = rough();
+    let first = run(&test, answer_and_tell);
+    for at_ms in [0, 1, 137, 500, 731, 999] {
+        let fork = Some((at_ms * MS, test.seed));
+        let forked = run(&scripted(&test, decided(&test, &first), fork), answer_and_tell);
+        assert_eq!(first.journal.hash(), forked.journal.hash(), "from {at_ms} ms on");
+    }
+    let other = run(&scripted(&test, decided(&test, &first), Some((500 * MS, Seed(2)))), answer_and_tell);
+    assert_ne!(first.journal.hash(), other.journal.hash(), "another seed goes another way");
+}
+
+#[test]
+fn what_a_schedule_has_begun_still_ends_after_another_seed_has_taken_over_and_the_rest_does_not_begin() {
+    let hit = || Targets { share: None, nodes: vec![0] };
+    let fault = |from_ms, until_ms, action| {
+        Entry::Fault(Episode { from_ns: from_ms * MS, until_ns: Some(until_ms * MS), action })
+    };
+    let entries = vec![fault(100, 700, Action::Pause(hit())), fault(500, 600, Action::Kill(hit()))];
+    let schedule = Schedule { entries };
+    let plain = test("unique-ids", 3);
+    let spans = |test: &Test| -> Vec<_> {
+        let run = run(&scripted(test, schedule.clone(), Some((300 * MS, Seed(2)))), answer_and_tell);
+        run.faults.into_iter().map(|fault| (fault.family, fault.from_ns / MS, fault.to_ns)).collect()
+    };
+    assert_eq!(spans(&plain), [("pause".to_owned(), 100, Some(700 * MS))]);
+    // A nemesis that pauses nodes itself ends it when it likes, and goes on.
+    let rough = Test { faults: "pause".parse().unwrap(), nemesis_interval_ns: 50 * MS, ..plain };
+    let spans = spans(&rough);
+    assert!(spans.len() > 2 && spans.iter().all(|(family, ..)| family == "pause"), "{spans:?}");
+    assert!(
+        spans[0].1 == 100 && spans[0].2.is_some_and(|to_ns| to_ns > 300 * MS && to_ns < 400 * MS),
+        "{spans:?}"
+    );
+}
+
+#[test]
+fn rounds_continue_a_forked_run_and_end_its_faults() {
+    let mut test = Test { faults: "partition".parse().unwrap(), rate: 1_000.0, ..test("unique-ids", 3) };
+    (test.variation.rounds, test.strategies) = (Some(100), crate::strategies::Strategies::all());
+    let pause = Action::Pause(Targets { share: None, nodes: vec![0] });
+    let entries = vec![Entry::Fault(Episode { from_ns: 100 * MS, until_ns: None, action: pause })];
+    let mut journals = std::collections::BTreeSet::new();
+    for seed in [test.seed, Seed(77), Seed(78)] {
+        let schedule = Schedule { entries: entries.clone() };
+        let forked = run(&scripted(&test, schedule, Some((300 * MS, seed))), answer_and_tell);
+        let (paused, later) = forked.faults.split_first().unwrap();
+        assert!(paused.to_ns.is_some_and(|to_ns| (300 * MS..400 * MS).contains(&to_ns)), "{paused:?}");
+        assert!(!later.is_empty() && later.iter().all(|fault| fault.from_ns > 300 * MS), "{later:?}");
+        assert!(forked.history.requests().count() > 0);
+        let replay = run(&scripted(&test, decided(&test, &forked), None), answer_and_tell);
+        assert_eq!(forked.journal.hash(), replay.journal.hash());
+        journals.insert(forked.journal.hash().to_string());
+    }
+    assert_eq!(journals.len(), 3, "each seed continues differently");
+}
+
+#[test]
+fn a_search_ambushes_with_every_fault_even_if_the_load_begins_at_once() {
+    let mut test = Test { rate: 200.0, time_limit_ns: 20_000 * MS, ..test("unique-ids", 3) };
+    (test.network, test.start_spread_ns) = Default::default();
+    test.adversary.ambushes = Probability::percent(100);
+    test.adversary.faults = "partition,wipe,corrupt,skew".parse().unwrap();
+    assert!(run(&test, answer_and_tell).faults.is_empty(), "released seeds keep their runs");
+    test.strategies = crate::strategies::Strategies::all();
+    let searched = run(&test, answer_and_tell);
+    assert_eq!(searched.load_began_ns, 0);
+    for family in ["partition", "wipe", "corrupt", "skew"] {
+        assert!(searched.faults.iter().any(|fault| fault.family == family), "no {family}");
+    }
+}
+
+#[test]
+fn a_node_may_start_as_late_as_a_schedule_likes() {
+    let schedule = Schedule { entries: vec![Entry::Start { node: 1, after_ns: 60_000 * MS }] };
+    let patient = scripted(&test("unique-ids", 3), schedule, None);
+    assert!(run(&patient, answer_and_tell).aborted.is_none());
+    // A search ends what takes too long, and the node may not have started by then.
+    run(&Test { max_events: 3, ..patient }, answer_and_tell);
+}
+
+#[test]
+fn an_operation_taken_out_leaves_what_was_decided_of_messages() {
+    let test = rough();
+    let first = run(&test, answer_and_tell);
+    let whole = decided(&test, &first);
+    let fates = |run: &Run| -> BTreeMap<MessageName, Fate> {
+        let messages = run.decided.iter().filter_map(|entry| match entry {
+            Entry::Message(message) => Some((message.name, message.fate.clone())),
+            _ => None,
+        });
+        messages.collect()
+    };
+    let before = fates(&first);
+    let operations =
+        whole.entries.iter().enumerate().filter(|(_, entry)| matches!(entry, Entry::Operation(_)));
+    for (place, _) in operations.step_by(7) {
+        let mut less = whole.clone();
+        less.entries.remove(place);
+        let after = fates(&run(&scripted(&test, less, None), answer_and_tell));
+        assert!(!after.is_empty() && after.iter().all(|(name, fate)| before.get(name) == Some(fate)));
+    }
+}

@@ -1,0 +1,272 @@
+//! What lies between clients and nodes: the clock, what is planned, the network, the services, the journal of every
+//! message. It knows no node and no client but by name.
+
+use glomers_protocol::segment::{Segment, node_of_client};
+use glomers_protocol::services::{Services, kv};
+use glomers_protocol::{json, shape};
+use smol_str::SmolStr;
+
+use super::Event;
+use super::rounds::Director;
+use crate::Test;
+use crate::decisions::Decisions;
+use crate::decisions::planner::Observation;
+use crate::inspection::visits::Moment;
+use crate::journal::{Journal, MessageId};
+use crate::network::{DropReason, HeadOfLine, Network, Receiver};
+use crate::offence::Kind as Offending;
+use crate::random::Probability;
+use crate::scheduler::Scheduler;
+
+pub(super) struct World {
+    pub now_ns: u64,
+    /// When the load began; 0 before.
+    pub load_began_ns: u64,
+    pub decisions: Decisions,
+    pub network: Network,
+    pub journal: Journal,
+    pub scheduler: Scheduler<Event>,
+    /// The load and the deferred messages of rounds, if they are in progress.
+    pub director: Option<Director>,
+    /// Whether nodes can open sockets, and whether they have client programs.
+    pub has_sockets: bool,
+    pub has_clients: bool,
+    /// Whether a segment has been sent.
+    pub has_segments: bool,
+    /// The segments whose senders have not yet been told that they were lost.
+    pub lost_segments: Vec<MessageId>,
+    services: Services,
+    has_adversary: bool,
+    /// Whether the adversary sees messages yet.
+    is_ambushing: bool,
+    has_shapes: bool,
+    /// The shape of every message, if somebody wants to know.
+    pub shapes: Vec<u64>,
+    /// How often another seed has taken over.
+    pub forks: u32,
+    /// Messages in the queues of their receivers, if they are delivered as Maelstrom does it.
+    queues: Option<HeadOfLine<(MessageId, u32)>>,
+}
+
+impl World {
+    pub fn new(test: &Test) -> World {
+        let mut decisions = Decisions::new(test);
+        let flawed = decisions.flawed_links(test.network.one_way_cuts, test.network.slow_links);
+        // A schedule to the end has all faults already.
+        let has_adversary =
+            test.adversary.ambushes != Probability::NEVER && decisions.scripted_until_ns() < u64::MAX;
+        World {
+            now_ns: 0,
+            load_began_ns: 0,
+            network: Network::new(test.network.clone(), &test.options.nodes, flawed)
+                .keeping_in_flight(test.variation.keeps_in_flight)
+                .with_links(test.variation.links),
+            director: None,
+            has_sockets: false,
+            has_clients: false,
+            has_segments: false,
+            lost_segments: Vec::new(),
+            decisions,
+            journal: Journal::default(),
+            scheduler: Scheduler::default(),
+            forks: 0,
+            has_adversary,
+            is_ambushing: false,
+            has_shapes: has_adversary || test.inspection.covers || test.variation.rounds.is_some(),
+            shapes: Vec::new(),
+            services: Services::new(test.lww_replicas, test.lww_merge),
+            queues: test.network.head_of_line.then(HeadOfLine::default),
+        }
+    }
+
+    // Time
+
+    /// Nanoseconds since the load began; 0 before.
+    pub fn since_load_ns(&self) -> u64 {
+        self.now_ns.saturating_sub(self.load_began_ns)
+    }
+
+    pub fn moment(&self) -> Moment {
+        (self.since_load_ns(), self.planned())
+    }
+
+    /// Plans an event after so many nanoseconds.
+    pub fn plan_after(&mut self, after_ns: u64, event: Event) {
+        self.plan(self.now_ns.saturating_add(after_ns), event);
+    }
+
+    pub fn plan(&mut self, at_ns: u64, event: Event) {
+        self.scheduler.plan(at_ns, event);
+    }
+
+    /// Plans an event after so many nanoseconds that happens before all others at its time.
+    pub fn plan_first(&mut self, rank: u8, after_ns: u64, event: Event) {
+        self.scheduler.plan_first(rank, self.now_ns.saturating_add(after_ns), event);
+    }
+
+    /// When the next event is due.
+    pub fn next_ns(&self) -> Option<u64> {
+        self.scheduler.next_ns()
+    }
+
+    /// Takes out the next event if it is due now, and not after `until_ns`.
+    pub fn pop_due(&mut self, until_ns: u64) -> Option<Event> {
+        self.scheduler.pop_due(self.now_ns.min(until_ns))
+    }
+
+    /// How many events have been planned so far.
+    pub fn planned(&self) -> u64 {
+        self.scheduler.planned()
+    }
+
+    // Messages
+
+    /// Accepts a message and plans its arrival.
+    pub fn post(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
+        let message = self.accept(src, dest, body);
+        self.notice_message(src, dest, message);
+        let receiver = self.receiver(dest, body);
+        self.has_segments |= receiver == Receiver::Machine;
+        match self.network.send_to(receiver, self.now_ns, (src, dest), &mut self.decisions) {
+            Err(reason) => self.lose(message, reason),
+            Ok(transit) if self.has_rounds() && self.intercept(message, receiver, transit) => {}
+            Ok(transit) => {
+                self.dispatch(dest, transit.due_ns, message, transit.incarnation);
+                if let Some(due_ns) = transit.duplicate_due_ns {
+                    self.dispatch(dest, due_ns, message, transit.incarnation);
+                }
+            }
+        }
+        message
+    }
+
+    /// The part of a node that a message is for.
+    #[inline]
+    pub fn receiver(&self, dest: &str, body: &str) -> Receiver {
+        match self.has_sockets.then(|| self.machine_of(dest)).flatten() {
+            None => Receiver::Process,
+            Some(_) if self.has_clients && (node_of_client(dest).is_some() || !Segment::is_one(body)) => {
+                Receiver::Client
+            }
+            Some(_) if Segment::is_one(body) => Receiver::Machine,
+            Some(_) => Receiver::Process,
+        }
+    }
+
+    /// Sends a message of the simulator's own to a node, unless that is down. It is due at `due_ns` or now, whichever is later.
+    pub fn announce(&mut self, src: &str, dest: &str, body: &str, due_ns: u64) {
+        if let Ok(incarnation) = self.network.receiver(dest) {
+            let message = self.accept(src, dest, body);
+            self.dispatch(dest, due_ns.max(self.now_ns), message, incarnation);
+        }
+    }
+
+    /// Starts the clock of the load, and the ambushes. Released seeds have no ambushes if their load begins at time 0.
+    pub fn begin_load(&mut self, test: &Test) {
+        (self.load_began_ns, self.network.is_calm) = (self.now_ns, false);
+        self.is_ambushing = self.has_adversary && (self.now_ns > 0 || test.is_search());
+    }
+
+    fn accept(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
+        self.shapes.extend(self.has_shapes.then(|| shape(body)));
+        self.journal.send(self.now_ns, src, dest, body)
+    }
+
+    /// Shows a node's message to the planners, if one of them reacts to messages.
+    fn notice_message(&mut self, src: &str, dest: &str, message: MessageId) {
+        let is_wanted = self.has_rounds() || self.is_ambushing;
+        if is_wanted && let Some(node) = self.network.node(src) {
+            let is_to_server = self.network.ends(src, dest).is_some();
+            let (dest, shape) = (self.network.node(dest), self.shapes[message as usize]);
+            self.notice(Observation::Message { node, dest, is_to_server, shape });
+        }
+    }
+
+    /// Accepts a message that nobody is there to receive.
+    pub fn post_to_nobody(&mut self, src: &str, dest: &str, body: &str) {
+        let message = self.accept(src, dest, body);
+        self.lose(message, DropReason::Unknown);
+    }
+
+    /// A message will not arrive.
+    pub fn lose(&mut self, message: MessageId, reason: DropReason) {
+        self.journal.drop(self.now_ns, message, reason.as_str());
+        if self.has_segments && Segment::is_one(&self.journal.body(message)) {
+            self.lost_segments.push(message);
+        }
+    }
+
+    /// Sends an accepted message on its way.
+    fn dispatch(&mut self, dest: &str, due_ns: u64, message: MessageId, incarnation: u32) {
+        match &mut self.queues {
+            None => self.scheduler.plan(due_ns, Event::Arrive { message, incarnation }),
+            Some(queues) => {
+                queues.put(dest, due_ns, (message, incarnation));
+                self.take_from_queue(dest);
+            }
+        }
+    }
+
+    /// Takes out of a receiver's queue what is to be delivered next; what is cut off at that moment is lost.
+    fn take_from_queue(&mut self, dest: &str) {
+        while let Some((due_ns, (message, incarnation))) =
+            self.queues.as_mut().and_then(|queues| queues.take(dest))
+        {
+            if self.network.may_pass(self.journal.src(message), dest) {
+                self.scheduler.plan(due_ns.max(self.now_ns), Event::Arrive { message, incarnation });
+                return;
+            }
+            self.lose(message, DropReason::Partition);
+            self.queues.iter_mut().for_each(|queues| queues.done(dest));
+        }
+    }
+
+    /// A message that was due has been dealt with: the next in its receiver's queue may come.
+    pub fn delivered(&mut self, message: MessageId) {
+        let Some(queues) = &mut self.queues else { return };
+        let dest = SmolStr::new(self.journal.dest(message));
+        queues.done(&dest);
+        self.take_from_queue(&dest);
+    }
+
+    /// Hands a message to the service it is for, and sends the reply. Returns what is wrong with the message, if anything.
+    pub fn serve(&mut self, message: MessageId) -> Option<(Offending, String)> {
+        let (src, dest) = (SmolStr::new(self.journal.src(message)), SmolStr::new(self.journal.dest(message)));
+        let body = self.journal.body(message);
+        self.decisions.prepare_reply(&dest, self.network.ends(&dest, &src));
+        let Some(reply) = self.services.handle(&dest, &src, &body, &mut self.decisions) else {
+            self.lose(message, DropReason::Unknown);
+            return None;
+        };
+        let complaint = match &reply {
+            Ok(reply) => complaint(&dest, &body, reply),
+            Err(reason) => Some((Offending::BadRequest, format!("{dest} did not reply to it: {reason}"))),
+        };
+        drop(body);
+        self.journal.recv(self.now_ns, message);
+        if let Ok(reply) = reply {
+            self.post(&dest, &src, &reply);
+        }
+        complaint
+    }
+}
+
+/// What is wrong with a request that a service has answered all the same, if anything: it was refused as malformed, it left out
+/// what the service needs, or the answer cannot say which request it belongs to, though somebody waits for it.
+fn complaint(service: &str, request: &str, reply: &str) -> Option<(Offending, String)> {
+    if reply.starts_with(r#"{"type":"error","code":12,"#) {
+        let text = json::field(reply, "text").unwrap_or_default();
+        return Some((Offending::BadRequest, format!("{service} rejected it as malformed: {text}")));
+    }
+    if let Some(field) = kv::left_out(request) {
+        let text = format!("it sent {service} a request without `{field}`, which counts as null");
+        return Some((Offending::BadRequest, text));
+    }
+    let is_nameless =
+        reply.ends_with(r#""in_reply_to":null}"#) && json::field(request, "type") != Some(r#""write""#);
+    is_nameless.then(|| {
+        let text =
+            format!("it sent {service} a request without `msg_id`, so the reply cannot be matched to it");
+        (Offending::NamelessRequest, text)
+    })
+}

@@ -1,0 +1,408 @@
+//! Decisions as JSON, an object each: `host/docs/schedule.md` says what can stand in them. Moments are in seconds since the
+//! load began, durations in milliseconds.
+
+mod faults;
+
+use std::collections::BTreeMap;
+use std::io;
+
+use glomers_checker::history::Value;
+use glomers_protocol::json::{self, RawStr};
+use glomers_protocol::services;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::value::RawValue;
+use smallvec::SmallVec;
+
+use super::{Entry, Fate, Flaw, Message, MessageName, Operation, server};
+use crate::disks::Kept;
+use crate::workload::{Invocation, Options, Workload};
+
+/// Between the two ends of a message or a link.
+const ARROW: &str = " -> ";
+
+/// The names that stand for numbers in a schedule.
+#[derive(Clone, Copy)]
+pub struct Names<'a> {
+    options: &'a Options,
+    workload: &'a dyn Workload,
+}
+
+/// By the name that shows what an entry is about, what else can stand there.
+const KINDS: [(&str, &str); 9] = [
+    ("f", "at worker node value seek-to-beginning"),
+    ("fault", "at until kind nodes isolated cut probability clocks key"),
+    ("action", "at node"),
+    ("message", "nth lost latency-ms again-ms versions-back replicas"),
+    ("start", "after-ms"),
+    ("turn", "nth after-ms"),
+    ("sync", "nth latency-ms"),
+    ("crash", "nth kept torn"),
+    ("link", "always"),
+];
+
+/// Fails if a part of an entry would be passed over, because it belongs to another kind.
+fn check_parts(text: &str) -> Result<(), String> {
+    let mut parts: SmallVec<[RawStr<'_>; 8]> = SmallVec::new();
+    json::scan_object(text, |member| parts.push(member.key)).map_err(|error| error.to_string())?;
+    let Some((kind, others)) = KINDS.iter().find(|(kind, _)| parts.iter().any(|part| part.is(kind))) else {
+        return Err(
+            "unknown kind of entry: an operation has `f`, a fault has `fault`, and other entries have \
+             `action`, `message`, `link`, `start`, `turn`, `sync` or `crash`"
+                .to_owned(),
+        );
+    };
+    let belongs = |part: &RawStr<'_>| part.is(kind) || others.split(' ').any(|other| part.is(other));
+    match parts.into_iter().find(|part| !belongs(part)).and_then(RawStr::decode) {
+        Some(stranger) => {
+            let others = others.replace(' ', ", ");
+            Err(format!(
+                "unexpected key `{stranger}` in an entry with `{kind}`; the allowed keys are {others}"
+            ))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Everything that can stand in an entry.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields, default)]
+struct Written {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    at: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    until: Option<f64>,
+
+    #[serde(skip_serializing_if = "Option::is_none")]
+    action: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    worker: Option<usize>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    node: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    f: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none", deserialize_with = "value")]
+    value: Option<Value>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    seek_to_beginning: bool,
+
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fault: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kind: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nodes: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    isolated: Option<Vec<String>>,
+    /// By receiver, the senders it does not hear.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cut: Option<BTreeMap<String, Vec<String>>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    probability: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clocks: Option<BTreeMap<String, Clock>>,
+
+    #[serde(skip_serializing_if = "Option::is_none")]
+    message: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nth: Option<u32>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    lost: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    latency_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    again_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    versions_back: Option<u64>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    replicas: Vec<usize>,
+
+    #[serde(skip_serializing_if = "Option::is_none")]
+    start: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    turn: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    after_ms: Option<f64>,
+
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sync: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    crash: Option<String>,
+    /// Places of writes since the last sync, from 0.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kept: Option<Vec<u32>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    torn: Option<Torn>,
+    /// Which of its keys a disk cannot read any more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<u64>,
+
+    #[serde(skip_serializing_if = "Option::is_none")]
+    link: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    always: Option<String>,
+}
+
+/// Where the last value that a crash keeps is cut off.
+#[derive(Clone, Copy, Deserialize, Serialize)]
+#[serde(untagged)]
+enum Torn {
+    /// In the middle, if at all.
+    Is(bool),
+    /// After this share of it.
+    After(f64),
+}
+
+/// How wrong a clock is.
+#[derive(Deserialize, Serialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+struct Clock {
+    #[serde(default)]
+    offset_ms: i64,
+    #[serde(default)]
+    gain_ppm: i64,
+}
+
+/// Integers keep all their digits.
+fn value<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    let text = Box::<RawValue>::deserialize(deserializer)?;
+    Value::from_json(text.get()).map(Some).map_err(serde::de::Error::custom)
+}
+
+/// What is wrong with a text, without the position in it: whoever reads the file knows the line.
+pub fn complaint(error: &serde_json::Error) -> String {
+    error.to_string().split(" at line ").next().unwrap_or_default().to_owned()
+}
+
+/// The names of a schedule for this workload and these options.
+impl<'a> Names<'a> {
+    /// Names of nodes, workers and operations.
+    pub fn new(options: &'a Options, workload: &'a dyn Workload) -> Names<'a> {
+        Names { options, workload }
+    }
+
+    /// Reads an entry. Fails, in words, where it makes no sense.
+    pub fn read(self, text: &str) -> Result<Entry, String> {
+        let written: Written = serde_json::from_str(text).map_err(|error| complaint(&error))?;
+        check_parts(text)?;
+        if written.f.is_some() {
+            return self.operation(written);
+        }
+        if written.fault.is_some() {
+            return self.fault(written);
+        }
+        if written.action.is_some() {
+            return self.operator_action(written);
+        }
+        if let Some(ends) = &written.message {
+            let ((src, dest), nth) = (self.servers(ends)?, written.nth.unwrap_or(1));
+            let name = MessageName { src: src as u32, dest: dest as u32, nth };
+            let fate = Fate {
+                is_lost: written.lost,
+                latency_ms: written.latency_ms,
+                again_ms: written.again_ms,
+                versions_back: written.versions_back.unwrap_or_default(),
+                replicas: written.replicas,
+            };
+            if fate.is_lost && (fate.latency_ms.is_some() || fate.again_ms.is_some()) {
+                return Err(
+                    "a `lost` message never arrives, so it cannot have `latency-ms` or `again-ms`".to_owned()
+                );
+            }
+            return match fate == Fate::default() {
+                true => Err(
+                    "a message entry needs `lost`, `latency-ms`, `again-ms`, `versions-back` or `replicas`"
+                        .to_owned(),
+                ),
+                false => Ok(Entry::Message(Message { name, fate })),
+            };
+        }
+        if let Some(node) = &written.start {
+            return Ok(Entry::Start { node: self.node(node)?, after_ns: after_ns(&written)? });
+        }
+        if let Some(node) = &written.turn {
+            let nth = written.nth.unwrap_or(1);
+            return Ok(Entry::Turn { node: self.node(node)?, nth, after_ns: after_ns(&written)? });
+        }
+        if let Some(node) = &written.sync {
+            let after_ms = written.latency_ms.ok_or("`latency-ms` is missing")?;
+            return Ok(Entry::Sync { node: self.node(node)?, nth: written.nth.unwrap_or(1), after_ms });
+        }
+        if let Some(node) = &written.crash {
+            let writes =
+                written.kept.ok_or("`kept` is missing; it lists the writes that survive, numbered from 0")?;
+            if !writes.is_sorted_by(|one, next| one < next) {
+                return Err("`kept` must name each write once, in ascending order".to_owned());
+            }
+            let torn_after = match written.torn {
+                None | Some(Torn::Is(false)) => None,
+                Some(Torn::Is(true)) => Some(0.5),
+                Some(Torn::After(share)) if (0.0..1.0).contains(&share) => Some(share),
+                Some(Torn::After(_)) => {
+                    return Err(
+                        "`torn` is the fraction of the value that remains, and must be at least 0 and less than 1".to_owned()
+                    );
+                }
+            };
+            let kept = Kept { writes, torn_after };
+            return Ok(Entry::Crash { node: self.node(node)?, nth: written.nth.unwrap_or(1), kept });
+        }
+        let (src, dest) = self.servers(written.link.as_deref().unwrap_or_default())?;
+        let flaw = match written.always.as_deref() {
+            Some("cut") => Flaw::Cut,
+            Some("slow") => Flaw::Slow,
+            _ => return Err("`always` must be \"cut\" or \"slow\"".to_owned()),
+        };
+        let count = self.options.nodes.len();
+        if src.max(dest) >= count {
+            return Err("only links between nodes can be cut or slow".to_owned());
+        }
+        Ok(Entry::Link { src, dest, flaw })
+    }
+
+    fn operation(self, written: Written) -> Result<Entry, String> {
+        let worker = match (written.worker, &written.node) {
+            (Some(worker), node) if worker < self.options.concurrency => {
+                let its = self.name(worker % self.options.nodes.len());
+                if let Some(node) = node.as_ref().filter(|node| *node != its) {
+                    return Err(format!(
+                        "worker {worker} is connected to {its}, not to {node}; give only one of \
+                         `worker` and `node`"
+                    ));
+                }
+                worker
+            }
+            (Some(worker), _) => {
+                let last = self.options.concurrency - 1;
+                return Err(format!(
+                    "there is no worker {worker}; the last one is {last} (see --concurrency)"
+                ));
+            }
+            (None, Some(node)) => self.node(node)?,
+            (None, None) => return Err("an operation needs `node` or `worker`".to_owned()),
+        };
+        let (f, value) = (written.f.unwrap_or_default(), written.value.unwrap_or_default());
+        let invocation = self.workload.invocation(&f, value, written.seek_to_beginning)?;
+        let (at_ns, is_for_any) = (moment_ns("at", written.at)?, written.worker.is_none());
+        Ok(Entry::Operation(Operation { at_ns, worker, is_for_any, invocation }))
+    }
+
+    fn node(self, name: &str) -> Result<usize, String> {
+        let nodes = &self.options.nodes;
+        let place = nodes.iter().position(|node| node == name);
+        place.ok_or_else(|| format!("unknown node {name}; the nodes are {}", nodes.join(", ")))
+    }
+
+    /// Both ends of a message or a link.
+    fn servers(self, ends: &str) -> Result<(usize, usize), String> {
+        let (src, dest) =
+            ends.split_once(ARROW).ok_or_else(|| format!("`{ends}` must have the form \"n1 -> n2\""))?;
+        let place = |name: &str| {
+            let service = services::NAMES.iter().position(|service| *service == name);
+            service.map_or_else(|| self.node(name), |service| Ok(self.options.nodes.len() + service))
+        };
+        Ok((place(src)?, place(dest)?))
+    }
+
+    fn name(self, place: usize) -> &'a str {
+        server(&self.options.nodes, place)
+    }
+
+    /// Writes an entry in JSON.
+    pub fn write(self, entry: &Entry, out: &mut impl io::Write) -> io::Result<()> {
+        match entry {
+            Entry::Operation(operation) => self.write_operation(operation, out),
+            entry => Ok(serde_json::to_writer(out, &self.written(entry))?),
+        }
+    }
+
+    /// Writes an operation as [`Written`] has it. Of these there may be a million, so nothing is copied.
+    fn write_operation(self, operation: &Operation, out: &mut impl io::Write) -> io::Result<()> {
+        let Operation { at_ns, worker, is_for_any, invocation } = operation;
+        let Invocation { f, value, seek_to_beginning } = invocation;
+        let mut text = br#"{"at":"#.to_vec();
+        serde_json::to_writer(&mut text, &(*at_ns as f64 / 1e9))?;
+        if *is_for_any {
+            text.extend_from_slice(br#","node":"#);
+            serde_json::to_writer(&mut text, self.name(worker % self.options.nodes.len()))?;
+        } else {
+            text.extend_from_slice(br#","worker":"#);
+            serde_json::to_writer(&mut text, worker)?;
+        }
+        text.extend_from_slice(br#","f":"#);
+        serde_json::to_writer(&mut text, f)?;
+        if !value.is_null() {
+            text.extend_from_slice(br#","value":"#);
+            value.write(&mut text);
+        }
+        text.extend_from_slice(if *seek_to_beginning { br#","seek-to-beginning":true}"# } else { b"}" });
+        out.write_all(&text)
+    }
+
+    fn written(self, entry: &Entry) -> Written {
+        let name = |place: usize| self.name(place).to_owned();
+        let ends = |src, dest| Some(format!("{}{ARROW}{}", self.name(src), self.name(dest)));
+        match entry {
+            Entry::Start { node, after_ns } => Written {
+                start: Some(name(*node)),
+                after_ms: Some(*after_ns as f64 / 1e6),
+                ..Written::default()
+            },
+            Entry::Turn { node, nth, after_ns } => Written {
+                turn: Some(name(*node)),
+                nth: Some(*nth),
+                after_ms: Some(*after_ns as f64 / 1e6),
+                ..Written::default()
+            },
+            Entry::Sync { node, nth, after_ms } => Written {
+                sync: Some(name(*node)),
+                nth: Some(*nth),
+                latency_ms: Some(*after_ms),
+                ..Written::default()
+            },
+            Entry::Crash { node, nth, kept } => Written {
+                crash: Some(name(*node)),
+                nth: Some(*nth),
+                kept: Some(kept.writes.clone()),
+                // As older files have it.
+                torn: kept
+                    .torn_after
+                    .map(|share| if share == 0.5 { Torn::Is(true) } else { Torn::After(share) }),
+                ..Written::default()
+            },
+            Entry::Link { src, dest, flaw } => {
+                let always = if *flaw == Flaw::Cut { "cut" } else { "slow" };
+                Written { link: ends(*src, *dest), always: Some(always.to_owned()), ..Written::default() }
+            }
+            Entry::Operation(_) => unreachable!("`write` has a form of its own for it"),
+            Entry::Message(Message { name: MessageName { src, dest, nth }, fate }) => Written {
+                message: ends(*src as usize, *dest as usize),
+                nth: Some(*nth),
+                lost: fate.is_lost,
+                latency_ms: fate.latency_ms,
+                again_ms: fate.again_ms,
+                versions_back: Some(fate.versions_back).filter(|back| *back > 0),
+                replicas: fate.replicas.clone(),
+                ..Written::default()
+            },
+            Entry::Fault(fault) => self.written_fault(fault),
+        }
+    }
+}
+
+/// A moment in seconds since the load began, as nanoseconds.
+fn moment_ns(name: &str, seconds: Option<f64>) -> Result<u64, String> {
+    let seconds = seconds
+        .ok_or_else(|| format!("`{name}` is missing; it is a time in seconds since the load began"))?;
+    match (0.0..=1e9).contains(&seconds) {
+        true => Ok((seconds * 1e9).round() as u64),
+        false => Err(format!("`{name}` must be from 0 to 10^9 seconds")),
+    }
+}
+
+fn after_ns(written: &Written) -> Result<u64, String> {
+    let after_ms = written.after_ms.ok_or("`after-ms` is missing")?;
+    match (0.0..=1e12).contains(&after_ms) {
+        true => Ok((after_ms * 1e6).round() as u64),
+        false => Err("`after-ms` must not be negative".to_owned()),
+    }
+}

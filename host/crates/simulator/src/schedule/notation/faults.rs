@@ -1,0 +1,176 @@
+//! Faults as JSON: what can stand in an entry that has `fault`.
+
+use super::{Clock, Names, Written, moment_ns};
+use crate::nemesis::{Action, Episode, Fault, Share, Skew, Start, Targets, describe};
+use crate::network::{Links, Partition};
+use crate::operator;
+use crate::random::Probability;
+use crate::schedule::Entry;
+
+/// Fails if a part would be passed over, because it belongs to another fault.
+fn check_parts(written: &Written) -> Result<(), String> {
+    let fault = written.fault.as_deref().unwrap_or_default();
+    let own: &[&str] = match fault {
+        "partition" if written.isolated.is_some() => &["until", "kind", "isolated"],
+        "partition" => &["until", "kind", "cut"],
+        "loss" | "duplicate" => &["until", "probability"],
+        "skew" => &["until", "clocks"],
+        "corrupt" => &["until", "kind", "nodes", "key"],
+        "swap" | "upgrade" | "rollback" => &["nodes"],
+        _ => &["until", "kind", "nodes"],
+    };
+    let said = [
+        ("until", written.until.is_some()),
+        ("kind", written.kind.is_some()),
+        ("nodes", written.nodes.is_some()),
+        ("isolated", written.isolated.is_some()),
+        ("cut", written.cut.is_some()),
+        ("probability", written.probability.is_some()),
+        ("clocks", written.clocks.is_some()),
+        ("key", written.key.is_some()),
+    ];
+    match said.into_iter().find(|(part, is_said)| *is_said && !own.contains(part)) {
+        Some((stranger, _)) => Err(format!(
+            "unexpected key `{stranger}` for this {fault}; the allowed keys are {}",
+            own.join(", ")
+        )),
+        None => Ok(()),
+    }
+}
+
+impl Names<'_> {
+    pub(super) fn fault(self, written: Written) -> Result<Entry, String> {
+        let from_ns = moment_ns("at", written.at)?;
+        let until_ns = written.until.map(|until| moment_ns("until", Some(until))).transpose()?;
+        if until_ns.is_some_and(|until_ns| until_ns < from_ns) {
+            return Err("the fault ends before it begins".to_owned());
+        }
+        let action = self.action(&written)?;
+        check_parts(&written)?;
+        Ok(Entry::Fault(Episode { from_ns, until_ns, action }))
+    }
+
+    pub(super) fn operator_action(self, written: Written) -> Result<Entry, String> {
+        let name = written.action.unwrap_or_default();
+        operator::check_name(&name)?;
+        let node = written.node.ok_or("an action needs `node`, the node that it concerns")?;
+        let action = Action::Operator(name, Targets { share: None, nodes: vec![self.node(&node)?] });
+        Ok(Entry::Fault(Episode { from_ns: moment_ns("at", written.at)?, until_ns: None, action }))
+    }
+
+    fn action(self, written: &Written) -> Result<Action, String> {
+        let targets = || -> Result<Targets, String> {
+            let named = written.nodes.as_ref().ok_or("`nodes` is missing")?;
+            let mut nodes = named.iter().map(|node| self.node(node)).collect::<Result<Vec<_>, _>>()?;
+            nodes.sort_unstable();
+            nodes.dedup();
+            let share = written.kind.as_deref().map(|kind| Share::named(kind).ok_or("`kind` is unknown"));
+            Ok(Targets { share: share.transpose()?, nodes })
+        };
+        let probability = || {
+            let number = written.probability.ok_or("`probability` is missing; it is a number from 0 to 1")?;
+            Probability::new(number).ok_or("`probability` must be from 0 to 1")
+        };
+        Ok(match written.fault.as_deref().unwrap_or_default() {
+            "partition" => {
+                let kind =
+                    written.kind.as_deref().map(|kind| Partition::named(kind).ok_or("`kind` is unknown"));
+                Action::StartPartition(kind.transpose()?, self.cut(written)?)
+            }
+            "upgrade" => Action::Upgrade(targets()?),
+            "rollback" => Action::Rollback(targets()?),
+            "corrupt" => Action::Corrupt(targets()?, written.key.unwrap_or_default()),
+            "loss" => Action::StartLoss(probability()?),
+            "duplicate" => Action::StartDuplicate(probability()?),
+            "skew" => {
+                let clocks = written.clocks.iter().flatten();
+                let skew = |(node, clock): (&String, &Clock)| {
+                    let Clock { offset_ms, gain_ppm } = *clock;
+                    Ok((self.node(node)?, Skew { offset_ms, gain_ppm }))
+                };
+                Action::StartSkew(clocks.map(skew).collect::<Result<_, String>>()?)
+            }
+            "swap" => match targets()?.nodes[..] {
+                [node] => Action::Swap(node),
+                _ => return Err("a swap takes exactly one node".to_owned()),
+            },
+            other => match other.parse().map(|fault| &describe(fault).start) {
+                Ok(Start::Nodes(start)) => start(targets()?),
+                Ok(Start::Network(start)) => start.clone(),
+                _ => {
+                    // A schedule writes a one-way cut as a partition.
+                    let known = Fault::all().filter(|fault| *fault != Fault::OneWay);
+                    let known = known.map(Fault::as_str).collect::<Vec<_>>().join(", ");
+                    return Err(format!(
+                        "unknown fault `{other}`; expected one of: {known}, swap, upgrade, rollback"
+                    ));
+                }
+            },
+        })
+    }
+
+    /// What a partition cuts: the links that are named, or all from and to the nodes that are isolated.
+    fn cut(self, written: &Written) -> Result<Links, String> {
+        let count = self.options.nodes.len();
+        if let Some(isolated) = &written.isolated {
+            let isolated = isolated.iter().map(|node| self.node(node)).collect::<Result<Vec<_>, _>>()?;
+            let is_apart = |src, dest| isolated.contains(&src) != isolated.contains(&dest);
+            return Ok(Links::such_that(count, is_apart));
+        }
+        let mut cut = Links::none(count);
+        for (dest, sources) in written.cut.as_ref().ok_or("a partition needs `isolated` or `cut`")? {
+            let dest = self.node(dest)?;
+            for src in sources {
+                cut.insert(self.node(src)?, dest);
+            }
+        }
+        Ok(cut)
+    }
+
+    pub(super) fn written_fault(self, Episode { from_ns, until_ns, action }: &Episode) -> Written {
+        let name = |place: usize| self.name(place).to_owned();
+        let names = |places: &[usize]| Some(places.iter().map(|place| name(*place)).collect());
+        let what = match action {
+            Action::Operator(named, targets) if action.fault().is_none() => {
+                let (at, node) = (Some(*from_ns as f64 / 1e9), targets.nodes.first().copied().map(name));
+                return Written { at, action: Some(named.clone()), node, ..Written::default() };
+            }
+            Action::StartPartition(kind, cut) => {
+                let sources = |dest| cut.sources_of(dest).map(name).collect();
+                let cut = cut.destinations().map(|dest| (name(dest), sources(dest))).collect();
+                let kind = kind.map(|kind| kind.as_str().to_owned());
+                Written { kind, cut: Some(cut), ..Written::default() }
+            }
+            Action::StartLoss(probability) | Action::StartDuplicate(probability) => {
+                Written { probability: Some(probability.get()), ..Written::default() }
+            }
+            Action::StartSkew(skews) => {
+                let clock = |&(node, Skew { offset_ms, gain_ppm }): &(usize, Skew)| {
+                    (name(node), Clock { offset_ms, gain_ppm })
+                };
+                Written { clocks: Some(skews.iter().map(clock).collect()), ..Written::default() }
+            }
+            Action::Swap(node) => Written { nodes: names(&[*node]), ..Written::default() },
+            other => {
+                let targets = other.hit();
+                let share = targets.and_then(|targets| targets.share);
+                let key = if let Action::Corrupt(_, key) = other { Some(*key) } else { None };
+                Written {
+                    kind: share.map(|share| share.as_str().to_owned()),
+                    nodes: targets.and_then(|targets| names(&targets.nodes)),
+                    key,
+                    ..Written::default()
+                }
+            }
+        };
+        Written {
+            at: Some(*from_ns as f64 / 1e9),
+            // Without it what can last does, to the end.
+            until: until_ns
+                .filter(|until_ns| until_ns != from_ns || action.end().is_some())
+                .map(|until_ns| until_ns as f64 / 1e9),
+            fault: Some(action.family().to_owned()),
+            ..what
+        }
+    }
+}

@@ -1,0 +1,438 @@
+//! A cluster of plugins in this process, in virtual time: waiting costs nothing, and one seed decides everything.
+
+use std::time::Duration;
+
+use glomers_protocol::{Envelope, quote};
+use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
+use glomers_runtime::node::disk::{Disk, DiskLimits};
+use glomers_runtime::node::{
+    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, Timeouts, new_node,
+    take_swap_event,
+};
+use glomers_runtime::sandbox::shortage::Watch;
+use rand::Rng;
+use smol_str::SmolStr;
+
+use super::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
+use super::disks::SimulatedDisk;
+use super::inspection::assertions::Said;
+use super::log::{Line, Log};
+use super::nemesis::Skew;
+use super::random::{Seed, Stream};
+use super::versions::Versions;
+
+/// The wall clock at the beginning of every run: 2000-01-01T00:00:00Z.
+const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
+
+/// Bytes of log kept of each node, as they are written to its file; what a node logs after that is lost.
+const MAX_LOG: usize = 64 << 20;
+
+/// What a node has logged, in all its lives.
+#[derive(Default)]
+struct Logged {
+    lines: Vec<Line>,
+    bytes: usize,
+}
+
+/// What a simulated node sees of the world.
+pub struct Simulated {
+    now_ns: u64,
+    skew: Option<(Skew, u64)>,
+    random: Stream,
+    log_level: Level,
+    log: Logged,
+    disk: SimulatedDisk,
+    /// What the plugin has said of assertions and nobody has taken yet.
+    said: Vec<Said>,
+    /// The bodies of `declare` messages that the run has not taken yet.
+    declarations: Vec<String>,
+}
+
+impl Environment for Simulated {
+    fn now_ns(&mut self) -> u64 {
+        match self.skew {
+            Some((skew, since_ns)) => skew.reading_ns(self.now_ns, since_ns),
+            None => self.now_ns,
+        }
+    }
+
+    fn wall_clock_ns(&mut self) -> u64 {
+        EPOCH_NS + self.now_ns()
+    }
+
+    fn random(&mut self) -> u64 {
+        self.random.next_u64()
+    }
+
+    fn log(&mut self, node: &str, level: Level, origin: Origin, text: &str) {
+        if level < self.log_level || self.log.bytes > MAX_LOG {
+            return;
+        }
+        let time_ns = i64::try_from(self.now_ns).unwrap_or(i64::MAX);
+        for text in text.lines() {
+            let line = Line { time_ns, node: node.into(), level, origin, text: text.to_owned() };
+            self.log.bytes += line.to_string().len() + 1;
+            self.log.lines.push(line);
+        }
+    }
+
+    fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {
+        self.disk.now_ns = self.now_ns;
+        Ok(&mut self.disk)
+    }
+
+    fn assert(&mut self, _node: &str, assertion: &Assertion<'_>) {
+        self.said.push(assertion.into());
+    }
+
+    fn declare(&mut self, body: &str) {
+        self.declarations.push(body.to_owned());
+    }
+}
+
+/// Last lines of a node's log that are told when it does not become ready.
+const TAIL: usize = 32;
+
+/// How the nodes of a cluster are set up.
+#[derive(Clone, Debug)]
+pub struct Setup {
+    /// Bounds on each guest.
+    pub limits: Limits,
+    /// How long nodes wait for what.
+    pub timeouts: Timeouts,
+    /// Settings for the plugin.
+    pub settings: Vec<(String, String)>,
+    /// Log lines below this level are not kept.
+    pub log_level: Level,
+    /// How much each node's disk holds.
+    pub disk: DiskLimits,
+    /// What becomes of a state that cannot be handed over in a swap.
+    pub otherwise: Otherwise,
+}
+
+/// Plugins as nodes.
+pub struct SimulatedCluster<'p> {
+    plugin: &'p Plugin,
+    /// For which plugin nodes are swapped.
+    successor: Option<&'p Plugin>,
+    /// The plugin of each node that does not start with `plugin`. Empty if there is none.
+    initial: Vec<Option<&'p Plugin>>,
+    /// The plugin that an upgrade installs.
+    upgrade: Option<&'p Plugin>,
+    setup: Setup,
+    protection: Protection,
+    /// The incidents that the event loop has not taken yet, with their nodes.
+    swap_incidents: Vec<(usize, SwapIncident)>,
+    seed: Seed,
+    nodes: Vec<Slot>,
+    /// Nodes that have something to hand over, in the order in which they got it.
+    busy: Vec<usize>,
+}
+
+#[derive(Default)]
+struct Slot {
+    node: Option<Node<Simulated>>,
+    /// How often it has been started; each start has random numbers of its own.
+    starts: u64,
+    skew: Option<(Skew, u64)>,
+    death: Option<Death>,
+    trap_cause: Option<TrapCause>,
+    log: Logged,
+    /// While the node runs, it has the disk.
+    disk: SimulatedDisk,
+    /// Whether the successor has taken over. Then the next start is its own.
+    runs_successor: bool,
+    /// Whether it starts with the upgrade.
+    is_upgraded: bool,
+    /// The outcome of a swap that has not been told.
+    swap: Option<Result<String, String>>,
+}
+
+impl Slot {
+    /// Ends the node and its run without a verdict if the host was refused memory, also for the successor of a swap.
+    fn note_shortage(&mut self, shortage: Watch) {
+        if let Some(reason) = shortage.refusal() {
+            self.death = Some(Death { reason: format!("could not be run: {reason}"), details: Vec::new() });
+            self.trap_cause = Some(TrapCause::Unsupported);
+        }
+    }
+
+    /// Keeps what outlives the node.
+    fn keep(&mut self, world: &mut Simulated) {
+        (self.log, self.disk) = (std::mem::take(&mut world.log), std::mem::take(&mut world.disk));
+    }
+
+    fn disk(&mut self) -> &mut SimulatedDisk {
+        match &mut self.node {
+            Some(running) => &mut running.environment().disk,
+            None => &mut self.disk,
+        }
+    }
+}
+
+impl Simulated {
+    fn has_nothing_to_say(&self) -> bool {
+        self.said.is_empty() && self.declarations.is_empty() && self.disk.asked.is_empty()
+    }
+}
+
+/// Makes the nodes verify their swaps and roll back, as real nodes do. It is not a method, which would become released API.
+pub fn protect_swaps(cluster: &mut SimulatedCluster<'_>) {
+    cluster.protection = Protection::Replay;
+}
+
+impl<'p> SimulatedCluster<'p> {
+    /// A cluster of so many nodes, none of them started.
+    pub fn new(plugin: &'p Plugin, count: usize, setup: Setup, seed: Seed) -> Self {
+        let slot = |_| Slot { disk: SimulatedDisk::new(setup.disk), ..Slot::default() };
+        let nodes = (0..count).map(slot).collect();
+        SimulatedCluster {
+            plugin,
+            successor: None,
+            initial: Vec::new(),
+            upgrade: None,
+            setup,
+            protection: Protection::Legacy,
+            swap_incidents: Vec::new(),
+            seed,
+            nodes,
+            busy: Vec::new(),
+        }
+    }
+
+    /// The same, with the plugin for which nodes can be swapped.
+    pub fn with_successor(self, successor: Option<&'p Plugin>) -> Self {
+        SimulatedCluster { successor, ..self }
+    }
+
+    /// The same, with other plugins for some of the nodes, which have these `names`.
+    pub fn with_versions(self, versions: &'p Versions, names: &[String]) -> Self {
+        let initial = names.iter().map(|name| versions.initial_of(name)).collect();
+        SimulatedCluster {
+            initial,
+            upgrade: versions.upgrade.as_ref().map(|version| &version.plugin),
+            ..self
+        }
+    }
+
+    /// Runs one event of a node that lives.
+    fn event(
+        &mut self,
+        node: usize,
+        now_ns: u64,
+        event: impl FnOnce(&mut Node<Simulated>) -> Result<(), Trap>,
+    ) {
+        let slot = &mut self.nodes[node];
+        let Some(running) = &mut slot.node else { return };
+        running.environment().now_ns = now_ns;
+        let shortage = Watch::start();
+        if let Err(trap) = event(running) {
+            slot.death = Some(death(trap));
+            slot.trap_cause = running.trap_cause();
+        }
+        while let Some(event) = take_swap_event(running) {
+            match event {
+                SwapEvent::Swapped { text, warning } => {
+                    (slot.runs_successor, slot.swap) = (true, Some(Ok(text)));
+                    self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
+                }
+                SwapEvent::Refused(reason) => slot.swap = Some(Err(reason)),
+                SwapEvent::RolledBack { trap, cause } => {
+                    slot.runs_successor = false;
+                    self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
+                    self.busy.push(node);
+                }
+            }
+        }
+        let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
+        slot.note_shortage(shortage);
+        if slot.death.is_some() || slot.swap.is_some() || !is_quiet {
+            self.busy.push(node);
+        }
+    }
+}
+
+fn death(Trap { reason, frames }: Trap) -> Death {
+    Death { reason, details: frames.into_iter().map(|frame| format!("at {frame}")).collect() }
+}
+
+impl Cluster for SimulatedCluster<'_> {
+    fn start(&mut self, node: usize, now_ns: u64) {
+        let slot = &mut self.nodes[node];
+        let environment = Simulated {
+            now_ns,
+            skew: slot.skew,
+            random: self.seed.stream(&format!("node/{node}"), slot.starts),
+            log_level: self.setup.log_level,
+            log: std::mem::take(&mut slot.log),
+            disk: std::mem::take(&mut slot.disk),
+            said: Vec::new(),
+            declarations: Vec::new(),
+        };
+        let mut timeouts = self.setup.timeouts;
+        if slot.starts > 0 {
+            // The cluster is up, and perhaps no client speaks for long.
+            timeouts.cluster_wait = Duration::ZERO;
+        }
+        slot.starts += 1;
+        slot.death = None;
+        slot.trap_cause = None;
+        let successor = self.successor.filter(|_| slot.runs_successor);
+        let upgrade = self.upgrade.filter(|_| slot.is_upgraded);
+        let initial = self.initial.get(node).copied().flatten();
+        let shortage = Watch::start();
+        match new_node(
+            successor.or(upgrade).or(initial).unwrap_or(self.plugin),
+            environment,
+            self.setup.limits,
+            timeouts,
+            self.setup.settings.clone(),
+            self.protection,
+        ) {
+            Ok(running) => slot.node = Some(running),
+            Err(trap) => {
+                slot.death = Some(death(trap));
+                slot.note_shortage(shortage);
+                self.busy.push(node);
+            }
+        }
+    }
+
+    fn kill(&mut self, node: usize) {
+        let slot = &mut self.nodes[node];
+        if let Some(mut running) = slot.node.take() {
+            slot.keep(running.environment());
+        }
+    }
+
+    fn pause(&mut self, _node: usize, _paused: bool) {}
+
+    fn skew(&mut self, node: usize, skew: Option<Skew>, now_ns: u64) {
+        let slot = &mut self.nodes[node];
+        if slot.skew.map(|(skew, _)| skew) == skew {
+            return; // It goes wrong as it did.
+        }
+        slot.skew = skew.map(|skew| (skew, now_ns));
+        if let Some(running) = &mut slot.node {
+            running.environment().skew = slot.skew;
+        }
+    }
+
+    fn swap(&mut self, node: usize, again: bool, now_ns: u64) {
+        let (Some(successor), otherwise) = (self.successor, self.setup.otherwise) else { return };
+        if again || !self.nodes[node].runs_successor {
+            self.event(node, now_ns, |running| running.swap(now_ns, successor, otherwise));
+        }
+    }
+
+    fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>) {
+        let Delivery { src, dest, body, .. } = message;
+        self.event(node, now_ns, |running| {
+            let envelope = Envelope::new(src, dest, body)
+                .map_err(|error| Trap::new(format!("malformed body: {error}")))?;
+            running.receive(now_ns, &envelope)
+        });
+    }
+
+    fn fire(&mut self, node: usize, now_ns: u64) {
+        self.event(node, now_ns, |running| running.fire(now_ns));
+    }
+
+    fn next_alarm_ns(&mut self, node: usize) -> Option<u64> {
+        self.nodes[node].node.as_mut()?.next_alarm_ns()
+    }
+
+    fn may_have_output(&self) -> bool {
+        !self.busy.is_empty()
+    }
+
+    fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
+        for node in self.busy.drain(..) {
+            let slot = &mut self.nodes[node];
+            if let Some(running) = &mut slot.node {
+                let src = SmolStr::new(running.id());
+                for (dest, body) in running.outbox().messages() {
+                    take(node, Output::Message { src: &src, dest, body });
+                }
+                running.outbox().clear();
+                for body in std::mem::take(&mut running.environment().declarations) {
+                    take(node, Output::Message { src: &src, dest: OPERATOR, body: &body });
+                }
+                for said in std::mem::take(&mut running.environment().said) {
+                    take(node, Output::Assertion(said));
+                }
+                for call in std::mem::take(&mut running.environment().disk.asked) {
+                    take(node, Output::Sync(call));
+                }
+            }
+            if let Some(swap) = slot.swap.take() {
+                take(node, Output::Swap(swap));
+            }
+            let Some(death) = slot.death.take() else { continue };
+            if let Some(mut running) = slot.node.take() {
+                running.log(Level::Error, &format!("the plugin died: {}", death.reason));
+                slot.keep(running.environment());
+            }
+            take(node, Output::Death(death));
+        }
+    }
+
+    fn take_swap_incidents(&mut self) -> Vec<(usize, SwapIncident)> {
+        std::mem::take(&mut self.swap_incidents)
+    }
+
+    fn wait(&mut self, until_ns: u64) -> u64 {
+        until_ns
+    }
+
+    fn synced(&mut self, node: usize, now_ns: u64, call: u64) {
+        self.event(node, now_ns, |running| running.synced(now_ns, call));
+    }
+
+    fn start_timers(&mut self, node: usize, now_ns: u64) {
+        self.event(node, now_ns, |running| {
+            running.start_timers(now_ns);
+            Ok(())
+        });
+    }
+
+    fn choose_version(&mut self, node: usize, is_upgraded: bool) {
+        (self.nodes[node].is_upgraded, self.nodes[node].runs_successor) = (is_upgraded, false);
+    }
+
+    fn disk(&mut self, node: usize) -> Option<&mut SimulatedDisk> {
+        Some(self.nodes[node].disk())
+    }
+
+    fn inspect(&mut self, node: usize, now_ns: u64) -> Option<String> {
+        let mut state = None;
+        self.event(node, now_ns, |running| {
+            state = running.inspect()?;
+            Ok(())
+        });
+        state
+    }
+
+    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
+        self.nodes[node].trap_cause
+    }
+
+    fn dropped_reply(&mut self, node: usize) -> Option<DroppedReply> {
+        self.nodes[node].node.as_mut()?.dropped_reply().cloned()
+    }
+
+    fn written(&mut self, node: usize) -> Written {
+        let slot = &mut self.nodes[node];
+        let log = slot.node.as_mut().map_or(&slot.log, |running| &running.environment().log);
+        let last = &log.lines[log.lines.len().saturating_sub(TAIL)..];
+        let tail = last.iter().map(|line| format!("log: {}", quote(&line.to_string()))).collect();
+        Written { pipe: None, tail }
+    }
+
+    fn stop(&mut self) -> Vec<Log> {
+        for node in 0..self.nodes.len() {
+            self.kill(node);
+        }
+        self.nodes.iter_mut().map(|slot| Log::Lines(std::mem::take(&mut slot.log.lines))).collect()
+    }
+}

@@ -1,0 +1,192 @@
+//! The strategies by which a search varies its runs beyond swarm testing, and what they choose for one run. None of them
+//! knows a protocol.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::network::LinkMode;
+use super::random::Seed;
+#[cfg(feature = "wasm")]
+use super::versions::Versions;
+
+/// A way to steer runs towards bugs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Strategy {
+    /// Short runs in which one fault follows another without healing, under sparse load.
+    Rounds,
+    /// A round ends when a node sends a rare message, syncs its disk, acknowledges a write or reaches an assertion.
+    Triggers,
+    /// Nodes restart at once, and receive the messages that were in flight.
+    Restarts,
+    /// Messages, or copies of them, arrive when a round ends.
+    Holds,
+    /// The timers of some nodes are slow.
+    Timers,
+    /// A hunt continues runs from their rare situations with other seeds.
+    Continuations,
+}
+
+impl Strategy {
+    /// The strategies that shape a single run.
+    pub const ALL: [Strategy; 5] =
+        [Strategy::Rounds, Strategy::Triggers, Strategy::Restarts, Strategy::Holds, Strategy::Timers];
+
+    /// Every strategy, including those of a whole hunt.
+    #[doc(hidden)]
+    pub fn all() -> impl Iterator<Item = Strategy> {
+        Strategy::ALL.into_iter().chain([Strategy::Continuations])
+    }
+
+    /// Its name on the command line.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Strategy::Rounds => "rounds",
+            Strategy::Triggers => "triggers",
+            Strategy::Restarts => "restarts",
+            Strategy::Holds => "holds",
+            Strategy::Timers => "timers",
+            Strategy::Continuations => "continuations",
+        }
+    }
+}
+
+/// A set of strategies, and the plugin settings to vary. As text, a comma list of the strategies.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Strategies {
+    enabled: Vec<Strategy>,
+    /// Plugin settings, each with the values that a run chooses from.
+    pub settings: Vec<(String, Vec<String>)>,
+    /// The same for the environment variables of a program.
+    pub environment: Vec<(String, Vec<String>)>,
+}
+
+impl Strategies {
+    /// Every strategy.
+    pub fn all() -> Strategies {
+        Strategies { enabled: Strategy::all().collect(), ..Strategies::default() }
+    }
+
+    /// Whether a strategy is enabled.
+    pub fn contain(&self, strategy: Strategy) -> bool {
+        self.enabled.contains(&strategy)
+    }
+}
+
+impl FromStr for Strategies {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Strategies, String> {
+        let known: Vec<&str> = Strategy::all().map(Strategy::as_str).collect();
+        let names: Vec<&str> = text.split(',').filter(|name| *name != "none").collect();
+        if let Some(unknown) = names.iter().find(|name| !known.contains(name)) {
+            return Err(format!("`{unknown}` is not one of {}, none", known.join(", ")));
+        }
+        let enabled = Strategy::all().filter(|strategy| names.contains(&strategy.as_str())).collect();
+        let strategies = Strategies { enabled, ..Strategies::default() };
+        match [Strategy::Triggers, Strategy::Holds, Strategy::Continuations]
+            .into_iter()
+            .find(|strategy| strategies.contain(*strategy))
+        {
+            Some(strategy) if !strategies.contain(Strategy::Rounds) => {
+                Err(format!("`{}` needs the strategy `rounds`; add it", strategy.as_str()))
+            }
+            _ => Ok(strategies),
+        }
+    }
+}
+
+impl fmt::Display for Strategies {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names: Vec<&str> = self.enabled.iter().map(|strategy| strategy.as_str()).collect();
+        if names.is_empty() { f.write_str("none") } else { f.write_str(&names.join(",")) }
+    }
+}
+
+/// What happens at the first evidence of a message loop.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum MessageLoops {
+    /// End the run without a verdict.
+    Stop,
+    /// Continue up to the fixed limits on messages.
+    Allow,
+}
+
+/// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to services.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget {
+    /// A shorter run is always completed.
+    pub events: u64,
+    /// The messages that a longer run may send.
+    pub messages: usize,
+}
+
+impl Budget {
+    /// Whether a run with these totals ends.
+    pub fn is_spent(&self, events: u64, messages: usize) -> bool {
+        events >= self.events && messages > self.messages
+    }
+}
+
+/// A moment from which the rounds of a run draw their choices from another seed. Up to that moment the run is unchanged.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Branch {
+    /// Nanoseconds since the load began.
+    pub at_ns: u64,
+    /// The seed that takes over.
+    pub seed: Seed,
+}
+
+/// What strategies or flags have chosen for one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Variation {
+    /// If rounds replace the steady load and the nemesis, the length of a long round in milliseconds.
+    pub rounds: Option<u64>,
+    /// Whether a message between nodes that is due after its receiver's restart arrives.
+    pub keeps_in_flight: bool,
+    /// Nodes whose timers are late, each with the factor by which its waits are longer.
+    pub slow_timers: Vec<(String, u32)>,
+    /// Plugin settings in addition to those of every run.
+    pub settings: Vec<(String, String)>,
+    /// Environment variables of a program, in addition to those of every run.
+    pub environment: Vec<(String, String)>,
+    /// Whether the timers of all nodes start with the load. Otherwise those of each node start with its first message.
+    pub starts_timers: bool,
+    /// The operator actions to generate.
+    pub actions: Vec<String>,
+    /// What the links between nodes guarantee.
+    pub links: LinkMode,
+    /// What happens at the first evidence of a message loop, unless the default applies.
+    pub message_loops: Option<MessageLoops>,
+    /// Ends a long run that has sent too many messages.
+    #[doc(hidden)]
+    pub budget: Option<Budget>,
+    /// Whether a run that measures coverage checks invariants only every few events.
+    #[doc(hidden)]
+    pub samples_states: bool,
+    /// Where other seeds take over, in order of time.
+    #[doc(hidden)]
+    pub branches: Vec<Branch>,
+    /// How long the cluster needs to serve requests again after it has lost a node, if that is known. Otherwise 0.
+    pub failover_ns: u64,
+    /// Whether the run only measures that time, instead of applying a load.
+    #[doc(hidden)]
+    pub measures_failover: bool,
+    /// The plugins besides the main one.
+    #[cfg(feature = "wasm")]
+    pub versions: Versions,
+}
+
+impl Variation {
+    /// The factor by which a node's waits are longer.
+    pub(crate) fn timer_slowness(&self, node: &str) -> u64 {
+        let slow = self.slow_timers.iter().rfind(|(name, _)| name == node);
+        slow.map_or(1, |(_, factor)| u64::from(*factor).max(1))
+    }
+}

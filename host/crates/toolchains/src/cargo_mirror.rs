@@ -1,0 +1,305 @@
+//! A copy of a Cargo project in the cache. Cargo can then update the lock file and run build scripts without touching the original.
+//!
+//! The workspace and its local dependencies are copied. The files around them appear as symbolic links to the originals, so that
+//! a relative path in a source or a build script leads to the same contents as in a native build.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Component, Path, PathBuf};
+
+use anyhow::{Context, Result};
+use toml::Value;
+
+use super::files::{entries, update};
+use super::inputs::Inputs;
+use super::local_dependencies::with_local_dependencies;
+
+/// The directory of the copies. It must not be `source`: release 725df5b shares the cache, follows links there, and deletes the files
+/// that it finds.
+const DIRECTORY: &str = "mirror";
+
+/// Larger files are linked instead of copied. Solutions often keep Maelstrom's release and its results in the repository.
+const MAX_FILE: u64 = 8 << 20;
+
+/// The copy of one workspace and of the local packages that it depends on.
+pub(super) struct Mirror {
+    base: PathBuf,
+}
+
+impl Mirror {
+    /// The place for copies, without copying anything.
+    pub fn empty(cache: &Path) -> Mirror {
+        // Cargo reports paths without links.
+        Mirror { base: dunce::canonicalize(cache).unwrap_or_else(|_| cache.to_owned()).join(DIRECTORY) }
+    }
+
+    /// Brings the copy of the workspace at `root` up to date. Unchanged files keep their times, so Cargo does not rebuild them.
+    /// The Rust sources among `inputs` are copied wherever they are, so that they can be instrumented.
+    pub fn of(root: &Path, cache: &Path, inputs: Option<&Inputs>) -> Result<Mirror> {
+        let mirror = Mirror::empty(cache);
+        // This adds patches from configurations above the workspace. The root is copied first.
+        let mut pending: Vec<_> = with_local_dependencies(root).into_iter().rev().collect();
+        let mut copied = Vec::<PathBuf>::new();
+        let Listing { mut files, mut links } = Listing::default();
+        while let Some(directory) = pending.pop() {
+            if copied.iter().any(|done| directory.starts_with(done)) {
+                continue;
+            }
+            let mut listing = Listing::default();
+            listing.add(&directory, &mut Vec::new())?;
+            pending.extend(listing.files.iter().flat_map(|file| local_paths(file)));
+            pending.extend(listing.links.values().filter(|target| !directory.starts_with(target)).cloned());
+            files.extend(listing.files);
+            links.extend(listing.links);
+            // Settings and inherited manifests apply from the directories above.
+            let names = [
+                "Cargo.toml",
+                ".cargo/config.toml",
+                ".cargo/config",
+                "rust-toolchain.toml",
+                "rust-toolchain",
+            ];
+            let above = directory.ancestors().skip(1).flat_map(|above| names.map(|name| above.join(name)));
+            files.extend(
+                above.filter(|file| file.is_file() && (directory != root || !file.ends_with("Cargo.toml"))),
+            );
+            copied.push(directory);
+        }
+        let sources =
+            inputs.into_iter().flat_map(Inputs::files).filter(|file| file.extension() == Some("rs".as_ref()));
+        files.extend(sources.filter(|file| file.is_file()).map(Path::to_owned));
+        let lock = root.join("Cargo.lock");
+        // Cargo reads the user's own configuration anyway, and it may hold tokens.
+        let home = dirs::home_dir().unwrap_or_default().join(".cargo");
+        files.retain(|file| file.parent() != Some(&home));
+        // A path through a link has its copy below the link's target.
+        files.retain(|file| !file.ancestors().any(|above| links.contains_key(above)));
+        files.insert(lock.clone());
+        mirror.arrange(&files, &links)?;
+        files.remove(&lock);
+        for file in &files {
+            let mut bytes = match mirror.with_mirrored_paths(file) {
+                Some(text) => text.into_bytes(),
+                None => fs::read(file).with_context(|| format!("cannot read {}", file.display()))?,
+            };
+            // Cargo would otherwise look for a workspace above the cache.
+            if *file == root.join("Cargo.toml")
+                && parse(file).is_some_and(|manifest| !manifest.contains_key("workspace"))
+            {
+                bytes.extend(b"\n[workspace]\n");
+            }
+            update(&mirror.path(file), &bytes)?;
+            #[cfg(unix)]
+            copy_permissions(file, &mirror.path(file))?;
+        }
+        mirror.follow_lock_file(&lock, &cache.join("mirrored.lock"))?;
+        Ok(mirror)
+    }
+
+    /// Creates the directories for the copies of `files`, and in them a link for each other entry of the original directory. Removes
+    /// everything else. Afterwards no path of a copy leads through a link, so writing a copy cannot change an original.
+    fn arrange(&self, files: &BTreeSet<PathBuf>, links: &BTreeMap<PathBuf, PathBuf>) -> Result<()> {
+        let originals: BTreeSet<_> =
+            files.iter().chain(links.keys()).flat_map(|file| file.ancestors().skip(1)).collect();
+        let directories: BTreeSet<_> = originals.iter().map(|directory| self.path(directory)).collect();
+        let copies: BTreeSet<_> = files.iter().map(|file| self.path(file)).collect();
+        // Cargo would read a linked `~/.cargo` twice, and a build script must not write to the native target directory.
+        let is_omitted = |path: &Path| {
+            path.ends_with(".cargo") || path.ends_with("target") && is_output(path) || is_cache(path)
+        };
+        // A tool that follows links in the cache must not reach the whole home directory or the whole machine.
+        let home = dirs::home_dir().and_then(|home| dunce::canonicalize(home).ok()).unwrap_or_default();
+        let linked =
+            originals.iter().filter(|directory| directory.parent().is_some() && !home.starts_with(directory));
+        let others = linked.flat_map(|directory| entries(directory)).filter(|path| !is_omitted(path));
+        let mut wanted: BTreeMap<_, _> = others.map(|path| (self.path(&path), path)).collect();
+        for (link, target) in links {
+            let copy = self.path(target);
+            wanted.insert(self.path(link), if directories.contains(&copy) { copy } else { target.clone() });
+        }
+        wanted.retain(|path, _| !directories.contains(path) && !copies.contains(path));
+        // Parents come first.
+        for directory in &directories {
+            fs::create_dir_all(directory)
+                .with_context(|| format!("cannot create {}", directory.display()))?;
+            for path in entries(directory) {
+                let kind = path.symlink_metadata()?.file_type();
+                if kind.is_dir() {
+                    if !directories.contains(&path) {
+                        fs::remove_dir_all(&path)?;
+                    }
+                } else if kind.is_symlink() && fs::read_link(&path).ok().as_ref() == wanted.get(&path) {
+                    wanted.remove(&path);
+                } else if kind.is_symlink() || !copies.contains(&path) {
+                    fs::remove_file(&path)?;
+                }
+            }
+        }
+        #[cfg(unix)]
+        for (path, target) in wanted {
+            std::os::unix::fs::symlink(target, &path)
+                .with_context(|| format!("cannot create {}", path.display()))?;
+        }
+        Ok(())
+    }
+
+    /// The place of a file's copy. The whole absolute path is repeated, so relative paths between packages still work.
+    pub fn path(&self, original: &Path) -> PathBuf {
+        self.base.join(
+            original.components().filter(|part| matches!(part, Component::Normal(_))).collect::<PathBuf>(),
+        )
+    }
+
+    /// The file that `copy` is a copy of. Any other absolute path is returned as it is.
+    pub fn original(&self, copy: &Path) -> PathBuf {
+        let root = self.base.ancestors().last().unwrap_or(&self.base);
+        root.join(copy.strip_prefix(&self.base).unwrap_or(copy))
+    }
+
+    /// Replaces the copy's paths in a compiler's messages with the original ones.
+    pub fn restore_paths(&self, messages: &str) -> String {
+        messages.replace(&*self.base.to_string_lossy(), "")
+    }
+
+    /// The text of a Cargo file whose absolute paths lead to the copies. `None` if it has no such paths.
+    fn with_mirrored_paths(&self, file: &Path) -> Option<String> {
+        let mut has_changed = false;
+        let table = visit_directories(file, |path, directory| {
+            if Path::new(path).is_absolute() {
+                *path = self.path(&directory).to_string_lossy().into_owned();
+                has_changed = true;
+            }
+        })?;
+        has_changed.then(|| table.to_string())
+    }
+
+    /// Replaces the copy's lock file only when the user's has changed, because the build may have updated the copy.
+    fn follow_lock_file(&self, lock: &Path, last_seen: &Path) -> Result<()> {
+        let Ok(current) = fs::read(lock) else { return Ok(()) };
+        if fs::read(last_seen).ok().as_ref() != Some(&current) || !self.path(lock).is_file() {
+            update(&self.path(lock), &current)?;
+            update(last_seen, &current)?;
+        }
+        Ok(())
+    }
+}
+
+/// The contents of the directories that are copied.
+#[derive(Default)]
+struct Listing {
+    files: BTreeSet<PathBuf>,
+    /// Links to directories, with their targets. They stay links, because `link/..` is the parent of the target.
+    links: BTreeMap<PathBuf, PathBuf>,
+}
+
+impl Listing {
+    /// Adds the files below a directory that may be sources. `parents` holds the directories being listed, to stop at cycles of links.
+    fn add(&mut self, directory: &Path, parents: &mut Vec<PathBuf>) -> Result<()> {
+        let real = dunce::canonicalize(directory)?;
+        if parents.iter().any(|parent| parent.starts_with(&real)) {
+            return Ok(());
+        }
+        parents.push(real);
+        for path in entries(directory) {
+            match path.metadata() {
+                Ok(metadata) if metadata.is_dir() && is_output(&path) => {}
+                Ok(metadata)
+                    if metadata.is_dir() && cfg!(unix) && path.is_symlink() && !path.ends_with(".cargo") =>
+                {
+                    self.links.insert(path.clone(), dunce::canonicalize(&path)?);
+                }
+                Ok(metadata) if metadata.is_dir() => self.add(&path, parents)?,
+                Ok(metadata) if metadata.is_file() && metadata.len() <= MAX_FILE => {
+                    _ = self.files.insert(path)
+                }
+                _ => {}
+            }
+        }
+        parents.pop();
+        Ok(())
+    }
+}
+
+/// Gives a copy the permissions of its original. It stays writable, so that it can be updated.
+#[cfg(unix)]
+fn copy_permissions(original: &Path, copy: &Path) -> std::io::Result<()> {
+    use std::os::unix::fs::PermissionsExt;
+
+    fs::set_permissions(copy, fs::Permissions::from_mode(original.metadata()?.permissions().mode() | 0o600))
+}
+
+/// Whether a directory holds a tool's output. `store` and `target` are also ordinary names of modules.
+pub(super) fn is_output(directory: &Path) -> bool {
+    let has = |name: &str| directory.join(name).symlink_metadata().is_ok();
+    let name = directory.file_name().unwrap_or_default();
+    has("CACHEDIR.TAG")
+        || name == "store" && has("latest")
+        || is_cache(directory)
+        || [".git", ".jj", ".direnv", ".venv", "node_modules"].iter().any(|other| name == *other)
+}
+
+/// Whether a directory is the one in which programs are built. The cache may be inside the project.
+fn is_cache(directory: &Path) -> bool {
+    let real = || dunce::canonicalize(glomers_runtime::guest::Cache::for_user().directory()?).ok();
+    directory.ends_with("programs") && real().as_deref() == directory.parent()
+}
+
+/// The directories that a manifest or a Cargo configuration names. Any other file names none.
+fn local_paths(file: &Path) -> Vec<PathBuf> {
+    let mut paths = Vec::new();
+    visit_directories(file, |_, directory| paths.push(directory));
+    paths
+}
+
+/// Parses a manifest or a Cargo configuration. Calls `visit` with each `path` value or workspace member that names a directory, and
+/// with that directory.
+fn visit_directories(file: &Path, mut visit: impl FnMut(&mut String, PathBuf)) -> Option<toml::Table> {
+    let is_configuration = file.ends_with(".cargo/config.toml") || file.ends_with(".cargo/config");
+    if !is_configuration && !file.ends_with("Cargo.toml") {
+        return None;
+    }
+    let base = file.ancestors().nth(if is_configuration { 2 } else { 1 })?;
+    let mut parsed = parse(file)?;
+    let mut pending: Vec<_> = parsed.iter_mut().map(|(key, value)| (key.as_str(), value)).collect();
+    pending.retain(|(key, _)| !is_configuration || *key == "patch");
+    while let Some(entry) = pending.pop() {
+        match entry {
+            (_, Value::Table(table)) => {
+                pending.extend(table.iter_mut().map(|(key, value)| (key.as_str(), value)))
+            }
+            ("members", Value::Array(members)) => {
+                pending.extend(members.iter_mut().map(|member| ("path", member)))
+            }
+            ("path", Value::String(path)) => match dunce::canonicalize(base.join(&*path)) {
+                Ok(directory) if directory.is_dir() => visit(path, directory),
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+    Some(parsed)
+}
+
+fn parse(manifest: &Path) -> Option<toml::Table> {
+    toml::from_str(&fs::read_to_string(manifest).ok()?).ok()
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn links_reach_neither_the_whole_machine_nor_the_directory_that_earlier_releases_clean() {
+        let place = tempfile::tempdir().unwrap();
+        let place = dunce::canonicalize(place.path()).unwrap();
+        let (root, cache) = (place.join("repository/node"), place.join("cache"));
+        update(&root.join("Cargo.toml"), b"[package]\nname = 'node'\n").unwrap();
+        update(&place.join("repository/data/table"), b"outside").unwrap();
+        fs::create_dir(&cache).unwrap();
+
+        let mirror = Mirror::of(&root, &cache, None).unwrap();
+        assert_eq!(fs::read(mirror.path(&root).join("../data/table")).unwrap(), b"outside");
+        assert!(!mirror.path(Path::new("/usr")).is_symlink());
+        assert!(!cache.join("source").exists());
+    }
+}

@@ -1,0 +1,176 @@
+//! From a core module, which is what most compilers make, to a component: the last step of every toolchain that does
+//! not make components itself.
+
+use anyhow::{Context, Result};
+use glomers_runtime::guest::module::wrap;
+pub(super) use glomers_runtime::guest::module::{WIT as CONTRACT, wit_at as contract_at};
+use wasmparser::{Parser, Payload};
+use wit_component::{StringEncoding, embed_component_metadata};
+use wit_parser::Resolve;
+
+/// The contract of workloads.
+pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workload.wit/package.wit");
+
+/// The contract's package, as names of its interfaces begin.
+const PACKAGE: &str = "glomers:node/";
+
+/// What adds an optional interface to a module's world: an export of it.
+const OPTIONAL: [(&str, &str); 4] =
+    [("batch", "batching"), ("expiry", "expirable"), ("inspect", "inspectable"), ("migrate", "migratable")];
+
+/// The world that [`with_whole_world`] adds.
+pub(super) const WHOLE_WORLD: &str = "whole";
+
+/// The contract's text with one more world, for toolchains that take one: `plugin` and what the SDK exports besides. A
+/// project's own copy may be older than some of it.
+pub(super) fn with_whole_world(contract: &str, is_exported: impl Fn(&str) -> bool) -> String {
+    let added = OPTIONAL.iter().filter(|(interface, _)| is_exported(interface)).map(|(_, world)| *world);
+    let worlds: String =
+        ["plugin"].into_iter().chain(added).map(|world| format!("include {world}; ")).collect();
+    format!("{contract}\nworld {WHOLE_WORLD} {{ {worlds}}}\n")
+}
+
+/// Makes a component of a core module that exports a world of the contract (`responder` or `plugin`) by the canonical
+/// ABI: `glomers:node/node@0.1.1#init` and so on. A module that exports functions of `batch`, `expiry`, `inspect` or
+/// `migrate` gets the world of that interface added. Imports of WASI preview 1 are bridged to WASI 0.2; imports of the world that
+/// the module does not use are left out. Errors name the first function that is missing or has the wrong type.
+pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
+    let mut resolve = Resolve::default();
+    let mut module = without_dwarf(module).context("cannot read the compiled WebAssembly module")?;
+    let exports = exports(&module)?;
+    let version =
+        exports.iter().find_map(|(_, version)| Some(version.as_str()).filter(|text| is_version(text)));
+    let contract = version.map_or_else(|| CONTRACT.to_owned(), contract_at);
+    let package = resolve.push_str("node.wit", &contract).context("cannot parse node.wit")?;
+    let has = |interface: &str| exports.iter().any(|(exported, _)| exported == interface);
+    let added = OPTIONAL.into_iter().filter(|(interface, _)| has(interface)).map(|(_, world)| world);
+    for world in [world].into_iter().chain(added) {
+        let world = resolve.select_world(&[package], Some(world)).context("node.wit has no such world")?;
+        embed_component_metadata(&mut module, &resolve, world, StringEncoding::UTF8)?;
+    }
+    wrap(&module).context("the compiled module does not implement the plugin interface (node.wit)")
+}
+
+/// The interfaces of the contract of which the module exports functions, with the version that each is named by.
+fn exports(module: &[u8]) -> Result<Vec<(String, String)>> {
+    let mut found = Vec::new();
+    for payload in Parser::new(0).parse_all(module) {
+        if let Payload::ExportSection(exports) = payload? {
+            for export in exports {
+                let interface = export?.name.strip_prefix(PACKAGE).and_then(|name| name.split_once('#'));
+                let named = interface.and_then(|(interface, _)| interface.split_once('@'));
+                found.extend(named.map(|(interface, version)| (interface.to_owned(), version.to_owned())));
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Whether this is a version of the track that this host knows. Any other is not replaced, so that the error says what
+/// is needed.
+fn is_version(text: &str) -> bool {
+    text.strip_prefix("0.1.").is_some_and(|patch| patch.parse::<u32>().is_ok())
+}
+
+/// The module without its DWARF sections, which nothing here uses and which are many times as large as the code. The
+/// names of functions are in a section of their own, and stay for backtraces. Not every linker can do this.
+fn without_dwarf(module: &[u8]) -> Result<Vec<u8>> {
+    let mut kept = Vec::with_capacity(module.len());
+    let mut start = 0;
+    for payload in Parser::new(0).parse_all(module) {
+        let (end, is_dwarf) = match payload? {
+            Payload::Version { range, .. } => (range.end, false),
+            Payload::CustomSection(custom) => (custom.range().end, custom.name().starts_with(".debug_")),
+            other => match other.as_section() {
+                Some((_, range)) => (range.end, false),
+                None => continue,
+            },
+        };
+        if !is_dwarf {
+            // The parser tells of a section's end before it has seen it.
+            kept.extend_from_slice(module.get(start..end).context("a section is cut short")?);
+        }
+        start = end;
+    }
+    Ok(kept)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_module_without_the_exports_of_the_world_is_told_what_it_lacks() {
+        let module = wat::parse_str("(module (memory (export \"memory\") 1))").unwrap();
+        let error = format!("{:#}", componentize(&module, "responder").unwrap_err());
+        assert!(error.contains("glomers:node/node@0.1.1"), "{error}");
+    }
+
+    #[test]
+    fn only_dwarf_is_left_out() {
+        let with = |sections: &str| {
+            wat::parse_str(format!("(module (func $named) (memory 1) {sections} (data (i32.const 0) \"x\"))"))
+                .unwrap()
+        };
+        let module = with("(@custom \".debug_info\" \"long\") (@custom \"other\" \"kept\")");
+        assert_eq!(without_dwarf(&module).unwrap(), with("(@custom \"other\" \"kept\")"));
+        for length in 0..module.len() {
+            let is_whole = Parser::new(0).parse_all(&module[..length]).all(|payload| payload.is_ok());
+            assert_eq!(without_dwarf(&module[..length]).is_ok(), is_whole, "{length} bytes of it");
+        }
+    }
+
+    #[test]
+    fn a_module_with_half_of_migrate_is_told_the_other_half() {
+        let module = wat::parse_str(
+            r#"(module
+                (memory (export "memory") 1)
+                (func (export "cabi_realloc") (param i32 i32 i32 i32) (result i32) unreachable)
+                (func (export "glomers:node/node@0.1.1#init") (param i32 i32 i32 i32 i32 i32) (result i32) unreachable)
+                (func (export "glomers:node/node@0.1.1#on-message") (param i32 i32 i32 i64 i32 i32))
+                (func (export "glomers:node/migrate@0.1.1#save") (result i32) unreachable))"#,
+        );
+        let error = format!("{:#}", componentize(&module.unwrap(), "responder").unwrap_err());
+        assert!(error.contains("load") && error.contains("glomers:node/migrate@0.1.1"), "{error}");
+    }
+
+    /// Projects have a copy of the SDK that was there when they were made.
+    #[test]
+    fn a_module_made_for_an_older_version_becomes_a_component_of_that_version() {
+        let module = |version: &str| {
+            let text = r#"(module
+                (import "glomers:node/host@VERSION" "now" (func (result i64)))
+                (memory (export "memory") 1)
+                (func (export "cabi_realloc") (param i32 i32 i32 i32) (result i32) unreachable)
+                (func (export "glomers:node/node@VERSION#init") (param i32 i32 i32 i32 i32 i32) (result i32) unreachable)
+                (func (export "glomers:node/node@VERSION#on-message") (param i32 i32 i32 i64 i32 i32)))"#;
+            wat::parse_str(text.replace("VERSION", version)).unwrap()
+        };
+        let holds = |bytes: &[u8], text: &str| bytes.windows(text.len()).any(|part| part == text.as_bytes());
+        for (version, other) in [("0.1.0", "0.1.1"), ("0.1.1", "0.1.0")] {
+            let component = componentize(&module(version), "responder").unwrap();
+            for interface in ["node", "host"] {
+                assert!(holds(&component, &format!("glomers:node/{interface}@{version}")), "{version}");
+                assert!(!holds(&component, &format!("glomers:node/{interface}@{other}")), "{version}");
+            }
+        }
+        assert!(componentize(&module("0.2.0"), "responder").is_err());
+    }
+
+    #[test]
+    fn a_whole_world_asks_for_what_the_sdk_exports() {
+        for (exported, expected) in [(&[][..], 2), (&["expiry"], 3), (&["expiry", "inspect", "migrate"], 5)] {
+            let mut resolve = Resolve::default();
+            let contract = with_whole_world(CONTRACT, |interface| exported.contains(&interface));
+            let package = resolve.push_str("node.wit", &contract).unwrap();
+            let world = resolve.select_world(&[package], Some(WHOLE_WORLD)).unwrap();
+            assert_eq!(resolve.worlds[world].exports.len(), expected, "{exported:?}");
+        }
+    }
+
+    #[test]
+    fn a_world_that_the_contract_does_not_have_is_refused() {
+        let module = wat::parse_str("(module)").unwrap();
+        assert!(componentize(&module, "solar-system").is_err());
+    }
+}

@@ -1,0 +1,63 @@
+//! Builds a plugin or program with coverage probes.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, bail, ensure};
+use glomers_runtime::coverage::MAX_PROBES;
+use glomers_runtime::program::ProcessModel;
+
+pub use super::instrumentation::{Function, Line, Probes, SourceFile};
+use glomers_protocol::HOST;
+
+use super::instrumentation::{go, rust};
+use super::{Profile, has_checks, language_of, source_of};
+
+/// A build with probes.
+pub struct Instrumented {
+    /// The component or the WASI command.
+    pub wasm: Vec<u8>,
+    /// Where its probes are.
+    pub probes: Probes,
+}
+
+/// Builds the source of the plugin whose ordinary build is the file `component`.
+pub fn plugin(component: &Path) -> Result<Instrumented> {
+    let directory = source_of(component).with_context(|| {
+        format!(
+            "cannot find the source of {}; pass a plugin that `{HOST} build` has built, and leave it where it was written",
+            component.display()
+        )
+    })?;
+    let directory = dunce::canonicalize(directory)?;
+    let is_checked = std::fs::read(component).is_ok_and(|wasm| has_checks(&wasm));
+    let profile = if is_checked { Profile::Test } else { Profile::Release };
+    let mut probes = Probes::default();
+    let wasm = match language_of(&directory)? {
+        language if language.name == super::rust::RUST.name => {
+            rust::plugin(&directory, profile, &mut probes)?
+        }
+        language if language.name == super::go::GO.name => go::plugin(&directory, &mut probes)?,
+        language => bail!("only Rust and Go are supported, and this plugin is written in {}", language.title),
+    };
+    finish(wasm, probes)
+}
+
+/// Builds the source of a stdio program, for the first process model.
+pub fn program(path: &Path) -> Result<Instrumented> {
+    program_for(path, ProcessModel::V1)
+}
+
+/// Builds the source of a stdio program, for any process model.
+pub fn program_for(path: &Path, model: ProcessModel) -> Result<Instrumented> {
+    let mut probes = Probes::default();
+    let wasm = super::program::instrumented::build(path, model, &mut probes)?;
+    finish(wasm, probes)
+}
+
+fn finish(wasm: Vec<u8>, mut probes: Probes) -> Result<Instrumented> {
+    probes.files.retain(|file| !file.lines.is_empty());
+    probes.files.sort_by(|a, b| a.path.cmp(&b.path));
+    ensure!(!probes.files.is_empty(), "the source has no function that can be measured");
+    ensure!(probes.count as usize <= MAX_PROBES, "the source needs more than {MAX_PROBES} probes");
+    Ok(Instrumented { wasm, probes })
+}

@@ -1,0 +1,261 @@
+//! Rust with probes: rewrites a copy of the user's packages, links a small crate that reports probes, and learns from rustc which
+//! probes survived `cfg`. Each probe reads an environment variable at compile time, so rustc lists it in its dependency file.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+use glomers_runtime::coverage::{INTERFACE, WIT};
+
+use super::{Probes, SourceFile, compile_error, rust_source};
+use crate::build_directory::BuildDirectory;
+use crate::cargo::{cargo, package_name, workspace_root};
+use crate::cargo_mirror::Mirror;
+use crate::files::update;
+use crate::inputs::{Inputs, dep_info};
+use crate::subprocess::run;
+use crate::{Profile, rust, rustflags, wasm32};
+
+/// The start of the name of a probe's environment variable. Its number follows.
+const VARIABLE: &str = "GLOMERS_PROBE_";
+
+/// The package of the plugin SDK, which projects have a copy of.
+const SDK: &str = "guest-sdk";
+
+/// The crate that probes call. It uses no atomics, because the simulator switches threads at those.
+const PROBE_CRATE: &str = r#"#![no_std]
+#[link(wasm_import_module = "INTERFACE")]
+extern "C" {
+    #[link_name = "hit"]
+    fn report(probe: u32);
+}
+
+// Probes with higher numbers are reported every time.
+const REMEMBERED: usize = 1 << 16;
+static mut SEEN: [bool; REMEMBERED] = [false; REMEMBERED];
+
+#[inline]
+pub fn hit(probe: usize, _: Option<&str>) {
+    if probe >= REMEMBERED || unsafe { !SEEN[probe] } {
+        first_hit(probe);
+    }
+}
+
+#[cold]
+fn first_hit(probe: usize) {
+    if probe < REMEMBERED {
+        unsafe { SEEN[probe] = true };
+    }
+    unsafe { report(probe as u32) };
+}
+
+#[macro_export]
+macro_rules! hit {
+    ($probe:literal) => {
+        $crate::hit($probe, ::core::option_env!(::core::concat!("VARIABLE", $probe)))
+    };
+}
+"#;
+
+/// A build with probes, in progress.
+pub(crate) struct Build<'a> {
+    /// A directory that is used only for builds with probes. Output goes to `target` in it.
+    cache: &'a Path,
+    target: &'a str,
+    probes: &'a mut Probes,
+}
+
+/// Builds the plugin crate in `directory`.
+pub(crate) fn plugin(directory: &Path, profile: Profile, probes: &mut Probes) -> Result<Vec<u8>> {
+    let root = workspace_root(directory)?;
+    let cache = BuildDirectory::open(&root.join("coverage"))?;
+    let mirror = Mirror::of(&root, &cache.path, Inputs::recorded(directory).as_ref())?;
+    let (root, package) = (mirror.path(&root), dunce::canonicalize(mirror.path(directory))?);
+    let profile = profile.for_crate(&root, &package);
+    let mut command = rust::build_command(&root, std::slice::from_ref(&package), &profile)?;
+    let mut build = Build::new(&cache.path, wasm32::TARGET, probes);
+    build.instrument_packages(&mirror, &package, &[])?;
+    let interface = cache.path.join("probes.wit");
+    update(&interface, WIT.as_bytes())?;
+    build.configure(
+        &mut command,
+        &root,
+        &[format!("-Clink-arg=--component-type={}", interface.display())],
+    )?;
+    let messages =
+        run(command.arg("--quiet"))?.map_err(|error| compile_error(&mirror.restore_paths(&error)))?;
+    build.finish()?;
+    rust::last_component(&messages)
+}
+
+impl<'a> Build<'a> {
+    pub fn new(cache: &'a Path, target: &'a str, probes: &'a mut Probes) -> Build<'a> {
+        Build { cache, target, probes }
+    }
+
+    /// Inserts probes into the mirrored package in `directory` and its path dependencies. `features` are arguments for Cargo.
+    pub fn instrument_packages(
+        &mut self,
+        mirror: &Mirror,
+        directory: &Path,
+        features: &[&str],
+    ) -> Result<()> {
+        let mut command = cargo(directory);
+        command.args([
+            "tree",
+            "--quiet",
+            "--edges=normal,no-proc-macro",
+            "--prefix=none",
+            "--target",
+            self.target,
+        ]);
+        command.args(["--package", &package_name(directory)?]).args(features);
+        let tree = run(&mut command)?.map_err(|error| compile_error(&mirror.restore_paths(&error)))?;
+        // Cargo prints a directory for path dependencies only. A file outside every package may be a `#[path]` module.
+        let listed =
+            tree.lines().filter_map(|line| line.trim_end_matches(" (*)").strip_suffix(')')?.split_once(" ("));
+        let listed: BTreeSet<_> = listed.filter_map(|(_, path)| dunce::canonicalize(path).ok()).collect();
+        let is_own = |directory: &Path| match (package_name(directory), dunce::canonicalize(directory)) {
+            (Ok(name), Ok(directory)) => name != SDK && listed.contains(&directory),
+            _ => true,
+        };
+        let mut pending = vec![(mirror.path(Path::new("")), true)];
+        while let Some((directory, is_wanted)) = pending.pop() {
+            let is_wanted =
+                if directory.join("Cargo.toml").is_file() { is_own(&directory) } else { is_wanted };
+            // A link may lead to the user's own files.
+            for path in entries(&directory).into_iter().filter(|path| !path.is_symlink()) {
+                if path.is_dir() {
+                    pending.push((path, is_wanted));
+                } else if is_wanted {
+                    self.instrument_file(&path, mirror.original(&path))?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Copies a program without Cargo, and the files that it includes, and inserts probes. Returns the copy of `main`.
+    pub fn instrument_program(&mut self, main: &Path) -> Result<PathBuf> {
+        let mut command = Command::new("rustc");
+        command.current_dir(main.parent().unwrap_or(main)).arg(main);
+        command.args([
+            "--edition=2021",
+            "--crate-name=program",
+            "--emit=dep-info=-",
+            "--target",
+            self.target,
+        ]);
+        let rules = run(&mut command)?.map_err(|error| compile_error(&error))?;
+        let mirror = Mirror::empty(self.cache);
+        let originals: Result<BTreeSet<_>, _> =
+            dep_info::prerequisites(&rules).iter().map(dunce::canonicalize).collect();
+        for original in originals? {
+            update(&mirror.path(&original), &fs::read(&original)?)?;
+            self.instrument_file(&mirror.path(&original), original)?;
+        }
+        Ok(mirror.path(main))
+    }
+
+    fn instrument_file(&mut self, copy: &Path, original: PathBuf) -> Result<()> {
+        if copy.extension().is_none_or(|extension| extension != "rs") {
+            return Ok(());
+        }
+        let text = fs::read_to_string(copy).ok();
+        match text.and_then(|text| rust_source::instrument(&text, &mut self.probes.count)) {
+            Some((text, file)) => {
+                update(copy, text.as_bytes())?;
+                self.probes.files.push(SourceFile { path: original, ..file });
+            }
+            None => self.probes.skipped.push(original),
+        }
+        Ok(())
+    }
+
+    /// Compiles the probe crate with the toolchain of `root`, and returns the flags with which rustc finds it.
+    fn flags(&self, root: &Path) -> Result<Vec<String>> {
+        // Every crate with probes is compiled again, because its files were rewritten. Other crates' probes must not count.
+        for (path, text) in self.dependency_files() {
+            if text.contains(VARIABLE) {
+                fs::remove_file(path)?;
+            }
+        }
+        let directory = self.cache.join("probes");
+        let source = directory.join("glomers_coverage.rs");
+        update(
+            &source,
+            PROBE_CRATE.replace("INTERFACE", INTERFACE).replace("VARIABLE", VARIABLE).as_bytes(),
+        )?;
+        let mut command = Command::new("rustc");
+        command.current_dir(root).args([
+            "--edition=2021",
+            "--crate-type=rlib",
+            "-O",
+            "--target",
+            self.target,
+        ]);
+        run(command.arg(&source).arg("--out-dir").arg(&directory))?.map_err(|error| compile_error(&error))?;
+        Ok(vec![
+            format!("--extern=glomers_coverage={}", directory.join("libglomers_coverage.rlib").display()),
+            format!("-Ldependency={}", directory.display()),
+            // A probe may be unreachable, and the user's crate may deny warnings.
+            "--cap-lints=warn".to_owned(),
+        ])
+    }
+
+    /// Adds [`Build::flags`] and `more_flags` to a call of `cargo build`.
+    pub fn configure(&self, command: &mut Command, root: &Path, more_flags: &[String]) -> Result<()> {
+        rustflags::append(command, self.target, &[&self.flags(root)?, more_flags].concat());
+        command.envs(
+            ["CARGO_TARGET_DIR", "CARGO_BUILD_BUILD_DIR"].map(|name| (name, self.cache.join("target"))),
+        );
+        Ok(())
+    }
+
+    /// Adds [`Build::flags`] to a call of `rustc`, and has it write a dependency file.
+    pub fn configure_rustc(&self, command: &mut Command, root: &Path) -> Result<()> {
+        let directory = self.cache.join("target").join(self.target);
+        fs::create_dir_all(&directory)?;
+        command
+            .args(self.flags(root)?)
+            .arg(format!("--emit=link,dep-info={}", directory.join("program.d").display()));
+        Ok(())
+    }
+
+    /// After a successful build, drops the probes and files that were not compiled.
+    pub fn finish(self) -> Result<()> {
+        let rules: String = self.dependency_files().into_iter().map(|(_, text)| text).collect();
+        let variables =
+            rules.lines().filter_map(|line| line.strip_prefix("# env-dep:")?.strip_prefix(VARIABLE));
+        let compiled: Result<BTreeSet<u32>, _> = variables.map(str::parse).collect();
+        let compiled = compiled.context("cannot read rustc's dependency files")?;
+        for file in &mut self.probes.files {
+            file.functions.retain(|function| compiled.contains(&function.entry.probe));
+            file.lines.retain(|line| compiled.contains(&line.probe));
+        }
+        let sources: BTreeSet<_> =
+            rules.lines().filter_map(|line| Path::new(line.strip_suffix(':')?).file_name()).collect();
+        self.probes.skipped.retain(|path| path.file_name().is_some_and(|name| sources.contains(name)));
+        Ok(())
+    }
+
+    /// The dependency files of the builds for the target, with their contents.
+    fn dependency_files(&self) -> Vec<(PathBuf, String)> {
+        let (mut pending, mut files) = (vec![self.cache.join("target").join(self.target)], Vec::new());
+        while let Some(path) = pending.pop() {
+            if path.is_dir() {
+                pending.extend(entries(&path));
+            } else if path.extension().is_some_and(|extension| extension == "d") {
+                files.extend(fs::read_to_string(&path).ok().map(|text| (path, text)));
+            }
+        }
+        files
+    }
+}
+
+/// The entries of a directory in the cache, sorted so that probes keep their numbers from one build to the next.
+fn entries(directory: &Path) -> BTreeSet<PathBuf> {
+    fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+}

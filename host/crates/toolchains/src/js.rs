@@ -1,0 +1,211 @@
+//! JavaScript: esbuild makes one module of the plugin, the SDK and packages from npm; componentize-qjs runs its top level
+//! in QuickJS and makes a component of what is then in memory.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use glomers_runtime::guest::Cache;
+
+use super::compiler::{TOP_LEVEL_LIMIT, run, run_top_level};
+use super::component::{WHOLE_WORLD, contract_at, with_whole_world};
+use super::files::{self, File};
+use super::inputs;
+use super::language::{Language, Packaging, Place, Source};
+use super::source_map::Places;
+use super::tool::{Found, Registry, Tool};
+use super::vendored_sdk::{self, CONVERSATION};
+
+/// JavaScript, as the rest of the host knows it.
+pub(super) const JS: Language = Language {
+    name: "js",
+    title: "JavaScript",
+    markers: &["plugin.js", "plugin.ts"],
+    tools: &[&ESBUILD, &COMPONENTIZE],
+    own_test: CONVERSATION,
+    packaging: Packaging::Directory,
+    makes_workloads: false,
+    compile,
+    template,
+};
+
+/// Bundles modules.
+pub(super) const ESBUILD: Tool = Tool {
+    name: "esbuild",
+    registry: Registry::Npm,
+    package: "esbuild",
+    version: "0.28.2",
+    also_tried: &["0.28.1", "0.27.7", "0.25.12"],
+    oldest: None,
+    commands: &[&["esbuild"]],
+    version_arguments: &["--version"],
+};
+
+/// QuickJS as a component, and what puts a program into it.
+pub(super) const COMPONENTIZE: Tool = Tool {
+    name: "componentize-qjs",
+    registry: Registry::Npm,
+    package: "componentize-qjs",
+    version: "0.4.5",
+    also_tried: &["0.4.4", "0.4.3"],
+    oldest: None,
+    commands: &[&["componentize-qjs"]],
+    version_arguments: &[],
+};
+
+/// The SDK.
+const FOLDERS: &[&str] = &["js"];
+
+/// One module for QuickJS, which supports the current language. Only what waits for promises becomes generators that
+/// wait for those of the SDK: nothing runs the jobs of QuickJS's own once the component is made.
+const BUNDLE_FLAGS: &[&str] = &[
+    "--bundle",
+    "--format=esm",
+    "--platform=neutral",
+    // Where a package comes for Node.js and for browsers, the latter is nearer: it needs no modules of Node.js. That for
+    // workers needs no page either.
+    "--main-fields=browser,module,main",
+    "--conditions=module,worker,browser",
+    "--external:glomers:node/*",
+    "--target=esnext",
+    "--supported:async-await=false",
+    "--supported:async-generator=false",
+    "--supported:for-await=false",
+    "--supported:top-level-await=false",
+    // QuickJS does not know them yet.
+    "--supported:decorators=false",
+    // What packages ask of Node.js before they know where they are.
+    "--define:process.env.NODE_ENV=\"production\"",
+    "--define:process.env={}",
+    "--charset=utf8",
+    "--log-level=warning",
+    // Where each line comes from, for stacks.
+    "--sourcemap=external",
+    "--sources-content=false",
+];
+
+/// In what esbuild makes of async generators: how one goes on after an `await` when a loop over it was left. Told to return
+/// once more, it would skip the rest of its `finally`.
+pub(super) const RETURN_AGAIN: &str = r#"k === "return" ? k : "next""#;
+
+/// What it should do: only `yield*` has to be told, or the generator would go on behind it.
+pub(super) const RETURN_ONCE: &str = r#"k === "return" && v[1] ? k : "next""#;
+
+/// The runtime without the component model's own async, which this host has switched off.
+const COMPONENT_FLAGS: &[&str] = &["--sync", "--world", WHOLE_WORLD];
+
+/// The version of the contract that the SDK in a bundle was made for.
+fn version(bundle: &str) -> Option<&str> {
+    let (_, import) = bundle.split_once("glomers:node/host@")?;
+    import.split(['"', '\'']).next()
+}
+
+/// Whether a bundle, and so the SDK in it, exports an interface of the contract.
+fn exports(bundle: &str, interface: &str) -> bool {
+    let list = bundle.rsplit_once("\nexport {").and_then(|(_, list)| list.split_once('}'));
+    // `name` or `other as name`.
+    list.is_some_and(|(list, _)| {
+        list.split(',').any(|export| export.split_whitespace().last() == Some(interface))
+    })
+}
+
+fn compile(source: &Source) -> Result<Vec<u8>> {
+    let esbuild = JS.require(&ESBUILD)?;
+    let componentize = JS.require(&COMPONENTIZE)?;
+    let (bundle, places) = bundle(source, &esbuild)?;
+    component(source, &componentize, &bundle, &places)
+}
+
+/// One module of everything. The SDK comes first, for it replaces what the engine has, and last, for it exports what the
+/// contract asks for. Also where its lines come from.
+fn bundle(source: &Source, esbuild: &Found) -> Result<(PathBuf, Places)> {
+    let scratch = source.scratch()?;
+    let sdk = vendored_sdk::locate(source, FOLDERS)?;
+    let plugins = JS.markers_in(&source.dir);
+    let plugin = plugins.first().context("the plugin's source file was deleted during the build")?;
+    ensure!(
+        plugins.len() == 1,
+        "{} has {}, and only one can be the plugin: remove or rename the other",
+        source.dir.display(),
+        plugins.join(" and ")
+    );
+    let entry = format!(
+        "import 'glomers/globals.js';\nimport '../../{plugin}';\nexport * from 'glomers/exports.js';\n"
+    );
+    // Plugin names cannot start with `_`, so these files never clash with one.
+    let bundle = scratch.join("_bundle.js");
+    let mut command = esbuild.command();
+    command.args(BUNDLE_FLAGS).arg(format!("--alias:glomers={}", sdk.display()));
+    command.arg(write(scratch.join("_entry.js"), &entry)?).arg(format!("--outfile={}", bundle.display()));
+    let metafile = scratch.join("_inputs.json");
+    command.arg(format!("--metafile={}", metafile.display()));
+    run(command.current_dir(&source.dir), &source.name)?;
+    source.record(inputs::esbuild::of(&metafile, &source.dir));
+    let places = add_places(source, &sdk, &bundle)?;
+    Ok((bundle, places))
+}
+
+/// Has the bundle say, behind everything else, where its lines come from. Mends what is wrong in it.
+fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
+    let read =
+        |path: &Path| fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
+    let map = read(&bundle.with_extension("js.map"))?;
+    let scratch = source.scratch()?;
+    let is_own = |path: &Path| !path.starts_with(sdk) && !path.starts_with(&scratch);
+    let text = read(bundle)?;
+    let places = Places::read(&text, &map, &scratch, &source.dir, is_own)?;
+    let text = text.replace(RETURN_AGAIN, RETURN_ONCE);
+    let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);
+    write(bundle.to_owned(), &text)?;
+    Ok(places)
+}
+
+/// The component of a bundle. No two are alike, for the moment it was made at is in it; so that a plugin that has not
+/// changed stays the same, and compiled, one is made only of something new.
+fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Places) -> Result<Vec<u8>> {
+    let text = fs::read_to_string(bundle).with_context(|| format!("cannot read {}", bundle.display()))?;
+    let version = version(&text).context("the SDK in glomers/ does not import the plugin interface; delete that directory to use the host's SDK")?;
+    let contract = with_whole_world(&contract_at(version), |interface| exports(&text, interface));
+    let flags = format!("{COMPONENT_FLAGS:?}");
+    let parts = [&componentize.version, &flags, &contract, &text].map(|part| part.as_bytes());
+    let key = JS.cache_key(parts);
+    Cache::for_user().component_once(&key, || {
+        let scratch = source.scratch()?;
+        let component = scratch.join(format!("{}.wasm", source.name));
+        let mut command = componentize.command();
+        command.args(COMPONENT_FLAGS);
+        command.arg("--wit").arg(write(scratch.join("node.wit"), &contract)?);
+        command.arg("--js").arg(bundle).arg("--output").arg(&component);
+        let relevant = |said: &str| places.authored(thrown(said));
+        run_top_level(command.current_dir(&source.dir), &source.name, TOP_LEVEL_LIMIT, relevant)?;
+        fs::read(&component).with_context(|| format!("cannot read {}", component.display()))
+    })
+}
+
+/// Of what componentize-qjs says, what the plugin's top level has thrown.
+fn thrown(said: &str) -> &str {
+    said.split_once("JavaScript module evaluation: ").map_or(said, |(_, thrown)| thrown)
+}
+
+fn write(path: PathBuf, text: &str) -> Result<PathBuf> {
+    files::write(&path, text.as_bytes())?;
+    Ok(path)
+}
+
+fn template(place: &Place) -> Result<Vec<File>> {
+    let mut files = vendored_sdk::project(place, FOLDERS)?;
+    vendored_sdk::ignore(&mut files, "/node_modules");
+    Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_bundle_exports_what_its_last_statement_names() {
+        let bundle = "var migrate = 1;\nexport {\n  events,\n  expiry2 as expiry\n};\nglobalThis.x = {};\n";
+        let found = ["events", "expiry", "expiry2", "migrate"].map(|interface| exports(bundle, interface));
+        assert_eq!(found, [true, true, false, false]);
+    }
+}

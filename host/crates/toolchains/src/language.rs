@@ -1,0 +1,161 @@
+//! What the rest of the host needs to know of a language that plugins are written in. Each language says it in a file of
+//! its own.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+use super::inputs::{self, Inputs};
+use super::profile::Profile;
+use super::tool::{Found, Missing, Tool};
+use super::{cargo, files};
+
+/// A language, as data.
+pub struct Language {
+    /// As in `host new --lang`.
+    pub name: &'static str,
+    /// As people write it.
+    pub title: &'static str,
+    /// The files one of which marks a plugin's directory as one of this language; in a new one it is the first.
+    pub markers: &'static [&'static str],
+    /// What it takes to build a plugin.
+    pub tools: &'static [&'static Tool],
+    /// The command that runs a new plugin's own test, in its directory. `{{name}}` stands for the plugin's name.
+    pub own_test: &'static str,
+    /// What a plugin is to the tools around it.
+    pub(super) packaging: Packaging,
+    /// Whether its template is one of a workload, and not of a node.
+    pub(super) makes_workloads: bool,
+    /// Makes a component of a plugin's sources.
+    pub(super) compile: fn(&Source) -> Result<Vec<u8>>,
+    /// The files of a new plugin, by their paths in its directory.
+    pub(super) template: fn(&Place) -> Result<Vec<files::File>>,
+}
+
+/// Who names a plugin, says where its component goes, and keeps two builds of it apart.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Packaging {
+    /// Cargo: the plugin is a crate of a workspace.
+    Crate,
+    /// Nobody but `host`: the plugin is a directory of sources.
+    Directory,
+}
+
+/// A plugin's sources.
+pub struct Source {
+    /// The directory, as an absolute path.
+    pub dir: PathBuf,
+    /// What the plugin is called.
+    pub name: String,
+    /// What it is built for.
+    pub profile: Profile,
+}
+
+/// Where a new plugin is going to be.
+pub(super) struct Place {
+    /// The plugin's name.
+    pub name: String,
+    /// Its directory, which does not exist yet.
+    pub dir: PathBuf,
+    /// The workspace with the SDK around it, if there is one.
+    pub workspace: Option<PathBuf>,
+    /// The crate of a plugin around it that stands alone, if it shares that one's SDK and build.
+    pub sibling: Option<PathBuf>,
+}
+
+impl Language {
+    /// Finds a tool that plugins of this language need. The error says how to install it.
+    pub fn require(&self, tool: &Tool) -> Result<Found, Missing> {
+        tool.find().ok_or_else(|| Missing::new(tool, self.name, format!("{} plugins need", self.title)))
+    }
+
+    /// The files that mark a directory as a plugin of this language, if it is one.
+    pub(super) fn markers_in(&self, dir: &Path) -> Vec<&'static str> {
+        self.markers.iter().copied().filter(|marker| dir.join(marker).is_file()).collect()
+    }
+
+    /// Whether a directory with this language's marker is a plugin, rather than something else that is written in it.
+    pub(super) fn is_plugin(&self, dir: &Path) -> bool {
+        match self.packaging {
+            Packaging::Crate => cargo::is_plugin(dir),
+            Packaging::Directory => true,
+        }
+    }
+
+    /// The name of the plugin in a directory: its package's, or else the directory's.
+    pub(super) fn name_of(&self, dir: &Path) -> Result<String> {
+        match self.packaging {
+            Packaging::Crate => cargo::package_name(dir),
+            Packaging::Directory => {
+                let name = dir.file_name().and_then(|name| name.to_str());
+                Ok(name
+                    .with_context(|| {
+                        format!("cannot name a plugin after {}; rename the directory", dir.display())
+                    })?
+                    .to_owned())
+            }
+        }
+    }
+
+    /// Where the component of a plugin goes: for a crate, `plugins` in its workspace; for others, the nearest directory
+    /// of that name around them, or else one of their own.
+    pub(super) fn place(&self, dir: &Path) -> Result<PathBuf> {
+        match self.packaging {
+            Packaging::Crate => Ok(cargo::workspace_root(dir)?.join("plugins")),
+            Packaging::Directory => {
+                let around = dir.ancestors().skip(1).find(|dir| dir.ends_with("plugins"));
+                Ok(around.map_or_else(|| dir.join("plugins"), Path::to_owned))
+            }
+        }
+    }
+
+    /// Where a new plugin goes in a workspace with the SDK.
+    pub(super) fn home(&self, workspace: &Path, name: &str) -> PathBuf {
+        match self.packaging {
+            Packaging::Crate => workspace.join("plugins").join(name),
+            Packaging::Directory => workspace.join("plugins/lang").join(name),
+        }
+    }
+
+    /// Makes a component of a plugin's sources, while no other process does.
+    pub(super) fn compile(&self, source: &Source) -> Result<Vec<u8>> {
+        let _lock = match self.packaging {
+            // Cargo has a lock of its own.
+            Packaging::Crate => None,
+            Packaging::Directory => Some(source.lock()?),
+        };
+        (self.compile)(source)
+    }
+
+    /// A key for [`glomers_runtime::guest::Cache::component_once`]: the parts are all that the component depends on.
+    pub(super) fn cache_key<'a>(&self, parts: impl IntoIterator<Item = &'a [u8]>) -> String {
+        let mut hasher = blake3::Hasher::new();
+        for part in parts {
+            hasher.update(&(part.len() as u64).to_le_bytes());
+            hasher.update(part);
+        }
+        format!("{}-{}", self.name, hasher.finalize().to_hex())
+    }
+}
+
+impl Source {
+    /// A directory for intermediate files, inside the plugin's own. It is below `build`, which may hold the user's files too.
+    pub fn scratch(&self) -> Result<PathBuf> {
+        let scratch = self.dir.join("build").join("host-scratch");
+        fs::create_dir_all(&scratch).with_context(|| format!("cannot create {}", scratch.display()))?;
+        Ok(scratch)
+    }
+
+    /// Records the inputs of a successful build, without its intermediate files.
+    pub(super) fn record(&self, inputs: Result<Inputs>) {
+        inputs::record(&self.dir, inputs.and_then(|inputs| Ok(inputs.without(&self.scratch()?))));
+    }
+
+    /// Keeps other builds of the same plugin waiting while the file is open. They would write to the same directory.
+    fn lock(&self) -> Result<File> {
+        let path = self.scratch()?.join("lock");
+        let locked = File::create(&path).and_then(|file| file.lock().map(|()| file));
+        locked.with_context(|| format!("cannot lock {}", path.display()))
+    }
+}

@@ -1,0 +1,453 @@
+//! Go programs: built by the user's Go toolchain for `wasip1`, with an [overlay] that puts goroutines under the simulator's control.
+
+mod overlay;
+mod parts;
+mod patch;
+mod port;
+mod sockets;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, bail, ensure};
+use glomers_runtime::program::ProcessModel;
+use serde::Deserialize;
+
+use self::overlay::Overlay;
+use self::port::Port;
+use super::{Module, Native, Unsupported, compile_error, directory_of, has_files, only, quoted};
+use crate::build_directory::BuildDirectory;
+use crate::files::{entries, update, with_extension};
+use crate::instrumentation::{self, Probes};
+use crate::subprocess::run;
+use crate::tool::{Found, Missing, Tool};
+
+/// The first version with `GOOS=wasip1`.
+pub(super) const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::go::COMPILER };
+
+const APPENGINE_TAG: &str = "-tags=appengine";
+
+/// The values of `go env` that the build needs.
+#[derive(Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+struct Environment {
+    goroot: PathBuf,
+    goversion: String,
+    gohostos: String,
+    gohostarch: String,
+    gomod: String,
+    gomodcache: PathBuf,
+    gowork: String,
+    goflags: String,
+}
+
+/// One way to compile the program.
+#[derive(Clone, Copy)]
+struct Attempt {
+    has_overlay: bool,
+    /// Older logging libraries, such as logrus 1.9.0, compile without terminal support only under this build tag.
+    has_appengine_tag: bool,
+    /// Whether the packages that fail to compile are ported.
+    may_port: bool,
+}
+
+impl Attempt {
+    /// The attempts in order. Ports come after the tag, so that a program keeps its bytes if the tag suffices.
+    fn all(model: ProcessModel, has_port: bool) -> Vec<Attempt> {
+        let stock = Attempt { has_overlay: false, has_appengine_tag: false, may_port: false };
+        let patched = Attempt { has_overlay: true, ..stock };
+        let tagged = |attempt| Attempt { has_appengine_tag: true, ..attempt };
+        let mut attempts = if has_port { Vec::new() } else { vec![patched, tagged(patched)] };
+        attempts.extend((model > ProcessModel::V1).then_some(Attempt { may_port: true, ..patched }));
+        attempts.extend([stock, tagged(stock)]);
+        attempts
+    }
+}
+
+struct Build {
+    go: Found,
+    /// The directory in which `go` runs, and the package or file in it.
+    directory: PathBuf,
+    target: String,
+    variables: Vec<(&'static str, PathBuf)>,
+    flags: Vec<&'static str>,
+}
+
+/// The files that a compilation reads instead of the user's.
+#[derive(Default)]
+struct Substitutes {
+    /// The index file of the overlay.
+    overlay: Option<PathBuf>,
+    module_cache: Option<PathBuf>,
+}
+
+/// Builds the program, with coverage probes if there is a place to list them.
+pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
+    let mut build = Build::new(directory_of(source))?;
+    let cache = BuildDirectory::open(source)?;
+    let environment = build.isolate(source, &cache.path)?;
+    build.select(source)?;
+    build.finish(source, &environment, &cache.path, model, probes)
+}
+
+/// Builds the `main` package with this import path, as seen from `directory`.
+pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Module> {
+    let mut build = Build::new(directory)?;
+    // No path contains a NUL, so no program shares this build directory.
+    let cache = BuildDirectory::open(&directory.join(format!("\0{package}")))?;
+    let environment = build.isolate(directory, &cache.path)?;
+    build.select_package(package, &environment)?;
+    build.finish(Path::new(package), &environment, &cache.path, model, None)
+}
+
+/// Whether the last build of `source` for some process model has ported packages.
+pub(super) fn has_ported_packages(source: &Path) -> bool {
+    BuildDirectory::path_of(source)
+        .is_ok_and(|cache| entries(&cache).any(|products| port::is_recorded(&products)))
+}
+
+fn partial_patch_note(version: &str, losses: &[&str]) -> Option<String> {
+    (!losses.is_empty()).then(|| {
+        format!(
+            "a part of the simulator's runtime patch does not apply to {version}: {}. Go {} supports the whole patch",
+            losses.join("; "),
+            COMPILER.version
+        )
+    })
+}
+
+fn stock_runtime_note(version: &str) -> String {
+    format!(
+        "the simulator's runtime patch does not apply to {version}, so the stock runtime is used. Goroutines run in the same order \
+         for every seed, so hunts miss races between them; busy `select` loops and signal.Notify stop the \
+         simulation; os.Getpid is equal on all nodes; and a socket fails like a refused connection. Go {} supports the patch",
+        COMPILER.version
+    )
+}
+
+/// Whether the module around `path` uses the plugin SDK.
+pub(super) fn is_plugin(path: &Path) -> bool {
+    let root = super::enclosing(directory_of(path), "go.mod");
+    let manifest = root.and_then(|root| fs::read_to_string(root.join("go.mod")).ok()).unwrap_or_default();
+    // A solutions repository may itself be called `glomers`.
+    let dependencies = manifest.lines().filter(|line| !line.trim_start().starts_with("module"));
+    dependencies.flat_map(str::split_whitespace).any(|word| word == "glomers")
+}
+
+impl Build {
+    fn new(directory: &Path) -> Result<Build> {
+        let go =
+            COMPILER.find().ok_or_else(|| Missing::new(&COMPILER, "go", "Go programs need".to_owned()))?;
+        let directory = directory.to_owned();
+        Ok(Build { go, directory, target: ".".to_owned(), variables: Vec::new(), flags: Vec::new() })
+    }
+
+    /// Compiles the selected program in the first way that works.
+    fn finish(
+        &self,
+        source: &Path,
+        environment: &Environment,
+        cache: &Path,
+        model: ProcessModel,
+        probes: Option<&mut Probes>,
+    ) -> Result<Module> {
+        // Each model has its own files, so that `go build` finds its last output up to date.
+        let products = cache.join(format!("model-{}", model.number()));
+        fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
+        let mut patch = Overlay::new(&environment.goroot, model);
+        let mut port = Port::recall(self, environment, &products)?;
+        let output = products.join("program.wasm");
+        let mut first_error = None;
+        for attempt in Attempt::all(model, !port.is_empty()) {
+            let Attempt { has_overlay, may_port, .. } = attempt;
+            let mut substitutes = Substitutes::default();
+            let result = loop {
+                if has_overlay {
+                    let overlay = patch.write(&products, &port.changes.replacements)?;
+                    substitutes = Substitutes { overlay, module_cache: port.changes.module_cache.clone() };
+                    if substitutes.overlay.is_none() {
+                        break Err(String::new());
+                    }
+                }
+                let Err(messages) = self.compile(attempt, &substitutes, &output)? else { break Ok(()) };
+                let has_changed = has_overlay && patch.remove_rejected(&messages)
+                    || may_port && port.extend(self, &messages)?;
+                if !has_changed {
+                    break Err(messages);
+                }
+            };
+            match result {
+                Ok(()) => {
+                    let output = match probes {
+                        Some(probes) => self.compile_with_probes(attempt, substitutes, &products, probes)?,
+                        None => output,
+                    };
+                    let wasm =
+                        fs::read(&output).with_context(|| format!("cannot read {}", output.display()))?;
+                    ensure!(
+                        wasm.starts_with(b"\0asm"),
+                        "{} is a library, not a `main` package",
+                        super::shown(source)
+                    );
+                    let notes = match has_overlay {
+                        true => partial_patch_note(&environment.goversion, &patch.losses),
+                        false => Some(stock_runtime_note(&environment.goversion)),
+                    };
+                    return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
+                }
+                // The remaining attempts would fail in the packages that needed porting.
+                Err(messages) if !port.is_empty() && !messages.is_empty() => {
+                    return Err(self.diagnose(source, &port.with_original_paths(&messages), cache)?);
+                }
+                Err(messages) if !has_overlay => _ = first_error.get_or_insert(messages),
+                Err(_) => {}
+            }
+        }
+        Err(self.diagnose(source, &first_error.unwrap_or_default(), cache)?)
+    }
+
+    fn command(&self) -> Command {
+        let mut command = self.go.command();
+        command.current_dir(&self.directory).env("PWD", &self.directory).envs(self.variables.iter().cloned());
+        command.env_remove("GOOS").env_remove("GOARCH");
+        command
+    }
+
+    fn wasm_command(&self) -> Command {
+        let mut command = self.command();
+        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("CGO_ENABLED", "0")]);
+        command
+    }
+
+    /// Reads Go's settings, and changes those that would make it write into the project or refuse the overlay.
+    fn isolate(&mut self, source: &Path, cache: &Path) -> Result<Environment> {
+        let names =
+            ["GOROOT", "GOVERSION", "GOHOSTOS", "GOHOSTARCH", "GOMOD", "GOMODCACHE", "GOWORK", "GOFLAGS"];
+        let json = run(self.command().args(["env", "-json"]).args(names))?
+            .map_err(|error| compile_error(source, &error))?;
+        #[cfg_attr(not(unix), expect(unused_mut))]
+        let mut environment: Environment =
+            serde_json::from_str(&json).context("cannot read the output of `go env`")?;
+        if environment.goflags.contains("-mod=mod") {
+            self.flags.push("-mod=readonly");
+        }
+        if !matches!(environment.gowork.as_str(), "" | "off") {
+            let copy = self.copy_workspace(Path::new(&environment.gowork), cache)?;
+            self.variables.push(("GOWORK", copy));
+        }
+        // Go refuses overlays inside its module cache, where it keeps the toolchains that it downloads.
+        #[cfg(unix)]
+        if environment.goroot.starts_with(&environment.gomodcache) {
+            let link = cache.join("goroot");
+            let _ = fs::remove_file(&link);
+            std::os::unix::fs::symlink(&environment.goroot, &link)?;
+            self.go = self.go.at(link.join("bin/go"));
+            self.variables.extend([("GOROOT", link.clone()), ("GOTOOLCHAIN", "local".into())]);
+            environment.goroot = link;
+        }
+        Ok(environment)
+    }
+
+    /// Copies `go.work` into the cache with absolute paths, because any Go command may update `go.work.sum` beside it.
+    fn copy_workspace(&self, file: &Path, cache: &Path) -> Result<PathBuf> {
+        let root = directory_of(file);
+        if root.join("vendor").is_dir() {
+            return Ok(file.to_owned());
+        }
+        let json = run(self.command().args(["work", "edit", "-json"]).arg(file))?
+            .map_err(|error| compile_error(file, &error))?;
+        let work: serde_json::Value = serde_json::from_str(&json)?;
+        let list = |key: &str| work[key].as_array().cloned().unwrap_or_default();
+        let text = |value: &serde_json::Value| value.as_str().unwrap_or_default().to_owned();
+        let absolute = |path: &serde_json::Value| {
+            let path = root.join(text(path));
+            serde_json::json!(dunce::canonicalize(&path).unwrap_or(path).to_string_lossy())
+        };
+        let mut lines = vec![format!("go {}", work["Go"].as_str().unwrap_or("1.18"))];
+        lines.extend(work["Toolchain"].as_str().map(|name| format!("toolchain {name}")));
+        lines.extend(
+            list("Godebug")
+                .iter()
+                .map(|debug| format!("godebug {}={}", text(&debug["Key"]), text(&debug["Value"]))),
+        );
+        lines.extend(list("Use").iter().map(|module| format!("use {}", absolute(&module["DiskPath"]))));
+        for replacement in list("Replace") {
+            let (old, new) = (&replacement["Old"], &replacement["New"]);
+            let target =
+                if new["Version"].is_string() { new["Path"].clone() } else { absolute(&new["Path"]) };
+            lines.push(format!(
+                "replace {} {} => {target} {}",
+                old["Path"],
+                text(&old["Version"]),
+                text(&new["Version"])
+            ));
+        }
+        update(&cache.join("go.work"), (lines.join("\n") + "\n").as_bytes())?;
+        update(&cache.join("go.work.sum"), &fs::read(root.join("go.work.sum")).unwrap_or_default())?;
+        Ok(cache.join("go.work"))
+    }
+
+    /// Finds the `main` package that `source` means.
+    fn select(&mut self, source: &Path) -> Result<()> {
+        if !has_files(&self.directory, "go") {
+            let format = r#"{{if eq .Name "main"}}{{.Dir}}{{end}}"#;
+            let pattern =
+                if super::enclosing(&self.directory, "go.mod").is_some() { "./..." } else { "work" };
+            let list = run(self.command().args(["list", "-e", "-f", format]).args(&self.flags).arg(pattern))?;
+            let list = list.map_err(|error| compile_error(source, &error))?;
+            let packages =
+                list.lines().filter(|line| !line.is_empty()).map(|line| (line.into(), line.into()));
+            self.directory = only(source, packages.collect())?;
+        }
+        // Some repositories keep several single-file programs in one directory.
+        let mut mains = with_extension(&self.directory, "go")?;
+        mains.retain(|file| fs::read_to_string(file).is_ok_and(|text| text.contains("\nfunc main()")));
+        let is_module = super::enclosing(&self.directory, "go.mod").is_some();
+        if mains.len() > 1 || !is_module && mains.len() == 1 {
+            let file = match mains.iter().any(|file| file == source) {
+                true => source.to_owned(),
+                false => only(source, mains.into_iter().map(|file| (file.clone(), file)).collect())?,
+            };
+            self.target = format!("./{}", file.file_name().unwrap_or_default().to_string_lossy());
+        }
+        Ok(())
+    }
+
+    /// Checks that `package` is the import path of a `main` package, and selects it.
+    fn select_package(&mut self, package: &str, environment: &Environment) -> Result<()> {
+        let is_pattern = package.contains("...") || ["all", "std", "cmd", "tool", "work"].contains(&package);
+        ensure!(
+            package.starts_with(char::is_alphanumeric) && !is_pattern && !package.ends_with(".go"),
+            "{package:?} is not the import path of a Go package, such as example.org/server/cmd/server"
+        );
+        let name_of = |path: &str| -> Result<Result<String, String>> {
+            let mut go = self.command();
+            go.env("GOOS", "linux").args(["list", "-find", "-buildvcs=false", "-f", "{{.Name}}"]);
+            run(go.args(&self.flags).arg(path))
+        };
+        let mut found = name_of(package)?.map(|name| (package.to_owned(), name));
+        // In GOPATH mode, a directory need not have the major version that the import path has.
+        if found.is_err() && environment.gomod.is_empty() {
+            let is_version =
+                |part: &&str| part.strip_prefix('v').is_some_and(|number| number.parse::<u32>().is_ok());
+            let mut parts: Vec<_> = package.split('/').collect();
+            if let Some(index) = parts.iter().position(is_version) {
+                parts.remove(index);
+                found = name_of(&parts.join("/"))?.map(|name| (parts.join("/"), name)).or(found);
+            }
+        }
+        match found {
+            Ok((path, name)) if name == "main" => self.target = path,
+            Ok(_) => bail!(
+                "{package} is a library, not a `main` package; name the package that has the server's `main`"
+            ),
+            Err(messages) => {
+                bail!(
+                    "cannot find the Go package {package} from {}:\n{messages}",
+                    super::shown(&self.directory)
+                )
+            }
+        }
+        Ok(())
+    }
+
+    /// The arguments that name the code: the package, or one `main` file with the files that have no `main`.
+    fn targets(&self) -> Vec<String> {
+        let mut targets = vec![self.target.clone()];
+        if self.target.starts_with("./") {
+            let shared =
+                with_extension(&self.directory, "go").unwrap_or_default().into_iter().filter(|file| {
+                    let is_shared =
+                        |text: String| text.contains("package main") && !text.contains("\nfunc main()");
+                    !file.to_string_lossy().ends_with("_test.go")
+                        && fs::read_to_string(file).is_ok_and(is_shared)
+                });
+            targets.extend(
+                shared.map(|file| format!("./{}", file.file_name().unwrap_or_default().to_string_lossy())),
+            );
+        }
+        targets
+    }
+
+    fn compile(
+        &self,
+        attempt: Attempt,
+        substitutes: &Substitutes,
+        output: &Path,
+    ) -> Result<Result<String, String>> {
+        let mut command = self.wasm_command();
+        // The same source gives the same bytes wherever it is, so a stored run replays on another machine.
+        command.args(["build", "-trimpath", "-buildvcs=false"]).args(&self.flags);
+        if let Some(overlay) = &substitutes.overlay {
+            command.arg("-overlay").arg(overlay);
+        }
+        if let Some(cache) = &substitutes.module_cache {
+            // Read-only downloads would keep the user from deleting the build directory.
+            command.env("GOMODCACHE", cache).arg("-modcacherw");
+        }
+        if attempt.has_appengine_tag {
+            command.arg(APPENGINE_TAG);
+        }
+        run(command.arg("-o").arg(output).args(self.targets()))
+    }
+
+    /// Repeats a successful attempt with coverage probes, and returns the module's path.
+    fn compile_with_probes(
+        &self,
+        attempt: Attempt,
+        substitutes: Substitutes,
+        cache: &Path,
+        probes: &mut Probes,
+    ) -> Result<PathBuf> {
+        let flags = self.flags.iter().copied().chain(attempt.has_appengine_tag.then_some(APPENGINE_TAG));
+        let selection: Vec<_> = flags.map(str::to_owned).chain(self.targets()).collect();
+        let go = || {
+            let mut go = self.wasm_command();
+            go.envs(substitutes.module_cache.iter().map(|cache| ("GOMODCACHE", cache)));
+            go
+        };
+        let overlay =
+            instrumentation::go::overlay(&go, &selection, substitutes.overlay.as_deref(), cache, probes)?;
+        let output = cache.join("instrumented.wasm");
+        self.compile(attempt, &Substitutes { overlay: Some(overlay), ..substitutes }, &output)?
+            .map_err(|messages| instrumentation::compile_error(&messages))?;
+        Ok(output)
+    }
+
+    /// Tells an error in the program from one that only WebAssembly has, by building it natively.
+    fn diagnose(&self, source: &Path, messages: &str, cache: &Path) -> Result<anyhow::Error> {
+        let mut list = self.command();
+        list.env("CGO_ENABLED", "1").args(["list", "-e", "-deps", "-f"]);
+        list.arg("{{if and .CgoFiles (not .Standard)}}{{.ImportPath}}{{end}}")
+            .args(&self.flags)
+            .args(self.targets());
+        let cgo = run(&mut list)?.unwrap_or_default();
+        let cause = match cgo.split_whitespace().next() {
+            Some(package) => format!("the package {package} uses cgo, which WebAssembly does not support"),
+            None => {
+                let mut native = self.command();
+                native
+                    .args(["build", "-buildvcs=false"])
+                    .args(&self.flags)
+                    .arg("-o")
+                    .arg(cache.join("native"));
+                if let Err(messages) = run(native.args(self.targets()))? {
+                    return Ok(compile_error(source, &messages));
+                }
+                let first = messages
+                    .lines()
+                    .find(|line| !line.starts_with('#') && !line.starts_with("go: downloading"));
+                format!("it builds natively, but not for WebAssembly ({})", first.unwrap_or_default().trim())
+            }
+        };
+        Ok(Unsupported { cause, native: self.native() }.into())
+    }
+
+    fn native(&self) -> Native {
+        let binary = quoted(&self.directory.join("node.bin"));
+        let targets = shlex::try_join(self.targets().iter().map(String::as_str)).unwrap_or_default();
+        let build = format!("go build -C {} -o node.bin {targets}", quoted(&self.directory));
+        Native { build: Some(build), command: vec![binary] }
+    }
+}

@@ -1,0 +1,78 @@
+//! Assembles the [parts](super::parts) of the patch to Go's standard library, and writes them for `go build -overlay`. An optional
+//! part that does not fit the user's version of Go is left out, and the others still apply.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use glomers_runtime::program::ProcessModel;
+
+use super::parts::{self, Part};
+use super::patch::Patch;
+use super::port;
+use crate::files::update;
+
+/// The patch for one Go installation and one process model.
+pub(super) struct Overlay {
+    library: PathBuf,
+    model: ProcessModel,
+    /// The optional parts that are in use, each with the files that it changes.
+    parts: Vec<(&'static Part, Vec<String>)>,
+    /// What the user loses through each part that was left out.
+    pub losses: Vec<&'static str>,
+}
+
+impl Overlay {
+    pub fn new(goroot: &Path, model: ProcessModel) -> Overlay {
+        let parts = parts::optional(model).iter().map(|part| (part, Vec::new())).collect();
+        Overlay { library: goroot.join("src"), model, parts, losses: Vec::new() }
+    }
+
+    /// Writes the overlay, with the entries for any ported packages, and returns its index file. Returns `None` if the required
+    /// part does not fit.
+    pub fn write(&mut self, cache: &Path, ported: &BTreeMap<PathBuf, PathBuf>) -> Result<Option<PathBuf>> {
+        let Some(files) = self.assemble(!ported.is_empty()) else { return Ok(None) };
+        let mut replacements = ported.clone();
+        for (file, text) in files {
+            let copy = cache.join("overlay").join(&file);
+            update(&copy, text.as_bytes())?;
+            replacements.insert(self.library.join(file), copy);
+        }
+        let index = cache.join("overlay.json");
+        update(&index, &serde_json::to_vec(&BTreeMap::from([("Replace", replacements)]))?)?;
+        Ok(Some(index))
+    }
+
+    /// Leaves out the parts in whose files the compiler reported an error. Returns whether there were any.
+    pub fn remove_rejected(&mut self, messages: &str) -> bool {
+        let messages = messages.replace('\\', "/");
+        let is_named = |file: &String| {
+            ["src", "overlay"].iter().any(|directory| messages.contains(&format!("{directory}/{file}:")))
+        };
+        let known = self.losses.len();
+        let rejected = self.parts.extract_if(.., |(_, files)| files.iter().any(is_named));
+        self.losses.extend(rejected.map(|(part, _)| part.loss));
+        self.losses.len() > known
+    }
+
+    /// The changed and the added files, by their paths in the library.
+    fn assemble(&mut self, has_ported_packages: bool) -> Option<BTreeMap<String, String>> {
+        let mut patch = Patch::new(&self.library);
+        if has_ported_packages {
+            port::add_hooks(&mut patch)?;
+        }
+        parts::required(&mut patch, self.model)?;
+        self.parts.retain_mut(|(part, files)| {
+            let mut extended = patch.clone();
+            if (part.apply)(&mut extended).is_none() {
+                self.losses.push(part.loss);
+                return false;
+            }
+            let changed = extended.files.iter().filter(|(file, text)| patch.files.get(*file) != Some(text));
+            *files = changed.map(|(file, _)| file.clone()).collect();
+            patch = extended;
+            true
+        });
+        Some(patch.files)
+    }
+}

@@ -1,0 +1,113 @@
+//! The packages of a program as `go list` reports them, and the choice of those to port.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::process::Command;
+
+use anyhow::{Context, Result};
+use serde::Deserialize;
+
+use crate::subprocess::run;
+
+const UNIX: &str = "golang.org/x/sys/unix";
+
+/// An entry of `go list -json`.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+pub(super) struct Package {
+    pub import_path: String,
+    pub dir: PathBuf,
+    pub go_files: Vec<String>,
+    pub module: Option<Module>,
+    name: String,
+    standard: bool,
+    ignored_go_files: Vec<String>,
+    imports: Vec<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+pub(super) struct Module {
+    pub dir: PathBuf,
+}
+
+impl Package {
+    pub fn is_unix(&self) -> bool {
+        is_unix(&self.import_path)
+    }
+
+    /// Whether some of its files are for other systems.
+    pub fn has_other_files(&self) -> bool {
+        self.ignored_go_files.iter().any(|file| !file.ends_with("_test.go"))
+    }
+
+    pub fn imports_syscall(&self) -> bool {
+        self.imports.iter().any(|path| path == "syscall")
+    }
+
+    /// Whether build constraints exclude all its files.
+    fn is_excluded(&self) -> bool {
+        self.go_files.is_empty() && self.has_other_files()
+    }
+}
+
+/// In GOPATH mode, the import path of a vendored package includes the vendor directory.
+fn is_unix(path: &str) -> bool {
+    path.strip_suffix(UNIX).is_some_and(|prefix| prefix.is_empty() || prefix.ends_with("/vendor/"))
+}
+
+/// The packages of a program, by import path.
+pub(super) struct Graph(BTreeMap<String, Package>);
+
+impl Graph {
+    /// Runs `go list` with these flags and packages. The graph is empty if that fails.
+    pub fn list(mut go: Command, selection: &[String]) -> Result<Graph> {
+        let fields = "-json=ImportPath,Dir,GoFiles,Module,Name,Standard,IgnoredGoFiles,Imports";
+        let list = run(go.args(["list", "-e", "-deps", fields]).args(selection))?.unwrap_or_default();
+        let packages = serde_json::Deserializer::from_str(&list).into_iter::<Package>();
+        let entries = packages.map(|package| package.map(|package| (package.import_path.clone(), package)));
+        Ok(Graph(entries.collect::<Result<_, _>>().context("cannot read the output of `go list`")?))
+    }
+
+    /// A package outside the standard library.
+    pub fn get(&self, path: &str) -> Option<&Package> {
+        self.0.get(path).filter(|package| !package.standard)
+    }
+
+    /// The imports of a package, without the standard library.
+    pub fn imports<'g>(&'g self, package: &'g Package) -> impl Iterator<Item = &'g Package> {
+        package.imports.iter().filter_map(|path| self.get(path))
+    }
+
+    /// The packages that cannot compile, as their files and imports show.
+    pub fn unbuildable(&self) -> BTreeSet<&str> {
+        let is_missing = |path: &String| {
+            is_unix(path) || self.0.get(path).is_some_and(|import| import.standard && import.is_excluded())
+        };
+        let packages = self.0.values().filter(|package| !package.standard);
+        packages
+            .filter(|package| {
+                package.is_unix() || package.is_excluded() || package.imports.iter().any(is_missing)
+            })
+            .map(|package| package.import_path.as_str())
+            .collect()
+    }
+
+    /// The packages for which `go build` printed errors, each with its errors.
+    pub fn failed<'m>(&self, messages: &'m str) -> Vec<(&Package, &'m str)> {
+        let sections =
+            messages.split("\n# ").map(|section| section.trim_start_matches("# ").split_once('\n'));
+        sections.flatten().filter_map(|(path, errors)| Some((self.get(path.trim())?, errors))).collect()
+    }
+
+    /// The imports of a package that compile for WASI, but lack a declaration that its errors mention.
+    pub fn incomplete_imports<'g>(&'g self, package: &'g Package, errors: &str) -> Vec<&'g str> {
+        let is_mentioned = |import: &&Package| {
+            ["undefined: ", "(type ", "(type *"]
+                .iter()
+                .any(|text| errors.contains(&format!("{text}{}.", import.name)))
+        };
+        let imports = self.imports(package).filter(|import| import.has_other_files()).filter(is_mentioned);
+        imports.map(|import| import.import_path.as_str()).collect()
+    }
+}

@@ -1,0 +1,116 @@
+//! Bundles a program and its packages into one CommonJS module. Only Node.js's built-in modules remain to be required.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::Result;
+use glomers_runtime::program::ProcessModel;
+use serde_json::{Value, json};
+
+use super::runtime::{self, Runtime};
+use super::{LOWERING, strict};
+use crate::build_directory::BuildDirectory;
+use crate::js::{RETURN_AGAIN, RETURN_ONCE};
+use crate::program::{compile_error, directory_of, project_of};
+use crate::source_map::Places;
+use crate::subprocess::run;
+use crate::tool::Found;
+
+const BUNDLE_FLAGS: &[&str] = &[
+    "--bundle",
+    "--platform=node",
+    // Programs use the names of functions and classes as message types.
+    "--keep-names",
+    // esbuild does not know this built-in module without the prefix `node:`.
+    "--external:readline/promises",
+    // The shim reports these as unsupported when the program requires them.
+    "--external:*.node",
+    "--external:bun",
+    "--external:bun:*",
+    "--external:npm:*",
+    "--external:jsr:*",
+    "--define:import.meta=__importMeta",
+];
+
+const OUTPUT_FLAGS: &[&str] = &["--format=cjs", "--sourcemap=external"];
+
+pub(super) struct Bundle {
+    /// The source that `shim/main.js` expects: the bundle's text, and where each of its lines comes from.
+    pub source: String,
+    /// The runtime that the program needs, unless it is Node.js.
+    pub runtime: Option<Runtime>,
+}
+
+pub(super) fn make(esbuild: &Found, entry: &Path, model: ProcessModel) -> Result<Bundle> {
+    let work = BuildDirectory::open(entry)?;
+    let work_path = dunce::canonicalize(&work.path)?;
+    let call = |input: &Path, flags: &[&[&str]], output: &Path| {
+        let mut command = esbuild.command();
+        command.arg(input).args(flags.concat()).arg(format!("--outfile={}", output.display()));
+        command.args(["--log-level=error", "--charset=utf8", "--sources-content=false"]);
+        anyhow::Ok(
+            run(command.current_dir(directory_of(entry)))?
+                .map_err(|messages| compile_error(entry, &messages)),
+        )
+    };
+    let bundle = work_path.join("bundle.js");
+    let metafile = work_path.join("inputs.json");
+    let metafile_flag = format!("--metafile={}", metafile.display());
+    let bundle_flags = [BUNDLE_FLAGS, runtime::flags(model), &[&metafile_flag]].concat();
+    if call(entry, &[&bundle_flags, LOWERING, OUTPUT_FLAGS], &bundle)?.is_err() {
+        // CommonJS has no top-level `await`. Any other error occurs again here.
+        let module = work_path.join("module.mjs");
+        call(
+            entry,
+            &[&bundle_flags, &["--format=esm", "--sourcemap=inline", "--banner:js=(async()=>{"]],
+            &module,
+        )??;
+        fs::write(&module, close_function(&fs::read_to_string(&module)?))?;
+        call(&module, &[LOWERING, OUTPUT_FLAGS, &["--platform=node"]], &bundle)??;
+    }
+    let (text, map) = (fs::read_to_string(&bundle)?, fs::read_to_string(bundle.with_extension("js.map"))?);
+    let project = project_of(entry);
+    let places = Places::read(&text, &map, &work_path, &project, |path| !path.starts_with(&work_path))?;
+    let mut text = text.replace(RETURN_AGAIN, RETURN_ONCE);
+    if text.starts_with("#!") {
+        text.replace_range(..2, "//");
+    }
+    let name = entry.file_name().unwrap_or_default().to_string_lossy();
+    let runtime = Runtime::of_bundle(&text);
+    if model == ProcessModel::V1 {
+        // The entry point's "use strict" must not apply to the other modules. After a statement it has no effect.
+        let prefix = if places.sources.len() > 1 { ";" } else { "" };
+        let source = json!({ "name": name, "text": format!("{prefix}{text}"), "places": places });
+        return Ok(Bundle { source: source.to_string(), runtime });
+    }
+    let metadata: Value = serde_json::from_slice(&fs::read(&metafile)?)?;
+    let is_module = metadata["inputs"][&*name]["format"] == "esm";
+    let (text, sloppy) = strict::separate(&runtime::redirect(&text), &name, is_module);
+    // tsx converts a `.ts` module to CommonJS, unless its package says otherwise.
+    let is_native_module = is_module && (!name.ends_with(".ts") || is_module_package(&project));
+    let source = json!({ "name": name, "text": text, "places": places, "sloppy": sloppy, "isModule": is_native_module });
+    Ok(Bundle { source: source.to_string(), runtime })
+}
+
+fn is_module_package(project: &Path) -> bool {
+    let manifest = fs::read(project.join("package.json")).unwrap_or_default();
+    serde_json::from_slice::<Value>(&manifest).is_ok_and(|manifest| manifest["type"] == "module")
+}
+
+/// Ends the async function that the banner of an ES module begins. Imports move behind it and exports are dropped; all other lines
+/// stay where the source map expects them. esbuild starts such statements, and no others, with these words in the first column.
+fn close_function(module: &str) -> String {
+    let (mut body, mut imports) = (String::new(), String::new());
+    let mut keyword = None;
+    for line in module.lines() {
+        keyword = keyword.or_else(|| ["import ", "export "].into_iter().find(|word| line.starts_with(word)));
+        match keyword {
+            None => body += line,
+            Some("import ") => imports += line,
+            Some(_) => {}
+        }
+        body.push('\n');
+        keyword = keyword.filter(|_| !line.ends_with(';'));
+    }
+    format!("{body}}})();\n{imports}\n")
+}

@@ -1,0 +1,121 @@
+//! JavaScript and TypeScript programs. The interpreter is QuickJS with the modules in `shim/`, which provide a part of Node.js.
+//! It is built once; a program is only its bundle. `shim-v1/` is the shim of the first process model. Stored schedules depend on
+//! its order of events, so it does not change.
+
+mod bundle;
+mod runtime;
+mod strict;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, anyhow};
+use glomers_runtime::program::ProcessModel;
+use include_dir::{Dir, include_dir};
+
+use self::runtime::Runtime;
+use super::script::{self, Language};
+use super::{Program, directory_of, enclosing, shown};
+use crate::js::{COMPONENTIZE, ESBUILD};
+use crate::vendored_sdk;
+
+pub(super) const LANGUAGE: Language = Language {
+    name: "js",
+    title: "JavaScript",
+    extensions: &["js", "mjs", "cjs", "ts", "mts", "cts"],
+    interpreter: "node",
+    entry_points: &["main", "index"],
+};
+
+static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim");
+static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim-v1");
+
+/// The modules of the plugin SDK that the shim imports.
+const FROM_SDK: &[&str] = &["encoding.js", "places.js", "promise.js", "resident.js", "utf8.js"];
+
+/// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's promises.
+const LOWERING: &[&str] = &[
+    "--target=esnext",
+    "--supported:async-await=false",
+    "--supported:async-generator=false",
+    "--supported:for-await=false",
+    "--supported:dynamic-import=false",
+    "--supported:decorators=false",
+    "--supported:using=false",
+];
+
+const SHIM_FLAGS: &[&str] = &[
+    "main.js",
+    "--bundle",
+    "--format=esm",
+    "--alias:glomers:sdk=./sdk",
+    "--external:glomers:script/*",
+    "--outfile=shim.js",
+];
+
+const COMPONENT_FLAGS: &[&str] =
+    &["--sync", "--wit=script.wit", "--world=script", "--js=shim.js", "--output=interpreter.wasm"];
+
+pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
+    let entry = entry_point(source)?;
+    if let Some(runtime) = Runtime::of_shebang(&entry).filter(|_| model != ProcessModel::V1) {
+        return Err(runtime.refusal(&entry));
+    }
+    let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
+    let bundle = bundle::make(&esbuild, &entry, model).map_err(|error| explain(error, &entry))?;
+    // Programs can see the names of the shim's classes.
+    let (shim, naming): (_, &[&str]) =
+        if model == ProcessModel::V1 { (&SHIM_V1, &[]) } else { (&SHIM, &["--keep-names"]) };
+    let mut inputs = [script::inputs(shim, "", "js"), script::inputs(shim, "", "json")].concat();
+    let sdk = vendored_sdk::embedded(&["js"])?.into_iter();
+    let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path == Path::new(name)));
+    inputs.extend(sdk.map(|file| {
+        // A plugin dies of an unhandled rejection, but a program may listen for it and continue.
+        let export = if file.path == Path::new("promise.js") { "export { unhandled };" } else { "" };
+        (Path::new("sdk").join(file.path), file.text + export)
+    }));
+    let commands =
+        [(&esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (&componentize, COMPONENT_FLAGS)];
+    let interpreter = LANGUAGE.interpreter(&inputs, &commands)?;
+    let is_typescript =
+        entry.extension().is_some_and(|extension| extension.to_string_lossy().ends_with("ts"));
+    let file = entry.to_string_lossy();
+    let native = match bundle.runtime {
+        Some(runtime) => runtime.native(&entry),
+        None if is_typescript => script::native("npx", &["tsx", &file]),
+        None => script::native("node", &[&file]),
+    };
+    script::program(&interpreter, &bundle.source, native)
+}
+
+/// Adds the likely cause to a failure of the bundler: the program is for another runtime, or its packages are not installed.
+fn explain(error: anyhow::Error, entry: &Path) -> anyhow::Error {
+    let directory = directory_of(entry);
+    if ["deno.json", "deno.jsonc", "deno.lock"].iter().any(|name| enclosing(directory, name).is_some()) {
+        return Runtime::Deno.refusal(entry);
+    }
+    match enclosing(directory, "package.json").filter(|project| !project.join("node_modules").exists()) {
+        Some(project) => anyhow!("{error:#}\nIf it needs packages, run `npm install` in {}", shown(project)),
+        None => error,
+    }
+}
+
+/// Whether a file is JavaScript or TypeScript, for any runtime.
+pub(super) fn is_source(file: &Path) -> bool {
+    LANGUAGE.is_source(file) || Runtime::of_shebang(file).is_some()
+}
+
+pub(super) fn is_program(source: &Path) -> bool {
+    !script::is_among_plugins(source) && entry_point(source).is_ok()
+}
+
+/// The file that a directory's `package.json` names, if it exists, or else the conventional one.
+pub(super) fn entry_point(source: &Path) -> Result<PathBuf> {
+    let declared = || {
+        let manifest: serde_json::Value =
+            serde_json::from_slice(&fs::read(source.join("package.json")).ok()?).ok()?;
+        let files = ["bin", "main"].into_iter().filter_map(|key| Some(source.join(manifest[key].as_str()?)));
+        files.filter_map(|file| dunce::canonicalize(file).ok()).find(|file| file.is_file())
+    };
+    declared().map_or_else(|| LANGUAGE.entry_point(source), Ok)
+}

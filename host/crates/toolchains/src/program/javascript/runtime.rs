@@ -1,0 +1,89 @@
+//! Recognizes programs for Bun and Deno. They get no verdict, but a Node.js program may still test which runtime it is in.
+
+use std::path::Path;
+
+use glomers_runtime::program::ProcessModel;
+
+use crate::program::{Native, Unsupported, script};
+
+/// The shim's object whose properties `Bun` and `Deno` end the run.
+const TRAP: &str = "__otherRuntime";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Runtime {
+    Bun,
+    Deno,
+}
+
+impl Runtime {
+    const ALL: [Runtime; 2] = [Runtime::Bun, Runtime::Deno];
+
+    /// The name of the runtime, and of its global object.
+    fn name(self) -> &'static str {
+        match self {
+            Runtime::Bun => "Bun",
+            Runtime::Deno => "Deno",
+        }
+    }
+
+    /// How the specifiers begin that only this runtime can import.
+    fn specifiers(self) -> &'static [&'static str] {
+        match self {
+            Runtime::Bun => &["bun\"", "bun:"],
+            Runtime::Deno => &["npm:", "jsr:", "https:", "http:"],
+        }
+    }
+
+    pub fn of_shebang(file: &Path) -> Option<Runtime> {
+        let line = script::shebang(file);
+        let is_named = |name: &str| line.split_whitespace().any(|word| word.rsplit('/').next() == Some(name));
+        Runtime::ALL.into_iter().find(|runtime| is_named(&runtime.name().to_lowercase()))
+    }
+
+    /// The runtime whose modules a bundle imports, or whose global it uses without testing for it.
+    pub fn of_bundle(text: &str) -> Option<Runtime> {
+        Runtime::ALL.into_iter().find(|runtime| {
+            let name = runtime.name();
+            let imports =
+                runtime.specifiers().iter().any(|start| text.contains(&format!("require(\"{start}")));
+            let has = |before: &str, after: &str| {
+                [TRAP, "globalThis"]
+                    .iter()
+                    .any(|owner| text.contains(&format!("{before}{owner}.{name}{after}")))
+            };
+            imports || (has("", ".") && !has("typeof ", " "))
+        })
+    }
+
+    pub fn native(self, entry: &Path) -> Native {
+        let file = entry.to_string_lossy();
+        match self {
+            Runtime::Bun => script::native("bun", &[&file]),
+            Runtime::Deno => script::native("deno", &["run", "--allow-all", &file]),
+        }
+    }
+
+    pub fn refusal(self, entry: &Path) -> anyhow::Error {
+        let cause =
+            format!("it is written for {}, and the simulator provides only a part of Node.js", self.name());
+        Unsupported { cause, native: self.native(entry) }.into()
+    }
+}
+
+/// The flags that make esbuild replace the globals of the runtimes with the trap.
+pub(super) fn flags(model: ProcessModel) -> &'static [&'static str] {
+    if model == ProcessModel::V1 {
+        &["--define:Deno.stdin=__otherRuntime.Deno", "--define:Bun.stdin=__otherRuntime.Bun"]
+    } else {
+        &["--define:Deno=__otherRuntime.Deno", "--define:Bun=__otherRuntime.Bun"]
+    }
+}
+
+/// Completes the work of [`flags`]: exactly the expressions that throw in Node.js reach the trap. `typeof Bun` does not throw,
+/// and `globalThis.Bun.stdin` does.
+pub(super) fn redirect(text: &str) -> String {
+    Runtime::ALL.into_iter().map(Runtime::name).fold(text.to_owned(), |text, name| {
+        text.replace(&format!("typeof {TRAP}.{name}"), &format!("typeof globalThis.{name}"))
+            .replace(&format!("globalThis.{name}."), &format!("{TRAP}.{name}."))
+    })
+}

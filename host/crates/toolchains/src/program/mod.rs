@@ -1,0 +1,291 @@
+//! From the source of an ordinary stdio program to an [`Executable`]: detects the language and calls its toolchain. Everything
+//! that a build writes goes into the cache, never into the user's project.
+
+mod foreign;
+mod go;
+pub(super) mod instrumented;
+mod javascript;
+mod python;
+mod rust;
+mod script;
+
+use std::fmt;
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail};
+use glomers_runtime::guest::Cache;
+use glomers_runtime::program::{Executable, ProcessModel};
+
+use super::{Inputs, Language, Missing, from_here, inputs};
+
+/// A program that is ready to simulate.
+#[derive(Clone)]
+pub struct Program {
+    /// The compiled program.
+    pub executable: Executable,
+    /// A hash of its code, which tells versions apart.
+    pub hash: String,
+    /// How to run it natively.
+    pub native: Native,
+    /// Differences from a native build that the user should know about.
+    pub notes: Vec<String>,
+}
+
+/// How to run a program natively. Both fields are shell syntax.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Native {
+    /// The command that builds it, if it needs one.
+    pub build: Option<String>,
+    /// The executable, followed by the arguments that it needs.
+    pub command: Vec<String>,
+}
+
+impl Native {
+    /// For a program whose native build is unknown.
+    fn placeholder() -> Native {
+        Native { build: None, command: vec!["EXECUTABLE".to_owned()] }
+    }
+
+    /// Whether the user has to fill in the executable.
+    pub fn is_placeholder(&self) -> bool {
+        *self == Native::placeholder()
+    }
+}
+
+/// A program that works natively, as far as is known, but cannot be built for the simulator.
+#[derive(Debug)]
+pub struct Unsupported {
+    /// The cause, as a clause.
+    pub cause: String,
+    /// How to run it natively.
+    pub native: Native,
+}
+
+impl fmt::Display for Unsupported {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.cause)
+    }
+}
+
+impl std::error::Error for Unsupported {}
+
+/// A WASI command as a toolchain made it.
+struct Module {
+    wasm: Vec<u8>,
+    native: Native,
+    notes: Vec<String>,
+}
+
+/// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command.
+///
+/// If the simulator is the obstacle, the error is an [`Unsupported`]. The program has the first process model.
+pub fn build(path: &Path) -> Result<Program> {
+    build_for(path, ProcessModel::V1)
+}
+
+/// Like [`build`], for any process model.
+pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
+    let program = compile(path, model)?;
+    Ok(Program { executable: program.executable.with_model(model), ..program })
+}
+
+/// Builds the Go `main` package with this import path, such as `go.etcd.io/etcd/server/v3`, as seen from `directory`.
+pub fn build_go_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Program> {
+    let directory =
+        dunce::canonicalize(directory).with_context(|| format!("cannot find {}", directory.display()))?;
+    let program = load(go::build_package(&directory, package, model)?)
+        .with_context(|| format!("cannot use {package}"))?;
+    Ok(Program { executable: program.executable.with_model(model), ..program })
+}
+
+fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
+    let source = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
+    let module = match detect(&source) {
+        Some(Kind::Go) => go::build(&source, model, None)?,
+        Some(Kind::Rust) => rust::build(&source, model, None)?,
+        Some(Kind::Python) => return python::build(&source),
+        Some(Kind::JavaScript) => return javascript::build(&source, model),
+        Some(Kind::Wasm) => Module {
+            wasm: fs::read(&source).with_context(|| format!("cannot read {}", path.display()))?,
+            native: Native::placeholder(),
+            notes: Vec::new(),
+        },
+        None => return Err(foreign::explain(&source, path)),
+    };
+    load(module).with_context(|| format!("cannot use {}", path.display()))
+}
+
+fn load(Module { wasm, native, notes }: Module) -> Result<Program> {
+    let executable = Executable::command(&Cache::for_user(), &wasm)?;
+    Ok(Program { executable, hash: blake3::hash(&wasm).to_string(), native, notes })
+}
+
+/// The first tool that programs in this language need and that is not installed.
+pub fn missing_tool(language: &Language) -> Option<Missing> {
+    let tools = if language.name == "go" { &[&go::COMPILER] } else { language.tools };
+    let missing = tools.iter().find(|tool| tool.find().is_none())?;
+    Some(Missing::new(missing, language.name, format!("{} programs need", language.title)))
+}
+
+/// Whether `path` looks like a stdio program rather than a plugin.
+pub fn is_program(path: &Path) -> bool {
+    let Ok(path) = dunce::canonicalize(path) else { return false };
+    match detect(&path) {
+        Some(Kind::Go) => !go::is_plugin(&path),
+        Some(Kind::Rust) => rust::has_binaries(&path),
+        Some(Kind::Python) => python::is_program(&path),
+        Some(Kind::JavaScript) => javascript::is_program(&path),
+        Some(Kind::Wasm) => fs::read(&path).is_ok_and(|wasm| is_command(&wasm)),
+        None => false,
+    }
+}
+
+/// Whether these bytes are a core module that exports `_start`, and not the functions of a plugin.
+fn is_command(wasm: &[u8]) -> bool {
+    let mut payloads = wasmparser::Parser::new(0).parse_all(wasm).map_while(Result::ok);
+    wasmparser::Parser::is_core_wasm(wasm)
+        && payloads.any(|payload| match payload {
+            wasmparser::Payload::ExportSection(exports) => {
+                let names = || exports.clone().into_iter().map_while(Result::ok).map(|export| export.name);
+                names().any(|name| name == "_start")
+                    && !names().any(|name| name == "node_init" || name.contains("glomers:node/"))
+            }
+            _ => false,
+        })
+}
+
+/// The files that the program at `source` is built from. It is a canonical path, and the program has been built.
+pub fn inputs_of(source: &Path) -> Option<Inputs> {
+    match detect(source)? {
+        Kind::Go => {
+            inputs::go::of_program(source, directory_of(source), go::has_ported_packages(source)).ok()
+        }
+        Kind::Rust => Inputs::recorded(source),
+        Kind::Python => {
+            let (entry, project) = (python::LANGUAGE.entry_point(source).ok()?, project_of(source));
+            let roots: Vec<_> =
+                entry.ancestors().skip(1).take_while(|path| path.starts_with(&project)).collect();
+            Some(inputs::python::of(std::slice::from_ref(&entry), &roots))
+        }
+        Kind::JavaScript => inputs::esbuild::of_program(&javascript::entry_point(source).ok()?).ok(),
+        Kind::Wasm => {
+            let mut inputs = Inputs::default();
+            inputs.add(source);
+            Some(inputs)
+        }
+    }
+}
+
+/// The directory that holds the program and the local packages that it may import.
+pub fn project_of(path: &Path) -> PathBuf {
+    let directory = directory_of(path);
+    let project = match detect(path) {
+        Some(Kind::Go) => {
+            enclosing(directory, "go.work").or_else(|| enclosing(directory, "go.mod")).map(Path::to_owned)
+        }
+        Some(Kind::Rust) => super::cargo::workspace_root(directory).ok(),
+        Some(Kind::Python) => Some(super::python::project::project_of(directory).to_owned()),
+        Some(Kind::JavaScript) => enclosing(directory, "package.json").map(Path::to_owned),
+        Some(Kind::Wasm) | None => None,
+    };
+    project.unwrap_or_else(|| directory.to_owned())
+}
+
+#[derive(Clone, Copy)]
+enum Kind {
+    Go,
+    Rust,
+    Python,
+    JavaScript,
+    Wasm,
+}
+
+fn detect(path: &Path) -> Option<Kind> {
+    if !path.is_dir() {
+        let name = path.file_name()?.to_str()?;
+        return match path.extension().and_then(|extension| extension.to_str()) {
+            _ if start_of(path).starts_with(b"\0asm") => Some(Kind::Wasm),
+            Some("wasm") => Some(Kind::Wasm),
+            _ if name.ends_with(".go") || name == "go.mod" => Some(Kind::Go),
+            _ if name.ends_with(".rs") || name == "Cargo.toml" => Some(Kind::Rust),
+            _ if python::LANGUAGE.is_source(path) => Some(Kind::Python),
+            _ if javascript::is_source(path) => Some(Kind::JavaScript),
+            _ => None,
+        };
+    }
+    let has = |name: &str| path.join(name).is_file();
+    if has_files(path, "go") || has("go.mod") || has("go.work") {
+        Some(Kind::Go)
+    } else if has("Cargo.toml") || has_files(path, "rs") {
+        Some(Kind::Rust)
+    } else if foreign::is_project(path) {
+        None
+    } else if has("package.json") {
+        Some(Kind::JavaScript)
+    } else if !python::LANGUAGE.sources_in(path).is_empty() {
+        Some(Kind::Python)
+    } else if !javascript::LANGUAGE.sources_in(path).is_empty() {
+        Some(Kind::JavaScript)
+    } else {
+        None
+    }
+}
+
+/// The first bytes of a regular file.
+fn start_of(path: &Path) -> Vec<u8> {
+    let mut start = Vec::new();
+    if path.is_file() {
+        let _ = File::open(path).and_then(|file| file.take(8).read_to_end(&mut start));
+    }
+    start
+}
+
+fn has_files(directory: &Path, extension: &str) -> bool {
+    super::files::with_extension(directory, extension).is_ok_and(|files| !files.is_empty())
+}
+
+fn directory_of(path: &Path) -> &Path {
+    if path.is_dir() { path } else { path.parent().unwrap_or(path) }
+}
+
+/// The nearest directory, from `directory` upwards, that has a file of this name.
+fn enclosing<'p>(directory: &'p Path, name: &str) -> Option<&'p Path> {
+    directory.ancestors().find(|directory| directory.join(name).is_file())
+}
+
+/// The error for source that does not compile natively either.
+fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
+    anyhow::anyhow!("{} does not compile:\n{messages}", shown(source))
+}
+
+/// The only program among `candidates`, each of which has the path that selects it.
+fn only<T>(source: &Path, mut candidates: Vec<(PathBuf, T)>) -> Result<T> {
+    if candidates.len() > 1 {
+        let choices = choices(candidates.iter().map(|(path, _)| path));
+        bail!("{} has {} programs; choose one:{choices}", shown(source), candidates.len());
+    }
+    let (_, candidate) =
+        candidates.pop().with_context(|| format!("{} has no program with a `main`", shown(source)))?;
+    Ok(candidate)
+}
+
+/// One indented line for each program, with the flag that selects it.
+fn choices<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> String {
+    paths.into_iter().map(|path| format!("\n  --program {}", quoted(path))).collect()
+}
+
+/// Like [`from_here`], but a path inside the working directory starts with `./`, so that a shell can run it.
+fn shown(path: &Path) -> String {
+    match from_here(path) {
+        inner if path.is_relative() || inner == "." || Path::new(&inner).is_absolute() => inner,
+        inner => Path::new(".").join(inner).display().to_string(),
+    }
+}
+
+/// A path as one word of a shell command.
+fn quoted(path: &Path) -> String {
+    let path = shown(path);
+    shlex::try_quote(&path).map_or_else(|_| path.clone(), Into::into)
+}

@@ -1,0 +1,440 @@
+//! Rust programs: built by Cargo for `wasm32-wasip1-threads`, in a [`Mirror`] of the project.
+
+mod gaps;
+mod parking_lot;
+mod portability;
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result};
+use glomers_runtime::program::ProcessModel;
+use serde::Deserialize;
+
+use self::gaps::Suspects;
+use super::{Module, Native, Unsupported, compile_error, directory_of, enclosing, only, quoted};
+use crate::build_directory::BuildDirectory;
+use crate::cargo::{cargo, package_name, profile};
+use crate::cargo_mirror::Mirror;
+use crate::files::{update, with_extension};
+use crate::inputs::{self, Inputs, dep_info};
+use crate::instrumentation::{self, Probes};
+use crate::rustflags::{self, Rustflags};
+use crate::subprocess::run;
+use crate::wasm32::add_target;
+
+const TARGET: &str = "wasm32-wasip1-threads";
+
+/// tokio's I/O and threads need `tokio_unstable` on WASI. The stack has the size of a native one, and memory may grow to 4 GiB,
+/// so that only the simulator's limit applies.
+const FLAGS: [&str; 3] =
+    ["--cfg=tokio_unstable", "-Clink-arg=-zstack-size=8388608", "-Clink-arg=--max-memory=4294901760"];
+
+/// Builds quickly and keeps the names of functions.
+const PROFILE: [(&str, &str); 5] =
+    [("OPT_LEVEL", "1"), ("LTO", "off"), ("STRIP", "debuginfo"), ("DEBUG", "false"), ("INCREMENTAL", "true")];
+
+/// The beginnings of the project's flags that are ignored: those that would override [`PROFILE`], and those that turn a warning that
+/// only WebAssembly has into an error.
+const IGNORED_FLAGS: &str = "-O -g -Copt-level -Clto -Cembed-bitcode -Cstrip -Cdebuginfo -D -F";
+
+/// `usize` has only 32 bits here. With these checks its overflow ends the run without a verdict, instead of giving a wrong number.
+const OVERFLOW_CHECKS: [&str; 2] =
+    ["profile.release.overflow-checks=true", r#"profile.release.package."*".overflow-checks=false"#];
+
+/// Disables optimization in the workspace's own crates. See [`gaps`].
+const UNOPTIMIZED: [&str; 2] = ["profile.release.opt-level=0", r#"profile.release.package."*".opt-level=1"#];
+
+/// Enables `debug_assert!` in the workspace's own crates. In dependencies such as tokio it could change the points at which threads
+/// switch, and so the outcome of stored schedules.
+const ASSERTIONS: [&str; 2] =
+    ["profile.release.debug-assertions=true", r#"profile.release.package."*".debug-assertions=false"#];
+
+/// The oldest version of tokio that is known to run threads and timers on WASI.
+const TOKIO: (u32, u32) = (1, 54);
+
+#[derive(Deserialize)]
+struct Metadata {
+    packages: Vec<Package>,
+    workspace_root: PathBuf,
+    target_directory: PathBuf,
+}
+
+#[derive(Deserialize)]
+struct Package {
+    name: String,
+    version: String,
+    /// `None` for a local package.
+    source: Option<String>,
+    manifest_path: PathBuf,
+    default_run: Option<String>,
+    targets: Vec<Target>,
+}
+
+#[derive(Deserialize)]
+struct Target {
+    name: String,
+    kind: Vec<String>,
+    src_path: PathBuf,
+    #[serde(default, rename = "required-features")]
+    required_features: Vec<String>,
+}
+
+impl Target {
+    fn is(&self, kind: &str) -> bool {
+        self.kind.iter().any(|own| own == kind)
+    }
+
+    /// The place of its output below the profile's directory.
+    fn output(&self) -> PathBuf {
+        Path::new(if self.is("example") { "examples" } else { "" }).join(&self.name)
+    }
+}
+
+/// Reads the workspace around `source`. With `--no-deps`, Cargo writes no lock file.
+fn metadata(source: &Path) -> Result<Metadata> {
+    let json = run(cargo(directory_of(source)).args(["metadata", "--no-deps", "--format-version=1"]));
+    let json = json.context("Rust programs need Cargo; install Rust through rustup")?;
+    serde_json::from_str(&json.map_err(|error| compile_error(source, &error))?)
+        .context("cannot read Cargo's metadata")
+}
+
+/// The executables that `source` may mean.
+fn candidates<'m>(metadata: &'m Metadata, source: &Path) -> Vec<(&'m Package, &'m Target)> {
+    let source = if source.ends_with("Cargo.toml") { directory_of(source) } else { source };
+    let all = metadata
+        .packages
+        .iter()
+        .flat_map(|package| package.targets.iter().map(move |target| (package, target)));
+    let mut found: Vec<_> = all
+        .filter(|(_, target)| target.is("bin") || target.is("example"))
+        .filter(|(_, target)| {
+            dunce::canonicalize(&target.src_path).is_ok_and(|path| path.starts_with(source))
+        })
+        .collect();
+    let is_default = |(package, target): &(&Package, &Target)| {
+        package.default_run.as_ref() == Some(&target.name) && package.manifest_path.parent() == Some(source)
+    };
+    if found.iter().any(is_default) {
+        found.retain(is_default);
+    } else if found.iter().any(|(_, target)| target.is("bin")) {
+        found.retain(|(_, target)| target.is("bin"));
+    }
+    found
+}
+
+/// Whether `source` has an executable and no plugin.
+pub(super) fn has_binaries(source: &Path) -> bool {
+    metadata(source).is_ok_and(|metadata| {
+        let has_plugin =
+            metadata.packages.iter().flat_map(|package| &package.targets).any(|target| target.is("cdylib"));
+        !has_plugin && !candidates(&metadata, source).is_empty()
+    })
+}
+
+/// Builds the program, with coverage probes if there is a place to list them.
+pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
+    if enclosing(directory_of(source), "Cargo.toml").is_none() {
+        return build_file(source, model, probes);
+    }
+    let metadata = metadata(source)?;
+    let found = candidates(&metadata, source);
+    if found.is_empty() && has_main(source) {
+        return build_file(source, model, probes);
+    }
+    let (package, target) =
+        only(source, found.into_iter().map(|found| (found.1.src_path.clone(), found)).collect())?;
+    let kind = if target.is("bin") { "--bin" } else { "--example" };
+    let features = target.required_features.join(",");
+    let mut selection = vec!["--package", &package.name, kind, &target.name];
+    if !features.is_empty() {
+        selection.extend(["--features", &features]);
+    }
+    let native = Native {
+        build: Some(format!(
+            "cargo build --release --manifest-path {} {}",
+            quoted(&package.manifest_path),
+            shlex::try_join(selection[2..].iter().copied())?
+        )),
+        command: vec![quoted(&metadata.target_directory.join("release").join(target.output()))],
+    };
+    let root = &metadata.workspace_root;
+    let cache = BuildDirectory::open(&if probes.is_some() { root.join("coverage") } else { root.clone() })?;
+    let inputs = Inputs::recorded(source).filter(|_| probes.is_some());
+    let mirror = Mirror::of(root, &cache.path, inputs.as_ref())?;
+    let package_directory = directory_of(&package.manifest_path);
+    let mut project = Project {
+        root: mirror.path(root),
+        directory: mirror.path(root),
+        cache: &cache.path,
+        artefact: Path::new("target")
+            .join(TARGET)
+            .join("release")
+            .join(target.output())
+            .with_added_extension("wasm"),
+        selection,
+        settings: ASSERTIONS.map(str::to_owned).into(),
+        flags: None,
+    };
+    if model >= ProcessModel::V2 {
+        // A member may have its own configuration.
+        project.directory = mirror.path(package_directory);
+        project.flags =
+            Some(Rustflags::of_project(package_directory, TARGET)?.without(IGNORED_FLAGS).with(FLAGS));
+        if profile(root, "release").is_none_or(|release| release.get("overflow-checks").is_none()) {
+            project.settings.extend(OVERFLOW_CHECKS.map(str::to_owned));
+        }
+    }
+    ensure_target(&project.directory)?;
+    project.update_tokio()?;
+    if model >= ProcessModel::V2 {
+        project.settings.extend(parking_lot::patch(&project.dependencies(&features), &cache.path)?);
+    }
+    let mut notes = Vec::new();
+    let wasm = match probes {
+        Some(probes) => {
+            let mut build = instrumentation::rust::Build::new(&cache.path, TARGET, probes);
+            build.instrument_packages(
+                &mirror,
+                &mirror.path(package_directory),
+                &["--features", &features],
+            )?;
+            project.build_with_probes(build, &mirror, model, &inputs.unwrap_or_default())?
+        }
+        None => match project.compile(&mut project.build_command(None)?)? {
+            Ok(wasm) => {
+                let artefact = cache.path.join(&project.artefact);
+                let inputs = inputs::cargo::of(&artefact, &project.root, |copy| mirror.original(copy))?
+                    .without(&cache.path);
+                notes = portability::notes(&inputs);
+                inputs::record(source, Ok(inputs.clone()));
+                with_visible_gaps(wasm, model, &inputs, || {
+                    project.compile(&mut project.build_command(Some(&inputs))?)
+                })?
+            }
+            Err(messages) => {
+                inputs::forget(source);
+                return Err(match run(project.cargo("check").args(&project.selection))? {
+                    Err(messages) => compile_error(source, &mirror.restore_paths(&messages)),
+                    Ok(_) => unsupported(&messages, native),
+                });
+            }
+        },
+    };
+    let versions =
+        tokio_version(root).zip(tokio_version(&project.root)).filter(|(locked, used)| locked != used);
+    let note = versions.map(|((_, locked), (_, used))| {
+        format!("the simulated build uses tokio 1.{used}, because 1.{locked} does not run on WASI; your Cargo.lock is unchanged")
+    });
+    notes.extend(note);
+    Ok(Module { wasm, native, notes })
+}
+
+/// Returns `wasm`, or the result of `build_unoptimized` if the program calls a function that WASI lacks. See [`gaps`].
+fn with_visible_gaps(
+    wasm: Vec<u8>,
+    model: ProcessModel,
+    inputs: &Inputs,
+    build_unoptimized: impl FnOnce() -> Result<Result<Vec<u8>, String>>,
+) -> Result<Vec<u8>> {
+    let Some(suspects) = Suspects::of(&wasm, inputs).filter(|_| model >= ProcessModel::V2) else {
+        return Ok(wasm);
+    };
+    let unoptimized =
+        build_unoptimized()?.map_err(anyhow::Error::msg).context("cannot build without optimization")?;
+    Ok(if suspects.occur_in(&unoptimized) { unoptimized } else { wasm })
+}
+
+/// Adds the target if it is missing. Two rustup processes must not install it at once.
+fn ensure_target(directory: &Path) -> Result<()> {
+    let _lock = BuildDirectory::open(Path::new(TARGET))?;
+    add_target(directory, TARGET).map_err(anyhow::Error::msg)
+}
+
+/// One executable of a mirrored workspace.
+struct Project<'a> {
+    root: PathBuf,
+    /// The directory in which Cargo runs.
+    directory: PathBuf,
+    cache: &'a Path,
+    /// The module's path in the cache.
+    artefact: PathBuf,
+    selection: Vec<&'a str>,
+    /// Values for `--config`.
+    settings: Vec<String>,
+    /// `None` in the first process model, which ignores the project's flags.
+    flags: Option<Rustflags>,
+}
+
+impl Project<'_> {
+    fn cargo(&self, subcommand: &str) -> Command {
+        let mut command = cargo(&self.directory);
+        command.args([subcommand, "--quiet"]).env("CARGO_TARGET_DIR", self.cache.join("target"));
+        command
+    }
+
+    fn update_tokio(&self) -> Result<()> {
+        if tokio_version(&self.root).is_some_and(|version| version < TOKIO) {
+            // If this fails, the build fails too and says why.
+            let _ = run(self.cargo("update").args(["tokio", "--recursive"]))?;
+        }
+        Ok(())
+    }
+
+    /// All packages that the build may use. If Cargo cannot list them, the build fails too and says why.
+    fn dependencies(&self, features: &str) -> Vec<Package> {
+        let arguments = ["--format-version=1", "--filter-platform", TARGET, "--features", features];
+        let json = run(self.cargo("metadata").args(arguments)).ok().and_then(Result::ok).unwrap_or_default();
+        serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default()
+    }
+
+    /// The call of Cargo. If there are `unoptimized` inputs, it builds their packages for [`gaps`].
+    fn build_command(&self, unoptimized: Option<&Inputs>) -> Result<Command> {
+        let mut command = self.cargo(if unoptimized.is_some() { "rustc" } else { "build" });
+        command.args(["--release", "--target", TARGET]).args(&self.selection);
+        for name in rustflags::VARIABLES {
+            command.env_remove(name);
+        }
+        match &self.flags {
+            Some(flags) => {
+                flags.apply(&mut command);
+                // It overrides the profile and the configuration. Another value changes the code, and so where threads switch.
+                command.env("CARGO_INCREMENTAL", "1");
+            }
+            None => rustflags::append(&mut command, TARGET, &FLAGS.map(str::to_owned)),
+        }
+        command.args(self.settings.iter().flat_map(|setting| ["--config", setting]));
+        command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value)));
+        if let Some(inputs) = unoptimized {
+            // Path dependencies outside the workspace are the user's code too.
+            let manifests = inputs.files().filter(|file| file.ends_with("Cargo.toml"));
+            let names = manifests.filter_map(|manifest| package_name(directory_of(manifest)).ok());
+            let settings = names.map(|name| format!("profile.release.package.{name}.opt-level=0"));
+            command.args(
+                settings.chain(UNOPTIMIZED.map(str::to_owned)).map(|setting| format!("--config={setting}")),
+            );
+            command.arg("--").args(gaps::link_flags(&self.directory, self.cache)?);
+        }
+        Ok(command)
+    }
+
+    /// Runs a build. The inner result is the module or Cargo's messages.
+    fn compile(&self, command: &mut Command) -> Result<Result<Vec<u8>, String>> {
+        // A patch removes the package's source from the lock file, and the next build could then choose another version.
+        let lock = self.root.join("Cargo.lock");
+        let unpatched = fs::read(&lock).ok().filter(|_| self.flags.is_some());
+        let outcome = run(command)?;
+        unpatched.map_or(Ok(()), |bytes| update(&lock, &bytes))?;
+        let file = self.cache.join(&self.artefact);
+        match outcome {
+            Ok(_) => fs::read(&file).map(Ok).with_context(|| format!("cannot read {}", file.display())),
+            Err(messages) => Ok(Err(messages)),
+        }
+    }
+
+    /// Builds the instrumented sources. `inputs` are those of the ordinary build.
+    fn build_with_probes(
+        &self,
+        build: instrumentation::rust::Build<'_>,
+        mirror: &Mirror,
+        model: ProcessModel,
+        inputs: &Inputs,
+    ) -> Result<Vec<u8>> {
+        let compile = |unoptimized| {
+            let mut command = self.build_command(unoptimized)?;
+            build.configure(&mut command, &self.directory, &[])?;
+            self.compile(&mut command)
+        };
+        let wasm = compile(None)?
+            .map_err(|messages| instrumentation::compile_error(&mirror.restore_paths(&messages)))?;
+        let wasm = with_visible_gaps(wasm, model, inputs, || compile(Some(inputs)))?;
+        build.finish()?;
+        Ok(wasm)
+    }
+}
+
+/// The version of tokio 1 in the lock file of a workspace.
+fn tokio_version(root: &Path) -> Option<(u32, u32)> {
+    let lock: toml::Table = toml::from_str(&fs::read_to_string(root.join("Cargo.lock")).ok()?).ok()?;
+    lock.get("package")?.as_array()?.iter().find_map(|package| {
+        let version =
+            package.get("version")?.as_str().filter(|_| package.get("name") == Some(&"tokio".into()))?;
+        Some((1, version.strip_prefix("1.")?.split('.').next()?.parse().ok()?))
+    })
+}
+
+fn unsupported(messages: &str, native: Native) -> anyhow::Error {
+    let mut errors = messages.lines().filter_map(|line| line.strip_prefix("error"));
+    let (first, last) = (errors.next().unwrap_or_default(), errors.next_back());
+    let errors = [Some(first), last]
+        .into_iter()
+        .flatten()
+        .map(|error| error.split_once(": ").map_or(error, |(_, text)| text));
+    let cause =
+        format!("it builds natively, but not for WebAssembly ({})", errors.collect::<Vec<_>>().join("; "));
+    Unsupported { cause, native }.into()
+}
+
+fn has_main(file: &Path) -> bool {
+    fs::read_to_string(file).is_ok_and(|text| text.contains("fn main("))
+}
+
+/// Builds a program that is not part of a Cargo project.
+fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
+    let files = if source.is_dir() { with_extension(source, "rs")? } else { vec![source.to_owned()] };
+    let file = only(
+        source,
+        files.into_iter().filter(|file| has_main(file)).map(|file| (file.clone(), file)).collect(),
+    )?;
+    let (directory, cache) = (directory_of(&file), BuildDirectory::open(&file)?);
+    ensure_target(directory)?;
+    let relative = Path::new(".").join(file.file_name().unwrap_or_default());
+    let rustc = |input: &Path, output: &Path| {
+        let mut command = Command::new("rustc");
+        command.current_dir(directory).arg(input);
+        command.args(["--edition=2021", "--crate-name=program", "-o"]).arg(output);
+        command
+    };
+    let binary = quoted(&file.with_extension("bin"));
+    let build = format!("rustc --edition=2021 -O {} -o {binary}", quoted(&file));
+    let native = Native { build: Some(build), command: vec![binary] };
+    let output = cache.path.join("program.wasm");
+    let checks = if model >= ProcessModel::V2 { "-Coverflow-checks=on" } else { "-Coverflow-checks=off" };
+    let profile = ["-Copt-level=1", "-Cstrip=debuginfo", "-Cdebug-assertions=on", checks];
+    let flags = [&["--target", TARGET][..], &profile, &FLAGS].concat();
+    let compile = |command: &mut Command| match run(command)? {
+        Ok(_) => anyhow::Ok(Ok(fs::read(&output)?)),
+        Err(messages) => Ok(Err(messages)),
+    };
+    let finish = |wasm, inputs: &Inputs, command: &mut Command| {
+        with_visible_gaps(wasm, model, inputs, || {
+            compile(command.arg("-Copt-level=0").args(gaps::link_flags(directory, &cache.path)?))
+        })
+    };
+    if let Some(probes) = probes {
+        let mut build = instrumentation::rust::Build::new(&cache.path, TARGET, probes);
+        let mut command = rustc(&build.instrument_program(&file)?, &output);
+        build.configure_rustc(command.args(flags), directory)?;
+        let wasm = compile(&mut command)?.map_err(|messages| instrumentation::compile_error(&messages))?;
+        let wasm = finish(wasm, &Inputs::recorded(source).unwrap_or_default(), &mut command)?;
+        build.finish()?;
+        return Ok(Module { wasm, native, notes: Vec::new() });
+    }
+    let mut command = rustc(&relative, &output);
+    let wasm = match compile(command.args(flags).arg("--emit=link,dep-info"))? {
+        Ok(wasm) => wasm,
+        Err(messages) => {
+            inputs::forget(source);
+            return Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
+                Err(messages) => compile_error(source, &messages),
+                Ok(_) => unsupported(&messages, native),
+            });
+        }
+    };
+    let mut inputs = Inputs::default();
+    let rules = fs::read_to_string(output.with_extension("d"))?;
+    dep_info::prerequisites(&rules).iter().for_each(|file| inputs.add(&directory.join(file)));
+    inputs::record(source, Ok(inputs.clone()));
+    Ok(Module { wasm: finish(wasm, &inputs, &mut command)?, native, notes: portability::notes(&inputs) })
+}

@@ -1,0 +1,151 @@
+//! What Python and JavaScript programs have in common: finding the entry point, and pairing the source with an interpreter.
+
+use std::fs::{self, File};
+use std::io::{BufRead, BufReader, Read};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, anyhow};
+use glomers_runtime::guest::Cache;
+use glomers_runtime::program::{Executable, SCRIPT_WORLD};
+use include_dir::Dir;
+use serde::Serialize;
+
+use super::{Native, Program, only};
+use crate::files;
+use crate::subprocess::run;
+use crate::tool::{Found, Missing, Tool};
+
+/// An interpreted language.
+pub(super) struct Language {
+    /// Its name for `host toolchains`.
+    pub name: &'static str,
+    pub title: &'static str,
+    pub extensions: &'static [&'static str],
+    /// Its interpreter's name in a `#!` line.
+    pub interpreter: &'static str,
+    /// File names, without an extension, that mark the entry point of a directory. The first that exists is used.
+    pub entry_points: &'static [&'static str],
+}
+
+impl Language {
+    /// Whether a file is written in this language, by its extension or else by its `#!` line.
+    pub fn is_source(&self, file: &Path) -> bool {
+        match file.extension() {
+            Some(found) => self.extensions.iter().any(|extension| found == *extension),
+            None => shebang(file).split([' ', '/']).any(|word| word.starts_with(self.interpreter)),
+        }
+    }
+
+    /// The files directly in a directory that may be programs.
+    pub fn sources_in(&self, directory: &Path) -> Vec<PathBuf> {
+        let files = self.extensions.iter().flat_map(|extension| files::with_extension(directory, extension));
+        files.flatten().filter(|path| path.is_file() && !is_auxiliary(path)).collect()
+    }
+
+    /// The file to run: `source` itself, or a directory's conventional entry point, only executable script, or only file.
+    pub fn entry_point(&self, source: &Path) -> Result<PathBuf> {
+        if !source.is_dir() {
+            return Ok(source.to_owned());
+        }
+        let mut files = self.sources_in(source);
+        if files.is_empty() {
+            files = self.sources_in(&source.join("src"));
+        }
+        let named =
+            |stem: &&str| files.iter().find(|file| file.file_stem().is_some_and(|found| found == *stem));
+        if let Some(file) = self.entry_points.iter().find_map(named) {
+            return Ok(file.clone());
+        }
+        if files.iter().any(|file| !shebang(file).is_empty()) {
+            files.retain(|file| !shebang(file).is_empty());
+        }
+        only(source, files.into_iter().map(|file| (file.clone(), file)).collect())
+    }
+
+    pub fn require(&self, tool: &Tool) -> Result<Found, Missing> {
+        tool.find().ok_or_else(|| Missing::new(tool, self.name, format!("{} programs need", self.title)))
+    }
+
+    /// The interpreter component, from the cache if possible. Otherwise `commands` run in a directory that holds `script.wit` and
+    /// `inputs`, and write `interpreter.wasm`.
+    pub fn interpreter<Contents: AsRef<[u8]> + Serialize>(
+        &self,
+        inputs: &[(PathBuf, Contents)],
+        commands: &[(&Found, &[&str])],
+    ) -> Result<Vec<u8>> {
+        let versions: Vec<_> = commands.iter().map(|(tool, arguments)| (&tool.version, arguments)).collect();
+        let key = serde_json::to_string(&(SCRIPT_WORLD, inputs, versions))?;
+        let make = || {
+            let work = tempfile::tempdir().context("cannot create a temporary directory")?;
+            files::write(&work.path().join("script.wit"), SCRIPT_WORLD.as_bytes())?;
+            for (path, contents) in inputs {
+                files::write(&work.path().join(path), contents.as_ref())?;
+            }
+            // Without an environment, componentize-py would see the packages of whichever Python it finds.
+            let no_packages = work.path().join("environment");
+            fs::create_dir_all(no_packages.join("lib/site-packages"))?;
+            for (tool, arguments) in commands {
+                let mut command = tool.command();
+                command.args(*arguments).current_dir(work.path());
+                run(command.env("VIRTUAL_ENV", &no_packages).env_remove("RUST_BACKTRACE"))?
+                    .map_err(|said| anyhow!(said))?;
+            }
+            Ok(fs::read(work.path().join("interpreter.wasm"))?)
+        };
+        let interpreter = Cache::for_user().component_once(&key, make);
+        interpreter.with_context(|| format!("cannot build the {} interpreter", self.title))
+    }
+}
+
+/// Whether `source` belongs to a plugin, or to a project that may have plugins. Scripts there are helpers, whatever the plugin's language.
+pub(super) fn is_among_plugins(source: &Path) -> bool {
+    let directory = super::directory_of(source);
+    let has = |stem: &str| {
+        let mut paths = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+        paths.any(|path| path.file_stem().is_some_and(|found| found == stem))
+    };
+    let is_in_workspace = source.is_dir() && super::enclosing(source, "Cargo.toml").is_some();
+    has("plugin") || has("workload") || source.join("plugins").is_dir() || is_in_workspace
+}
+
+/// A file's `#!` line, or nothing.
+pub(super) fn shebang(file: &Path) -> String {
+    let mut line = String::new();
+    if file.is_file() {
+        let _ = File::open(file).and_then(|file| BufReader::new(file.take(256)).read_line(&mut line));
+    }
+    line.strip_prefix("#!").unwrap_or_default().trim().to_owned()
+}
+
+/// Whether a file is configuration, a test or a declaration, and so never a program.
+fn is_auxiliary(file: &Path) -> bool {
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    ["__init__", "setup", "conftest"].contains(&&*stem)
+        || [".", "test_"].iter().any(|prefix| stem.starts_with(prefix))
+        || [".config", ".d", ".test", ".spec", "_test"].iter().any(|suffix| stem.ends_with(suffix))
+}
+
+/// The native command for a program in `PATH`.
+pub(super) fn native(name: &str, arguments: &[&str]) -> Native {
+    let arguments = arguments.iter().map(|word| shlex::try_quote(word).unwrap_or_default().into_owned());
+    Native {
+        build: None,
+        command: [format!("\"$(command -v {name})\"")].into_iter().chain(arguments).collect(),
+    }
+}
+
+/// Compiles the interpreter. The program's hash covers only its source.
+pub(super) fn program(interpreter: &[u8], source: &str, native: Native) -> Result<Program> {
+    let executable = Executable::script(&Cache::for_user(), interpreter, source)?;
+    Ok(Program { executable, hash: blake3::hash(source.as_bytes()).to_string(), native, notes: Vec::new() })
+}
+
+/// The source files of an embedded shim, as inputs below `directory`.
+pub(super) fn inputs(shim: &Dir<'_>, directory: &str, extension: &str) -> Vec<(PathBuf, String)> {
+    let files = shim.files().filter(|file| file.path().extension().is_some_and(|found| found == extension));
+    files
+        .map(|file| {
+            (Path::new(directory).join(file.path()), String::from_utf8_lossy(file.contents()).into_owned())
+        })
+        .collect()
+}

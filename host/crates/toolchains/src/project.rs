@@ -1,0 +1,176 @@
+//! A new plugin: a directory with a handler to fill in, a README and a test, that builds as it is.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use glomers_protocol::with_command_name;
+
+use super::cargo::{self, workspace_with_sdk};
+use super::files::{self, File};
+use super::language::{Language, Packaging, Place};
+
+/// An example of a test that needs no load: `host test --schedule 'scenarios/*.json'`.
+const SCENARIO: &str = r#"{
+  "about": "two concurrent clients, on opposite sides of a partition",
+  "plugin": {"name": "{{name}}"},
+  "test": "-w echo --nodes n1,n2 --time-limit 2",
+  "expect": "valid",
+  "schedule": [
+    {"at": 0.5, "fault": "partition", "isolated": ["n1"]},
+    {"at": 1.0, "node": "n1", "f": "echo", "value": "here"},
+    {"at": 1.0, "node": "n2", "f": "echo", "value": "there"}
+  ]
+}
+"#;
+
+/// What `host dev` runs in a new plugin's directory.
+const TESTS: &str = r#"# `host dev` runs these tests on every save. Each is a list of `host test` flags.
+tests = [
+    "-w echo --time-limit 10",
+    "--schedule scenarios/*.json",
+]
+"#;
+
+/// Makes a plugin's directory and returns it. A bare name means a directory in the working directory; inside a workspace
+/// with the SDK, or inside another plugin that is a crate, one in its `plugins`. Refuses a directory that exists; leaves nothing behind when it fails.
+pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
+    create_plugin(path, language, |name, files| {
+        if !language.makes_workloads {
+            let scenario = SCENARIO.replace("{{name}}", name);
+            files.push(File { path: "scenarios/two-echoes.json".into(), text: scenario });
+            files.push(File { path: "host.toml".into(), text: with_command_name(TESTS) });
+        }
+    })
+}
+
+/// Like [`create`], but `own` files, given as path and text, replace those of the template, and its echo tests are left out.
+// Shared with `host new --challenge`; not a stable API.
+#[doc(hidden)]
+pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -> Result<PathBuf> {
+    create_plugin(path, language, |_, files| {
+        let is_replaced = |file: &File| own.iter().any(|(path, _)| file.path == Path::new(path));
+        files.retain(|file| !is_replaced(file) && file.path != Path::new("conversation.txt"));
+        files.extend(into_files(own));
+    })
+}
+
+/// Creates a directory with exactly these files, given as path and text. Refuses one that exists, as [`create`] does.
+// Shared with `host new --challenge`; not a stable API.
+#[doc(hidden)]
+pub fn create_plain(dir: &Path, files: Vec<(&str, String)>) -> Result<()> {
+    ensure_absent(dir)?;
+    write_directory(dir, into_files(files))
+}
+
+fn into_files(files: Vec<(&str, String)>) -> Vec<File> {
+    files.into_iter().map(|(path, text)| File { path: path.into(), text }).collect()
+}
+
+/// `adapt` gets the plugin's name and may change the template's files.
+fn create_plugin(
+    path: &Path,
+    language: &Language,
+    adapt: impl FnOnce(&str, &mut Vec<File>),
+) -> Result<PathBuf> {
+    let name = path
+        .file_name()
+        .and_then(|name| name.to_str())
+        .context("the path must end with the name of the plugin")?;
+    check_name(name)?;
+    let place = place(path, name, language)?;
+    ensure_absent(&place.dir)?;
+    let mut files = (language.template)(&place)?;
+    adapt(name, &mut files);
+    write_directory(&place.dir, files)?;
+    if let Some(sibling) = &place.sibling {
+        cargo::add_member(sibling, &format!("plugins/{name}"))?;
+    }
+    let here = std::env::current_dir().unwrap_or_default();
+    Ok(place.dir.strip_prefix(&here).map(Path::to_owned).unwrap_or(place.dir))
+}
+
+fn ensure_absent(dir: &Path) -> Result<()> {
+    ensure!(!dir.exists(), "{} already exists; nothing was changed", dir.display());
+    Ok(())
+}
+
+/// Writes the files under a temporary name first, so that a failure leaves no partial project.
+fn write_directory(dir: &Path, files: Vec<File>) -> Result<()> {
+    let parent = dir.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    fs::create_dir_all(parent).with_context(|| format!("cannot create {}", parent.display()))?;
+    let unfinished = files::unfinished(0o777)
+        .tempdir_in(parent)
+        .with_context(|| format!("cannot write to {}", parent.display()))?;
+    for File { path, text } in files {
+        let path = unfinished.path().join(path);
+        files::write(&path, text.as_bytes())?;
+        #[cfg(unix)]
+        if text.starts_with("#!/") {
+            make_executable(&path).with_context(|| format!("cannot make {} executable", path.display()))?;
+        }
+    }
+    fs::rename(unfinished.path(), dir).with_context(|| format!("cannot create {}", dir.display()))?;
+    let _ = unfinished.keep();
+    Ok(())
+}
+
+/// Maelstrom runs a script directly. Everyone who may read it may execute it.
+#[cfg(unix)]
+fn make_executable(script: &Path) -> std::io::Result<()> {
+    use std::os::unix::fs::PermissionsExt;
+
+    let mode = script.metadata()?.permissions().mode();
+    fs::set_permissions(script, fs::Permissions::from_mode(mode | ((mode & 0o444) >> 2)))
+}
+
+/// Names that every language's packages may have.
+fn check_name(name: &str) -> Result<()> {
+    let is_word = |word: &str| {
+        !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit())
+    };
+    let starts_well = name.starts_with(|first: char| first.is_ascii_lowercase());
+    if !starts_well || !name.split('-').all(is_word) {
+        bail!(
+            "invalid plugin name {name:?}: start with a letter, and use lower-case letters, digits and single hyphens, as in tree-broadcast"
+        );
+    }
+    // A plugin needs packages of these names, and two of one name are not told apart.
+    if ["guest-sdk", "serde", "wit-bindgen"].contains(&name) {
+        bail!("invalid plugin name {name:?}: a dependency of every plugin has that name; choose another");
+    }
+    Ok(())
+}
+
+fn place(path: &Path, name: &str, language: &Language) -> Result<Place> {
+    let is_bare = path.parent().is_none_or(|parent| parent.as_os_str().is_empty());
+    let start = if is_bare { Path::new(".") } else { existing_ancestor(path) };
+    let workspace = workspace_with_sdk(start);
+    let is_crate = language.packaging == Packaging::Crate;
+    let sibling = if workspace.is_none() && is_bare && is_crate { cargo::lone_plugin(start) } else { None };
+    let dir = match workspace.as_ref().or(sibling.as_ref()) {
+        Some(root) if is_bare => language.home(root, name),
+        _ => path.to_owned(),
+    };
+    Ok(Place { name: name.to_owned(), dir, workspace, sibling })
+}
+
+fn existing_ancestor(path: &Path) -> &Path {
+    let found = path.ancestors().find(|dir| dir.is_dir());
+    found.unwrap_or(Path::new("."))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_such_that_every_language_s_packages_may_have_them() {
+        for good in ["echo", "tree-broadcast", "x2"] {
+            assert!(check_name(good).is_ok(), "{good}");
+        }
+        for bad in ["", "Echo", "2x", "a_b", "a--b", "-a", "a-", "é", "a b", ".."] {
+            assert!(check_name(bad).is_err(), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! The files that a Python plugin is built from: its own, the SDK's, and those of its packages.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+
+use super::project::project_of;
+use super::{PYTHON, packages};
+use crate::files::{self, File};
+use crate::tool::Found;
+use crate::vendored_sdk::{self, SDK_DIR};
+
+/// The directories that the host writes to in a project.
+const RESULTS: &[&str] = &["build", "plugins", "store"];
+
+/// The files below a directory: the path of each inside it, and on this machine.
+type Listing = BTreeMap<PathBuf, PathBuf>;
+
+/// Everything that a plugin can import, apart from the standard library.
+pub(super) struct Inputs {
+    /// The project and the SDK, by their paths in the project.
+    pub project: BTreeMap<PathBuf, Vec<u8>>,
+    /// The directories of packages, in the order in which Python searches them.
+    pub packages: Vec<Listing>,
+}
+
+impl Inputs {
+    /// Reads the project in `dir`, and installs its requirements if they have changed. `sdk` are the folders of the host's SDK.
+    pub fn of(dir: &Path, sdk: &[&str], tool: &Found) -> Result<Inputs> {
+        let project = project(dir, sdk)?;
+        let directories = [dir, project_of(dir)];
+        let environment = packages::of_environment(&directories);
+        let required = match packages::of_requirements(&directories, tool) {
+            // The environment may have them all, and the machine may be offline.
+            Err(error) if environment.is_some() => {
+                eprintln!("warning: using only the packages of the virtual environment: {error:#}");
+                None
+            }
+            required => required?,
+        };
+        let roots = environment.into_iter().chain(required);
+        let roots = roots.flat_map(|root| [vec![root.clone()], packages::editable(&root)].concat());
+        let packages =
+            roots.filter(|root| root != dir).map(|root| list(&root, &[])).collect::<Result<_>>()?;
+        Ok(Inputs { project, packages })
+    }
+
+    /// A cache key that changes with `settings` and with any input. Packages count by size and time, because they can be large.
+    pub fn key(&self, settings: &[&str]) -> String {
+        let version = |(path, file): (&PathBuf, &PathBuf)| {
+            format!("{path:?} {:?}", file.metadata().map(|file| (file.len(), file.modified())))
+        };
+        let packages: Vec<String> =
+            self.packages.iter().map(|files| files.iter().map(version).collect()).collect();
+        let texts = settings.iter().copied().chain(packages.iter().map(String::as_str)).map(str::as_bytes);
+        let project =
+            self.project.iter().flat_map(|(path, bytes)| [path.as_os_str().as_encoded_bytes(), bytes]);
+        PYTHON.cache_key(texts.chain(project))
+    }
+
+    /// Whether there is a WebAssembly extension module or a configuration file, which only componentize-py can handle.
+    pub fn need_linking(&self) -> bool {
+        let paths = self.project.keys().chain(self.packages.iter().flat_map(Listing::keys));
+        let mut names = paths.filter_map(|path| path.file_name()?.to_str());
+        names.any(|name| name.ends_with("-wasm32-wasi.so") || name == "componentize-py.toml")
+    }
+
+    /// Copies the project to the directory `0` in `work`, and the packages to `1`, `2` and so on.
+    pub fn copy_to(&self, work: &Path) -> Result<()> {
+        for (path, bytes) in &self.project {
+            files::write(&work.join("0").join(path), bytes)?;
+        }
+        for (index, packages) in (1..).zip(&self.packages) {
+            let root = work.join(format!("{index}"));
+            fs::create_dir_all(&root)?;
+            for (path, file) in packages.iter().filter(|(path, _)| !is_native(path)) {
+                files::write(&root.join(path), &read(file)?)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Whether a file is a library for this machine. Those are large, and of no use in WebAssembly.
+fn is_native(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    !name.contains("wasm32")
+        && name.split('.').skip(1).any(|part| ["so", "dylib", "dll", "pyd"].contains(&part))
+}
+
+/// Every file of the project, and the SDK: the project's own copy, or else the host's.
+fn project(dir: &Path, sdk: &[&str]) -> Result<BTreeMap<PathBuf, Vec<u8>>> {
+    for name in RESULTS {
+        let is_package = files::with_extension(&dir.join(name), "py").is_ok_and(|files| !files.is_empty());
+        ensure!(
+            !is_package,
+            "the directory {name:?} is reserved for build and test output; rename your package"
+        );
+    }
+    let own = list(dir, RESULTS)?.into_iter().map(|(path, file)| Ok((path, read(&file)?)));
+    let mut project = own.collect::<Result<BTreeMap<_, _>>>()?;
+    if !dir.join(SDK_DIR).is_dir() {
+        let sdk = vendored_sdk::embedded(sdk)?.into_iter();
+        project.extend(sdk.map(|File { path, text }| (Path::new(SDK_DIR).join(path), text.into_bytes())));
+    }
+    Ok(project)
+}
+
+fn read(file: &Path) -> Result<Vec<u8>> {
+    fs::read(file).with_context(|| format!("cannot read {}", file.display()))
+}
+
+/// The files below a directory, except for the `omitted` entries at its top.
+fn list(dir: &Path, omitted: &[&str]) -> Result<Listing> {
+    let mut listing = Listing::new();
+    collect(dir, Path::new(""), omitted, &[], &mut listing)?;
+    Ok(listing)
+}
+
+/// `above` are the enclosing directories: a link to one of them would be a cycle.
+fn collect(
+    dir: &Path,
+    path: &Path,
+    omitted: &[&str],
+    above: &[PathBuf],
+    listing: &mut Listing,
+) -> Result<()> {
+    let unreadable = || format!("cannot read {}", dir.display());
+    let here = dunce::canonicalize(dir).with_context(unreadable)?;
+    if above.contains(&here) || !above.is_empty() && dir.join("pyvenv.cfg").is_file() {
+        return Ok(());
+    }
+    let above = [above, &[here]].concat();
+    for entry in fs::read_dir(dir).with_context(unreadable)? {
+        let entry = entry?;
+        let name = entry.file_name();
+        let (file, path) = (entry.path(), path.join(&name));
+        let is_hidden = name.as_encoded_bytes().starts_with(b".");
+        if is_hidden || name == "__pycache__" || omitted.iter().any(|omitted| name == *omitted) {
+            continue;
+        }
+        if file.is_dir() {
+            collect(&file, &path, &[], &above, listing)?;
+        } else if file.is_file() {
+            // Nothing else, such as a pipe, is a source, and reading it might never end.
+            listing.insert(path, file);
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The paths of what a project in this directory is made from, without the SDK.
+    fn found(dir: &Path) -> Result<Vec<String>> {
+        fs::create_dir_all(dir.join(SDK_DIR)).unwrap();
+        Ok(project(dir, &[])?.keys().map(|path| path.display().to_string()).collect())
+    }
+
+    fn write(dir: &Path, path: &str) {
+        fs::create_dir_all(dir.join(path).parent().unwrap()).unwrap();
+        fs::write(dir.join(path), path).unwrap();
+    }
+
+    #[test]
+    fn sources_are_files_and_what_links_lead_to_once() {
+        let (place, elsewhere) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = place.path();
+        for path in ["plugin.py", "package/a.py", "__pycache__/a.pyc", ".git/a.py", "environment/pyvenv.cfg"]
+        {
+            write(dir, path);
+        }
+        write(elsewhere.path(), "shared.py");
+        let link = |to: &Path, path: &str| std::os::unix::fs::symlink(to, dir.join(path)).unwrap();
+        link(Path::new("."), "a");
+        link(Path::new(".."), "package/b");
+        link(Path::new("nowhere"), "c");
+        link(elsewhere.path(), "common");
+        let made = std::process::Command::new("mkfifo").arg(dir.join("pipe")).status().unwrap();
+        assert!(made.success());
+        assert_eq!(found(dir).unwrap(), ["common/shared.py", "package/a.py", "plugin.py"]);
+    }
+
+    #[test]
+    fn what_host_makes_is_no_source_and_a_package_in_its_place_is_refused() {
+        for name in RESULTS {
+            let place = tempfile::tempdir().unwrap();
+            for path in
+                ["plugin.py", "package/store/a.py", &format!("{name}/result"), &format!("{name}/b/c.py")]
+            {
+                write(place.path(), path);
+            }
+            assert_eq!(found(place.path()).unwrap(), ["package/store/a.py", "plugin.py"]);
+            write(place.path(), &format!("{name}/__init__.py"));
+            let refused = found(place.path()).unwrap_err().to_string();
+            let said =
+                format!("the directory {name:?} is reserved for build and test output; rename your package");
+            assert_eq!(refused, said);
+        }
+    }
+}

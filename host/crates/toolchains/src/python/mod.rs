@@ -1,0 +1,206 @@
+//! Python: a component is a snapshot of CPython after it has imported the plugin and the SDK. [`interpreter`] takes that snapshot
+//! quickly. componentize-py takes it for workloads, and for plugins that need more than imports, such as reading a file.
+//!
+//! The same sources give a different component each time, because CPython draws its hash seed and the state of `random` from the
+//! operating system. A component is therefore kept in the cache, and reused until one of its inputs changes.
+
+mod inputs;
+mod interpreter;
+pub(super) mod packages;
+pub(super) mod project;
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail};
+use glomers_protocol::printable;
+use glomers_runtime::guest::Cache;
+use glomers_runtime::sandbox::snapshot::Outcome;
+
+use self::inputs::Inputs;
+use super::compiler::{TOP_LEVEL_LIMIT, run_top_level, timeout_message};
+use super::component::{CONTRACT, WHOLE_WORLD, WORKLOAD_CONTRACT, with_whole_world};
+use super::files::{self, File};
+use super::language::{Language, Packaging, Place, Source};
+use super::tool::{Found, Registry, Tool};
+use super::vendored_sdk::{self, CONVERSATION, SDK_DIR};
+
+/// Python, as the rest of the host knows it.
+pub(super) const PYTHON: Language = Language {
+    name: "python",
+    title: "Python",
+    markers: &["plugin.py"],
+    tools: &[&COMPONENTIZE],
+    own_test: CONVERSATION,
+    packaging: Packaging::Directory,
+    makes_workloads: false,
+    compile,
+    template,
+};
+
+/// Workloads in Python.
+pub(super) const WORKLOAD: Language = Language {
+    markers: &["workload.py"],
+    makes_workloads: true,
+    own_test: "host test -w {{name}} --plugin echo --time-limit 10",
+    compile: |source| compile_with(source, &FOR_WORKLOADS),
+    template: |place| vendored_sdk::project(place, FOR_WORKLOADS.folders).map(without_caches),
+    ..PYTHON
+};
+
+/// CPython 3.14 for WebAssembly, and what links a plugin to it.
+pub(super) const COMPONENTIZE: Tool = Tool {
+    name: "componentize-py",
+    registry: Registry::PyPi,
+    package: "componentize-py",
+    version: "0.25.1",
+    also_tried: &["0.25.0", "0.24.0", "0.23.0", "0.22.1"],
+    oldest: None,
+    commands: &[&["componentize-py"]],
+    version_arguments: &["--version"],
+};
+
+/// An SDK and the contract that it is for.
+struct Sdk {
+    folders: &'static [&'static str],
+    contract: fn(&Inputs) -> String,
+    world: &'static str,
+}
+
+const FOR_NODES: Sdk = Sdk { folders: &["python"], contract, world: WHOLE_WORLD };
+const FOR_WORKLOADS: Sdk =
+    Sdk { folders: &["python-workload"], contract: |_| WORKLOAD_CONTRACT.to_owned(), world: "full-workload" };
+
+/// The module of either that exports what the contract asks for.
+const ENTRY: &str = "glomers.component";
+
+/// The same, as a file of the SDK.
+const ENTRY_FILE: &str = "component.py";
+
+/// The contract of nodes, with the world of this SDK.
+fn contract(inputs: &Inputs) -> String {
+    let entry = inputs.project.get(&Path::new(SDK_DIR).join(ENTRY_FILE));
+    let entry = entry.map(|entry| String::from_utf8_lossy(entry).to_lowercase()).unwrap_or_default();
+    with_whole_world(CONTRACT, |interface| entry.contains(&format!("(exports.{interface})")))
+}
+
+fn compile(source: &Source) -> Result<Vec<u8>> {
+    compile_with(source, &FOR_NODES)
+}
+
+fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
+    let tool = PYTHON.require(&COMPONENTIZE)?;
+    let inputs = Inputs::of(&source.dir, sdk.folders, &tool)?;
+    let contract = (sdk.contract)(&inputs);
+    source.record(Ok(imported_files(&source.dir)));
+    let cache = Cache::for_user();
+    cache.component_once(&inputs.key(&[&tool.version, &contract]), || {
+        // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
+        let has_loader = tool.version == COMPONENTIZE.version && sdk.world == WHOLE_WORLD;
+        if has_loader && let Some(wasm) = snapshot(&tool, &source.name, &contract, &inputs)? {
+            return Ok(wasm);
+        }
+        // Python leaves compiled modules beside the sources, so the tool gets a copy.
+        let work = tempfile::tempdir().context("cannot create a temporary directory")?;
+        inputs.copy_to(work.path())?;
+        componentize(&tool, work.path(), &source.name, (&contract, sdk.world), ENTRY, inputs.packages.len())
+    })
+}
+
+/// The files that the plugin or workload in `dir` uses. [`Inputs`] has all files of the project.
+fn imported_files(dir: &Path) -> super::Inputs {
+    let entry_points = [dir.join("plugin.py"), dir.join("workload.py"), dir.join(SDK_DIR).join(ENTRY_FILE)];
+    let editable =
+        packages::of_environment(&[dir, project::project_of(dir)]).map(|root| packages::editable(&root));
+    let roots: Vec<_> = editable.iter().flatten().map(|root| &**root).chain([dir]).collect();
+    super::inputs::python::of(&entry_points, &roots)
+}
+
+/// The component, or `None` if componentize-py has to build it.
+fn snapshot(tool: &Found, name: &str, contract: &str, inputs: &Inputs) -> Result<Option<Vec<u8>>> {
+    let outcome = interpreter::load(tool, contract, inputs)?;
+    let reason = match outcome {
+        Outcome::Timeout => bail!(timeout_message(name, TOP_LEVEL_LIMIT)),
+        Outcome::Snapshot(_) | Outcome::Error(_) if inputs.need_linking() => {
+            "it has extension modules".to_owned()
+        }
+        Outcome::Snapshot(wasm) => return Ok(Some(wasm)),
+        Outcome::SyntaxError(message) | Outcome::Error(message) => {
+            eprintln!("{}", printable(message.trim_end()));
+            bail!("{name} does not compile; fix the errors above");
+        }
+        Outcome::Unsupported(reason) => reason,
+    };
+    eprintln!("note: {name} needs a full build, which is slower: {reason}");
+    Ok(None)
+}
+
+/// Runs componentize-py on `module`. The directory `0` in `work` holds it, and the following `packages` directories hold packages.
+fn componentize(
+    tool: &Found,
+    work: &Path,
+    name: &str,
+    (contract, world): (&str, &str),
+    module: &str,
+    packages: usize,
+) -> Result<Vec<u8>> {
+    files::write(&work.join("contract.wit"), contract.as_bytes())?;
+    // Without an environment, the tool would see the packages of whichever Python it finds.
+    let no_packages = work.join("environment");
+    fs::create_dir_all(no_packages.join("lib/site-packages"))?;
+    let mut command = tool.command();
+    command.current_dir(work).env("VIRTUAL_ENV", no_packages).env_remove("RUST_BACKTRACE");
+    command.args(["--quiet", "--wit-path=contract.wit", "--world", world, "componentize", module]);
+    command.args((0..=packages).map(|index| format!("--python-path={index}"))).arg("--output=plugin.wasm");
+    run_top_level(&mut command, name, TOP_LEVEL_LIMIT, traceback)?;
+    fs::read(work.join("plugin.wasm")).context("componentize-py wrote no component")
+}
+
+/// The plugin's own traceback, with paths as in its directory. The tool's error has a frame of the tool itself before it
+/// and the last line again after it.
+fn traceback(said: &str) -> String {
+    let said = said.split_once("AssertionError: ").map_or(said, |(_, rest)| rest);
+    let said = said.split_once("\n\n\nCaused by:").map_or(said, |(first, _)| first);
+    said.trim_end().replace("\"/0/", "\"")
+}
+
+fn template(place: &Place) -> Result<Vec<File>> {
+    vendored_sdk::project(place, FOR_NODES.folders).map(without_caches)
+}
+
+fn without_caches(mut files: Vec<File>) -> Vec<File> {
+    vendored_sdk::ignore(&mut files, "__pycache__/");
+    files
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn of_the_tool_s_error_the_plugin_s_part_is_shown() {
+        let said = "Traceback (most recent call last):\n  File \"/x/bin/componentize-py\", line 8, in <module>\n\
+            AssertionError: Traceback (most recent call last):\n  File \"/0/plugin.py\", line 1, in <module>\n\
+            NameError: name 'nod' is not defined\n\n\nCaused by:\n    NameError: name 'nod' is not defined\n";
+        let shown = "Traceback (most recent call last):\n  File \"plugin.py\", line 1, in <module>\n\
+            NameError: name 'nod' is not defined";
+        assert_eq!(traceback(said), shown);
+        assert_eq!(traceback("no such world\n"), "no such world");
+    }
+
+    #[test]
+    fn an_older_sdk_gets_the_world_that_it_exports() {
+        let path = Path::new(SDK_DIR).join(ENTRY_FILE);
+        let project = [(path, b"class Expiry(exports.Expiry):\n".to_vec())].into();
+        let inputs = Inputs { project, packages: Vec::new() };
+        assert!(contract(&inputs).ends_with("world whole { include plugin; include expirable; }\n"));
+    }
+
+    #[test]
+    fn every_part_of_a_key_counts() {
+        let keys = [&[&b"ab"[..], b"c"][..], &[b"a", b"bc"], &[b"abc"], &[b"ab", b"d"]];
+        let keys = keys.map(|parts| PYTHON.cache_key(parts.iter().copied()));
+        let distinct: std::collections::HashSet<_> = keys.iter().collect();
+        assert_eq!(distinct.len(), keys.len());
+    }
+}

@@ -1,0 +1,287 @@
+//! Rust: plugin crates, compiled by cargo for `wasm32-wasip2`. A whole workspace is built with one call of cargo.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+use glomers_protocol::HOST;
+use serde::Deserialize;
+use url::Url;
+
+use super::cargo::{cargo, is_plugin, package_name, workspace_root};
+use super::files::File;
+use super::install::{self, Built};
+use super::language::{Language, Packaging, Place, Source};
+use super::profile::{CargoProfile, Profile, mark_checks};
+use super::rustflags::Rustflags;
+use super::tool::{Registry, Tool};
+use super::wasm32::{FLAGS, TARGET, ensure_target};
+use super::{inputs, sdk};
+
+/// Rust, as the rest of the host knows it.
+pub(super) const RUST: Language = Language {
+    name: "rust",
+    title: "Rust",
+    markers: &["Cargo.toml"],
+    tools: &[&RUSTC],
+    own_test: "cargo test",
+    packaging: Packaging::Crate,
+    makes_workloads: false,
+    compile,
+    template,
+};
+
+/// Workloads in Rust.
+pub(super) const WORKLOAD: Language = Language {
+    makes_workloads: true,
+    template: |place| template_of(place, "workload-template", &["workload"]),
+    ..RUST
+};
+
+const RUSTC: Tool = Tool {
+    name: "Rust",
+    registry: Registry::Own("see https://rustup.rs"),
+    package: "stable",
+    version: "1.95.0",
+    also_tried: &[],
+    oldest: None,
+    commands: &[&["rustc"]],
+    version_arguments: &["--version"],
+};
+
+/// Builds the wanted plugin crates of the workspace that `dir` lies in, among the members below its `plugins` directory.
+pub(super) fn workspace(
+    dir: &Path,
+    profile: Profile,
+    is_wanted: &dyn Fn(&Path) -> bool,
+) -> Result<Vec<Built>> {
+    let root = workspace_root(dir)?;
+    let plugins = root.join("plugins");
+    let mut crates = crates_below(&root)?;
+    crates.extend(is_plugin(&root).then(|| root.clone()));
+    ensure!(
+        !crates.is_empty(),
+        "there is no plugin crate in {}; create one with `{HOST} new NAME`",
+        plugins.display()
+    );
+    crates.retain(|dir| is_wanted(dir));
+    let (sandbox, mut built) = (install::sandbox()?, Vec::new());
+    while let Some(first) = crates.first() {
+        let settings = profile.for_crate(&root, first);
+        let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(&root, dir) == settings).collect();
+        for artefact in cargo_build(&root, &group, &settings)? {
+            built.push(install::install(&sandbox, &plugins, &artefact.name, &artefact.read(&settings)?)?);
+        }
+    }
+    Ok(built)
+}
+
+/// The plugin crates in the `plugins` of a directory.
+pub(super) fn crates_below(root: &Path) -> Result<Vec<PathBuf>> {
+    let plugins = root.join("plugins");
+    let mut crates = Vec::new();
+    for entry in fs::read_dir(&plugins).with_context(|| format!("cannot read {}", plugins.display()))? {
+        let path = entry?.path();
+        if path.join("Cargo.toml").is_file() {
+            crates.push(path);
+        }
+    }
+    crates.sort();
+    Ok(crates)
+}
+
+fn compile(source: &Source) -> Result<Vec<u8>> {
+    let root = workspace_root(&source.dir)?;
+    let settings = source.profile.for_crate(&root, &source.dir);
+    let artefacts = cargo_build(&root, std::slice::from_ref(&source.dir), &settings)?;
+    artefacts.last().context("cargo built nothing")?.read(&settings)
+}
+
+/// Builds crates of one workspace with one call of cargo.
+fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<Artefact>> {
+    let artefacts = run_cargo(build_command(root, crates, profile)?)?;
+    ensure!(
+        !artefacts.is_empty(),
+        "cargo built no {TARGET} component; add crate-type = [\"cdylib\"] under [lib] in Cargo.toml"
+    );
+    for Artefact { dir, wasm, .. } in &artefacts {
+        inputs::record(&dunce::canonicalize(dir)?, inputs::cargo::of(wasm, root, Path::to_owned));
+    }
+    Ok(artefacts)
+}
+
+/// The call of cargo that builds these crates.
+pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Command> {
+    ensure_target(root).map_err(anyhow::Error::msg)?;
+    let mut cargo = cargo(root);
+    cargo.args(["build", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
+    Rustflags::of_project(root, TARGET)?.with(FLAGS).apply(cargo.args(&profile.arguments));
+    for dir in crates {
+        // By its place, for a crate that it needs may have the same name.
+        let place = Url::from_file_path(dir)
+            .ok()
+            .with_context(|| format!("{} is not an absolute path", dir.display()))?;
+        // Without the name cargo takes the folder's for it.
+        cargo.args(["--package", &format!("{place}#{}", package_name(dir)?)]);
+    }
+    Ok(cargo)
+}
+
+/// Reads the last component that the output of a [`build_command`] names. Cargo builds dependencies first.
+pub(super) fn last_component(output: &str) -> Result<Vec<u8>> {
+    let messages = output.lines().filter_map(|line| serde_json::from_str::<CargoMessage>(line).ok());
+    let mut files = messages.flat_map(|message| message.filenames);
+    let wasm = files.rfind(|file| file.extension().is_some_and(|extension| extension == "wasm"));
+    let wasm = wasm.context("cargo built no component")?;
+    fs::read(&wasm).with_context(|| format!("cannot read {}", wasm.display()))
+}
+
+/// A component as cargo made it.
+struct Artefact {
+    name: String,
+    dir: PathBuf,
+    wasm: PathBuf,
+}
+
+impl Artefact {
+    fn read(&self, profile: &CargoProfile) -> Result<Vec<u8>> {
+        let mut wasm =
+            fs::read(&self.wasm).with_context(|| format!("cannot read {}", self.wasm.display()))?;
+        if profile.has_checks {
+            mark_checks(&mut wasm);
+        }
+        Ok(wasm)
+    }
+}
+
+/// The lines of cargo's JSON output that matter here.
+#[derive(Deserialize)]
+struct CargoMessage {
+    reason: String,
+    manifest_path: Option<PathBuf>,
+    #[serde(default)]
+    filenames: Vec<PathBuf>,
+}
+
+fn run_cargo(mut cargo: Command) -> Result<Vec<Artefact>> {
+    let mut child = cargo.stdout(Stdio::piped()).spawn().context("cannot run cargo")?;
+    let stdout = child.stdout.take().expect("stdout is piped");
+    let mut artefacts = Vec::new();
+    for line in BufReader::new(stdout).lines() {
+        let Ok(message) = serde_json::from_str::<CargoMessage>(&line?) else { continue };
+        let wasm = message.filenames.iter().find(|file| file.extension().is_some_and(|ext| ext == "wasm"));
+        if let ("compiler-artifact", Some(wasm), Some(manifest)) =
+            (&*message.reason, wasm, &message.manifest_path)
+        {
+            let dir = manifest.parent().context("cargo named a manifest without a directory")?;
+            artefacts.push(Artefact { name: package_name(dir)?, dir: dir.to_owned(), wasm: wasm.clone() });
+        }
+    }
+    ensure!(child.wait()?.success(), "the build failed; fix the errors from cargo above");
+    Ok(artefacts)
+}
+
+/// This workspace's manifest, from which a copy of the SDK takes what it would inherit here.
+const WORKSPACE: &str = include_str!("../../../../Cargo.toml");
+
+/// A crate: in a workspace with the SDK a member of it, elsewhere a workspace of its own with a copy of the SDK, so that
+/// nothing is needed but crates.io.
+fn template(place: &Place) -> Result<Vec<File>> {
+    template_of(place, "template", &[])
+}
+
+/// The crate in a folder of the SDK, which needs these features of it.
+fn template_of(place: &Place, folder: &str, features: &[&str]) -> Result<Vec<File>> {
+    let mut files = sdk::template(folder, &place.name)?;
+    if let Some(root) = &place.workspace {
+        let around = place.dir.parent().map(dunce::canonicalize).and_then(Result::ok);
+        ensure!(
+            around.as_deref() == Some(&*root.join("plugins")),
+            "a plugin crate of this workspace must be in {}; pass only its name to create it there",
+            root.join("plugins").join(&place.name).display()
+        );
+        return Ok(files);
+    }
+    for file in files.iter_mut().filter(|file| file.path == Path::new("Cargo.toml")) {
+        file.text = match place.sibling {
+            Some(_) => package(&place.name, "../../guest-sdk", features),
+            None => manifest(&place.name, features)?,
+        };
+    }
+    if place.sibling.is_some() {
+        return Ok(files);
+    }
+    files.push(File { path: ".gitignore".into(), text: "/target\n/store\n/plugins/*.wasm\n".to_owned() });
+    for file in sdk::folder("src")? {
+        files.push(File { path: Path::new("guest-sdk/src").join(file.path), ..file });
+    }
+    files.push(File {
+        path: "guest-sdk/Cargo.toml".into(),
+        text: without_workspace(&sdk::text("Cargo.toml")?)?,
+    });
+    Ok(files)
+}
+
+/// The manifest of a plugin that stands alone, as its author would have written it.
+fn manifest(name: &str, features: &[&str]) -> Result<String> {
+    let ours: toml::Table = toml::from_str(WORKSPACE)?;
+    let mut profile = ours["profile"]["plugin"].as_table().context("a profile is a table")?.clone();
+    // What it says of crates is about those of this repository.
+    profile.remove("package");
+    Ok(format!(
+        r#"{}
+# The profile of `{HOST} build`, which adds debug assertions and overflow checks unless you pass --release.
+[profile.plugin]
+{}
+[workspace]
+"#,
+        package(name, "guest-sdk", features),
+        toml::to_string(&profile)?
+    ))
+}
+
+/// What every crate of a plugin says of itself.
+fn package(name: &str, sdk: &str, features: &[&str]) -> String {
+    let features = if features.is_empty() { String::new() } else { format!(", features = {features:?}") };
+    format!(
+        r#"[package]
+name = "{name}"
+version = "0.1.0"
+edition = "2024"
+
+[lib]
+crate-type = ["cdylib"]
+
+[dependencies]
+guest-sdk = {{ path = "{sdk}"{features} }}
+serde = {{ version = "1.0", features = ["derive"] }}
+serde_json = "1.0"
+"#
+    )
+}
+
+/// The manifest of the SDK with all that it inherits from this workspace written out, but for the lints, which are for us.
+fn without_workspace(manifest: &str) -> Result<String> {
+    let ours: toml::Table = toml::from_str(WORKSPACE)?;
+    let mut sdk: toml::Table = toml::from_str(manifest)?;
+    sdk.remove("lints");
+    write_out(&mut sdk, &ours["workspace"]);
+    Ok(toml::to_string(&sdk)?)
+}
+
+/// Replaces every `key.workspace = true` by what the workspace says of that key.
+fn write_out(table: &mut toml::Table, workspace: &toml::Value) {
+    for (key, value) in table.iter_mut() {
+        let Some(inner) = value.as_table_mut() else { continue };
+        if !inner.contains_key("workspace") {
+            write_out(inner, workspace);
+            continue;
+        }
+        let said = |section: &str| workspace.get(section).and_then(|section| section.get(key));
+        if let Some(inherited) = said("package").or_else(|| said("dependencies")) {
+            *value = inherited.clone();
+        }
+    }
+}

@@ -1,0 +1,48 @@
+//! The paths that earlier releases published, as re-exports from the internal crates. Where an internal item has changed its
+//! shape, a `released_*` module here, or the `compat` module of its crate, keeps the released shape as an adapter.
+//!
+//! Every item is listed by name, so that a new `pub` item of an internal crate is not published by accident. `.ci/api/gate.py`
+//! rejects a glob or a module re-export from another crate. Do not add a name for the CLI: it can import from those crates directly.
+
+#[doc(hidden)]
+pub mod bench;
+#[doc(hidden)]
+pub mod checker;
+#[cfg(unix)]
+#[doc(hidden)]
+pub mod cluster;
+#[doc(hidden)]
+pub mod conversation;
+#[doc(hidden)]
+pub mod debug;
+#[doc(hidden)]
+pub mod guest;
+#[doc(hidden)]
+pub mod history;
+#[doc(hidden)]
+pub mod node;
+#[cfg(unix)]
+#[doc(hidden)]
+pub mod process;
+#[doc(hidden)]
+pub mod program;
+#[doc(hidden)]
+pub mod protocol;
+mod released_cluster;
+mod released_search;
+#[doc(hidden)]
+pub mod report;
+#[doc(hidden)]
+pub mod sandbox;
+#[doc(hidden)]
+pub mod search;
+#[doc(hidden)]
+pub mod services;
+#[cfg(unix)]
+#[doc(hidden)]
+pub mod stdio;
+pub mod toolchains;
+#[doc(hidden)]
+pub mod trial;
+#[doc(hidden)]
+pub mod workload;

@@ -1,0 +1,13 @@
+//! The released names in `host::protocol`.
+
+pub use glomers_protocol::{
+    Body, CommandName, Envelope, ErrorCode, HOST, Malformed, MsgId, Names, Stamp, excerpt, file_name,
+    is_client, kind, printable, quote, shape, with_command_name, without_numbers, without_secrets,
+    write_error_body, write_message,
+};
+
+pub mod json {
+    pub use glomers_protocol::json::{
+        Member, Object, RawStr, SyntaxError, check_value, field, scan_object, write_string,
+    };
+}

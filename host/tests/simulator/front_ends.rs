@@ -1,0 +1,119 @@
+//! One table of runs goes through every front end, and all of them give the same verdict.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use host::{Simulation, SimulationError};
+use serde_json::Value;
+
+use super::process::{Process, output};
+use super::support::plugins;
+
+const CORRECT: &str = "-w broadcast --node-count 1";
+const LOSSY: &str = "-w broadcast --node-count 1 --set fault=lose";
+const UNSWAPPED: &str = "-w broadcast --node-count 1 --nemesis swap=saboteur.wasm --nemesis-interval 0.5";
+const CHATTY: &str = "-w broadcast --node-count 3 --target msgs-per-op=0.5";
+const THRIFTY: &str = "-w broadcast --node-count 3 --target msgs-per-op=50";
+const EARLY: &str = "-w echo --set fault=early --node-count 25 --cluster-wait 0s --strict";
+const BROKEN_WORKLOAD: &str = "-w picky-workload.wasm --option fails=request";
+
+/// The plugin, the flags, the scenario's `expect`, the verdict and the exit status.
+const RUNS: [(&str, &str, Option<&str>, &str, i32); 14] = [
+    ("saboteur", CORRECT, None, "valid", 0),
+    ("saboteur", CORRECT, Some("valid"), "expected", 0),
+    ("saboteur", CORRECT, Some("lost-element"), "unexpected", 1),
+    ("saboteur", LOSSY, None, "invalid", 1),
+    ("saboteur", LOSSY, Some("valid"), "unexpected", 1),
+    ("saboteur", LOSSY, Some("lost-element"), "expected", 0),
+    ("saboteur", EARLY, None, "invalid", 1),
+    ("saboteur", UNSWAPPED, None, "unknown", 2),
+    ("saboteur", UNSWAPPED, Some("valid"), "unknown", 2),
+    ("broadcast-flood", THRIFTY, None, "valid", 0),
+    ("broadcast-flood", CHATTY, None, "missed", 1),
+    ("broadcast-flood", CHATTY, Some("valid"), "missed", 1),
+    ("g-set", BROKEN_WORKLOAD, None, "not-run", 255),
+    ("g-set", BROKEN_WORKLOAD, Some("valid"), "not-run", 255),
+];
+
+fn host(directory: &Path, words: &str) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    command.args(words.split(' ')).current_dir(directory);
+    command
+}
+
+/// Runs a command with `--junit`, and checks its exit status and its report.
+#[track_caller]
+fn assert_status(directory: &Path, words: &str, status: i32) -> Output {
+    let run = output(&mut host(directory, &format!("{words} --no-report --junit junit.xml")));
+    let text = String::from_utf8_lossy(&[&*run.stdout, &*run.stderr].concat()).into_owned();
+    assert_eq!(run.status.code(), Some(status), "{words}\n{text}");
+    let junit = fs::read_to_string(directory.join("junit.xml")).unwrap();
+    let found = (junit.contains("<failure"), junit.contains("<error"));
+    assert_eq!(found, (status == 1, status > 1), "{words}\n{junit}");
+    run
+}
+
+/// The line of `host dev`'s table for the only test of the project.
+fn dev_row(directory: &Path, plugin: &str, test: &str) -> String {
+    fs::write(directory.join("host.toml"), format!("tests = [{test:?}]")).unwrap();
+    let mut dev = Process::start(&mut host(directory, &format!("dev {plugin}.wasm")));
+    let is_row = |line: &String| ["pass ", "FAIL "].iter().any(|word| line.trim_start().starts_with(word));
+    std::iter::repeat_with(|| dev.hear()).find(is_row).unwrap()
+}
+
+#[test]
+fn every_front_end_gives_the_same_verdict() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let picky = glomers_toolchains::one(&root.join("tests/plugins/picky-workload"), Some(plugins())).unwrap();
+    for (plugin, flags, expect, verdict, status) in RUNS {
+        println!("{plugin} {flags}, expecting {expect:?}");
+        let place = tempfile::tempdir().unwrap();
+        let (directory, name) = (place.path(), format!("{plugin}.wasm"));
+        let built = [plugins().join(&name), root.join("../plugins").join(&name)];
+        fs::copy(built.iter().find(|file| file.exists()).unwrap(), directory.join(&name)).unwrap();
+        // The library resolves a scenario's paths in the working directory of this process.
+        let flags = flags.replace("picky-workload.wasm", picky.wasm.to_str().unwrap());
+        let flags = flags.replace("swap=", &format!("swap={}/", directory.display()));
+        let flags = format!("{flags} --time-limit 2 --rate 30 --seed 1");
+
+        output(&mut host(directory, &format!("test {flags} --plugin {name} --no-report")));
+        let schedule = fs::read_to_string(directory.join("store/latest/schedule.json")).unwrap();
+        let field = expect.map(|expect| format!(r#""expect": "{expect}","#)).unwrap_or_default();
+        fs::create_dir(directory.join("corpus")).unwrap();
+        let scenario = directory.join("corpus/a.json");
+        fs::write(&scenario, schedule.replacen('{', &format!("{{{field}"), 1)).unwrap();
+
+        if expect.is_none() {
+            assert_status(directory, &format!("test {flags} --plugin {name}"), status);
+            assert_status(directory, &format!("test {flags} --plugin {name} --seeds 1 --no-shrink"), status);
+            assert_eq!(dev_row(directory, plugin, &flags).contains("pass "), status == 0);
+        }
+        assert_status(directory, "test --schedule corpus/a.json", status);
+        let twice = assert_status(directory, "test --json --schedule corpus/a.json corpus/a.json", status);
+        let values = serde_json::Deserializer::from_slice(&twice.stdout).into_iter::<Value>();
+        assert_eq!(values.map(|value| value.unwrap()["verdict"].clone()).collect::<Vec<_>>(), [verdict; 2]);
+        assert_eq!(dev_row(directory, plugin, "--schedule corpus/a.json").contains("pass "), status == 0);
+
+        let simulation = Simulation::new(directory.join(&name)).store(directory.join("store"));
+        let in_library = match simulation.scenarios(scenario.to_str().unwrap()) {
+            Ok(()) => 0,
+            Err(SimulationError::Failed(_)) => 1,
+            Err(SimulationError::Inconclusive(_)) => 2,
+            Err(_) => 255,
+        };
+        assert_eq!(in_library, status);
+
+        // A hunt asks whether the code has a bug, so it fails while an expected anomaly still occurs.
+        let in_hunt = match expect {
+            Some("lost-element") => 1 - status,
+            _ => status.min(2),
+        };
+        let workload = if plugin == "g-set" { "g-set" } else { "broadcast" };
+        assert_status(
+            directory,
+            &format!("hunt -w {workload} --plugin {name} --corpus corpus --runs 0"),
+            in_hunt,
+        );
+    }
+}

@@ -1,0 +1,88 @@
+//! Commands that run a test again show the same run, or say that they do not.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+use std::sync::OnceLock;
+
+use super::support::{Finished, plugins, test};
+
+/// Tests the plugin `observed`.
+fn observed(flags: &str) -> Finished {
+    static BUILT: OnceLock<()> = OnceLock::new();
+    BUILT.get_or_init(|| {
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins/observed");
+        glomers_toolchains::one(&source, Some(plugins())).expect("it compiles");
+    });
+    test(&format!("-w echo --plugin observed --node-count 1 --time-limit 2 --seed 1 --no-report {flags}"))
+}
+
+/// Everything that a command prints in the store of a run, given this standard input.
+fn host(run: &Finished, words: &str, input: &[u8]) -> String {
+    let commands = run.store.path().join("commands");
+    fs::write(&commands, input).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    command.args(words.split(' ')).env("GLOMERS_PLUGINS", plugins()).current_dir(run.store.path());
+    let output = command.stdin(fs::File::open(commands).unwrap()).output().unwrap();
+    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+}
+
+#[test]
+fn json_inside_inspect_does_not_change_later_hash_orders() {
+    let (plain, inspected) = (observed(""), observed("--inspect"));
+    assert!(
+        plain.file("journal.jsonl").contains("numbers") && inspected.file("turns.jsonl").contains("echoes")
+    );
+    assert!(plain.file("journal.jsonl") == inspected.file("journal.jsonl"));
+    // PowerShell writes UTF-16.
+    let commands: Vec<u8> = "\u{feff}run\r\nstate\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let session = host(&plain, "debug latest --terminal", &commands);
+    assert!(session.contains("\"echoes\":") && !session.contains("warning"), "{session}");
+}
+
+#[test]
+fn a_bug_that_inspection_hides_is_shown_without_states() {
+    let run = observed("--set shy=true");
+    assert!(run.status() == 1 && run.stdout().contains("side effect"), "{}", run.stdout());
+    let session = host(&run, "debug latest --terminal", b"step\nstate\nreseed 1\n");
+    assert!(session.starts_with("echo on n0: INVALID"), "{session}");
+    assert!(session.contains("without node states") && session.contains("has no node states"), "{session}");
+    assert!(!session.contains("differs from the stored run"), "{session}");
+    let why = host(&run, "why latest --branches 4", b"");
+    assert!(why.contains("without node states") && why.contains("report: "), "{why}");
+}
+
+#[test]
+fn a_valid_verdict_that_depends_on_inspection_has_a_warning() {
+    let run = observed("--set shy=true --inspect");
+    assert!(run.status() == 0 && run.stdout().contains("side effect"), "{}", run.stdout());
+    let session = host(&run, "debug latest --terminal", b"");
+    assert!(
+        session.starts_with("echo on n0: valid") && !session.contains("differs from the stored run"),
+        "{session}"
+    );
+}
+
+#[test]
+fn every_replay_says_when_it_is_not_the_stored_run() {
+    let run = observed("--set shy=true");
+    let commands = [
+        "debug latest --terminal",
+        "why latest --branches 1",
+        "shrink latest --budget 1ms",
+        "test --no-report --schedule latest/schedule.json",
+    ];
+    for words in commands {
+        let said = host(&run, words, b"");
+        assert!(!said.contains("differs from the stored run"), "{words}: {said}");
+    }
+    let schedule = run.file("schedule.json").replace("shy=true", "shy=false");
+    fs::write(run.store.path().join("latest/schedule.json"), schedule).unwrap();
+    for words in commands {
+        let said = host(&run, words, b"");
+        assert!(
+            said.contains("differs from the stored run") && said.contains("journal.jsonl"),
+            "{words}: {said}"
+        );
+    }
+}
