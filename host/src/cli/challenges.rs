@@ -1,24 +1,7 @@
-//! `host challenges`: grades solutions to the Gossip Glomers [challenges](list), and prints one table.
-//!
-//! [`selection`] finds the solutions and [`assignment`] gives each its challenges. [`pipeline`] passes them to [`grader`] as they
-//! are built, which runs them and makes the [rows](row).
+//! `host challenges`: grades solutions to the Gossip Glomers challenges, and prints one table.
 
-mod assignment;
-mod discovery;
-mod grader;
-pub(super) mod list;
-mod names;
-mod partitions;
-mod pins;
-mod pipeline;
-mod probe;
-mod row;
-mod run;
-mod selection;
-mod slots;
-mod solution;
-mod summary;
-mod toml_update;
+mod frontend;
+mod output;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -26,25 +9,23 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::builder::PossibleValuesParser;
 use clap::{ArgAction, ArgGroup, Args};
+use glomers_campaign::project_file;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_grading::list::{self, CHALLENGES, Challenge};
+use glomers_grading::{Origin, Pipeline, Solution, Summary, lessons};
+use glomers_protocol::HOST;
 use glomers_toolchains::part_of_workspace;
 
-pub(super) use self::discovery::foreign_extensions;
-use self::list::{CHALLENGES, Challenge};
-use self::pipeline::Pipeline;
-use self::selection::{Origin, Selection};
-use self::solution::Solution;
-pub(super) use self::summary::Summary;
-use glomers_campaign::trial::spec::shell::quoted;
-use glomers_protocol::HOST;
-
+use self::frontend::Console;
+pub(super) use self::output::print;
 use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
 use super::terminal::{note, say};
-use super::{host_test, junit, lessons, project_file};
+use super::{host_test, junit};
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host challenges";
@@ -200,14 +181,16 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         Ok(summary) => summary,
         Err(error) => return Ok(status::failed(BAD_ARGUMENTS, &error)),
     };
-    let cases = summary.cases();
+    let cases = output::cases(&summary);
     if !cases.is_empty() {
-        report.finish(&cases, &|| summary.inputs())?;
+        let inputs =
+            || summary.shown_tests().flat_map(|test| host_test::Arguments::from(test).inputs()).collect();
+        report.finish(&cases, &inputs)?;
     }
     if arguments.json {
-        say(&summary.json()?)?;
+        say(&serde_json::to_string_pretty(summary.rows())?)?;
     } else {
-        summary.print()?;
+        print(&summary)?;
     }
     summary.notes().iter().for_each(note);
     if arguments.save {
@@ -221,25 +204,15 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 fn grade(arguments: &Arguments) -> Result<Summary> {
     let requested = arguments.requested();
-    let heed_signals = || glomers_processes::end_on_signals(host_test::tell_end);
     // Probes start the nodes of --bin already.
     if !arguments.bin.is_empty() {
-        heed_signals()?;
+        glomers_processes::end_on_signals(host_test::tell_end)?;
     }
-    let pipeline = Pipeline {
-        seeds: arguments.seeds,
-        is_quiet: arguments.json,
-        announces_rows: !arguments.json && requested.len() != 1,
-        interrupt: Arc::default(),
-    };
-    let (selection, rows) = pipeline.run(|work| {
-        let selection = Selection::of(&arguments.origin(), &requested, work)?;
-        if arguments.bin.is_empty() && selection.has_native() {
-            heed_signals()?;
-        }
-        Ok(selection)
-    })?;
-    Ok(Summary::new(selection, rows, !requested.is_empty()))
+    let mut console = Console::new(arguments.json);
+    console.announces_rows = !arguments.json && requested.len() != 1;
+    console.installs_signal_handlers = arguments.bin.is_empty();
+    let pipeline = Pipeline { seeds: arguments.seeds, frontend: &console, interrupt: Arc::default() };
+    pipeline.grade(&arguments.origin(), &requested)
 }
 
 /// Grades challenges for `host dev`: on `program` if it is given, and otherwise on the solutions in the working directory.
@@ -249,13 +222,5 @@ pub(super) fn grade_own(
     interrupt: Arc<AtomicBool>,
 ) -> Result<Summary> {
     let origin = program.map_or(Origin::Repository, |path| Origin::Given(vec![Solution::program(path)]));
-    let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
-    let pipeline = Pipeline { seeds: 1, is_quiet: false, announces_rows: false, interrupt };
-    let (selection, rows) =
-        pipeline.run(|work| {
-            Selection::of_own(&origin, requested, work)?.with_context(|| {
-        format!("there is no solution in this directory; to start one, run: {HOST} new --challenge {first}")
-    })
-        })?;
-    Ok(Summary::new(selection, rows, !requested.is_empty()))
+    Pipeline { seeds: 1, frontend: &Console::new(false), interrupt }.grade_own(&origin, requested)
 }

@@ -1,12 +1,6 @@
-//! `host check`: checks histories made elsewhere. [`input`] finds and checks them, [`judge`] chooses the checker, and
-//! this file prints the results.
+//! `host check`: checks histories made elsewhere, and prints the results.
 
-mod doubts;
-mod input;
-mod judge;
-mod log;
-mod maelstrom;
-mod order;
+mod flags;
 pub(super) mod page;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,20 +10,21 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
+use glomers_campaign::Loader;
+use glomers_campaign::history_check::Input;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{History, Process, Recorded};
 use glomers_protocol::printable;
 use glomers_report::findings::Groups;
 use glomers_report::verdict;
-use glomers_simulator::workload::Errors;
+use glomers_runtime::sandbox::Limits;
+use glomers_simulator::workload::{Definition, Errors};
 use serde::Serialize;
 
-use self::input::Input;
-use self::judge::CheckerFlags;
-use super::plugin::setting;
+pub(super) use self::flags::CheckOptions;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::workload::Judges;
+use super::terminal::{note, while_saying};
 
 /// Check a recorded history for consistency violations.
 ///
@@ -54,48 +49,21 @@ pub(super) struct Arguments {
     options: CheckOptions,
 }
 
-/// How to check a history. `host report` takes these too.
-#[derive(Args)]
-pub(super) struct CheckOptions {
-    /// Workload or checker to use for the history.
-    ///
-    /// Takes a workload, or the name of a Jepsen, Elle or Knossos checker. It is not needed if the file
-    /// names its workload, or for a run of `host test` or Maelstrom, which is checked with its original
-    /// options. Workload components are looked up like plugins; if a checker has the same name, add the
-    /// suffix, as in `bank-workload`.
-    #[arg(short, long, value_name = "NAME", value_parser = Judges)]
-    workload: Option<String>,
+/// Finds workloads on the search path, and prints notes and activities.
+struct CheckLoader;
 
-    /// Set an option of a workload component.
-    ///
-    /// Can be repeated.
-    #[arg(long = "option", value_name = "NAME=VALUE", value_parser = setting)]
-    options: Vec<(String, String)>,
+impl Loader for CheckLoader {
+    fn workload(&self, name: &str, limits: Limits) -> Result<Definition> {
+        super::workload::load(name, limits)
+    }
 
-    /// Consistency models that transactions must satisfy.
-    ///
-    /// Takes a comma-separated list. The default is `strict-serializable`, or no model if you pass
-    /// --anomalies.
-    #[arg(long, value_name = "M,M")]
-    consistency_models: Option<String>,
+    fn note(&self, text: &str) {
+        note(text);
+    }
 
-    /// Check each key separately.
-    ///
-    /// Every value must be `[key, value]`, as with Jepsen's `independent`. This flag does not apply to the
-    /// simulator's workloads.
-    #[arg(long)]
-    independent: bool,
-
-    /// Also fail on anomalies that the original checkers accept.
-    ///
-    /// These are a read of a value that no client wrote, an empty read after an acknowledged write, set
-    /// elements that no client added or that only some final reads contain, a counter without a final
-    /// read, a duplicate or phantom dequeue, and an echo that timed out without a fault.
-    #[arg(long)]
-    strict: bool,
-
-    #[command(flatten)]
-    checker: CheckerFlags,
+    fn show_activity(&self, activity: &str, work: &mut dyn FnMut()) {
+        while_saying(activity, work);
+    }
 }
 
 pub(super) fn run(arguments: &Arguments) -> ExitCode {
@@ -103,7 +71,8 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         Ok(judge) => judge,
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
-    let worst = Input::find(&arguments.history, &arguments.options).and_then(|input| {
+    let options = arguments.options.resolve();
+    let worst = Input::find(&arguments.history, &options, &CheckLoader).and_then(|input| {
         input.check_each(judge, |recorded, judge, checked| {
             print(&told(arguments, &recorded, &judge.name, &checked)?)
         })

@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
+use glomers_grading::lessons::starter::Surroundings;
 use glomers_toolchains::{Language, has_program};
-
-use super::lessons::starter::Surroundings;
 
 /// The languages whose ordinary programs can be simulated, each with the command that shows it is installed. Python is last,
 /// because most systems have it regardless of their user.

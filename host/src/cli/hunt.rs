@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
+use glomers_campaign::sweep_coverage::Coverage;
 use glomers_campaign::trial::scenario::Scenario;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::{Outcome, Trial};
@@ -23,7 +24,6 @@ use indicatif::ProgressBar;
 
 use super::code_coverage::CodeCoverage;
 use super::host_test;
-use super::host_test::coverage::Coverage;
 use super::host_test::smaller::ShrinkPrinter;
 use super::junit::{self, Case, Report};
 use super::limit::Limit;

@@ -25,7 +25,6 @@ mod host_test;
 mod hunt;
 mod inspect;
 mod junit;
-mod lessons;
 mod limit;
 mod man;
 #[cfg(target_os = "linux")]
@@ -38,7 +37,6 @@ mod node;
 mod output_file;
 mod plugin;
 mod program;
-mod project_file;
 mod report;
 mod runs;
 #[cfg_attr(not(unix), path = "elsewhere/command.rs")]
@@ -53,7 +51,7 @@ mod workload;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
-use glomers_campaign::trial::spec::{toml_file, units};
+use glomers_campaign::trial::spec::units;
 
 /// Deterministic simulator and WebAssembly plugin host for distributed-systems nodes.
 ///

@@ -7,13 +7,13 @@ use anyhow::{Context, Result};
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use glomers_campaign::trial::spec::shell::quoted_path;
+use glomers_grading::lessons::starter;
+use glomers_grading::list::{CHALLENGES, Challenge};
 use glomers_protocol::{HOST, with_command_name};
 use glomers_toolchains::program::missing_tool;
 use glomers_toolchains::{LANGUAGES, Language, project};
 
-use super::challenges::list::{CHALLENGES, Challenge};
 use super::default_language;
-use super::lessons::starter;
 use super::terminal::{note, say};
 
 /// Create a plugin, a workload or a starter for a challenge

@@ -7,6 +7,7 @@ use std::{env, fmt};
 
 use anyhow::{Result, bail};
 use clap::ValueEnum;
+pub(super) use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::load;
 pub(super) use glomers_campaign::trial::load::{engine, read};
 pub(super) use glomers_campaign::trial::spec::setting;
@@ -253,10 +254,6 @@ fn candidates(
         candidates.extend(above.map(|dir| dir.join(&path)));
     }
     [candidates, executable.ancestors().skip(1).map(|dir| dir.join(&path)).collect()]
-}
-
-pub(super) fn is_bare_name(plugin: &str) -> bool {
-    !plugin.contains(std::path::is_separator) && Path::new(plugin).extension().is_none()
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use super::terminal::{note_once, while_saying};
 /// The programs that have been built, by path and model. All tests of a command, or of a `host dev` round, use one build.
 static BUILT: Mutex<BTreeMap<(PathBuf, ProcessModel), Program>> = Mutex::new(BTreeMap::new());
 
-/// Makes [`build`] read the sources again.
+/// Makes [`build_for`] read the sources again.
 pub(super) fn forget_builds() {
     BUILT.lock().unwrap_or_else(PoisonError::into_inner).clear();
 }
@@ -36,12 +36,13 @@ fn build_once(path: &Path, model: ProcessModel, build: impl FnOnce() -> Result<P
     Ok(program)
 }
 
-/// Builds a program and prints its notes. `advice` gives the sentence that follows the cause if it cannot be simulated.
+/// Like [`build_for`], for the latest process model.
+#[cfg(unix)]
 pub(super) fn build(path: &Path, advice: impl FnOnce(&Native) -> String) -> Result<Program> {
     build_for(path, ProcessModel::LATEST, advice)
 }
 
-/// Like [`build`], for any process model.
+/// Builds a program and prints its notes. `advice` gives the sentence that follows the cause if it cannot be simulated.
 pub(super) fn build_for(
     path: &Path,
     model: ProcessModel,

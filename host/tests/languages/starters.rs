@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::process::{PATIENCE, output_of};
 use super::support::{host, host_ok, when_installed};
 
-#[path = "../../src/cli/lessons/starter/templates/rust/json.rs"]
+#[path = "../../crates/grading/src/lessons/starter/templates/rust/json.rs"]
 #[allow(dead_code)]
 mod starter_json;
 

@@ -4,21 +4,25 @@
 //! sweeps, hunts and shrinks. It decides each verdict, writes the store and the corpus, reports through [`Event`]s, and never prints.
 
 mod checks;
+pub mod code_coverage;
 pub mod compat;
 mod corpus;
 pub mod counterexample;
 mod deadline;
 pub mod debug;
 mod event;
+pub mod history_check;
 mod hunt;
 pub(crate) mod hunt_defaults;
 mod load_limit;
 mod loader;
 mod plan;
+pub mod project_file;
 mod shrink;
 pub mod simulation;
 pub mod subject;
 mod sweep;
+pub mod sweep_coverage;
 pub mod targets;
 pub mod trial;
 pub mod verdict;

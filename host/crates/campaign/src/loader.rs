@@ -67,8 +67,22 @@ pub trait Loader {
         Ok(stored::spec_of(flags)?)
     }
 
-    /// Receives a remark about a request that is valid.
+    /// Receives a remark that is not an error.
     fn note(&self, _text: &str) {}
+
+    /// Calls `work` once. It may take long, so a front end can show `activity` meanwhile.
+    fn show_activity(&self, _activity: &str, work: &mut dyn FnMut()) {
+        work();
+    }
+}
+
+impl dyn Loader + '_ {
+    /// Like [`Loader::show_activity`], for work that has a result.
+    pub fn during<T>(&self, activity: &str, work: impl FnOnce() -> T) -> T {
+        let (mut work, mut result) = (Some(work), None);
+        self.show_activity(activity, &mut || result = work.take().map(|work| work()));
+        result.expect("the loader calls the work once")
+    }
 }
 
 /// The loader for which every name is a path.

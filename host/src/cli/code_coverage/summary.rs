@@ -1,8 +1,8 @@
 //! Code coverage for the terminal: totals, a row for each file, and the functions that never ran.
 
+use glomers_campaign::code_coverage::FileCoverage;
 use glomers_report::findings::counted;
 
-use super::FileCoverage;
 use crate::cli::plugin::from_here;
 
 /// The most files, functions, and ranges of lines in one file that are shown. The lcov file has all.

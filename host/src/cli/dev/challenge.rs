@@ -4,15 +4,16 @@ use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
 use glob::Pattern;
+use glomers_campaign::project_file::{self, ProjectFile};
+use glomers_grading::foreign_extensions;
+use glomers_grading::list::{self, Challenge};
 use glomers_protocol::HOST;
 
 use super::project::Wanted;
 use super::{Arguments, Round, clear, watch};
-use crate::cli::challenges::list::{self, Challenge};
-use crate::cli::challenges::{foreign_extensions, grade_own};
-use crate::cli::program;
-use crate::cli::project_file::{self, ProjectFile};
+use crate::cli::challenges::{self, grade_own};
 use crate::cli::terminal::{note, say, while_saying};
+use crate::cli::{host_test, program};
 
 /// The challenges that the command line asks for, if it does. A directory called `3c` keeps its meaning if there are tests
 /// to run on it. Without a name, a `host.toml` that has challenges and no tests supplies them.
@@ -49,14 +50,14 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     }
     clear();
     let summary = summary?;
-    if let Some(inputs) = summary.shown_test().and_then(|(test, _)| test.build_inputs()) {
+    let shown = summary.shown_test().map(|(test, is_invalid)| (host_test::Arguments::from(test), is_invalid));
+    if let Some(inputs) = shown.as_ref().and_then(|(test, _)| test.build_inputs()) {
         round.changes.follow(inputs);
     }
-    summary.print()?;
+    challenges::print(&summary)?;
     summary.notes().iter().for_each(note);
-    let shown = summary
-        .shown_test()
-        .filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.desk.is_some()));
+    let shown =
+        shown.filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.desk.is_some()));
     if let Some((flags, _)) = shown {
         let wanted = [Wanted { words: flags.replay_flags(), flags }];
         let tested = while_saying("replaying the run", || round.rounds.test(&wanted, round.interrupt))?;

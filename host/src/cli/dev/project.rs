@@ -3,10 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_campaign::trial::spec::shell::{self, quoted};
 use glomers_protocol::HOST;
 
-use crate::cli::project_file::{self, ProjectFile};
 use crate::cli::{host_test, plugin};
 
 /// A test of the list.

@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use glob::Pattern;
+use glomers_campaign::project_file;
 use glomers_campaign::subject::server::ServerSource;
 use glomers_protocol::HOST;
 use glomers_toolchains::program::{self, inputs_of};
 use glomers_toolchains::{Inputs, from_module, is_module};
 
 use super::compile::{compile, first_error};
-use crate::cli::{host_test, plugin, project_file};
+use crate::cli::{host_test, plugin};
 
 pub(super) enum Subject {
     Plugin {

@@ -1,7 +1,6 @@
 //! `host test`: a cluster under a workload, judged. One test here, many seeds in [`sweep`].
 
 mod applicability;
-pub(super) mod coverage;
 mod flags;
 mod inputs;
 mod output;

@@ -8,17 +8,16 @@ use glomers_campaign::subject::plugin::PluginSource;
 use glomers_campaign::subject::process::ProcessSource;
 use glomers_campaign::subject::{Source, Transport, program};
 use glomers_campaign::targets::{Figure, Target};
-use glomers_campaign::trial::Trial;
 use glomers_campaign::trial::spec::{TestSpec, shell};
-use glomers_campaign::{Goal, Loader, Plan, Request};
+use glomers_campaign::{Goal, Loader, Plan, Request, project_file};
 use glomers_runtime::guest::{Limits, Plugin};
 use glomers_runtime::program::ProcessModel;
 use glomers_simulator::workload::Definition;
 use glomers_toolchains::program::{Native, Program};
 
 use super::Arguments;
-use crate::cli::terminal::note;
-use crate::cli::{self, plugin, project_file};
+use crate::cli::terminal::{note, while_saying};
+use crate::cli::{self, plugin};
 
 impl Arguments {
     /// The plan that the command line describes.
@@ -32,11 +31,6 @@ impl Arguments {
         plan.keeping.is_looked_at =
             self.log_stderr || self.log_net_send || self.log_net_recv || self.trace.trace;
         Ok(plan)
-    }
-
-    /// The trial that the command line describes.
-    pub(in crate::cli) fn trial(&self) -> Result<Trial> {
-        Ok(self.plan(Goal::Test)?.trial)
     }
 
     /// Whether nodes are processes.
@@ -123,5 +117,9 @@ impl Loader for Arguments {
 
     fn note(&self, text: &str) {
         note(text);
+    }
+
+    fn show_activity(&self, activity: &str, work: &mut dyn FnMut()) {
+        while_saying(activity, work);
     }
 }

@@ -7,6 +7,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use glomers_campaign::counterexample::why_large;
+use glomers_campaign::sweep_coverage::Coverage;
 use glomers_campaign::targets::{self, Target};
 use glomers_campaign::verdict::{RunResult, Verdict};
 use glomers_campaign::{Campaign, Event, FIRST_SEED, FailedSeed, Plan, SweepOptions};
@@ -15,7 +16,6 @@ use glomers_report::verdict::last_words;
 use glomers_report::{abort, findings};
 use glomers_simulator::Test;
 
-use super::coverage::Coverage;
 use super::{Arguments, output, smaller};
 use crate::cli::code_coverage::CodeCoverage;
 use crate::cli::junit::{self, Case, Report};

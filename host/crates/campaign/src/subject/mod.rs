@@ -8,14 +8,13 @@ pub mod process;
 pub mod program;
 pub mod server;
 
-use std::any::Any;
 use std::fmt::Debug;
 use std::panic::RefUnwindSafe;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use glomers_runtime::sandbox::shortage::Watch;
 
 pub use self::capabilities::{Capabilities, Transport};
@@ -24,6 +23,7 @@ use glomers_simulator::cluster::Cluster;
 use glomers_simulator::readiness::{Aborted, Failure};
 use glomers_simulator::results::Results;
 use glomers_simulator::{Progress, Test};
+use glomers_toolchains::coverage::Probes;
 
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
@@ -57,7 +57,7 @@ pub trait Source: Debug + Send + Sync + RefUnwindSafe {
 }
 
 /// The code that nodes run, ready to start.
-pub trait Subject: Any + Send + Sync {
+pub trait Subject: Send + Sync + 'static {
     /// What it can do in a run.
     fn capabilities(&self) -> Capabilities;
 
@@ -102,6 +102,11 @@ pub trait Subject: Any + Send + Sync {
     /// Whether nodes store data that is meant to survive a crash, as a run of `test` shows.
     fn uses_disk(&self, _test: &Test) -> bool {
         false
+    }
+
+    /// The same code, built with probes that measure its coverage in runs of `test`.
+    fn instrumented(&self, _test: &Test, _loader: &dyn Loader) -> Result<(Arc<dyn Subject>, Probes)> {
+        bail!("it needs virtual time: --program, or --plugin without --real-time")
     }
 }
 

@@ -8,8 +8,10 @@ use glomers_runtime::guest::Plugin;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::simulated::{Setup, SimulatedCluster, protect_swaps};
+use glomers_toolchains::coverage::{self, Probes};
 
 use super::{Capabilities, Source, Subject};
+use crate::code_coverage::BUILD_ACTIVITY;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
 use crate::trial::{Keeping, load};
@@ -69,6 +71,11 @@ impl Source for PluginSource {
     }
 }
 
+/// Whether a plugin is given by a name, which a loader looks up, and not by a path.
+pub fn is_bare_name(plugin: &str) -> bool {
+    !plugin.contains(std::path::is_separator) && Path::new(plugin).extension().is_none()
+}
+
 fn load_plugin(name: &str, nodes: usize, loader: &dyn Loader) -> Result<(Plugin, PluginName)> {
     let path = loader.find_plugin(name)?;
     let wasm = load::read(&path)?;
@@ -122,5 +129,12 @@ impl Subject for PluginSubject {
 
     fn uses_disk(&self, test: &Test) -> bool {
         self.plugin.has_disk() && <dyn Subject>::run(self, test, &mut |_| {}).run.has_written
+    }
+
+    fn instrumented(&self, test: &Test, loader: &dyn Loader) -> Result<(Arc<dyn Subject>, Probes)> {
+        let path = loader.find_plugin(&self.name.name)?;
+        let built = loader.during(BUILD_ACTIVITY, || coverage::plugin(&path))?;
+        let plugin = loader.compile_plugin(&path, &built.wasm, test.options.nodes.len())?;
+        Ok((Arc::new(PluginSubject { plugin, ..self.clone() }), built.probes))
     }
 }

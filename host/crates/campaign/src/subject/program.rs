@@ -4,17 +4,20 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 use glomers_protocol::HOST;
-use glomers_runtime::program::{Options, ProcessModel};
+use glomers_runtime::program::{Executable, Options, ProcessModel};
+use glomers_runtime::sandbox::Cache;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::nemesis::{Faults, Requirement, describe};
 use glomers_simulator::programs::{ProgramCluster, Server, SimulatedProgram, cluster_keeps_state};
+use glomers_toolchains::coverage::{Probes, program_for};
 use glomers_toolchains::program::{Native, Unsupported};
 
 use super::server::ServerSource;
 use super::{Capabilities, Source, Subject};
+use crate::code_coverage::BUILD_ACTIVITY;
 use crate::trial::Keeping;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::shell::quoted;
@@ -134,6 +137,19 @@ impl Subject for ProgramSubject {
 
     fn uses_disk(&self, test: &Test) -> bool {
         cluster_keeps_state(|| ProgramCluster::with_server(&self.program, self.server.as_ref(), test), test)
+    }
+
+    fn instrumented(&self, _: &Test, loader: &dyn Loader) -> Result<(Arc<dyn Subject>, Probes)> {
+        if self.server.is_some() {
+            bail!("it cannot measure a server; remove --coverage");
+        }
+        let (executable, probes) = loader.during(BUILD_ACTIVITY, || -> Result<_> {
+            let model = self.program.executable.model();
+            let built = program_for(Path::new(&self.name.name), model)?;
+            Ok((Executable::command(&Cache::for_user(), &built.wasm)?.with_model(model), built.probes))
+        })?;
+        let program = SimulatedProgram { executable, ..self.program.clone() };
+        Ok((Arc::new(ProgramSubject { name: self.name.clone(), program, server: None }), probes))
     }
 }
 

@@ -1,0 +1,206 @@
+//! Finds the file that `host check` or `host report` was given, and checks each history in it with what the files
+//! beside it say about the run.
+
+use std::fs::File;
+use std::io::{self, Read};
+use std::mem;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, anyhow};
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Checked, Valid};
+use glomers_checker::history::{Contacts, History, Recorded, read_histories};
+use glomers_report::store::{self, edn};
+
+use super::judge::{Judge, Tested};
+use super::log::RunLog;
+use super::maelstrom::{self, MaelstromRun};
+use super::{Options, doubts, order};
+use crate::Loader;
+
+/// A file of histories, and the run that wrote it.
+pub struct Input<'o> {
+    /// The file with the histories, or `-`.
+    pub file: PathBuf,
+    pub(super) options: &'o Options,
+    pub(super) loader: &'o dyn Loader,
+    tested: Option<Tested>,
+    pub(super) maelstrom: Option<MaelstromRun>,
+    /// The run's `jepsen.log`, and what it says.
+    log: Option<(PathBuf, RunLog)>,
+}
+
+impl<'o> Input<'o> {
+    /// `path` is a file, the folder of a run, or `-`.
+    pub fn find(path: &Path, options: &'o Options, loader: &'o dyn Loader) -> Result<Input<'o>> {
+        let file = if path.is_dir() { history_in(path)? } else { path.to_owned() };
+        let tested = Tested::beside(&file)?;
+        let is_meant =
+            |run: &MaelstromRun| options.workload.as_ref().is_none_or(|name| *name == run.workload);
+        let maelstrom = tested.is_none().then(|| MaelstromRun::beside(&file)).flatten().filter(is_meant);
+        let log = maelstrom::log_of(&file).and_then(|path| RunLog::read(&path).map(|log| (path, log)));
+        Ok(Input { file, options, loader, tested, maelstrom, log })
+    }
+
+    /// Which process talked to which node, if that is known.
+    pub(super) fn contacts(&self) -> Option<Contacts> {
+        self.tested.as_ref().map(Tested::contacts).or_else(|| self.maelstrom.as_ref()?.contacts())
+    }
+
+    /// Checks every history and passes it to `visit`; returns the worst verdict. `judge` is the one that `-w` names.
+    pub fn check_each(
+        &self,
+        judge: Option<Judge>,
+        mut visit: impl FnMut(Recorded, &Judge, Checked) -> Result<()>,
+    ) -> Result<Valid> {
+        let name = self.file.display();
+        let mut judge = self.judge_of_run()?.or(judge);
+        let (mut worst, mut damage) = (None, None);
+        for recorded in read_histories(self.open()?) {
+            let recorded = recorded.with_context(|| format!("cannot read {name}"));
+            let mut recorded = match recorded.and_then(|it| self.follow_record(&it, &mut judge).map(|()| it))
+            {
+                Ok(recorded) => recorded,
+                Err(error) => {
+                    // Others may follow.
+                    if let Some(earlier) = damage.replace(error) {
+                        self.loader.note(&format!("{earlier:#}"));
+                    }
+                    continue;
+                }
+            };
+            let judge =
+                judge.as_ref().with_context(|| format!("{name} does not name its workload; pass -w"))?;
+            self.complete(&mut recorded, judge)?;
+            let mut checked = self.check(&mut recorded, judge);
+            self.add_ending(&mut checked, &recorded.history);
+            worst = worst.max(Some(checked.valid));
+            visit(recorded, judge, checked)?;
+        }
+        match (worst, damage) {
+            (Some(worst), None) => Ok(worst),
+            (Some(_), Some(damage)) => Err(damage),
+            (None, damage) => Err(self.why_no_history(damage)),
+        }
+    }
+
+    /// The error for a file without a readable history. The log may know the cause.
+    fn why_no_history(&self, damage: Option<anyhow::Error>) -> anyhow::Error {
+        let is_empty = damage.is_none();
+        let error = damage.unwrap_or_else(|| anyhow!("{} contains no operations", self.file.display()));
+        let Some((path, log)) = &self.log else { return error };
+        let has_not_started = !log.has_operations && (is_empty || *path == self.file);
+        match (&log.abort, has_not_started) {
+            (Some(abort), true) => anyhow!("the run ended before its first operation: {}", abort.describe()),
+            (Some(abort), false) => anyhow!("{error:#}; the run was aborted: {}", abort.describe()),
+            (None, true) if self.maelstrom.is_some() => anyhow!(
+                "the run has no history, and {} has neither an operation nor an error; the run may have been \
+                 interrupted",
+                path.display()
+            ),
+            (None, _) => error,
+        }
+    }
+
+    /// Adds what the other files say about the end of the run.
+    fn add_ending(&self, checked: &mut Checked, history: &History) {
+        let unfinished = self.maelstrom.as_ref().and_then(MaelstromRun::unfinished);
+        match self.log.as_ref().and_then(|(_, log)| log.abort.as_ref()) {
+            Some(abort) => abort.apply(checked, history, unfinished.is_some()),
+            None => checked.warnings.extend(unfinished),
+        }
+    }
+
+    fn open(&self) -> Result<Box<dyn Read>> {
+        if self.file == Path::new("-") {
+            return Ok(Box::new(io::stdin()));
+        }
+        Ok(Box::new(File::open(&self.file).with_context(|| format!("cannot open {}", self.file.display()))?))
+    }
+
+    /// The checks that the run had, unless `-w` names others.
+    fn judge_of_run(&self) -> Result<Option<Judge>> {
+        if let Some(run) = &self.maelstrom {
+            self.loader.note(&format!("this is a Maelstrom run, with {}", run.flags()));
+            return self.options.judge_of_maelstrom(run, self.loader).map(Some);
+        }
+        let run = self.tested.as_ref().filter(|run| run.is_meant_by(self.options.workload.as_deref()));
+        run.map(|run| self.options.judge_of(run, self.loader)).transpose()
+    }
+
+    /// Switches to the workload that a record names, unless `-w` names one.
+    fn follow_record(&self, recorded: &Recorded, judge: &mut Option<Judge>) -> Result<()> {
+        if self.options.workload.is_none()
+            && let Some(named) = &recorded.workload
+            && judge.as_ref().is_none_or(|judge| judge.name != *named)
+        {
+            let id = recorded.id.as_deref().unwrap_or("a history");
+            *judge =
+                Some(self.options.judge(named, self.loader).with_context(|| format!("cannot check {id}"))?);
+        }
+        Ok(())
+    }
+
+    /// Adds what the other files of the run know. Fails if they show that operations are missing.
+    fn complete(&self, recorded: &mut Recorded, judge: &Judge) -> Result<()> {
+        let history = &mut recorded.history;
+        self.tested.iter().try_for_each(|run| run.is_whole(history))?;
+        self.maelstrom.iter().try_for_each(|run| run.ensure_whole(history))?;
+        if judge.name == "kafka"
+            && let Some(restored) = maelstrom::with_final_polls(history, &self.file)
+        {
+            *history = restored;
+        }
+        if let Some(contacts) = self.contacts() {
+            *history = mem::take(history).between(contacts);
+        }
+        Ok(())
+    }
+
+    fn check(&self, recorded: &mut Recorded, judge: &Judge) -> Checked {
+        if let Some(text) = doubts::unfit(recorded, judge) {
+            return Checked { unjudged: vec![Finding::nothing_judged(&text)], ..Checked::unknown() };
+        }
+        if judge.has_keys() {
+            recorded.history = mem::take(&mut recorded.history).keyed(&recorded.keys);
+        }
+        match self.is_own_run(judge) {
+            true => self.check_in_order(recorded, judge),
+            false => order::check(recorded, judge, |recorded| self.check_in_order(recorded, judge)),
+        }
+    }
+
+    /// Nothing in a run of `host test` was misunderstood, and its verdict must stay what it was.
+    fn is_own_run(&self, judge: &Judge) -> bool {
+        self.tested.as_ref().is_some_and(|run| run.is_meant_by(Some(&judge.name)))
+    }
+
+    /// Checks a history as if its order were certain.
+    fn check_in_order(&self, recorded: &Recorded, judge: &Judge) -> Checked {
+        let mut checked = self.loader.during("judging", || judge.check(&recorded.history));
+        checked.warnings.extend(doubts::warnings(recorded, judge, checked.valid));
+        checked.heed(recorded.lacks);
+        if !self.is_own_run(judge) {
+            doubts::allow_for_skipped(&mut checked, &recorded.history, judge);
+        }
+        if let Some(run) = &self.maelstrom {
+            run.qualify(&mut checked, self.options.consistency_models.is_some());
+        }
+        if self.options.strict || judge.is_strict() {
+            checked.hold_strictly();
+        }
+        doubts::require_evidence(&mut checked, &recorded.history, judge);
+        checked
+    }
+}
+
+/// The history in the folder of a run, of `host test` or of Jepsen or Maelstrom.
+fn history_in(folder: &Path) -> Result<PathBuf> {
+    let names = [store::HISTORY, edn::HISTORY, maelstrom::HISTORY_TEXT, maelstrom::LOG];
+    names.iter().find_map(|name| maelstrom::find(folder, name)).with_context(|| {
+        let (names, folder) = (names[..2].join(" or "), folder.display());
+        format!(
+            "there is no {names} in {folder}; pass a history file, or a run directory such as store/latest"
+        )
+    })
+}

@@ -1,0 +1,333 @@
+//! Who judges a history: a workload, a checker by its name in Jepsen, Elle or Knossos, or, for a run of `host test`, whoever
+//! judged it then.
+
+use std::path::Path;
+
+use anyhow::{Context, Result, anyhow, bail};
+use glomers_checker::checker::availability::{self, Availability, AvailabilityResult};
+use glomers_checker::checker::catalog::{self, Checker};
+use glomers_checker::checker::skipped::Vocabulary;
+use glomers_checker::checker::stats::{self, StatsResult};
+use glomers_checker::checker::verdict::{Explain, Finding};
+use glomers_checker::checker::{Anomaly, Checked, Valid, bank, txn};
+use glomers_checker::history::{self, Contacts, History};
+use glomers_report::recording::About;
+use glomers_report::store;
+use glomers_runtime::sandbox::Limits;
+use glomers_simulator::workload::{self, Workload};
+
+use super::Options;
+use super::maelstrom::MaelstromRun;
+use crate::Loader;
+use crate::trial::spec::TestSpec;
+
+/// Who judges a history.
+pub struct Judge {
+    /// The name of the workload or checker.
+    pub name: String,
+    kind: Kind,
+    /// What else a run of `host test` or Maelstrom is held to.
+    run: Option<Run>,
+}
+
+/// What a run of `host test` was judged by, beside its workload: every operation must succeed once, and what follows.
+struct Run {
+    availability: Option<Availability>,
+    is_strict: bool,
+    /// What was wrong with nodes, which no history shows.
+    wrong: Vec<Finding>,
+}
+
+enum Kind {
+    /// A workload of the bench.
+    Workload(Box<dyn Workload>),
+    /// A checker of tests that the bench does not run.
+    Checker(&'static Checker, Box<catalog::Options>),
+}
+
+impl Judge {
+    pub(super) fn operations(&self) -> Vec<&str> {
+        match &self.kind {
+            Kind::Workload(workload) => workload.operations().iter().map(|kind| &*kind.name).collect(),
+            Kind::Checker(checker, _) => checker.operations.to_vec(),
+        }
+    }
+
+    /// The operations that it checks, and those of Jepsen's tests that it reads or may safely ignore.
+    pub(super) fn understood_operations(&self) -> Vec<&str> {
+        let others: &[&str] = match &*self.name {
+            "kafka" => &["txn", "debug-topic-partitions"],
+            "register" => &["cas"],
+            _ => &[],
+        };
+        [&self.operations(), others].concat()
+    }
+
+    /// Whether it is a checker by name, and not a workload with Maelstrom's verdict.
+    pub(super) fn is_named_checker(&self) -> bool {
+        matches!(self.kind, Kind::Checker(..))
+    }
+
+    /// Whether it is a checker that was given only consistency models that transactions cannot violate.
+    pub(super) fn forbids_nothing(&self) -> bool {
+        matches!(&self.kind, Kind::Checker(_, options) if options.txn.forbids_nothing())
+    }
+
+    /// Whether it also applies the checks of a whole run.
+    pub(super) fn has_run(&self) -> bool {
+        self.run.is_some()
+    }
+
+    /// How many operations succeeded, by kind and overall.
+    pub(super) fn success(&self, history: &History) -> (StatsResult, AvailabilityResult) {
+        let stats = match &self.kind {
+            Kind::Workload(workload) => workload::stats(&**workload, history),
+            Kind::Checker(..) => stats::check(history, &[]),
+        };
+        (stats, availability::check(history, self.run.as_ref().and_then(|run| run.availability)))
+    }
+
+    /// Why a history with the right operations may still say nothing.
+    pub(super) fn silence(&self, history: &History) -> Option<String> {
+        match self.kind {
+            Kind::Checker(checker, _) => {
+                let telling = Vocabulary { operations: checker.telling, has_keys: false };
+                let is_silent =
+                    !history.completions().any(|op| op.kind == history::Kind::Ok && telling.knows(op));
+                is_silent.then(|| {
+                    format!("nothing was checked: no `{}` succeeded", checker.telling.join("` or `"))
+                })
+            }
+            Kind::Workload(_) => {
+                let is_silent = history.completions().all(|op| op.kind != history::Kind::Ok);
+                is_silent.then(|| "nothing was checked: no operation succeeded".to_owned())
+            }
+        }
+    }
+
+    /// Whether it wants the key of an operation in its value.
+    pub(super) fn has_keys(&self) -> bool {
+        match &self.kind {
+            Kind::Workload(_) => self.name == "lin-kv",
+            Kind::Checker(checker, options) => checker.has_keys(options),
+        }
+    }
+
+    /// Whether it takes all operations for those on one object, and could judge several.
+    pub(super) fn has_one_object(&self) -> bool {
+        matches!(&self.kind, Kind::Checker(checker, options) if checker.has_one_object() && !options.is_independent)
+    }
+
+    /// Whether the run was held to more than Maelstrom demands.
+    pub(super) fn is_strict(&self) -> bool {
+        self.run.as_ref().is_some_and(|run| run.is_strict)
+    }
+
+    pub(super) fn check(&self, history: &History) -> Checked {
+        match &self.kind {
+            Kind::Workload(workload) => {
+                let mut checked = workload.check(history);
+                if let Some(Run { wrong, .. }) = &self.run {
+                    let (stats, availability) = self.success(history);
+                    let nodes = Valid::from(wrong.is_empty());
+                    checked.valid =
+                        Valid::worst([checked.valid, stats.total.valid, availability.valid, nodes]);
+                    let others = wrong.iter().chain(availability.violations()).chain(stats.violations());
+                    checked.violations.extend(others.cloned());
+                }
+                checked
+            }
+            Kind::Checker(checker, options) => checker.check(history, options),
+        }
+    }
+}
+
+/// A run of `host test`: what is written of it beside its history.
+pub(super) struct Tested {
+    about: About,
+    flags: TestSpec,
+    wrong: Vec<Finding>,
+    /// How many operations were completed.
+    completed: Option<usize>,
+}
+
+impl Tested {
+    /// The run that a history is of, if it is of one.
+    pub fn beside(history: &Path) -> Result<Option<Tested>> {
+        let path = history.with_file_name(store::TEST);
+        let name = history.file_name().unwrap_or_default().to_string_lossy();
+        if !(name.starts_with(store::HISTORY) || name == store::edn::HISTORY) || !path.is_file() {
+            return Ok(None);
+        }
+        let read = || {
+            let about: About = serde_json::from_str(&store::file::read_json(&path)?)?;
+            let mut spec: TestSpec = about.flags.parse()?;
+            // An older version wrote no flags.
+            if !spec.is_set("workload") {
+                spec.workload.clone_from(&about.workload);
+            }
+            let results = store::file::read_json(&history.with_file_name(store::RESULTS)).unwrap_or_default();
+            let results: serde_json::Value = serde_json::from_str(&results).unwrap_or_default();
+            let completed = results["stats"]["count"].as_u64().map(|count| count as usize);
+            let wrong = wrong_with_nodes(&results);
+            anyhow::Ok(Tested { flags: spec, about, wrong, completed })
+        };
+        read().map(Some).with_context(|| format!("cannot read {}", path.display()))
+    }
+
+    /// Whether its own judge is wanted: if nobody is named, or by the name that was said then.
+    pub fn is_meant_by(&self, named: Option<&str>) -> bool {
+        named.is_none_or(|name| name == self.flags.workload)
+    }
+
+    /// Fails if the history is not all of what was judged then: what is missing may be what was wrong.
+    pub fn is_whole(&self, history: &History) -> Result<()> {
+        let Some(completed) = self.completed else { return Ok(()) };
+        store::check_whole(store::HISTORY, "completed operations", completed, history.completed().count())
+    }
+
+    pub fn contacts(&self) -> Contacts {
+        Contacts { nodes: self.about.nodes.clone(), workers: self.about.concurrency }
+    }
+}
+
+/// What `results.json` says is wrong with nodes: that they died, or broke an assertion or an invariant.
+fn wrong_with_nodes(results: &serde_json::Value) -> Vec<Finding> {
+    let finding = |violation: &serde_json::Value| {
+        let nodes = violation["nodes"].as_array()?;
+        let kind = Anomaly::ALL.iter().copied().find(|kind| violation["kind"] == kind.name())?;
+        (!nodes.is_empty())
+            .then(|| Finding::overall(kind, violation["text"].as_str().unwrap_or_default().to_owned()))
+    };
+    results["violations"].as_array().into_iter().flatten().filter_map(finding).collect()
+}
+
+impl Options {
+    /// The judge that `-w` names, if it is given.
+    pub fn named_judge(&self, loader: &dyn Loader) -> Result<Option<Judge>> {
+        self.workload.as_deref().map(|name| self.judge(name, loader)).transpose()
+    }
+
+    /// Refuses what this checker, or the workload if it is none, would not look at.
+    fn require(&self, name: &str, checker: Option<&Checker>) -> Result<()> {
+        let flags = &self.checker;
+        let transactions = &["closed-predicate", "list-append", "rw-register"][..];
+        let registers = &["cas-register", "multi-register", "register"][..];
+        let modelled =
+            &["closed-predicate", "list-append", "rw-register", "txn-list-append", "txn-rw-register"][..];
+        let known_by = [
+            ("--consistency-models", self.consistency_models.is_some(), modelled),
+            ("--anomalies", flags.anomalies.is_some(), transactions),
+            ("--wfr-keys", flags.wfr_keys, &["rw-register"]),
+            ("--sequential-keys", flags.sequential_keys, &["rw-register"]),
+            ("--linearizable-keys", flags.linearizable_keys, &["rw-register"]),
+            ("--linearizable", flags.linearizable, &["set-full"]),
+            ("--total-amount", flags.total_amount.is_some(), &["bank"]),
+            ("--negative-balances", flags.negative_balances, &["bank"]),
+            ("--initial", !flags.initial.is_null(), registers),
+        ];
+        // A component may have the name of a checker.
+        let is_ours = checker.is_some() || workload::Definition::named(name).is_ok();
+        let is_for = |names: &[&str]| is_ours && names.contains(&name);
+        let kind = if is_ours { "" } else { "the workload " };
+        if let Some((flag, _, names)) =
+            known_by.iter().find(|(_, is_given, names)| *is_given && !is_for(names))
+        {
+            bail!("{flag} is for -w {}, not for {kind}{name}", names.join(", "));
+        }
+        if checker.is_some() && !self.options.is_empty() {
+            bail!("--option applies only to workload components, not to {name}");
+        }
+        Ok(())
+    }
+
+    /// The judge of that name.
+    pub(super) fn judge(&self, name: &str, loader: &dyn Loader) -> Result<Judge> {
+        let checker = Checker::named(name);
+        self.require(name, checker)?;
+        if let Some(checker) = checker {
+            let kind = Kind::Checker(checker, Box::new(self.checker_options()?));
+            return Ok(Judge { name: name.to_owned(), kind, run: None });
+        }
+        Ok(Judge { name: name.to_owned(), kind: self.begun(name, plain_options(), loader)?, run: None })
+    }
+
+    /// The judge that a run had, with its options.
+    pub(super) fn judge_of(&self, run: &Tested, loader: &dyn Loader) -> Result<Judge> {
+        let Tested { about, flags, wrong, .. } = run;
+        self.require(&about.workload, None)?;
+        let options = workload::Options {
+            nodes: about.nodes.clone(),
+            concurrency: about.concurrency,
+            latency_ms: flags.latency,
+            flags: flags.workload_flags.clone(),
+        };
+        Ok(Judge {
+            name: about.workload.clone(),
+            kind: self.begun(&flags.workload, options, loader)?,
+            run: Some(Run {
+                availability: flags.availability,
+                is_strict: flags.strict.is_some(),
+                wrong: wrong.clone(),
+            }),
+        })
+    }
+
+    /// The checks that Maelstrom applied to a run.
+    pub(super) fn judge_of_maelstrom(&self, run: &MaelstromRun, loader: &dyn Loader) -> Result<Judge> {
+        self.require(&run.workload, None)?;
+        let mut options = plain_options();
+        if let Some(models) = run.consistency_models().filter(|_| run.has_transactions()) {
+            options.flags.txn.consistency_models = models;
+        }
+        Ok(Judge {
+            name: run.workload.clone(),
+            kind: self.begun(&run.workload, options, loader)?,
+            run: Some(Run { availability: run.availability(), is_strict: false, wrong: Vec::new() }),
+        })
+    }
+
+    /// A workload as a judge. What is said here counts more than `options`.
+    fn begun(&self, name: &str, mut options: workload::Options, loader: &dyn Loader) -> Result<Kind> {
+        if self.independent {
+            bail!("--independent does not apply to simulator workloads such as {name}");
+        }
+        if let Some(models) = &self.consistency_models {
+            options.flags.txn.consistency_models.clone_from(models);
+        }
+        options.flags.options.extend_from_slice(&self.options);
+        let workload = loader.workload(name, Limits::default())?.begin(&options);
+        workload.map(Kind::Workload).map_err(|error| anyhow!(error))
+    }
+
+    fn checker_options(&self) -> Result<catalog::Options> {
+        let flags = &self.checker;
+        let models: txn::Options = match (&self.consistency_models, &flags.anomalies) {
+            (Some(models), _) => models.parse().context("--consistency-models")?,
+            (None, Some(_)) => txn::Options::of(Vec::new()),
+            (None, None) => txn::Options::default(),
+        };
+        let registers = txn::Assumptions {
+            writes_follow_reads: flags.wfr_keys,
+            are_sequential: flags.sequential_keys,
+            are_linearizable: flags.linearizable_keys,
+        };
+        Ok(catalog::Options {
+            txn: txn::Options { anomalies: flags.anomalies.unwrap_or_default(), registers, ..models },
+            bank: bank::Options { total: flags.total_amount, allows_negative: flags.negative_balances },
+            initial: flags.initial.clone(),
+            is_linearizable: flags.linearizable,
+            is_independent: self.independent,
+        })
+    }
+}
+
+/// The options of a workload that only checks, and generates nothing.
+fn plain_options() -> workload::Options {
+    workload::Options {
+        nodes: vec!["n1".to_owned()],
+        concurrency: 2,
+        latency_ms: 0,
+        flags: workload::Flags::default(),
+    }
+}

@@ -1,0 +1,236 @@
+//! The folder of a run of Maelstrom, `store/<workload>/<time>`. Its `jepsen.log` names the workload and the options
+//! that decide the verdict, and its `results.edn` says how many operations there were.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Result, ensure};
+use glomers_checker::checker::availability::Availability;
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Checked};
+use glomers_checker::history::{Contacts, History, Kind, Op, Value, read_histories};
+use glomers_checker::input::{self, memory};
+use glomers_report::store::{self, edn};
+use glomers_simulator::workload::NAMES;
+
+pub(super) const LOG: &str = "jepsen.log";
+pub(super) const HISTORY_TEXT: &str = "history.txt";
+
+/// The test's options end well within this much of the log.
+const HEADER_BYTES: u64 = 1 << 20;
+
+/// The options that are read from the log.
+const OPTIONS: [&str; 9] = [
+    "workload",
+    "consistency-models",
+    "availability",
+    "nodes",
+    "concurrency",
+    "bin",
+    "rate",
+    "time-limit",
+    "node-count",
+];
+
+/// Parsed EDN takes up to this many times the size of its text.
+const PARSED_SIZE_FACTOR: usize = 30;
+
+/// What a run's folder says about its history.
+pub(super) struct MaelstromRun {
+    pub folder: PathBuf,
+    pub workload: String,
+    /// By the names of their flags; empty if there is no log.
+    pub options: BTreeMap<&'static str, Value>,
+    /// The content of `results.edn`, or `null`.
+    pub results: Value,
+}
+
+impl MaelstromRun {
+    /// The run that a history belongs to, if Maelstrom wrote it.
+    pub fn beside(history: &Path) -> Option<MaelstromRun> {
+        let folder = folder_of(history)?;
+        let options = find(&folder, LOG).map(|log| logged_options(&log)).unwrap_or_default();
+        let parent = folder.parent().and_then(Path::file_name).and_then(|name| name.to_str());
+        let workload = match options.get("workload").and_then(Value::as_str) {
+            // Other tests built on Jepsen have workloads of the same names, but no --bin.
+            Some(workload) if options.contains_key("bin") || parent == Some(workload) => workload,
+            Some(_) => return None,
+            None if options.contains_key("bin") => "lin-kv",
+            None => parent.filter(|_| find(&folder, edn::RESULTS).is_some())?,
+        };
+        let workload = NAMES.contains(&workload).then(|| workload.to_owned())?;
+        Some(MaelstromRun { results: results(&folder).unwrap_or_default(), folder, workload, options })
+    }
+
+    /// The value of `--consistency-models`, if the log has one.
+    pub fn consistency_models(&self) -> Option<String> {
+        let models = self.options.get("consistency-models")?;
+        let names = models.as_list().unwrap_or(std::slice::from_ref(models)).iter().filter_map(Value::as_str);
+        Some(names.collect::<Vec<_>>().join(","))
+    }
+
+    pub fn availability(&self) -> Option<Availability> {
+        match self.options.get("availability")? {
+            Value::Int(fraction) => Some(Availability::Fraction(*fraction as f64)),
+            Value::Float(fraction) => Some(Availability::Fraction(*fraction)),
+            other => (other.as_str() == Some("total")).then_some(Availability::Total),
+        }
+    }
+
+    /// Which process talked to which node, if the log says so.
+    pub fn contacts(&self) -> Option<Contacts> {
+        let nodes = self.options.get("nodes")?.as_list()?.iter().filter_map(Value::as_str).map(str::to_owned);
+        let workers = usize::try_from(self.options.get("concurrency")?.as_i64()?).ok()?;
+        Some(Contacts { nodes: nodes.collect(), workers }).filter(|it| workers > 0 && !it.nodes.is_empty())
+    }
+
+    pub fn has_transactions(&self) -> bool {
+        self.workload.starts_with("txn-")
+    }
+
+    /// The flags that decide the verdict, as the user would pass them.
+    pub fn flags(&self) -> String {
+        let models = self.consistency_models().filter(|_| self.has_transactions());
+        let availability = self.availability().map(|availability| match availability {
+            Availability::Total => "total".to_owned(),
+            Availability::Fraction(fraction) => fraction.to_string(),
+        });
+        let flags = [
+            ("-w", Some(self.workload.clone())),
+            ("--consistency-models", models),
+            ("--availability", availability),
+        ];
+        let flags = flags.into_iter().filter_map(|(flag, value)| Some(format!("{flag} {}", value?)));
+        flags.collect::<Vec<_>>().join(" ")
+    }
+
+    /// Fails if the history is not all of what Maelstrom checked.
+    pub fn ensure_whole(&self, history: &History) -> Result<()> {
+        let counted = self.results.get("stats").and_then(|stats| stats.get("count")?.as_i64());
+        let found = history.completed().count();
+        ensure!(
+            counted.is_none_or(|counted| counted == found as i64),
+            "the history has {found} completed operations, but {} counts {}: it is truncated or \
+             belongs to another run",
+            edn::RESULTS,
+            counted.unwrap_or_default()
+        );
+        Ok(())
+    }
+
+    /// Adds to a result what the folder leaves in doubt. `has_models` says whether the user named consistency models.
+    pub fn qualify(&self, checked: &mut Checked, has_models: bool) {
+        if self.has_transactions() && self.options.is_empty() && !has_models {
+            let why =
+                format!("without {LOG} the run's consistency models are unknown; pass --consistency-models");
+            checked.withdraw(|finding| (!finding.kind.is_mere_unavailability()).then(|| why.clone()));
+        }
+    }
+
+    /// A warning if Maelstrom gave no verdict.
+    pub fn unfinished(&self) -> Option<Finding> {
+        let text = format!(
+            "Maelstrom wrote no {}, so its run did not finish. A node may have crashed, which a history \
+             does not show; no {LOG} reports a crash",
+            edn::RESULTS
+        );
+        find(&self.folder, edn::RESULTS).is_none().then(|| Finding::overall(Anomaly::CutHistory, text))
+    }
+}
+
+/// The folder of a file that has the name of Jepsen's history or log.
+fn folder_of(history: &Path) -> Option<PathBuf> {
+    let name = history.file_name()?.to_string_lossy();
+    [edn::HISTORY, HISTORY_TEXT, LOG].iter().find(|known| name.starts_with(*known))?;
+    Some(dunce::canonicalize(history).ok()?.parent()?.to_owned())
+}
+
+/// The log of the run that a history belongs to, which may be that file itself.
+pub(super) fn log_of(history: &Path) -> Option<PathBuf> {
+    if history.file_name()?.to_string_lossy().contains(".log") {
+        return history.is_file().then(|| history.to_owned());
+    }
+    find(&folder_of(history)?, LOG)
+}
+
+/// A file in a run's folder, plain or compressed.
+pub(super) fn find(folder: &Path, name: &str) -> Option<PathBuf> {
+    let files = [store::file::find(&folder.join(name)), folder.join(format!("{name}.gz"))];
+    files.into_iter().find(|file| file.is_file())
+}
+
+/// Maelstrom 0.2.3 writes kafka's final polls to `history.edn` without their results. This takes them from the
+/// `history.txt` beside it, if that has the same operations.
+pub(super) fn with_final_polls(history: &History, file: &Path) -> Option<History> {
+    let lacks_result = |op: &Op| {
+        let is_bare = |step: &Value| step.as_list().is_some_and(|step| step.len() == 1);
+        op.kind == Kind::Ok
+            && op.f == "poll"
+            && op.value.as_list().is_some_and(|steps| steps.iter().any(is_bare))
+    };
+    history.client_ops().find(|op| lacks_result(op))?;
+    let text = read_histories(File::open(find(file.parent()?, HISTORY_TEXT)?).ok()?).next()?.ok()?.history;
+    let pairs = || history.ops().iter().zip(text.ops());
+    let is_same = |(op, line): (&Op, &Op)| (op.process, op.kind, &op.f) == (line.process, line.kind, &line.f);
+    if history.len() != text.len() || !pairs().all(is_same) {
+        return None;
+    }
+    // The final assignments have lost something too: their keys are numbers, while all others are strings.
+    let restored = |(op, line): (&Op, &Op)| match lacks_result(op) || op.f == "assign" && op.kind == Kind::Ok
+    {
+        true => Op { value: line.value.clone(), ..op.clone() },
+        false => op.clone(),
+    };
+    history.derive(pairs().map(restored).collect()).ok()
+}
+
+fn results(folder: &Path) -> Option<Value> {
+    let text = input::read_text(find(folder, edn::RESULTS)?).ok()?;
+    memory::ensure_room(text.len().saturating_mul(PARSED_SIZE_FACTOR)).ok()?;
+    Value::from_edn(&text).ok()
+}
+
+/// The options in a log. Jepsen logs its command line, and then the test as a map with all defaults filled in.
+fn logged_options(log: &Path) -> BTreeMap<&'static str, Value> {
+    let Ok(file) = store::file::open(log) else { return BTreeMap::new() };
+    let lines = BufReader::new(input::decoded(file).take(HEADER_BYTES)).split(b'\n').map_while(Result::ok);
+    let header: Vec<String> = lines.map(|line| message(&String::from_utf8_lossy(&line))).collect();
+    let header = header.join("\n");
+    let command = header.split_once("Command line:\n").and_then(|(_, rest)| rest.lines().next());
+    let mut options = command.map(command_options).unwrap_or_default();
+    // The map holds objects that are not EDN, so its entries are read one by one. Each begins a line.
+    let test = header.split_once("Running test:\n{:").map_or("", |(_, test)| test);
+    let test = test
+        .match_indices('\n')
+        .find(|(at, _)| !test[at + 1..].starts_with(' '))
+        .map_or(test, |(end, _)| &test[..end]);
+    for entry in test.trim_end().strip_suffix('}').unwrap_or(test).split("\n :") {
+        let Some((key, value)) = entry.split_once(char::is_whitespace) else { continue };
+        let name = OPTIONS.iter().find(|name| **name == key);
+        options.extend(name.and_then(|name| Some((*name, Value::from_edn(value).ok()?))));
+    }
+    options
+}
+
+/// A line's text. With `--logging-json`, each line is an object that holds it.
+fn message(line: &str) -> String {
+    let object = line.starts_with("{\"").then(|| Value::from_json(line).ok()).flatten();
+    object.as_ref().and_then(|object| object.get("message")?.as_str()).unwrap_or(line).to_owned()
+}
+
+/// The options in `lein run test -w echo …`. The last of a repeated flag wins.
+fn command_options(command: &str) -> BTreeMap<&'static str, Value> {
+    let mut words = shlex::split(command).unwrap_or_default().into_iter().take_while(|word| word != "--");
+    let mut options = BTreeMap::new();
+    while let Some(word) = words.next() {
+        let (flag, attached) =
+            word.split_once('=').map_or((&*word, None), |(flag, value)| (flag, Some(value)));
+        let flag = if flag == "-w" { Some("workload") } else { flag.strip_prefix("--") };
+        let Some(name) = OPTIONS.iter().find(|name| Some(**name) == flag) else { continue };
+        let Some(text) = attached.map(str::to_owned).or_else(|| words.next()) else { break };
+        options.insert(*name, Value::from_json(&text).unwrap_or_else(|_| text.as_str().into()));
+    }
+    options
+}

@@ -1,0 +1,254 @@
+//! Decides which solutions run on which challenges. Pins come first, then names, then the requests that a program handles.
+//! A program is built and probed only if the decision needs it.
+
+use std::cell::{OnceCell, RefCell};
+
+use super::discovery::Candidate;
+use super::list::Challenge;
+use super::pins::Pinned;
+use super::probe::Probes;
+use super::slots::Slots;
+use super::solution::Solution;
+use crate::Frontend;
+
+/// How certain it is that a solution is meant for a challenge.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Claim {
+    /// The command line, `host.toml` or the program's name says so.
+    Stated,
+    /// The program is for this workload, and nothing says for which of its parts.
+    Inferred,
+    /// The program is for another challenge, and this one has none. Only a pass counts.
+    Borrowed,
+}
+
+/// A challenge with one of its solutions.
+#[derive(Clone)]
+pub(super) struct Entry {
+    pub challenge: &'static Challenge,
+    /// `None` if the challenge is not started.
+    pub solution: Option<Solution>,
+    pub claim: Claim,
+    /// Why the solution cannot run.
+    pub obstacle: Option<Obstacle>,
+}
+
+impl Entry {
+    /// Its solution, if that can run.
+    pub fn runnable(&self) -> Option<&Solution> {
+        self.solution.as_ref().filter(|_| self.obstacle.is_none())
+    }
+}
+
+/// Why a solution cannot run.
+#[derive(Clone)]
+pub(super) enum Obstacle {
+    /// Its build failed with this message.
+    Build(String),
+    /// It is written in this language, and `host.toml` does not name it yet.
+    Foreign(&'static str),
+}
+
+/// The solutions to choose from.
+pub(super) struct Assignment<'s> {
+    pinned: Vec<Pinned>,
+    candidates: Vec<Contender>,
+    /// The solutions that have been built, with their errors.
+    builds: RefCell<Vec<(Solution, Option<String>)>>,
+    slots: &'s Slots,
+    frontend: &'s dyn Frontend,
+}
+
+/// A candidate, and its probes once they are needed. They are `None` if it cannot run.
+struct Contender {
+    candidate: Candidate,
+    probes: OnceCell<Option<Probes>>,
+}
+
+impl<'s> Assignment<'s> {
+    pub fn new(
+        pinned: Vec<Pinned>,
+        candidates: Vec<Candidate>,
+        slots: &'s Slots,
+        frontend: &'s dyn Frontend,
+    ) -> Assignment<'s> {
+        let candidates = candidates
+            .into_iter()
+            .map(|candidate| Contender { candidate, probes: OnceCell::new() })
+            .collect();
+        Assignment { pinned, candidates, builds: RefCell::default(), slots, frontend }
+    }
+
+    /// The entries of a challenge, with their solutions built. `is_requested`: whether the user named the challenge.
+    pub fn entries(&self, challenge: &'static Challenge, is_requested: bool) -> Vec<Entry> {
+        let entry = |solution: &Solution, claim, foreign: Option<&'static str>| Entry {
+            challenge,
+            solution: Some(solution.clone()),
+            claim: if is_requested { Claim::Stated } else { claim },
+            obstacle: foreign
+                .map(Obstacle::Foreign)
+                .or_else(|| self.build(solution, challenge).map(Obstacle::Build)),
+        };
+        let stated = |(_, solutions): &Pinned| {
+            solutions.iter().map(|solution| entry(solution, Claim::Stated, None)).collect()
+        };
+        let chosen = || {
+            let (claim, chosen) = self.choose(challenge, is_requested);
+            // The user has moved on to the next part with the same program.
+            let parts = self
+                .pinned
+                .iter()
+                .filter(|(pinned, solutions)| pinned.number() == challenge.number() && !solutions.is_empty());
+            let nearest = parts.min_by_key(|(pinned, _)| {
+                pinned.part().zip(challenge.part()).map(|(a, b)| u32::from(a).abs_diff(b.into()))
+            });
+            match nearest.filter(|_| is_requested && claim == Claim::Borrowed) {
+                Some(pinned) => stated(pinned),
+                None => chosen
+                    .iter()
+                    .map(|chosen| entry(&chosen.candidate.solution, claim, chosen.candidate.foreign))
+                    .collect(),
+            }
+        };
+        let mut entries: Vec<Entry> =
+            self.pinned.iter().find(|(pinned, _)| pinned.id == challenge.id).map_or_else(chosen, stated);
+        entries.retain(|entry| entry.claim != Claim::Borrowed || entry.obstacle.is_none());
+        if entries.is_empty() {
+            entries.push(Entry { challenge, solution: None, claim: Claim::Stated, obstacle: None });
+        }
+        entries
+    }
+
+    /// The candidates that no entry has, each with the reason.
+    pub fn unused(&self, entries: &[Entry]) -> Vec<(&Solution, String)> {
+        let used: Vec<_> = entries.iter().filter_map(|entry| entry.solution.as_ref()).collect();
+        let is_used = |solution: &Solution| used.iter().any(|used| used.is_same_code(solution));
+        let reason = |contender: &Contender| {
+            let Candidate { solution, hint, .. } = &contender.candidate;
+            match (self.build_result(solution).flatten(), contender.probes.get()) {
+                _ if hint.is_tutorial => "it is named after one of Maelstrom's tutorials".to_owned(),
+                (Some(error), _) => error,
+                (_, Some(Some(probes))) if probes.handled().is_empty() => {
+                    format!("it does not handle the requests of any challenge; echo: {}", probes.first_reason)
+                }
+                _ => "other programs are named or pinned for its challenges".to_owned(),
+            }
+        };
+        let unused = self.candidates.iter().filter(|contender| !is_used(&contender.candidate.solution));
+        unused.map(|contender| (&contender.candidate.solution, reason(contender))).collect()
+    }
+
+    /// The error of a solution's build, if it has been built.
+    pub fn build_result(&self, solution: &Solution) -> Option<Option<String>> {
+        self.builds
+            .borrow()
+            .iter()
+            .find(|(built, _)| built.shares_build_with(solution))
+            .map(|(_, error)| error.clone())
+    }
+
+    fn choose(&self, challenge: &'static Challenge, is_requested: bool) -> (Claim, Vec<&Contender>) {
+        let number = challenge.number();
+        // The pins of a program say which parts of the workload it solves.
+        let pins = self
+            .pinned
+            .iter()
+            .filter(|(pinned, _)| pinned.number() == number)
+            .flat_map(|(_, solutions)| solutions);
+        let is_usable = |Contender { candidate, .. }: &&Contender| {
+            !candidate.hint.is_tutorial && !pins.clone().any(|pin| pin.is_same_code(&candidate.solution))
+        };
+        let usable = || self.candidates.iter().filter(is_usable);
+        let of_workload = || usable().filter(|contender| contender.candidate.hint.number == Some(number));
+        let is_rightly_named = |contender: &&Contender| !self.is_misnumbered(contender, challenge);
+
+        let named = of_workload()
+            .filter(|contender| contender.candidate.hint.names(challenge))
+            .filter(is_rightly_named);
+        let named = self.without_tools(named.collect(), challenge);
+        if !named.is_empty() {
+            return (Claim::Stated, named);
+        }
+        let general = of_workload()
+            .filter(|contender| contender.candidate.hint.parts.is_empty())
+            .filter(is_rightly_named);
+        let is_unnamed = |contender: &&Contender| {
+            let hint = &contender.candidate.hint;
+            hint.number.is_none() || hint.parts.is_empty() && self.is_misnumbered(contender, challenge)
+        };
+        let unnamed = usable().filter(is_unnamed).filter(|contender| self.attempts(contender, challenge));
+        let general = self.without_tools(general.chain(unnamed).collect(), challenge);
+        if !general.is_empty() {
+            return (if challenge.part().is_some() { Claim::Inferred } else { Claim::Stated }, general);
+        }
+        // A solution to a later part solves the earlier ones too. An earlier one is tried only on request.
+        let (parts, wanted) =
+            (|contender: &&Contender| contender.candidate.hint.parts.first().copied(), challenge.part());
+        let later = of_workload().filter(|contender| parts(contender) > wanted).min_by_key(parts);
+        let earlier =
+            || of_workload().filter(|contender| is_requested && parts(contender).is_some()).max_by_key(parts);
+        // Some programs keep the handlers of earlier challenges.
+        let is_handled = |contender: &&Contender| {
+            self.probes(contender, challenge).is_some_and(|probes| probes.handled().contains(&number))
+        };
+        let is_other = |contender: &&Contender| {
+            contender.candidate.hint.number != Some(number) && !contender.candidate.solution.is_native()
+        };
+        let other = || usable().filter(is_other).find(is_handled);
+        (Claim::Borrowed, Vec::from_iter(later.or_else(earlier).or_else(other)))
+    }
+
+    /// Whether only a number names its workload, and it handles another one instead.
+    fn is_misnumbered(&self, contender: &Contender, challenge: &'static Challenge) -> bool {
+        let Candidate { hint, mentions, .. } = &contender.candidate;
+        let Some(number) = hint.number.filter(|number| !hint.has_word && !mentions.contains(number)) else {
+            return false;
+        };
+        let handled = self.probes(contender, challenge).map(Probes::handled).unwrap_or_default();
+        !handled.is_empty() && !handled.contains(&number)
+    }
+
+    /// Leaves out programs such as `broadcast-plot` if a real solution remains.
+    fn without_tools<'o>(
+        &self,
+        mut contenders: Vec<&'o Contender>,
+        challenge: &'static Challenge,
+    ) -> Vec<&'o Contender> {
+        let is_solution = |contender: &&Contender| {
+            let Candidate { hint, mentions, .. } = &contender.candidate;
+            !hint.parts.is_empty()
+                || mentions.contains(&challenge.number())
+                || self.attempts(contender, challenge)
+        };
+        if contenders.len() > 1 && contenders.iter().any(is_solution) {
+            contenders.retain(is_solution);
+        }
+        contenders
+    }
+
+    fn attempts(&self, contender: &Contender, challenge: &'static Challenge) -> bool {
+        let mentions = &contender.candidate.mentions;
+        let attempted = self.probes(contender, challenge).map(|probes| probes.attempted(mentions));
+        attempted.as_ref().unwrap_or(mentions).contains(&challenge.number())
+    }
+
+    fn probes<'o>(&self, contender: &'o Contender, challenge: &'static Challenge) -> Option<&'o Probes> {
+        let Candidate { solution, foreign, .. } = &contender.candidate;
+        let probe = || {
+            (foreign.is_none() && self.build(solution, challenge).is_none()).then_some(())?;
+            let run = || Probes::of(solution, self.slots, self.frontend);
+            self.frontend.loader().during(&format!("probing {solution}"), run).ok()
+        };
+        contender.probes.get_or_init(probe).as_ref()
+    }
+
+    /// Builds a solution unless that has been done, and returns the error.
+    fn build(&self, solution: &Solution, challenge: &Challenge) -> Option<String> {
+        if let Some(error) = self.build_result(solution) {
+            return error;
+        }
+        let error = solution.build(challenge, self.frontend).err().map(|error| format!("{error:#}"));
+        self.builds.borrow_mut().push((solution.clone(), error.clone()));
+        error
+    }
+}

@@ -1,0 +1,40 @@
+//! What grading needs from its caller: names, replay commands, and a place for progress.
+
+use std::path::Path;
+
+use anyhow::Result;
+use glomers_campaign::Loader;
+use glomers_simulator::Progress;
+
+use crate::list::Challenge;
+use crate::{Invocation, Row, Solution};
+
+/// The caller of a [`Pipeline`](crate::Pipeline). Any thread may call its methods.
+pub trait Frontend: Sync {
+    /// The loader for work that belongs to no test. It builds programs and shows activities.
+    fn loader(&self) -> &dyn Loader;
+
+    /// The loader that plans `test`.
+    fn loader_for(&self, test: &Invocation) -> Box<dyn Loader>;
+
+    /// The name under which a loader finds this plugin component.
+    fn plugin_name(&self, component: &Path) -> String;
+
+    /// The command that runs `test`. Tests with the same command share one run, so it must cover every field.
+    fn replay_command(&self, test: &Invocation) -> String;
+
+    /// A solution is built, and will be graded on one more challenge.
+    fn on_queued(&self) {}
+
+    /// All solutions are selected and built. `has_native` says whether some will run as processes; their graded runs start only
+    /// after this call. An error ends the grading.
+    fn on_selected(&self, _has_native: bool) -> Result<()> {
+        Ok(())
+    }
+
+    /// A run has advanced.
+    fn on_progress(&self, _challenge: &Challenge, _solution: &Solution, _progress: &Progress) {}
+
+    /// The row of a queued solution is final. Rows finish in any order.
+    fn on_graded(&self, _row: &Row) {}
+}

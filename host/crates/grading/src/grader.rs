@@ -1,0 +1,297 @@
+//! Runs a solution on a challenge, and makes its row. All runs are ordinary tests that `host test` replays.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicUsize};
+use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::thread;
+
+use anyhow::{Result, ensure};
+use glomers_campaign::Plan;
+use glomers_campaign::trial::spec::TestSpec;
+use glomers_simulator::nemesis::Fault;
+use glomers_simulator::{Progress, Test};
+
+use super::assignment::Claim;
+use super::list::{BUSY, CHALLENGES, Challenge, MAIN, Series};
+use super::partitions::Pattern;
+use super::row::{Grade, Row};
+use super::run::Run;
+use super::slots::{Need, Priority, Slots};
+use super::solution::Solution;
+use crate::{Frontend, Invocation};
+
+/// How many seeds a solution gets that misses a target narrowly.
+const NEAR_MISS_SEEDS: u64 = 4;
+
+/// Further runs may start on idle cores once the main run has survived one in this many parts of its load.
+const HEAD_START: u64 = 4;
+
+/// Grades solutions.
+pub(super) struct Grader<'a> {
+    /// The value of `--seeds`.
+    pub seeds: u64,
+    pub slots: &'a Slots,
+    pub frontend: &'a dyn Frontend,
+    /// Ends all runs when it is set. The rows are then worthless.
+    pub interrupt: Arc<AtomicBool>,
+    pub memory: Memory,
+}
+
+/// A test with its seed.
+struct Job {
+    series: Series,
+    test: Invocation,
+    /// The jobs of a series share it.
+    plan: Arc<Plan>,
+}
+
+/// The runs by their replay commands, because the parts of a workload share some. A run's lock is held while it is in progress.
+type Memory = Mutex<BTreeMap<String, Arc<Mutex<Option<Arc<Run>>>>>>;
+
+/// Why a job is run.
+#[derive(Clone, Copy)]
+enum Role<'r> {
+    /// Its metrics count. The function is called once the run has had its head start.
+    Main(&'r (dyn Fn() + Sync)),
+    /// It is dropped, even in the middle, as soon as the function says that it is no longer needed.
+    Further(&'r (dyn Fn() -> bool + Sync)),
+}
+
+impl Grader<'_> {
+    /// `earlier` has the verdicts of the same solution on earlier parts, if the claim is inferred. A part that the solution does not
+    /// claim must not fail it.
+    pub fn grade(
+        &self,
+        challenge: &'static Challenge,
+        solution: &Solution,
+        claim: Claim,
+        earlier: &[Grade],
+    ) -> Result<Row> {
+        let mut since_pass = earlier.iter().copied().skip_while(|verdict| *verdict != Grade::Pass);
+        let has_passed = since_pass.next().is_some();
+        match since_pass.find(|verdict| ![Grade::Pass, Grade::Missed].contains(verdict)) {
+            Some(Grade::NotStarted) => {
+                return Ok(Row::without_run(challenge, None, Grade::NotStarted));
+            }
+            Some(_) => {
+                return Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
+            }
+            None => {}
+        }
+        let row = self.run_challenge(challenge, solution)?;
+        // The first part has the same bug, unless the program only works in a larger cluster.
+        if !has_passed && !earlier.is_empty() && row.verdict > Grade::Missed {
+            return Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
+        }
+        let is_unclaimed = match claim {
+            Claim::Stated => false,
+            Claim::Inferred => has_passed && row.shown.as_ref().is_some_and(|run| run.is_solitary),
+            Claim::Borrowed => true,
+        };
+        Ok(if is_unclaimed && row.verdict != Grade::Pass {
+            Row::without_run(challenge, None, Grade::NotStarted)
+        } else {
+            row
+        })
+    }
+
+    fn run_challenge(&self, challenge: &'static Challenge, solution: &Solution) -> Result<Row> {
+        let spec = &if solution.is_native() { challenge.exact_spec() } else { challenge.spec() };
+        let (start, may_start) = mpsc::channel();
+        let has_failed = &AtomicBool::new(false);
+        thread::scope(|scope| {
+            let further = scope.spawn(move || match may_start.recv() {
+                Ok(()) => self.run_further(challenge, solution, spec, has_failed),
+                Err(_) => Ok(Vec::new()),
+            });
+            let start = move || _ = start.send(());
+            let row = self.grade_main(challenge, solution, spec, &start);
+            match row.as_ref().is_ok_and(|row| row.verdict == Grade::Pass) {
+                true => start(),
+                false => has_failed.store(true, Relaxed),
+            }
+            drop(start);
+            let (row, further) = (row?, further.join().expect("a run does not panic"));
+            Ok(if row.verdict == Grade::Pass { row.with_further(&further?, self.frontend) } else { row })
+        })
+    }
+
+    /// The row without the further runs.
+    fn grade_main(
+        &self,
+        challenge: &'static Challenge,
+        solution: &Solution,
+        spec: &TestSpec,
+        on_head_start: &(dyn Fn() + Sync),
+    ) -> Result<Row> {
+        let (exact, role) = (challenge.exact_spec(), Role::Main(on_head_start));
+        let runs = self.run_main(challenge, solution, spec, role)?;
+        let mut row = Row::of(challenge, solution, &runs, self.frontend);
+        let mut failures = runs.iter().filter(|run| run.verdict > Grade::Missed).peekable();
+        if *spec != exact && failures.peek().is_some() && failures.all(|run| run.has_only_slow_polls()) {
+            let again = Row::of(
+                challenge,
+                solution,
+                &self.run_main(challenge, solution, &exact, role)?,
+                self.frontend,
+            );
+            row = if again.verdict == Grade::Pass {
+                again.despite("with 1 ms of latency, polls time out and messages are never read", &row)
+            } else {
+                row
+            };
+        }
+        if self.seeds == 1 && row.is_near_miss() {
+            row = self.with_other_seeds(row, spec, solution, role)?;
+        }
+        Ok(row)
+    }
+
+    /// The runs that must be valid too, up to the first that is not.
+    fn run_further(
+        &self,
+        challenge: &Challenge,
+        solution: &Solution,
+        spec: &TestSpec,
+        has_failed: &AtomicBool,
+    ) -> Result<Vec<Arc<Run>>> {
+        // In a program, the jitter delays each lock. That limits the throughput of a hub, which a busy machine does not.
+        let busy = (challenge.is_timed() && matches!(solution, Solution::Plugin { .. }))
+            .then_some(Series { seeds: self.seeds, ..BUSY });
+        let series: Vec<_> = challenge.further.iter().copied().chain(busy).collect();
+        let jobs: Vec<_> = jobs(&series, solution, spec, self.frontend)?.into_iter().enumerate().collect();
+        // Only later jobs are dropped, so the failure that is shown does not depend on timing.
+        let first_failure = AtomicUsize::new(usize::MAX);
+        let runs = self.slots.map(&jobs, |(at, job)| {
+            let is_needed = || *at < first_failure.load(Relaxed) && !has_failed.load(Relaxed);
+            let run = self.run(challenge, job, solution, Role::Further(&is_needed));
+            if run.as_ref().is_some_and(|run| run.verdict > Grade::Missed) {
+                first_failure.fetch_min(*at, Relaxed);
+            }
+            run
+        });
+        Ok(runs.into_iter().flatten().collect())
+    }
+
+    /// Repeats a near miss. fly.io's test is one random run too, and a solution at the limit passes some of the time.
+    fn with_other_seeds(
+        &self,
+        missed: Row,
+        spec: &TestSpec,
+        solution: &Solution,
+        role: Role<'_>,
+    ) -> Result<Row> {
+        for job in
+            jobs(&[Series { seeds: NEAR_MISS_SEEDS, ..MAIN }], solution, spec, self.frontend)?.iter().skip(1)
+        {
+            let Some(run) = self.run(missed.of, job, solution, role) else { continue };
+            match Row::of(missed.of, solution, &[run], self.frontend) {
+                row if row.verdict == Grade::Pass => {
+                    return Ok(row.despite("it is at the limit, and other seeds miss a target", &missed));
+                }
+                row if row.verdict > Grade::Missed => return Ok(row),
+                _ => {}
+            }
+        }
+        Ok(missed)
+    }
+
+    /// The runs whose metrics count.
+    fn run_main(
+        &self,
+        challenge: &Challenge,
+        solution: &Solution,
+        spec: &TestSpec,
+        role: Role<'_>,
+    ) -> Result<Vec<Arc<Run>>> {
+        let main = Series { pattern: challenge.pattern, ..MAIN };
+        let pattern = if main.pattern == Pattern::None { Pattern::None } else { Pattern::Any };
+        let more = (self.seeds > 1).then_some(Series { pattern, seeds: self.seeds, ..MAIN });
+        let mut jobs =
+            jobs(&[main].into_iter().chain(more).collect::<Vec<_>>(), solution, spec, self.frontend)?;
+        jobs.sort_by_key(|job| job.test.seed.map(|seed| seed.0));
+        jobs.dedup_by_key(|job| job.test.seed);
+        let runs = self.slots.map(&jobs, |job| self.run(challenge, job, solution, role));
+        Ok(runs.into_iter().flatten().collect())
+    }
+
+    /// The run of a job, unless it is no longer needed.
+    fn run(&self, challenge: &Challenge, job: &Job, solution: &Solution, role: Role<'_>) -> Option<Arc<Run>> {
+        let key = self.frontend.replay_command(&job.test);
+        let known =
+            self.memory.lock().unwrap_or_else(PoisonError::into_inner).entry(key).or_default().clone();
+        let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
+        if known.is_none() {
+            let attempt = |need| self.attempt(challenge, job, solution, role, need);
+            let run = match solution.is_native() {
+                false => attempt(Need::Core),
+                true if job.series.has_targets && challenge.is_timed() => attempt(Need::Machine),
+                // The other runs may have taken the processor from this one.
+                true => match attempt(Need::RealTime(&job.plan.trial.test))? {
+                    run if run.may_be_overloaded() && self.slots.has_been_shared() => attempt(Need::Machine),
+                    run => Some(run),
+                },
+            };
+            *known = run.map(Arc::new);
+        }
+        known.clone()
+    }
+
+    /// Waits for the machine, and runs a job for as long as it is needed.
+    fn attempt(
+        &self,
+        challenge: &Challenge,
+        job: &Job,
+        solution: &Solution,
+        role: Role<'_>,
+        need: Need<'_>,
+    ) -> Option<Run> {
+        let (trial, is_main) = (&job.plan.trial, matches!(role, Role::Main(_)));
+        let is_dropped = || matches!(role, Role::Further(is_needed) if !is_needed());
+        (!is_dropped()).then_some(())?;
+        let _slots = self.slots.reserve(need, Priority::of(&trial.test, is_main));
+        (!is_dropped()).then_some(())?;
+        // A process can be silent for seconds, during which there is no progress to report.
+        let given_up = if is_main || solution.is_native() { self.interrupt.clone() } else { Arc::default() };
+        let test = Test { given_up, ..trial.test_of(job.test.seed?) };
+        let mut on_progress = |progress: Progress| {
+            self.frontend.on_progress(challenge, solution, &progress);
+            // The progress of the preparation has no operations.
+            let is_under_way = progress.ops > 0 && progress.time_ns >= test.time_limit_ns / HEAD_START;
+            match role {
+                _ if solution.is_native() => {}
+                Role::Main(on_head_start) if is_under_way => on_head_start(),
+                _ if is_dropped() || self.interrupt.load(Relaxed) => test.given_up.store(true, Relaxed),
+                _ => {}
+            }
+        };
+        let has_targets = job.series.has_targets;
+        let peers: Vec<_> =
+            CHALLENGES.iter().filter(|other| has_targets && other.flags == challenge.flags).collect();
+        let run = Run::of(job.series, &job.test, &job.plan, &test, &peers, &mut on_progress);
+        (!is_dropped()).then_some(run)
+    }
+}
+
+/// The tests of these series.
+fn jobs(all: &[Series], solution: &Solution, spec: &TestSpec, frontend: &dyn Frontend) -> Result<Vec<Job>> {
+    let mut jobs = Vec::new();
+    for series in all {
+        let mut test = solution.test(spec.overlay(&series.flags.parse()?)?, frontend)?;
+        test.spec.nemesis =
+            (series.pattern != Pattern::None).then(|| [Fault::Partition].into_iter().collect());
+        let plan = Arc::new(test.plan(frontend)?);
+        let seeds: Vec<_> = series.pattern.seeds(&plan.trial.test).take(series.seeds.try_into()?).collect();
+        ensure!(
+            seeds.len() as u64 == series.seeds,
+            "cannot find {} seeds with suitable partitions; lower --seeds",
+            series.seeds
+        );
+        for seed in seeds {
+            test.seed = Some(seed);
+            jobs.push(Job { series: *series, test: test.clone(), plan: plan.clone() });
+        }
+    }
+    Ok(jobs)
+}

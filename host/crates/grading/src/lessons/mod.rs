@@ -1,0 +1,36 @@
+//! Teaching material for the Gossip Glomers challenges: the text of `host challenges --explain`, and the [starter]s of
+//! `host new --challenge`. Both are generated from one table of messages.
+
+mod explanation;
+mod messages;
+pub mod starter;
+mod tasks;
+#[cfg(test)]
+mod tests;
+
+pub use self::explanation::explain;
+
+/// The longest line of prose, without its indentation or comment marker.
+const WIDTH: usize = 92;
+
+/// Breaks a paragraph into lines of at most [`WIDTH`] characters. Text in backticks or brackets stays on one line.
+fn wrap(paragraph: &str) -> String {
+    let (mut in_code, mut depth) = (false, 0);
+    let words = paragraph.split(|character| {
+        match character {
+            '`' => in_code = !in_code,
+            '[' => depth += 1,
+            ']' => depth -= 1,
+            _ => {}
+        }
+        character == ' ' && !in_code && depth == 0
+    });
+    let mut lines: Vec<String> = Vec::new();
+    for word in words {
+        match lines.last_mut() {
+            Some(line) if line.len() + 1 + word.len() <= WIDTH => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines.join("\n")
+}

@@ -1,0 +1,143 @@
+//! Overlaps building with grading. The calling thread selects and builds the solutions in the order of the challenges, and each
+//! entry is graded on a thread of its own as soon as it is built. The rows do not depend on the order in which they finish.
+
+use std::cell::RefCell;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
+use std::{panic, thread};
+
+use anyhow::{Context, Result};
+use glomers_protocol::HOST;
+
+use super::assignment::{Claim, Entry};
+use super::grader::Grader;
+use super::list::{CHALLENGES, Challenge};
+use super::row::{Grade, Row};
+use super::selection::{Origin, Selection, Work};
+use super::slots::Slots;
+use super::solution::Solution;
+use crate::{Frontend, Summary};
+
+/// Finds, builds and grades solutions.
+pub struct Pipeline<'a> {
+    /// The value of `--seeds`.
+    pub seeds: u64,
+    /// Resolves names and receives the progress.
+    pub frontend: &'a dyn Frontend,
+    /// Ends all runs when it is set. The rows are then worthless.
+    pub interrupt: Arc<AtomicBool>,
+}
+
+/// A value that other threads wait for. They get `None` if this is dropped first, as it is after an error or a panic.
+struct Promise<T>(Awaited<T>);
+
+type Awaited<T> = Arc<OnceLock<Option<T>>>;
+
+impl<T> Promise<T> {
+    fn new() -> (Promise<T>, Awaited<T>) {
+        let awaited = Awaited::default();
+        (Promise(awaited.clone()), awaited)
+    }
+
+    fn keep(self, value: T) {
+        self.0.get_or_init(|| Some(value));
+    }
+}
+
+impl<T> Drop for Promise<T> {
+    fn drop(&mut self) {
+        self.0.get_or_init(|| None);
+    }
+}
+
+impl Pipeline<'_> {
+    /// Grades the `requested` challenges, or all challenges if there are none. Where there is no solution, the bundled plugins run.
+    pub fn grade(&self, origin: &Origin, requested: &[&'static Challenge]) -> Result<Summary> {
+        let (selection, rows) = self.run(|work| Selection::of(origin, requested, work))?;
+        Ok(Summary::new(selection, rows, !requested.is_empty()))
+    }
+
+    /// Like [`Pipeline::grade`], but fails instead of running the bundled plugins.
+    pub fn grade_own(&self, origin: &Origin, requested: &[&'static Challenge]) -> Result<Summary> {
+        let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
+        let missing = || {
+            format!(
+                "there is no solution in this directory; to start one, run: {HOST} new --challenge {first}"
+            )
+        };
+        let (selection, rows) =
+            self.run(|work| Selection::of_own(origin, requested, work)?.with_context(missing))?;
+        Ok(Summary::new(selection, rows, !requested.is_empty()))
+    }
+
+    /// Grades the selection that `select` makes, and returns it with a row for each entry.
+    fn run(&self, select: impl FnOnce(Work<'_>) -> Result<Selection>) -> Result<(Selection, Vec<Row>)> {
+        let slots = &Slots::of_machine();
+        let (seeds, frontend, interrupt) = (self.seeds, self.frontend, self.interrupt.clone());
+        let grader = &Grader { seeds, slots, frontend, interrupt, memory: Default::default() };
+        thread::scope(|scope| {
+            let (builds, are_built) = Promise::new();
+            let started = RefCell::new(Vec::<(Entry, Awaited<Grade>, _)>::new());
+            let submit = |entry: &Entry| {
+                let Some(solution) = entry.runnable().cloned() else { return };
+                let mut started = started.borrow_mut();
+                let earlier = started.iter().filter(|(other, ..)| depends_on(entry, other));
+                let earlier: Vec<_> = earlier.map(|(_, verdict, _)| verdict.clone()).collect();
+                let ((promise, verdict), own, are_built) = (Promise::new(), entry.clone(), are_built.clone());
+                frontend.on_queued();
+                let thread = scope.spawn(move || -> Result<Row> {
+                    let row = self.grade_entry(grader, &own, &solution, &earlier, &are_built)?;
+                    promise.keep(row.verdict);
+                    Ok(row)
+                });
+                started.push((entry.clone(), verdict, thread));
+            };
+            let selection = select(Work { slots, frontend, submit: &submit })?;
+            frontend.on_selected(selection.has_native())?;
+            builds.keep(());
+            let mut threads = started.into_inner().into_iter().map(|(.., thread)| thread);
+            let row = |entry: &Entry| match (&entry.solution, &entry.obstacle) {
+                (None, _) => Ok(Row::without_run(entry.challenge, None, Grade::NotStarted)),
+                (Some(solution), Some(obstacle)) => Ok(Row::blocked(entry.challenge, solution, obstacle)),
+                (Some(_), None) => {
+                    let row = threads.next().expect("each entry that can run was submitted").join();
+                    let row = row.unwrap_or_else(|payload| panic::resume_unwind(payload));
+                    row.with_context(|| format!("challenge {}", entry.challenge.id))
+                }
+            };
+            let rows = selection.entries.iter().map(row).collect::<Result<_>>()?;
+            Ok((selection, rows))
+        })
+    }
+
+    /// Waits for what an entry depends on, and grades it.
+    fn grade_entry(
+        &self,
+        grader: &Grader<'_>,
+        entry: &Entry,
+        solution: &Solution,
+        earlier: &[Awaited<Grade>],
+        are_built: &Awaited<()>,
+    ) -> Result<Row> {
+        if solution.is_native() {
+            // A build would take the processor from a real-time run, and might replace its files.
+            are_built.wait().context("the selection failed")?;
+        }
+        let earlier: Option<Vec<_>> = earlier.iter().map(|verdict| *verdict.wait()).collect();
+        let row = grader.grade(
+            entry.challenge,
+            solution,
+            entry.claim,
+            &earlier.context("an earlier part failed")?,
+        )?;
+        self.frontend.on_graded(&row);
+        Ok(row)
+    }
+}
+
+/// Whether the verdict of an earlier entry decides if this one is tested.
+fn depends_on(entry: &Entry, earlier: &Entry) -> bool {
+    entry.claim == Claim::Inferred
+        && earlier.solution == entry.solution
+        && earlier.challenge.number() == entry.challenge.number()
+}

@@ -1,0 +1,104 @@
+//! Finds out which workloads a solution handles, with one short run of each.
+
+use anyhow::Result;
+use glomers_campaign::Campaign;
+use glomers_protocol::ErrorCode;
+use glomers_simulator::random::Seed;
+use glomers_simulator::readiness::Failure;
+use glomers_simulator::results::Results;
+
+use super::list::{self, Challenge};
+use super::slots::{Need, Priority, Slots};
+use super::solution::Solution;
+use crate::Frontend;
+
+/// A challenge of each workload, and the operation that no other workload has.
+const PROBES: [(&str, &str); 6] =
+    [("1", "echo"), ("2", "generate"), ("3a", "broadcast"), ("4", "add"), ("5a", "send"), ("6a", "txn")];
+
+const FLAGS: &str = "--time-limit 1 --rate 50";
+
+/// Ends the probe of a node that sends messages in a loop.
+const MAX_EVENTS: u64 = 20_000;
+
+/// How a solution responds to a workload.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Response {
+    /// Its own operation succeeds.
+    Handles,
+    /// The node does not refuse the operation, but it never succeeds.
+    Fails,
+    Refuses,
+}
+
+/// What the probes of a solution show.
+pub(super) struct Probes {
+    responses: Vec<(u8, Response)>,
+    /// Why the first probe did not succeed.
+    pub first_reason: String,
+}
+
+impl Response {
+    fn of(results: &Results, operation: &str) -> Response {
+        let has_begun = |failure: &Failure| {
+            matches!(failure, Failure::Died { .. } | Failure::Storm { .. } | Failure::Unsupported { .. })
+        };
+        match &results.aborted {
+            _ if results.stats.by_f.get(operation).is_some_and(|counts| counts.ok_count > 0) => {
+                Response::Handles
+            }
+            Some(aborted) if !has_begun(&aborted.failure) => Response::Refuses,
+            _ if results.errors.have_any(&[ErrorCode::NOT_SUPPORTED]) => Response::Refuses,
+            _ => Response::Fails,
+        }
+    }
+}
+
+impl Probes {
+    /// Probes a solution that is built.
+    pub fn of(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<Probes> {
+        let probe = |(id, operation): &(&str, &str)| -> Result<(u8, Response, String)> {
+            let challenge: &Challenge = list::named(id).next().expect("it is a challenge");
+            let spec = challenge.exact_spec().overlay(&FLAGS.parse()?)?;
+            let mut plan = solution.test(spec, frontend)?.plan(frontend)?;
+            plan.trial.test.max_events = MAX_EVENTS;
+            let need = if solution.is_native() { Need::RealTime(&plan.trial.test) } else { Need::Core };
+            let _slots = slots.reserve(need, Priority::Probe);
+            let results = Campaign::new(&plan).run(&plan.trial.test_of(Seed(1)), &mut |_| {}).outcome.results;
+            Ok((challenge.number(), Response::of(&results, operation), results.reason()))
+        };
+        let probes = slots.map(&PROBES, probe).into_iter().collect::<Result<Vec<_>>>()?;
+        let responses = probes.iter().map(|(number, response, _)| (*number, *response)).collect();
+        Ok(Probes {
+            responses,
+            first_reason: probes.into_iter().next().map(|probe| probe.2).unwrap_or_default(),
+        })
+    }
+
+    fn with(&self, wanted: Response) -> Vec<u8> {
+        self.responses.iter().filter(|(_, response)| *response == wanted).map(|(number, _)| *number).collect()
+    }
+
+    /// The workloads for which an operation succeeded.
+    pub fn handled(&self) -> Vec<u8> {
+        self.with(Response::Handles)
+    }
+
+    /// The workloads that the solution is meant for, broken or not. Its source mentions the replies of `mentioned`.
+    pub fn attempted(&self, mentioned: &[u8]) -> Vec<u8> {
+        let (handled, failed) = (self.handled(), self.with(Response::Fails));
+        if !handled.is_empty() {
+            return handled
+                .into_iter()
+                .chain(failed.into_iter().filter(|number| mentioned.contains(number)))
+                .collect();
+        }
+        match mentioned {
+            // A node that dies of every request gives nothing away. One that refuses most workloads does.
+            [] if failed.len() * 2 < self.responses.len() => failed,
+            [only] => vec![*only],
+            // A program with several workloads that handles none probably has to be told which one to serve.
+            _ => Vec::new(),
+        }
+    }
+}

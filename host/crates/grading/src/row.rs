@@ -1,0 +1,335 @@
+//! The result of one solution on one challenge: its verdict over all runs, its worst metrics, and the reason for a failure.
+
+use std::sync::Arc;
+
+use glomers_campaign::project_file;
+use glomers_campaign::sweep_coverage::Coverage;
+use glomers_campaign::targets::Figure;
+use glomers_campaign::verdict::{Verdict, is_limitation};
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::Finding;
+use glomers_protocol::HOST;
+use glomers_report::findings;
+use glomers_simulator::random::Seed;
+use glomers_simulator::results::Results;
+use serde::Serialize;
+
+use super::assignment::Obstacle;
+use super::list::Challenge;
+use super::run::Run;
+use super::solution::Solution;
+use crate::{Frontend, Invocation};
+
+/// A metric below this multiple of its target may meet the target in another run.
+const NEAR_MISS: f64 = 1.05;
+
+/// The grade of a challenge. Those of runs are ordered from best to worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Grade {
+    /// No solution claims the challenge.
+    NotStarted,
+    /// The solution failed an earlier part, and does not claim this one.
+    Skipped,
+    /// Valid, and below every target.
+    Pass,
+    /// Valid, but a metric is not below its target.
+    Missed,
+    /// Valid, but only because nothing was checked, or most operations were refused.
+    Unproven,
+    /// A run could not be checked, or could not start.
+    Unknown,
+    /// A run shows an anomaly.
+    Invalid,
+    /// The solution could not be built or started.
+    NotRun,
+}
+
+/// One line of the table.
+#[derive(Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub struct Row {
+    #[serde(skip)]
+    pub(crate) of: &'static Challenge,
+    /// `None` if the challenge is not started.
+    #[serde(skip)]
+    pub solution: Option<Solution>,
+    /// The run that the reason and the replay command are about.
+    #[serde(skip)]
+    pub(crate) shown: Option<Arc<Run>>,
+    /// The challenge's ID.
+    pub challenge: &'static str,
+    /// The challenge's title.
+    pub title: &'static str,
+    /// The solution's name, whatever its kind.
+    pub plugin: String,
+    /// The grade over all its runs.
+    pub verdict: Grade,
+    /// The worst over the runs with the challenge's own flags.
+    pub figures: Vec<Metric>,
+    /// Why it does not pass.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// Indented lines that support the reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub evidence: Vec<String>,
+    /// What is suspicious, although it passes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+    /// The command that shows the verdict. Empty if nothing ran.
+    pub replay: String,
+    /// The sum over its runs.
+    pub wall_seconds: f64,
+}
+
+/// A metric with its target.
+#[derive(Serialize)]
+pub struct Metric {
+    name: String,
+    /// None if it was not measured.
+    pub value: Option<f64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    below: Option<f64>,
+    /// Its name, value and target, as text.
+    #[serde(skip)]
+    pub text: String,
+}
+
+impl Metric {
+    fn of(figure: Figure, below: Option<f64>, runs: &[Arc<Run>]) -> Metric {
+        let worst = runs.iter().map(|run| run.figure(figure)).fold(0.0, f64::max);
+        let limit = below.map(|below| format!(" (< {below})")).unwrap_or_default();
+        Metric {
+            name: figure.name(),
+            value: Some(worst).filter(|worst| worst.is_finite()),
+            below,
+            text: figure.tell(worst) + &limit,
+        }
+    }
+}
+
+impl Grade {
+    pub(crate) fn of(results: &Results) -> Grade {
+        match Verdict::of(results) {
+            Verdict::Expected | Verdict::Valid => Grade::Pass,
+            Verdict::Unproven => Grade::Unproven,
+            // `NotRun` is the grade of a solution that does not build.
+            Verdict::Unknown | Verdict::NotRun => Grade::Unknown,
+            Verdict::Missed => Grade::Missed,
+            Verdict::Unexpected | Verdict::Invalid => Grade::Invalid,
+        }
+    }
+
+    /// Whether a solution was meant to be tested.
+    pub fn is_graded(self) -> bool {
+        self >= Grade::Pass
+    }
+}
+
+impl Row {
+    pub(crate) fn without_run(
+        challenge: &'static Challenge,
+        solution: Option<&Solution>,
+        verdict: Grade,
+    ) -> Row {
+        Row {
+            of: challenge,
+            solution: solution.cloned(),
+            shown: None,
+            challenge: challenge.id,
+            title: challenge.title,
+            plugin: solution.map(Solution::to_string).unwrap_or_default(),
+            verdict,
+            figures: Vec::new(),
+            reason: None,
+            evidence: Vec::new(),
+            warnings: Vec::new(),
+            replay: String::new(),
+            wall_seconds: 0.0,
+        }
+    }
+
+    /// The row of a solution that cannot run.
+    pub(crate) fn blocked(challenge: &'static Challenge, solution: &Solution, obstacle: &Obstacle) -> Row {
+        let text = match obstacle {
+            Obstacle::Build(error) => error.clone(),
+            Obstacle::Foreign(language) => format!(
+                "the simulator cannot run {language}. `{HOST} challenges --save` writes these commands to {}, and from then on \
+                 they run in real time, without a sandbox",
+                project_file::NAME
+            ),
+        };
+        let mut lines = text.lines();
+        let (reason, evidence) = (lines.next().map(str::to_owned), indented(lines));
+        Row { reason, evidence, ..Row::without_run(challenge, Some(solution), Grade::NotRun) }
+    }
+
+    /// Grades the runs whose metrics count.
+    pub(crate) fn of(
+        challenge: &'static Challenge,
+        solution: &Solution,
+        runs: &[Arc<Run>],
+        frontend: &dyn Frontend,
+    ) -> Row {
+        let targets =
+            challenge.targets.iter().map(|target| Metric::of(target.figure, Some(target.below), runs));
+        let figures =
+            targets.chain(challenge.metrics.iter().map(|figure| Metric::of(*figure, None, runs))).collect();
+        let verdict_of = |run: &&Arc<Run>| match run.misses.contains_key(challenge.id) {
+            true => run.verdict.max(Grade::Missed),
+            false => run.verdict,
+        };
+        // Of equals the first, which has the lowest seed.
+        let worst = runs.iter().rev().max_by_key(verdict_of).expect("there is a seed");
+        let row = Row {
+            figures,
+            warnings: warnings(runs),
+            wall_seconds: wall_seconds(runs),
+            ..Row::without_run(challenge, Some(solution), verdict_of(&worst))
+        };
+        row.showing(worst, frontend)
+    }
+
+    /// Adds the runs that must be valid, and whose metrics do not count.
+    pub(crate) fn with_further(mut self, runs: &[Arc<Run>], frontend: &dyn Frontend) -> Row {
+        self.wall_seconds += wall_seconds(runs);
+        if let Some(failed) = runs.iter().find(|run| run.verdict > Grade::Missed) {
+            return Row { verdict: failed.verdict, ..self }.showing(failed, frontend);
+        }
+        if let Some(run) = runs.iter().find(|run| run.misses.contains_key(self.challenge)) {
+            let missed = self.of.targets.iter().filter(|target| run.figure(target.figure) >= target.below);
+            let missed = missed
+                .map(|target| Metric::of(target.figure, Some(target.below), std::slice::from_ref(run)).text);
+            let (missed, replay) =
+                (missed.collect::<Vec<_>>().join(", "), frontend.replay_command(&self.test_of(run)));
+            self.warnings.push(format!("on a busy machine it may miss a target: {missed}; replay: {replay}"));
+        }
+        self
+    }
+
+    /// Takes the reason and the replay command from a run that has this row's verdict.
+    fn showing(mut self, run: &Arc<Run>, frontend: &dyn Frontend) -> Row {
+        (self.reason, self.evidence) = match (self.verdict, run.misses.get(self.challenge)) {
+            (Grade::Pass, _) => (None, Vec::new()),
+            (Grade::Missed, Some(lines)) => {
+                (lines.first().cloned(), indented(lines.iter().skip(1).map(String::as_str)))
+            }
+            _ => (Some(run.results.reason()), run.evidence.clone()),
+        };
+        Row { replay: frontend.replay_command(&self.test_of(run)), shown: Some(run.clone()), ..self }
+    }
+
+    /// The flags of a run, with the targets that apply to it.
+    fn test_of(&self, run: &Run) -> Invocation {
+        let mut test = run.test.clone();
+        if run.series.has_targets {
+            test.targets = self.of.targets.to_vec();
+        }
+        test
+    }
+
+    /// Whether it misses its targets by no more than metrics vary between runs.
+    pub(crate) fn is_near_miss(&self) -> bool {
+        let is_near = |metric: &Metric| {
+            metric.below.is_none_or(|below| metric.value.is_some_and(|value| value < below * NEAR_MISS))
+        };
+        self.verdict == Grade::Missed && self.figures.iter().all(is_near)
+    }
+
+    /// Adds a warning about `failed`, an earlier attempt at the same challenge.
+    pub(crate) fn despite(mut self, warning: &str, failed: &Row) -> Row {
+        self.wall_seconds += failed.wall_seconds;
+        self.warnings.push(format!("{warning}; replay: {}", failed.replay));
+        self
+    }
+
+    /// Whether a run was graded. Only then does the row have a replay command.
+    pub fn has_run(&self) -> bool {
+        self.shown.is_some()
+    }
+
+    /// The text below the table. `has_rivals`: whether the challenge has other solutions. It does not repeat `earlier` rows.
+    fn remarks(&self, has_rivals: bool, earlier: &[Row]) -> Option<String> {
+        let subject = if has_rivals {
+            format!("challenge {} ({})", self.challenge, self.plugin)
+        } else {
+            format!("challenge {}", self.challenge)
+        };
+        let Some(reason) = &self.reason else {
+            return (!self.warnings.is_empty())
+                .then(|| format!("{subject} passes, but:\n  {}", self.warnings.join("\n  ")));
+        };
+        let what = match &self.shown {
+            Some(run) if is_limitation(&run.results) => "has no verdict".to_owned(),
+            Some(run) => format!("failed{}", run.series.circumstances),
+            None => "was not run".to_owned(),
+        };
+        let mut text = match earlier.iter().find(|other| self.has_cause_of(other)) {
+            // Its targets are its own.
+            Some(other) if self.verdict == Grade::Missed => findings::line(
+                "",
+                &format!("{subject} {what}: {reason}; the run is that of {}", other.challenge),
+            ),
+            Some(other) => format!("{subject} {what} in the same way as {}\n", other.challenge),
+            None => {
+                let evidence = self.evidence.iter().map(|line| format!("{line}\n"));
+                findings::line("", &format!("{subject} {what}: {reason}")) + &evidence.collect::<String>()
+            }
+        };
+        text.extend(self.shown.as_ref().map(|_| format!("  replay: {}", self.replay)));
+        Some(text.trim_end().to_owned())
+    }
+
+    /// Whether it failed in the same run as another row of its solution, or could not start for the same reason.
+    fn has_cause_of(&self, other: &Row) -> bool {
+        let (Some(run), Some(other_run)) = (&self.shown, &other.shown) else { return false };
+        let failure =
+            |run: &Run| run.results.aborted.as_ref().map(|aborted| std::mem::discriminant(&aborted.failure));
+        let has_same_start = self.of.number() == other.of.number()
+            && failure(run).is_some()
+            && failure(run) == failure(other_run);
+        let has_same_run = Arc::ptr_eq(run, other_run) && self.evidence == other.evidence;
+        self.solution == other.solution && self.verdict == other.verdict && (has_same_run || has_same_start)
+    }
+
+    /// Whether another row has the same challenge.
+    pub fn has_rivals(&self, rows: &[Row]) -> bool {
+        rows.iter().filter(|row| row.challenge == self.challenge).count() > 1
+    }
+}
+
+fn wall_seconds(runs: &[Arc<Run>]) -> f64 {
+    runs.iter().map(|run| run.wall_seconds).sum()
+}
+
+fn indented<'t>(lines: impl Iterator<Item = &'t str>) -> Vec<String> {
+    lines.map(|line| findings::line("      ", line).trim_end().to_owned()).collect()
+}
+
+/// What nodes of valid runs did that no correct one does, or what a client did not understand. `host test` tells more.
+fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
+    let mut coverage = Coverage::default();
+    for results in runs.iter().filter(|run| run.verdict == Grade::Pass).map(|run| &run.results) {
+        coverage.runs += 1;
+        let is_grave = |warning: &&Finding| {
+            warning.is_strict
+                || [Anomaly::UnhandledException, Anomaly::ImpossibleCommit].contains(&warning.kind)
+        };
+        let warnings = results.warnings.iter().filter(is_grave);
+        coverage.warn(Seed(results.seed), results.errors.findings.iter().chain(warnings));
+    }
+    coverage.lines().into_iter().chain(runs.iter().find_map(|run| run.stall())).collect()
+}
+
+/// The texts below the table. A build error that several rows share is printed once.
+pub(super) fn remarks(rows: &[Row]) -> Vec<String> {
+    let is_repeated = |at: usize| {
+        let is_same =
+            |other: &Row| (&other.reason, &other.evidence) == (&rows[at].reason, &rows[at].evidence);
+        rows[at].verdict == Grade::NotRun && rows[..at].iter().any(is_same)
+    };
+    (0..rows.len())
+        .filter(|at| !is_repeated(*at))
+        .filter_map(|at| rows[at].remarks(rows[at].has_rivals(rows), &rows[..at]))
+        .collect()
+}

@@ -1,0 +1,181 @@
+//! What is kept of one run of a challenge: its results, and the explanations that need its history.
+
+use std::collections::BTreeMap;
+
+use glomers_campaign::targets::{self, Figure, Target};
+use glomers_campaign::trial::Outcome;
+use glomers_campaign::{Campaign, Plan};
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_report::findings;
+use glomers_simulator::readiness::Failure;
+use glomers_simulator::results::Results;
+use glomers_simulator::strategies::Budget;
+use glomers_simulator::{Progress, Strict, Test, log};
+
+use super::list::{Challenge, Series};
+use super::row::Grade;
+use crate::Invocation;
+
+/// A run that completes less than one in this many of the requested operations has stalled.
+const STALLED_SHARE: f64 = 10.0;
+
+/// A flood over 3d's grid takes fewer events than this. A node that repeats its messages forever would take minutes to finish.
+const PATIENCE_EVENTS: u64 = 300_000;
+
+/// A finished run.
+pub(super) struct Run {
+    pub series: Series,
+    /// Its flags, with the seed.
+    pub test: Invocation,
+    /// `Missed` if it was cut short. Otherwise targets do not affect it, because challenges with different targets share a run.
+    pub verdict: Grade,
+    pub results: Results,
+    /// How long it took, without waiting for other runs.
+    pub wall_seconds: f64,
+    /// The lines that support the reason why it is not valid.
+    pub evidence: Vec<String>,
+    /// Why it misses the targets of a challenge, by the challenge's ID.
+    pub misses: BTreeMap<&'static str, Vec<String>>,
+    /// Whether it has several nodes, which never sent a message to each other or to a service, and did not fail either.
+    pub is_solitary: bool,
+}
+
+impl Run {
+    /// Runs `test`, which `arguments` describe. `challenges` are those whose targets apply to it.
+    pub fn of(
+        series: Series,
+        arguments: &Invocation,
+        plan: &Plan,
+        test: &Test,
+        challenges: &[&Challenge],
+        progress: &mut dyn FnMut(Progress),
+    ) -> Run {
+        let (mut outcome, is_cut_short) = run_within_budget(plan, test, challenges, progress);
+        let mut arguments = arguments.clone();
+        if let Some(strict) = with_unspread_values(test, &outcome) {
+            (outcome.results, arguments.spec.strict) = (strict, Some(Strict::Answers));
+        }
+        let Outcome { run, results, .. } = &outcome;
+        let verdict = if is_cut_short { Grade::Missed } else { Grade::of(results) };
+        let explain = |challenge: &&Challenge| {
+            let targets: Vec<_> =
+                challenge.targets.iter().filter(|target| !is_cut_short || is_cost(target)).copied().collect();
+            let mut lines = targets::explain(&targets, test, &outcome);
+            let time = seconds(run.ended_ns.saturating_sub(run.load_began_ns));
+            lines.extend(is_cut_short.then(|| {
+                format!("the run was stopped at {time}, because it had sent more than a whole run may")
+            }));
+            (challenge.id, lines)
+        };
+        let misses = challenges.iter().filter(|_| verdict <= Grade::Missed).map(explain);
+        let is_solitary = test.options.nodes.len() > 1
+            && results.net.servers.msg_count == 0
+            && results.aborted.is_none()
+            && run.crashes.is_empty()
+            && !log::has_exception(&run.logs);
+        Run {
+            series,
+            test: arguments,
+            verdict,
+            evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },
+            misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
+            is_solitary,
+            wall_seconds: outcome.wall.as_secs_f64(),
+            results: outcome.results,
+        }
+    }
+
+    /// The value of a metric. A run that was cut short has measured only its cost.
+    pub fn figure(&self, figure: Figure) -> f64 {
+        if self.verdict == Grade::Missed && figure.is_time() {
+            f64::INFINITY
+        } else {
+            figure.of(&self.results)
+        }
+    }
+
+    /// Whether a kafka run failed only because messages were never polled, while polls timed out and sends did not. A final poll
+    /// reads thousands of messages, which takes too long at 1 ms of latency if the node fetches them one by one.
+    pub fn has_only_slow_polls(&self) -> bool {
+        let results = &self.results;
+        let has_timeouts = |f: &str| results.stats.by_f.get(f).is_some_and(|counts| counts.info_count > 0);
+        let is_unseen = |finding: &Finding| finding.kind == Anomaly::Unseen;
+        results.valid == Valid::False
+            && results.violations.iter().all(is_unseen)
+            && has_timeouts("poll")
+            && !has_timeouts("send")
+    }
+
+    /// A warning if, without any fault, the nodes were so slow that the clients could send only a small part of the load.
+    pub fn stall(&self) -> Option<String> {
+        let (spec, count) = (&self.test.spec, self.results.stats.total.count);
+        let wanted = spec.rate * spec.time_limit;
+        (self.verdict == Grade::Pass && spec.nemesis.is_none() && (count as f64) < wanted / STALLED_SHARE).then(|| {
+            format!(
+                "the clients completed only {count} of about {wanted:.0} operations, because replies were slow; look for a lock that is \
+                 held across an RPC, or for one RPC per item"
+            )
+        })
+    }
+
+    /// Whether it failed only in ways that a lack of processor time can cause: replies came late, or not at all.
+    pub fn may_be_overloaded(&self) -> bool {
+        let results = &self.results;
+        let is_late =
+            |finding: &Finding| finding.kind.is_mere_unavailability() || finding.kind == Anomaly::Unseen;
+        match &results.aborted {
+            Some(aborted) => matches!(aborted.failure, Failure::Unanswered { .. }),
+            None => results.valid == Valid::False && results.violations.iter().all(is_late),
+        }
+    }
+}
+
+fn is_cost(target: &Target) -> bool {
+    target.figure == Figure::MsgsPerOp
+}
+
+/// Runs a test, and returns whether it was cut short because it can no longer meet any of the challenges' limits on messages.
+fn run_within_budget(
+    plan: &Plan,
+    test: &Test,
+    challenges: &[&Challenge],
+    progress: &mut dyn FnMut(Progress),
+) -> (Outcome, bool) {
+    let limits = challenges.iter().flat_map(|challenge| challenge.targets).filter(|target| is_cost(target));
+    let per_op =
+        limits.map(|target| target.below).reduce(f64::max).filter(|_| plan.trial.subject.is_deterministic());
+    // The number of operations varies by a few percent.
+    let operations = 1.1 * test.rate * test.time_limit_ns as f64 / 1e9;
+    let budget =
+        per_op.map(|per_op| Budget { events: PATIENCE_EVENTS, messages: (per_op * operations) as usize });
+    let mut test = test.clone();
+    test.variation.budget = budget;
+    let outcome = Campaign::new(plan).run(&test, progress).outcome;
+    let is_cut_short = budget
+        .is_some_and(|budget| budget.is_spent(outcome.run.events, outcome.results.net.servers.msg_count));
+    (outcome, is_cut_short)
+}
+
+/// The strict results of a run in which a node's final read lacks a value. Maelstrom fails such a run only if that node happens to
+/// read last. Other strict findings, such as a value that is listed twice, never fail fly.io's tests.
+fn with_unspread_values(test: &Test, Outcome { run, results, .. }: &Outcome) -> Option<Results> {
+    let is_unspread = |warning: &Finding| warning.is_strict && warning.kind == Anomaly::LostElement;
+    (results.valid == Valid::True && results.warnings.iter().any(is_unspread)).then_some(())?;
+    let test = Test { strict: Some(Strict::Answers), ..test.clone() };
+    let mut strict = Results::of(&test, &*test.workload.begin(&test.options).ok()?, run);
+    strict.violations.sort_by_key(|finding| finding.kind != Anomaly::LostElement);
+    Some(strict)
+}
+
+fn evidence(Outcome { run, results, .. }: &Outcome) -> Vec<String> {
+    let (text, headline) =
+        (findings::reason("", results, &run.history), findings::line("", &results.reason()));
+    let details = results
+        .aborted
+        .iter()
+        .flat_map(|aborted| &aborted.details)
+        .map(|line| findings::line("      ", line));
+    let text = text.strip_prefix(&headline).unwrap_or(&text).to_owned() + &details.collect::<String>();
+    text.lines().map(str::to_owned).collect()
+}

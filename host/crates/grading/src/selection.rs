@@ -1,0 +1,263 @@
+//! From the command line and the working directory to the entries that are graded.
+
+use std::path::Path;
+
+use anyhow::{Result, bail};
+use glomers_campaign::project_file;
+use glomers_protocol::HOST;
+use glomers_runtime::program::ProcessModel;
+use glomers_toolchains::from_here;
+
+use super::assignment::{Assignment, Claim, Entry, Obstacle};
+use super::discovery::{self, Candidate, Discovery};
+use super::list::{CHALLENGES, Challenge};
+use super::pins::{self, Pinned};
+use super::slots::Slots;
+use super::solution::Solution;
+use crate::Frontend;
+
+/// Where the solutions come from.
+pub enum Origin {
+    /// The plugins that come with the host.
+    Bundled,
+    /// The command line names them. A program's path may be a directory with several programs.
+    Given(Vec<Solution>),
+    /// The working directory, and its `host.toml`.
+    Repository,
+}
+
+/// The entries to grade, in the order of the challenges.
+#[derive(Default)]
+pub(super) struct Selection {
+    pub entries: Vec<Entry>,
+    /// What the user should know about the choice.
+    pub notes: Vec<String>,
+    pub is_bundled: bool,
+}
+
+/// Where a selection runs its probes, and who gets its entries.
+#[derive(Clone, Copy)]
+pub(super) struct Work<'w> {
+    pub slots: &'w Slots,
+    pub frontend: &'w dyn Frontend,
+    /// Receives each entry as soon as its solution is built.
+    pub submit: &'w dyn Fn(&Entry),
+}
+
+impl Selection {
+    /// Selects and builds the solutions of the `requested` challenges, or of all challenges if there are none.
+    pub fn of(origin: &Origin, requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
+        Selection::of_own(origin, requested, work)?.map_or_else(|| bundled(requested, work), Ok)
+    }
+
+    /// Like [`Selection::of`], but `None` in place of the bundled plugins.
+    pub fn of_own(
+        origin: &Origin,
+        requested: &[&'static Challenge],
+        work: Work<'_>,
+    ) -> Result<Option<Selection>> {
+        match origin {
+            Origin::Bundled => Ok(None),
+            Origin::Given(solutions) => given(solutions, requested, work).map(Some),
+            Origin::Repository => repository(requested, work),
+        }
+    }
+
+    /// Whether some nodes will be processes.
+    pub fn has_native(&self) -> bool {
+        self.entries.iter().filter_map(Entry::runnable).any(Solution::is_native)
+    }
+
+    fn assigned(assignment: &Assignment<'_>, requested: &[&'static Challenge], work: Work<'_>) -> Selection {
+        let is_requested = !requested.is_empty();
+        let entries = wanted(requested).flat_map(|challenge| assignment.entries(challenge, is_requested));
+        let entries: Vec<_> = entries.inspect(|entry| (work.submit)(entry)).collect();
+        let is_complete = is_requested && entries.iter().all(|entry| entry.solution.is_some());
+        let unused = assignment.unused(&entries).into_iter().filter(|_| !is_complete);
+        let notes = unused.map(|(solution, reason)| format!("skipping {solution}: {reason}")).collect();
+        Selection { entries, notes, is_bundled: false }
+    }
+
+    /// Fails with the first build error.
+    fn require_built(self) -> Result<Selection> {
+        for Entry { challenge, obstacle, .. } in &self.entries {
+            if let Some(Obstacle::Build(error)) = obstacle {
+                bail!("challenge {}: {error}", challenge.id);
+            }
+        }
+        Ok(self)
+    }
+}
+
+fn wanted(requested: &[&'static Challenge]) -> impl Iterator<Item = &'static Challenge> {
+    CHALLENGES
+        .iter()
+        .filter(|challenge| requested.is_empty() || requested.iter().any(|other| other.id == challenge.id))
+}
+
+/// Runs each of the wanted challenges on the solution that `solution_of` gives.
+fn fixed(
+    requested: &[&'static Challenge],
+    solution_of: impl Fn(&Challenge) -> Solution,
+    work: Work<'_>,
+) -> Result<Selection> {
+    let pinned = wanted(requested).map(|challenge| (challenge, vec![solution_of(challenge)])).collect();
+    Selection::assigned(&Assignment::new(pinned, Vec::new(), work.slots, work.frontend), requested, work)
+        .require_built()
+}
+
+fn bundled(requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
+    Ok(Selection { is_bundled: true, ..fixed(requested, Solution::bundled, work)? })
+}
+
+fn given(solutions: &[Solution], requested: &[&'static Challenge], work: Work<'_>) -> Result<Selection> {
+    let mut candidates = Vec::new();
+    for solution in solutions {
+        candidates.extend(expanded(solution, work.frontend)?);
+    }
+    let [only] = &mut candidates[..] else {
+        return Ok(Selection::assigned(
+            &Assignment::new(Vec::new(), candidates, work.slots, work.frontend),
+            requested,
+            work,
+        ));
+    };
+    let solution = only.solution.clone();
+    if !requested.is_empty() {
+        return fixed(requested, |_| solution.clone(), work);
+    }
+    (only.hint.is_tutorial, only.foreign) = (false, None);
+    let assignment = Assignment::new(Vec::new(), candidates, work.slots, work.frontend);
+    let mut selection = Selection::assigned(&assignment, requested, work);
+    if let Some(error) = assignment.build_result(&solution).flatten() {
+        bail!(error);
+    }
+    selection.entries.retain(|entry| entry.solution.is_some());
+    Ok(selection)
+}
+
+/// The programs that a path of the command line stands for: itself, or those inside it.
+fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidate>> {
+    let itself = || vec![Candidate::of(solution.clone())];
+    let Solution::Program { path, arguments, env } = solution else { return Ok(itself()) };
+    let is_pattern = path.ends_with("...");
+    let directory = if is_pattern { path.with_file_name(".") } else { path.clone() };
+    if !is_pattern && !directory.exists() {
+        bail!("cannot find {}", directory.display());
+    }
+    let builds = || frontend.loader().build_program(path, ProcessModel::LATEST, &|_| String::new()).is_ok();
+    if !is_pattern && (!directory.is_dir() || builds()) {
+        return Ok(itself());
+    }
+    let mut found = Discovery::of(&directory)?.candidates;
+    for candidate in &mut found {
+        if let Solution::Program { arguments: own_arguments, env: own_env, .. } = &mut candidate.solution {
+            (*own_arguments, *own_env) = (arguments.clone(), env.clone());
+        }
+    }
+    found.retain(|candidate| !matches!(candidate.solution, Solution::Plugin { .. }));
+    match &found[..] {
+        [] if is_pattern => {
+            bail!("{} matches no Maelstrom program in Go, Rust, Python or JavaScript", path.display())
+        }
+        // Building it again gives the error with its advice.
+        [] => Ok(itself()),
+        [only] if only.foreign.is_some() => Ok(itself()),
+        _ => Ok(found),
+    }
+}
+
+/// `None` if the working directory has no solution.
+fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option<Selection>> {
+    let here = dunce::canonicalize(".")?;
+    if is_host_checkout(&here) {
+        return Ok(None);
+    }
+    let mut found = search(&here)?;
+    // A directory such as `docs` belongs to the repository around it. A home directory may be a repository of settings.
+    let is_project = |root: &&Path| {
+        *root != here && !is_host_checkout(root) && std::env::home_dir().as_deref() != Some(*root)
+    };
+    if let Some(root) = discovery::repository_of(&here).filter(is_project) {
+        found = match found {
+            Some((discovery, pinned)) => Some((discovery, merged(pins_above(&here, root)?, pinned))),
+            None => search(root)?,
+        };
+    }
+    let Some((Discovery { candidates, unknown, .. }, pinned)) = found else {
+        return Ok(None);
+    };
+    let has_commands = pinned.iter().flat_map(|(_, solutions)| solutions).any(Solution::is_native);
+    let advice = unknown.filter(|_| !has_commands).map(|project| {
+        format!(
+            "{} is a node in {}, which the simulator cannot run. To grade it in real time, pass --bin, or give each challenge \
+             its command in {}:\n\n[challenges]\n1 = {}",
+            project.file,
+            project.language,
+            project_file::NAME,
+            project.example
+        )
+    });
+    if let Some(advice) = advice.as_ref().filter(|_| candidates.is_empty() && pinned.is_empty()) {
+        bail!("{advice}");
+    }
+    let mut selection =
+        Selection::assigned(&Assignment::new(pinned, candidates, work.slots, work.frontend), requested, work);
+    selection.notes.extend(advice.filter(|_| requested.is_empty()));
+    if selection.entries.iter().all(|entry| entry.solution.is_none() || entry.claim == Claim::Borrowed)
+        && requested.is_empty()
+    {
+        selection.notes.push(format!(
+            "if a program has to be told its workload, pass its arguments or --env, and save them: {HOST} challenges 3c --program PATH --save -- ARGS"
+        ));
+    }
+    Ok(Some(selection))
+}
+
+/// The code and the pins below a directory, unless there is none. Outer files take precedence.
+fn search(root: &Path) -> Result<Option<(Discovery, Vec<Pinned>)>> {
+    let discovery = Discovery::of(root)?;
+    let mut pinned: Vec<Pinned> = Vec::new();
+    for files in discovery.project_files.chunk_by(|a, b| a.components().count() == b.components().count()) {
+        let mut siblings: Vec<Pinned> = Vec::new();
+        for (challenge, solutions) in
+            files.iter().map(|file| pins::read(file)).collect::<Result<Vec<_>>>()?.concat()
+        {
+            match siblings.iter_mut().find(|(known, _)| known.id == challenge.id) {
+                Some((_, known)) => known.extend(solutions),
+                None => siblings.push((challenge, solutions)),
+            }
+        }
+        pinned = merged(pinned, siblings);
+    }
+    Ok((!discovery.is_empty() || !pinned.is_empty()).then_some((discovery, pinned)))
+}
+
+/// The pins of the directories above `here`, up to `root`, whose solutions are inside `here`.
+fn pins_above(here: &Path, root: &Path) -> Result<Vec<Pinned>> {
+    let is_inside = |solution: &Solution| {
+        let path = solution.path().and_then(|path| dunce::canonicalize(path).ok());
+        path.is_some_and(|path| Path::new(&from_here(&path)).is_relative())
+    };
+    let mut pinned = Vec::new();
+    for directory in here.ancestors().skip(1).take_while(|directory| directory.starts_with(root)) {
+        let mut outer = pins::read(&directory.join(project_file::NAME))?;
+        outer.iter_mut().for_each(|(_, solutions)| solutions.retain(is_inside));
+        outer.retain(|(_, solutions)| !solutions.is_empty());
+        pinned = merged(outer, pinned);
+    }
+    Ok(pinned)
+}
+
+/// `first`, and the challenges that only `second` pins.
+fn merged(mut first: Vec<Pinned>, mut second: Vec<Pinned>) -> Vec<Pinned> {
+    second.retain(|(challenge, _)| first.iter().all(|(known, _)| known.id != challenge.id));
+    first.extend(second);
+    first
+}
+
+/// Whether a directory is a checkout of this project, or its `host` package. The programs there are test fixtures.
+fn is_host_checkout(directory: &Path) -> bool {
+    let root = if directory.ends_with("host") { directory.parent().unwrap_or(directory) } else { directory };
+    ["wit/node.wit", "guest-sdk/Cargo.toml", "host/Cargo.toml"].iter().all(|file| root.join(file).is_file())
+}

@@ -1,0 +1,199 @@
+//! What a challenge is run on, how it is built, and how a test names it.
+
+use std::ffi::OsString;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+use glomers_campaign::Loader;
+use glomers_campaign::subject::plugin::is_bare_name;
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_campaign::trial::spec::{TestSpec, setting};
+use glomers_toolchains::{Profile, from_here};
+
+use super::list::Challenge;
+use crate::{Code, Frontend, Invocation};
+
+/// Runs the commands of `host.toml`.
+const SHELL: &str = "/bin/sh";
+
+/// Lines of a failed build command that are shown. Build tools print the error last.
+const BUILD_LINES: usize = 20;
+
+/// A node to grade. Paths are absolute, or relative to the working directory.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Solution {
+    /// A name, a component, or the source directory of a plugin.
+    Plugin {
+        /// As for `--plugin`.
+        name: String,
+        /// As for `--set`.
+        settings: Vec<(String, String)>,
+    },
+    /// An ordinary program in the simulator.
+    Program {
+        /// As for `--program`.
+        path: PathBuf,
+        /// Its arguments.
+        arguments: Vec<OsString>,
+        /// Its environment variables.
+        env: Vec<(String, String)>,
+    },
+    /// A native executable.
+    Executable {
+        /// As for `--bin`.
+        path: PathBuf,
+        /// Its arguments.
+        arguments: Vec<OsString>,
+    },
+    /// A shell command that starts a native node in `directory`, and the command that builds it.
+    Command {
+        /// Starts a node.
+        line: String,
+        /// Runs once, before any node starts.
+        build: Option<String>,
+        /// The directory of its `host.toml`.
+        directory: PathBuf,
+    },
+}
+
+impl Solution {
+    /// The plugin that comes with the host.
+    pub(crate) fn bundled(challenge: &Challenge) -> Solution {
+        let settings = challenge.settings.iter().map(|text| setting(text).expect("it is KEY=VALUE"));
+        Solution::Plugin { name: challenge.plugin.to_owned(), settings: settings.collect() }
+    }
+
+    /// A program without arguments.
+    pub fn program(path: impl Into<PathBuf>) -> Solution {
+        Solution::Program { path: path.into(), arguments: Vec::new(), env: Vec::new() }
+    }
+
+    /// The plugin whose source is in a directory.
+    pub(crate) fn plugin_in(directory: &Path) -> Solution {
+        let name = from_here(directory);
+        let name = if name != "." && is_bare_name(&name) { format!("./{name}") } else { name };
+        Solution::Plugin { name, settings: Vec::new() }
+    }
+
+    /// The file or directory that it is built from, unless it is a command.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        match self {
+            Solution::Plugin { name, .. } => Some(Path::new(name)),
+            Solution::Program { path, .. } | Solution::Executable { path, .. } => Some(path),
+            Solution::Command { .. } => None,
+        }
+    }
+
+    /// The source directory of a plugin. A bare name never means one, because it is looked up in `plugins`.
+    fn plugin_source(&self) -> Option<&Path> {
+        let Solution::Plugin { name, .. } = self else { return None };
+        let is_path = name == "." || !is_bare_name(name);
+        Some(Path::new(name)).filter(|path| {
+            is_path && glomers_toolchains::is_plugin(path) && !glomers_toolchains::program::is_program(path)
+        })
+    }
+
+    /// Builds and compiles it, so that its tests only have to load it. Errors suggest commands with the flags of `challenge`.
+    pub(crate) fn build(&self, challenge: &Challenge, frontend: &dyn Frontend) -> Result<()> {
+        if let Some(source) = self.plugin_source() {
+            let build = || glomers_toolchains::one_with(source, None, Profile::Test);
+            frontend.loader().during(&format!("building {}", source.display()), build)?;
+        }
+        if let Solution::Command { build: Some(line), directory, .. } = self {
+            run_build(line, directory, frontend.loader())?;
+        }
+        self.test(challenge.spec(), frontend)?.plan(frontend).map(drop)
+    }
+
+    /// Whether both run the same code, whatever their arguments. A directory stands for the only program in it.
+    pub(crate) fn is_same_code(&self, other: &Solution) -> bool {
+        let real = |solution: &Solution| dunce::canonicalize(solution.path()?).ok();
+        let contains = |outer: &Path, inner: &Path| {
+            let is_entry =
+                inner.is_file() && [inner.parent(), inner.ancestors().nth(2)].contains(&Some(outer));
+            inner == outer || is_entry
+        };
+        match (real(self), real(other)) {
+            (Some(one), Some(other)) => contains(&one, &other),
+            _ => self.to_string() == other.to_string(),
+        }
+    }
+
+    /// Whether one build serves both.
+    pub(crate) fn shares_build_with(&self, other: &Solution) -> bool {
+        match (self, other) {
+            (
+                Solution::Command { build, directory, .. },
+                Solution::Command { build: same, directory: place, .. },
+            ) => build == same && directory == place,
+            _ => std::mem::discriminant(self) == std::mem::discriminant(other) && self.path() == other.path(),
+        }
+    }
+
+    /// The test that runs `spec` on it.
+    pub(crate) fn test(&self, mut spec: TestSpec, frontend: &dyn Frontend) -> Result<Invocation> {
+        let (code, arguments) = match self {
+            Solution::Plugin { name, settings } => {
+                let component = self.plugin_source().map(glomers_toolchains::component_of).transpose()?;
+                let name = component.map_or_else(|| name.clone(), |path| frontend.plugin_name(&path));
+                spec.settings.clone_from(settings);
+                (Code::Plugin(name), Vec::new())
+            }
+            Solution::Program { path, arguments, env } => {
+                spec.env.clone_from(env);
+                (Code::Program(path.clone()), arguments.clone())
+            }
+            Solution::Executable { path, arguments } => (Code::Executable(path.clone()), arguments.clone()),
+            Solution::Command { line, directory, .. } => {
+                // Nodes start in the temporary directory, as they do under Maelstrom.
+                let script = format!("cd {} && {line}", quoted(&directory.to_string_lossy()));
+                (Code::Executable(SHELL.into()), vec!["-c".into(), script.into()])
+            }
+        };
+        Ok(Invocation { code, arguments, spec, seed: None, targets: Vec::new() })
+    }
+
+    /// Whether it can be started from this directory. A command belongs to the directory of its `host.toml`.
+    pub(crate) fn runs_in(&self, here: &Path) -> bool {
+        !matches!(self, Solution::Command { directory, .. } if directory != here)
+    }
+
+    /// Whether its nodes are processes that run in real time.
+    pub(crate) fn is_native(&self) -> bool {
+        matches!(self, Solution::Executable { .. } | Solution::Command { .. })
+    }
+}
+
+/// Its name in the table.
+impl fmt::Display for Solution {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Solution::Plugin { name, settings } => {
+                f.write_str(name)?;
+                // The settings of a user's plugin are on the command line or in `host.toml`, and can be long.
+                let is_bundled =
+                    super::list::CHALLENGES.iter().any(|challenge| *self == Solution::bundled(challenge));
+                settings
+                    .iter()
+                    .filter(|_| is_bundled)
+                    .try_for_each(|(key, value)| write!(f, " {key}={value}"))
+            }
+            Solution::Program { path, .. } | Solution::Executable { path, .. } => path.display().fmt(f),
+            Solution::Command { line, .. } => f.write_str(line),
+        }
+    }
+}
+
+fn run_build(line: &str, directory: &Path, loader: &dyn Loader) -> Result<()> {
+    let mut command = Command::new(SHELL);
+    command.arg("-c").arg(format!("exec 2>&1\n{line}")).current_dir(directory).stdin(Stdio::null());
+    let output = loader.during(&format!("running {line}"), || command.output());
+    let output = output.with_context(|| format!("cannot run `{line}` with {SHELL}"))?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    let lines: Vec<_> = text.trim_end().lines().collect();
+    let tail = lines[lines.len().saturating_sub(BUILD_LINES)..].join("\n");
+    ensure!(output.status.success(), "the build command `{line}` failed ({}):\n{tail}", output.status);
+    Ok(())
+}

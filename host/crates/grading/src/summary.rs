@@ -1,0 +1,103 @@
+//! The rows of one command, and what follows from them: the remarks, the pins, and whether it passed.
+
+use std::path::Path;
+
+use anyhow::{Result, ensure};
+use glomers_campaign::project_file;
+use glomers_protocol::HOST;
+
+use super::assignment::Claim;
+use super::pins::{self, Pinned};
+use super::row::{self, Grade, Row};
+use super::selection::Selection;
+use crate::Invocation;
+
+/// A graded selection.
+pub struct Summary {
+    selection: Selection,
+    /// One for each entry.
+    rows: Vec<Row>,
+    /// Whether the user named the challenges. Each must then be tested.
+    is_requested: bool,
+}
+
+impl Summary {
+    pub(super) fn new(selection: Selection, rows: Vec<Row>, is_requested: bool) -> Summary {
+        Summary { selection, rows, is_requested }
+    }
+
+    /// The rows that decide whether it passed.
+    pub fn counted(&self) -> impl Iterator<Item = &Row> {
+        self.rows.iter().filter(|row| self.is_requested || row.verdict.is_graded())
+    }
+
+    /// Whether some row counts, and all that count pass.
+    pub fn has_passed(&self) -> bool {
+        self.counted().next().is_some() && self.counted().all(|row| row.verdict == Grade::Pass)
+    }
+
+    /// A row for each solution and challenge, in the order of the challenges.
+    pub fn rows(&self) -> &[Row] {
+        &self.rows
+    }
+
+    /// The reason for each failure, and the warnings of rows that pass.
+    pub fn remarks(&self) -> Vec<String> {
+        row::remarks(&self.rows)
+    }
+
+    /// What was tested and what was not, where the table does not show it.
+    pub fn notes(&self) -> Vec<String> {
+        let mut notes = self.selection.notes.clone();
+        if self.selection.is_bundled {
+            notes.push(format!(
+                "these are the bundled plugins, not your code; to test that, run `{HOST} challenges` in its repository, or pass --program PATH"
+            ));
+        }
+        let mut graded = self.selection.entries.iter().zip(&self.rows);
+        let is_doubtful =
+            |row: &Row| row.verdict > Grade::Pass && row.shown.is_some() && row.of.part() > Some('a');
+        if let Some((_, row)) = graded.find(|(entry, row)| entry.claim == Claim::Inferred && is_doubtful(row))
+        {
+            notes.push(format!(
+                "the name of {} does not say which parts of challenge {} it solves; to choose them, pass --save and edit {}",
+                row.solution.as_ref().map(ToString::to_string).unwrap_or_default(),
+                row.of.number(),
+                project_file::NAME
+            ));
+        }
+        if let Some(row) = self.counted().find(|row| row.verdict == Grade::NotStarted) {
+            let id = row.of.id;
+            notes.push(format!(
+                "found no solution to {id}; pass --program PATH, or start one: {HOST} new --challenge {id}"
+            ));
+        }
+        notes
+    }
+
+    /// The test that each row shows.
+    pub fn shown_tests(&self) -> impl Iterator<Item = &Invocation> {
+        self.rows.iter().filter_map(|row| row.shown.as_ref()).map(|run| &run.test)
+    }
+
+    /// The test that shows the first failure, or else the first test, and whether it is invalid.
+    pub fn shown_test(&self) -> Option<(&Invocation, bool)> {
+        let ran = || self.rows.iter().filter_map(|row| Some((row, row.shown.as_ref()?)));
+        let (row, run) = ran().find(|(row, _)| row.verdict != Grade::Pass).or_else(|| ran().next())?;
+        Some((&run.test, row.verdict == Grade::Invalid))
+    }
+
+    /// Pins each challenge that has a solution.
+    pub fn save(&self, file: &Path) -> Result<()> {
+        ensure!(!self.selection.is_bundled, "there is no solution of yours to save");
+        let graded: Vec<_> = self.rows.iter().filter(|row| row.verdict.is_graded()).collect();
+        ensure!(!graded.is_empty(), "no challenge has a solution to save");
+        let here = dunce::canonicalize(".")?;
+        let pin = |rows: &[&Row]| -> Pinned {
+            (rows[0].of, rows.iter().filter_map(|row| row.solution.clone()).collect())
+        };
+        let mut pinned: Vec<_> = graded.chunk_by(|a, b| a.of.id == b.of.id).map(pin).collect();
+        pinned.retain(|(_, solutions)| solutions.iter().all(|solution| solution.runs_in(&here)));
+        pins::write(file, &pinned)
+    }
+}

@@ -1,0 +1,107 @@
+//! Connects grading to the command line: the search path, replay commands and the progress bar.
+
+use std::path::Path;
+
+use anyhow::Result;
+use glomers_campaign::Loader;
+use glomers_grading::list::Challenge;
+use glomers_grading::{Code, Frontend, Invocation, Row, Solution};
+use glomers_protocol::HOST;
+use glomers_simulator::Progress;
+use indicatif::ProgressBar;
+
+use super::output;
+use crate::cli::terminal::{self, note};
+use crate::cli::{host_test, plugin};
+
+/// The front end of one grading. It shows a progress bar until it is dropped.
+pub(super) struct Console {
+    /// Whether each row is announced on standard error when it is finished.
+    pub announces_rows: bool,
+    /// Whether to install the signal handlers that end native nodes, if the selection has any.
+    pub installs_signal_handlers: bool,
+    bar: ProgressBar,
+    /// The defaults of `host test`, which load what belongs to no test.
+    defaults: host_test::Arguments,
+}
+
+impl Console {
+    /// `is_quiet` hides the progress bar.
+    pub fn new(is_quiet: bool) -> Console {
+        Console {
+            announces_rows: false,
+            installs_signal_handlers: false,
+            bar: terminal::bar(is_quiet, 0, "{bar:30} {elapsed}: {wide_msg}"),
+            defaults: host_test::Arguments::default(),
+        }
+    }
+}
+
+impl Drop for Console {
+    fn drop(&mut self) {
+        self.bar.finish_and_clear();
+    }
+}
+
+impl Frontend for Console {
+    fn loader(&self) -> &dyn Loader {
+        &self.defaults
+    }
+
+    fn loader_for(&self, test: &Invocation) -> Box<dyn Loader> {
+        Box::new(host_test::Arguments::from(test))
+    }
+
+    fn plugin_name(&self, component: &Path) -> String {
+        plugin::name_from_here(component)
+    }
+
+    fn replay_command(&self, test: &Invocation) -> String {
+        let test = host_test::Arguments::from(test);
+        let seed = test.seed.map(|seed| format!(" --seed {seed}")).unwrap_or_default();
+        format!("{HOST} test {}{seed}{}", test.replay_flags(), test.replay_arguments())
+    }
+
+    fn on_queued(&self) {
+        self.bar.inc_length(1);
+    }
+
+    fn on_selected(&self, has_native: bool) -> Result<()> {
+        if has_native && self.installs_signal_handlers {
+            glomers_processes::end_on_signals(host_test::tell_end)?;
+        }
+        if has_native && self.bar.is_hidden() {
+            note("native programs run in real time, so a challenge can take a few minutes");
+        }
+        Ok(())
+    }
+
+    fn on_progress(&self, challenge: &Challenge, solution: &Solution, progress: &Progress) {
+        let seconds = progress.time_ns / 1_000_000_000;
+        self.bar.set_message(format!(
+            "challenge {}, {solution}: {seconds} s, {} operations",
+            challenge.id, progress.ops
+        ));
+    }
+
+    fn on_graded(&self, row: &Row) {
+        self.bar.inc(1);
+        if self.announces_rows && row.verdict.is_graded() {
+            note(output::headline(row));
+        }
+    }
+}
+
+impl From<&Invocation> for host_test::Arguments {
+    fn from(test: &Invocation) -> host_test::Arguments {
+        let Invocation { code, arguments, spec, seed, targets } = test.clone();
+        let mut flags = host_test::Arguments { spec, program_arguments: arguments, ..Default::default() };
+        (flags.seed, flags.targets) = (seed, targets);
+        match code {
+            Code::Plugin(name) => flags.plugin = Some(name),
+            Code::Program(path) => flags.program = Some(path),
+            Code::Executable(file) => flags.bin = Some(file),
+        }
+        flags
+    }
+}
