@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use wasmtime::{ResourceLimiter, bail, format_err};
 
-use super::{heap, shortage};
+use super::{compat, heap, shortage};
 
 /// Bounds on one guest.
 #[derive(Clone, Copy, Debug)]
@@ -84,7 +84,7 @@ impl Meter {
             return None;
         }
         if matches!(self.refusal, Some(Refusal::System)) {
-            return Some(format_err!("{}", shortage::NO_MEMORY));
+            return Some(format_err!("{}", compat::NO_MEMORY));
         }
         self.is_exceeded = true;
         Some(format_err!("{}; {}", OverLimit(self.memory_limit), heap::OVERHEAD))

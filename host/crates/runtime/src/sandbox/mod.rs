@@ -2,6 +2,7 @@
 //! in [`guest`](crate::guest), what it can do as a workload in `glomers_simulator::workload`; both are built on this.
 
 pub mod cache;
+mod compat;
 pub mod contract;
 #[cfg(target_os = "linux")]
 mod crowd;

@@ -1,15 +1,12 @@
 //! Recognizes that the operating system has refused the host a resource, and names the limit. Such a failure says nothing about
 //! the guest, so its run has no verdict.
 
-use std::cell::{Cell, RefCell};
 use std::fs;
 use std::io::{self, BufRead};
 
-use super::Trap;
+use super::compat;
+pub use super::compat::{Watch, has_caused};
 use super::reservation::ProcessLimits;
-
-/// The error of a memory creator. wasmtime only accepts a string from it, so [`is_refusal`] compares with this one.
-pub(super) const NO_MEMORY: &str = "cannot allocate a linear memory";
 
 /// The exit status of a host that ends because of a refusal. It is that of a test without a verdict.
 pub const EXIT_STATUS: u8 = 255;
@@ -17,44 +14,16 @@ pub const EXIT_STATUS: u8 = 255;
 /// A process within this many mappings of the system's maximum is considered to have reached it.
 const MAPPINGS_TOLERANCE: usize = 1000;
 
-thread_local! {
-    static REFUSALS: Cell<u64> = const { Cell::new(0) };
-    static REASON: RefCell<String> = const { RefCell::new(String::new()) };
-}
-
-/// Detects refusals during a piece of work on the current thread. A `Trap` cannot carry this, because its fields are released API.
-#[derive(Clone, Copy, Debug)]
-pub struct Watch(u64);
-
-impl Watch {
-    /// Ignores all earlier refusals.
-    #[inline]
-    pub fn start() -> Watch {
-        Watch(REFUSALS.get())
-    }
-
-    /// The reason for the latest refusal since the start, if there was one.
-    #[inline]
-    pub fn refusal(self) -> Option<String> {
-        (REFUSALS.get() != self.0).then(|| REASON.with_borrow(String::clone))
-    }
-}
-
 /// Whether the operating system caused this error of wasmtime by refusing memory or a file descriptor.
 fn is_refusal(error: &wasmtime::Error) -> bool {
     error.is::<wasmtime::OutOfMemory>()
-        || error.root_cause().to_string() == NO_MEMORY
+        || compat::is_no_memory(error)
         || os_error(error).is_some_and(|error| is_out_of_memory(&error) || is_out_of_files(&error))
 }
 
 /// Handles a failed `memory.grow` or `table.grow`. A guest sees its own declared maximum as -1, but must never see a refusal.
 pub(crate) fn fail_on_refusal(error: wasmtime::Error) -> wasmtime::Result<()> {
     if is_refusal(&error) { Err(error) } else { Ok(()) }
-}
-
-/// Whether the latest refusal on the current thread caused this trap.
-pub fn has_caused(trap: &Trap) -> bool {
-    REASON.with_borrow(|reason| !reason.is_empty() && trap.reason.starts_with(reason))
 }
 
 /// If the error is a refusal, records it for [`Watch`] and returns a sentence that names the limit.
@@ -66,8 +35,7 @@ pub(crate) fn explain(error: &wasmtime::Error) -> Option<String> {
         Some(_) => "the host has too many open files; raise the limit with `ulimit -n`".to_owned(),
         None => out_of_memory(),
     };
-    REFUSALS.set(REFUSALS.get() + 1);
-    REASON.set(reason.clone());
+    compat::record_refusal(&reason);
     Some(reason)
 }
 
