@@ -15,6 +15,7 @@ pub(super) use self::path::{Ending, MAX_PATH, Path, is_below};
 use super::descriptors::Target;
 use super::exit::{Stop, size};
 use super::model::ProcessModel;
+use super::properties;
 use crate::guest::Change;
 
 /// The bytes that a disk writes atomically.
@@ -174,15 +175,13 @@ impl FileSystem {
 
     pub fn status(&self, target: &Target) -> Status {
         let unknown = Status { inode: 0, links: 1, size: 0, times: Times::at(self.now_ns) };
-        match (target, self.model) {
-            (&Target::File { inode, .. }, ProcessModel::V1) => {
-                Status { inode, size: self.size(inode), ..unknown }
-            }
-            (&Target::File { inode, .. }, _) => {
+        match (target, properties(self.model).has_file_metadata) {
+            (&Target::File { inode, .. }, false) => Status { inode, size: self.size(inode), ..unknown },
+            (&Target::File { inode, .. }, true) => {
                 let File { names, data, times, .. } = &self.files[&inode];
                 Status { inode, links: *names, size: data.len(), times: *times }
             }
-            (Target::Directory(path), model) if model > ProcessModel::V1 => match self.names.get(path) {
+            (Target::Directory(path), true) => match self.names.get(path) {
                 Some(name) => Status { inode: name.inode, times: name.times, ..unknown },
                 None => Status { links: 0, ..unknown },
             },
@@ -275,9 +274,9 @@ impl FileSystem {
         if file.names > 0 {
             file.stored_sectors.extend(sectors.start..sectors.end.min(file.data.len().div_ceil(SECTOR)));
             // A hole has no record to delete.
-            let sectors: Vec<usize> = match model {
-                ProcessModel::V1 => sectors.collect(),
-                _ => file.stored_sectors.range(sectors).copied().collect(),
+            let sectors: Vec<usize> = match properties(model).has_sparse_files {
+                false => sectors.collect(),
+                true => file.stored_sectors.range(sectors).copied().collect(),
             };
             let changes = sectors.into_iter().map(|sector| self.sector_record(inode, sector)).collect();
             self.store(changes);
@@ -285,8 +284,8 @@ impl FileSystem {
     }
 
     fn store(&mut self, changes: Vec<Change>) {
-        // In the first model, small writes to one sector reach the disk together, unless the process blocks in between.
-        if self.model == ProcessModel::V1
+        // Merged writes to one sector reach the disk together, unless the process blocks in between.
+        if !properties(self.model).separates_sector_writes
             && let (Some(DiskCommand::Write(last)), [new]) = (self.commands.last_mut(), &changes[..])
             && matches!(&last[..], [old] if old.key == new.key)
         {
@@ -311,7 +310,7 @@ impl FileSystem {
             // Linux refuses to sync a pipe in the same way.
             _ => return Err(FileError::Invalid),
         };
-        if self.model == ProcessModel::V1 {
+        if !properties(self.model).syncs_each_file {
             (scope, self.unsynced_writes) = (SyncScope::All, 0);
         }
         self.syncs += 1;

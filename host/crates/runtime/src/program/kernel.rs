@@ -15,6 +15,7 @@ use super::descriptors::{Descriptors, Stream, Target};
 use super::exit::{Stop, size};
 use super::files::{DiskRequest, FileError, FileSystem};
 use super::model::ProcessModel;
+use super::properties;
 use super::scheduler::{BUSY_SLEEP_NS, Preemption, Scheduler, ThreadId, Wait};
 use super::sockets::{Hosts, SharedStack, SocketId, Stack};
 use crate::node::disk::{Contents, DiskLimits};
@@ -230,12 +231,16 @@ impl Kernel {
 
     /// How many bytes the next read of standard input may return.
     pub fn readable_input(&self) -> usize {
-        if self.model == ProcessModel::V1 { self.input.len() } else { self.input.len().min(PIPE_BYTES) }
+        if properties(self.model).has_pipe_reads {
+            self.input.len().min(PIPE_BYTES)
+        } else {
+            self.input.len()
+        }
     }
 
     /// Moves waiting input to `buffer`, and returns the number of bytes.
     pub fn read_input(&mut self, buffer: &mut [u8]) -> usize {
-        if self.model > ProcessModel::V1 {
+        if properties(self.model).has_pipe_reads {
             self.input.make_contiguous();
         }
         let length = buffer.len().min(self.readable_input());

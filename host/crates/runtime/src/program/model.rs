@@ -1,6 +1,7 @@
 //! The versions of the process model. A schedule records its version, so that it replays in the same way in later releases.
 
-/// How a simulated process behaves: where threads switch, how input arrives, and what a crash leaves of its files.
+/// How a simulated process behaves: where threads switch, how input arrives, and what a crash leaves of its files. Its
+/// [`Properties`](super::Properties) name the differences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum ProcessModel {

@@ -6,7 +6,7 @@ use smol_str::SmolStr;
 
 use super::SimulatedProgram;
 use super::clock::Clock;
-use super::streams::Streams;
+use super::streams::{Ending, Streams};
 use crate::cluster::{Death, Output};
 use crate::log::Line;
 
@@ -68,11 +68,10 @@ impl Client {
         let exit = self.process.as_ref().and_then(Process::exit);
         self.streams.read_stdout(&self.output.stdout, exit.is_some(), take);
         self.output.stdout.clear();
-        let (Death { reason, details }, _) = self.streams.death(exit?, program);
-        let reason = reason.strip_prefix("it ").unwrap_or(&reason);
+        let Ending { predicate, details, .. } = self.streams.ending(exit?, program);
         let cause = self.limitation().map(|clause| format!(". Before that, it {clause}")).unwrap_or_default();
         self.process = None;
-        Some(Death { reason: format!("lost its client program, which {reason}{cause}"), details })
+        Some(Death { reason: format!("lost its client program, which {predicate}{cause}"), details })
     }
 
     /// Adds its log to that of its node.

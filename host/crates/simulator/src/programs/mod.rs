@@ -22,7 +22,7 @@ use glomers_protocol::segment::client_of;
 use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Disk;
 use glomers_runtime::program::{
-    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, ProcessModel, SharedStack,
+    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, properties,
 };
 
 use self::streams::Streams;
@@ -122,9 +122,9 @@ impl<'p> ProgramCluster<'p> {
             starts: 0,
             now_ns: 0,
             clock: Clock::new(test.seed.stream("clock offset", index).random_range(0..MAX_CLOCK_OFFSET_NS)),
-            disk: match model {
-                ProcessModel::V1 => SimulatedDisk::new(program.options.disk),
-                _ => SimulatedDisk::with_ordered_keys(program.options.disk),
+            disk: match properties(model).syncs_each_file {
+                false => SimulatedDisk::new(program.options.disk),
+                true => SimulatedDisk::with_ordered_keys(program.options.disk),
             },
             input: Pipe::new(model, test, index),
             output: program::Output::default(),

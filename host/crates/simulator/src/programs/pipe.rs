@@ -3,7 +3,7 @@
 //! Each choice depends on the seed and the time, and not on earlier choices. A bug therefore survives when the shrinker removes the
 //! operations before it.
 
-use glomers_runtime::program::{PIPE_BYTES, ProcessModel, mix};
+use glomers_runtime::program::{PIPE_BYTES, ProcessModel, mix, properties};
 use rand::Rng;
 
 use super::IDLE_MACHINE;
@@ -29,7 +29,7 @@ pub(super) struct Pipe {
 
 impl Pipe {
     pub fn new(model: ProcessModel, test: &Test, node: u64) -> Pipe {
-        let seed = (model > ProcessModel::V1).then(|| test.seed.stream("pipe", node).next_u64());
+        let seed = properties(model).has_pipe_reads.then(|| test.seed.stream("pipe", node).next_u64());
         Pipe { seed, is_idle: test.scheduling_jitter_ns == 0, has_more: false, wake_up_ns: None }
     }
 

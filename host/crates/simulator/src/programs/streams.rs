@@ -1,7 +1,7 @@
 //! Turns what a simulated program writes into messages, log lines and the report of its death.
 
 use glomers_runtime::guest::TrapCause;
-use glomers_runtime::program::{Exit, ProcessModel, Stop};
+use glomers_runtime::program::{Exit, Stop, properties};
 use smol_str::SmolStr;
 
 use super::SimulatedProgram;
@@ -27,6 +27,16 @@ const RUST_UNSUPPORTED: [&str; 8] = [
 /// How Rust and serde describe a number that is too large for its type, which may be `usize`.
 const RUST_OVERFLOW: [&str; 5] =
     [" with overflow", "capacity overflow", "PosOverflow", "TryFromIntError", "`, expected usize"];
+
+/// Why a program ended.
+pub(super) struct Ending {
+    /// What the program did, without a subject: "exited with status 1".
+    pub predicate: String,
+    /// Its backtrace.
+    pub details: Vec<String>,
+    /// The cause, if it is a limitation of the simulator.
+    pub cause: Option<TrapCause>,
+}
 
 /// The output streams of a node.
 #[derive(Default)]
@@ -97,15 +107,22 @@ impl Streams {
         self.capture.written()
     }
 
-    /// Explains an exit. If the simulator is the cause, the reason ends with the program's fallback.
+    /// Explains the exit of a node. The reason for a limitation follows the node's name, and any other is a sentence.
     pub fn death(&self, exit: &Exit, program: &SimulatedProgram) -> (Death, Option<TrapCause>) {
+        let Ending { predicate, details, cause } = self.ending(exit, program);
+        let reason = if cause.is_some() { predicate } else { format!("it {predicate}") };
+        (Death { reason, details }, cause)
+    }
+
+    /// Explains an exit. If the simulator is the cause, the text ends with the program's fallback.
+    pub fn ending(&self, exit: &Exit, program: &SimulatedProgram) -> Ending {
         let words = self.capture.last_words("").tell();
         let mentions = |phrases: &[&str]| {
             words.reason.as_ref().is_some_and(|reason| phrases.iter().any(|phrase| reason.contains(phrase)))
         };
         let is_unported = mentions(&RUST_UNSUPPORTED);
         // A negative number fits no `usize`.
-        let has_overflowed = program.executable.model() >= ProcessModel::V2
+        let has_overflowed = properties(program.executable.model()).checks_integer_overflow
             && mentions(&RUST_OVERFLOW)
             && !mentions(&["integer `-"]);
         let last_words =
@@ -124,11 +141,9 @@ impl Streams {
                 "overflowed an integer. A native build may not, because `usize` has only 32 bits on WebAssembly{last_words}"
             ),
             stop if stop.is_limitation() => format!("{stop}{last_words}"),
-            stop => return (Death { reason: format!("it {stop}{last_words}"), details }, None),
+            stop => return Ending { predicate: format!("{stop}{last_words}"), details, cause: None },
         };
-        (
-            Death { reason: format!("{limitation}. {}", program.fallback), details },
-            Some(TrapCause::Unsupported),
-        )
+        let predicate = format!("{limitation}. {}", program.fallback);
+        Ending { predicate, details, cause: Some(TrapCause::Unsupported) }
     }
 }

@@ -3,7 +3,7 @@
 use super::path::{Ending, Path, ancestors, is_below, split};
 use super::{DiskCommand, Entry, File, FileError, FileSystem, Inode, NAME_BYTES, Name, SECTOR, Times};
 use crate::guest::Change;
-use crate::program::ProcessModel;
+use crate::program::properties;
 
 /// The positions of `.` and `..` in a listing.
 const DOTS: [(u64, &str); 2] = [(1, "."), (2, "..")];
@@ -26,7 +26,7 @@ impl FileSystem {
     /// and other changes to the directory do not move it.
     pub fn list(&self, path: &str, after: u64) -> Vec<ListEntry<'_>> {
         let names = self.below(path).filter(|(name, _)| !name.contains('/'));
-        let mut list: Vec<_> = if self.model == ProcessModel::V1 {
+        let mut list: Vec<_> = if !properties(self.model).has_hashed_listings {
             let inode = |entry| if let Entry::File(inode) = entry { inode } else { Inode::MAX };
             let numbered = (1..).zip(names.map(|(name, found)| (name, found.entry)));
             numbered
@@ -105,9 +105,11 @@ impl FileSystem {
     pub fn assume_parents(&mut self, path: &str) -> Result<(), FileError> {
         for directory in ancestors(path) {
             match self.names.get(directory) {
-                Some(name) if !name.is_assumed && self.model > ProcessModel::V1 => break,
+                Some(name) if !name.is_assumed && properties(self.model).assumes_parent_directories => break,
                 Some(_) => {}
-                None if self.model == ProcessModel::V1 => self.create_directory(directory)?,
+                None if !properties(self.model).assumes_parent_directories => {
+                    self.create_directory(directory)?
+                }
                 None => {
                     self.check_new(directory)?;
                     self.add_name(directory, Entry::Directory).is_assumed = true;
@@ -196,7 +198,7 @@ impl FileSystem {
 
     /// Checks a rename in the order that Linux does, and returns whether it moves a directory.
     fn check_rename(&self, from: &Path, to: &Path) -> Result<bool, FileError> {
-        let is_strict = self.model > ProcessModel::V1;
+        let is_strict = properties(self.model).has_strict_file_errors;
         if !is_strict {
             self.find(from)?;
         }

@@ -1,7 +1,7 @@
 //! Path resolution.
 
 use super::{Entry, FileError, FileSystem};
-use crate::program::ProcessModel;
+use crate::program::properties;
 
 /// The longest path and the longest name, as on Linux.
 pub const MAX_PATH: usize = 4096;
@@ -33,7 +33,7 @@ pub enum Ending {
 impl FileSystem {
     /// Resolves a path against a directory. `..` never leaves the root.
     pub fn resolve(&self, directory: &str, path: &str) -> Result<Path, FileError> {
-        let is_strict = self.model > ProcessModel::V1;
+        let is_strict = properties(self.model).has_strict_file_errors;
         if path.len() > MAX_PATH {
             return Err(FileError::NameTooLong);
         }

@@ -7,7 +7,7 @@ use super::path::{ancestors, split};
 use super::{DiskCommand, Entry, File, FileSystem, Inode, SECTOR, Times};
 use crate::guest::Change;
 use crate::node::disk::Contents;
-use crate::program::ProcessModel;
+use crate::program::{ProcessModel, properties};
 
 /// The records of a directory that the program created, and of one that the simulator assumed to exist.
 const DIRECTORY: &str = "";
@@ -15,9 +15,9 @@ const ASSUMED_DIRECTORY: &str = "assumed";
 
 impl FileSystem {
     fn value(&self, time_ns: u64, bytes: &[u8]) -> Vec<u8> {
-        match self.model {
-            ProcessModel::V1 => bytes.to_vec(),
-            _ => [&time_ns.to_le_bytes(), bytes].concat(),
+        match properties(self.model).has_file_metadata {
+            false => bytes.to_vec(),
+            true => [&time_ns.to_le_bytes(), bytes].concat(),
         }
     }
 
@@ -49,12 +49,14 @@ impl FileSystem {
         for (key, value) in disk.entries() {
             let key = String::from_utf8_lossy(key);
             let (time_ns, value) = match value.and_then(<[u8]>::split_first_chunk) {
-                Some((time, rest)) if model > ProcessModel::V1 => (u64::from_le_bytes(*time), Some(rest)),
+                Some((time, rest)) if properties(model).has_file_metadata => {
+                    (u64::from_le_bytes(*time), Some(rest))
+                }
                 _ => (0, value),
             };
             if !key.starts_with('/') {
                 system.recover_sector(&key, value, time_ns);
-            } else if model == ProcessModel::V1
+            } else if !properties(model).drops_orphaned_names
                 || matches!(system.entry(split(&key).0), Ok(Entry::Directory | Entry::Damaged))
             {
                 system.recover_name(&key, value, time_ns);

@@ -8,7 +8,7 @@ use wasmtime::{Caller, Linker, Result};
 
 use crate::program::exit::Stop;
 use crate::program::memory::Guest;
-use crate::program::model::ProcessModel;
+use crate::program::properties;
 use crate::program::threads::MODULE;
 
 /// A replacement is named with this prefix, followed by the last segment of the function's path.
@@ -84,8 +84,9 @@ fn path_in_std(name: &str) -> Option<String> {
 pub(in crate::program) fn link(linker: &mut Linker<Guest>) -> Result<()> {
     linker.func_wrap(MODULE, "gap", |caller: Caller<'_, Guest>, number: u32| -> Result<()> {
         // In the first model the function runs and fails.
-        let gap =
-            GAPS.get(number as usize).filter(|_| caller.data().thread().kernel().model >= ProcessModel::V2);
+        let gap = GAPS
+            .get(number as usize)
+            .filter(|_| properties(caller.data().thread().kernel().model).stops_at_wasi_gaps);
         gap.map_or(Ok(()), |(_, feature)| Err(Stop::missing(feature).into()))
     })?;
     Ok(())

@@ -10,7 +10,7 @@ use wasmtime::{Caller, Linker, Result};
 
 use crate::program::exit::Stop;
 use crate::program::memory::Guest;
-use crate::program::model::ProcessModel;
+use crate::program::properties;
 use crate::program::threads::MODULE;
 
 /// Where the threads share the largest stack size. In a Rust module this is the far end of the main thread's stack.
@@ -89,7 +89,7 @@ impl Stacks {
 
 pub(in crate::program) fn link(linker: &mut Linker<Guest>) -> Result<()> {
     linker.func_wrap(MODULE, "stack_overflow", |caller: Caller<'_, Guest>| -> Result<()> {
-        if caller.data().thread().kernel().model < ProcessModel::V2 {
+        if !properties(caller.data().thread().kernel().model).detects_stack_overflow {
             return Ok(());
         }
         let reason = "overflowed the stack of a thread. Look for infinite recursion, or give spawned threads more than their 512 KiB (--env RUST_MIN_STACK=BYTES)";

@@ -8,7 +8,7 @@ use crate::program::descriptors::{Descriptor, ROOT, Target};
 use crate::program::files::{Inode, Status};
 use crate::program::kernel::{IDLE_CALL, Kernel};
 use crate::program::memory::{Guest, Memory, enter};
-use crate::program::model::ProcessModel;
+use crate::program::properties;
 
 /// WASI's `fdflags`. `SYNC` covers both `dsync` and `sync`.
 const APPEND: u16 = 1;
@@ -81,7 +81,7 @@ fn link_attributes(linker: &mut Linker<Guest>) -> Result<()> {
         let model = kernel.model;
         let Descriptor { target, flags, .. } = descriptor(kernel, fd)?;
         let denied = match target {
-            _ if model == ProcessModel::V1 => 0,
+            _ if !properties(model).has_strict_file_errors => 0,
             Target::File { access, .. } => {
                 (u64::from(!access.can_read) * READ) | (u64::from(!access.can_write) * WRITE)
             }
@@ -101,7 +101,7 @@ fn link_attributes(linker: &mut Linker<Guest>) -> Result<()> {
     });
     define!(linker, "fd_filestat_set_size", |kernel, _, fd: u32, length: u64| {
         descriptor(kernel, fd)?;
-        let errno = if kernel.model == ProcessModel::V1 { Errno::BADF } else { Errno::INVAL };
+        let errno = if properties(kernel.model).has_strict_file_errors { Errno::INVAL } else { Errno::BADF };
         let inode = writable(kernel, fd).map_err(|_| errno)?;
         Ok(kernel.files.resize(inode, size(length))?)
     });

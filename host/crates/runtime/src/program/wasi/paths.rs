@@ -9,7 +9,7 @@ use crate::program::descriptors::{Access, Target};
 use crate::program::files::{Ending, Entry, FileError, MAX_PATH, Path};
 use crate::program::kernel::Kernel;
 use crate::program::memory::{Guest, Memory, enter};
-use crate::program::model::ProcessModel;
+use crate::program::properties;
 
 /// WASI's `oflags`.
 pub const CREATE: u32 = 1;
@@ -134,14 +134,14 @@ pub fn find(kernel: &Kernel, path: &Path) -> Result<Target, FileError> {
 
 pub fn rename(kernel: &mut Kernel, from: &Path, to: &Path) -> Result<(), FileError> {
     kernel.files.rename(from, to)?;
-    if kernel.model > ProcessModel::V1 {
+    if properties(kernel.model).tracks_renamed_directories {
         kernel.descriptors.rename(&from.text, &to.text);
     }
     Ok(())
 }
 
 pub fn open(kernel: &mut Kernel, path: &Path, how: u32, mut access: Access) -> Result<Target, FileError> {
-    let is_strict = kernel.model > ProcessModel::V1;
+    let is_strict = properties(kernel.model).has_strict_file_errors;
     access.can_read |= !is_strict;
     if how & CREATE != 0 && path.ending == Ending::Slash {
         kernel.files.entry(path.parent())?;

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
-use glomers_runtime::program::ProcessModel;
+use glomers_runtime::program::{ProcessModel, properties};
 use serde::Deserialize;
 
 use self::overlay::Overlay;
@@ -59,7 +59,7 @@ impl Attempt {
         let patched = Attempt { has_overlay: true, ..stock };
         let tagged = |attempt| Attempt { has_appengine_tag: true, ..attempt };
         let mut attempts = if has_port { Vec::new() } else { vec![patched, tagged(patched)] };
-        attempts.extend((model > ProcessModel::V1).then_some(Attempt { may_port: true, ..patched }));
+        attempts.extend(properties(model).ports_go_packages.then_some(Attempt { may_port: true, ..patched }));
         attempts.extend([stock, tagged(stock)]);
         attempts
     }

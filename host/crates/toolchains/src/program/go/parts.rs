@@ -4,7 +4,7 @@
 //! Stored schedules depend on the bytes of a module, so the patch for a released process model must not change. That includes
 //! `runtime.go.txt`.
 
-use glomers_runtime::program::ProcessModel;
+use glomers_runtime::program::{ProcessModel, properties};
 
 use super::patch::Patch;
 use super::sockets;
@@ -18,7 +18,7 @@ pub(super) struct Part {
 
 /// The parts without which the program still runs.
 pub(super) fn optional(model: ProcessModel) -> &'static [Part] {
-    if model == ProcessModel::V1 {
+    if !properties(model).has_optional_go_patches {
         return &[];
     }
     &[
@@ -47,7 +47,7 @@ pub(super) fn optional(model: ProcessModel) -> &'static [Part] {
 pub(super) fn required(patch: &mut Patch<'_>, model: ProcessModel) -> Option<()> {
     scheduling(patch)?;
     process(patch)?;
-    if model == ProcessModel::V1 { first_model_locks(patch) } else { locks(patch) }
+    if properties(model).has_revised_go_locks { locks(patch) } else { first_model_locks(patch) }
 }
 
 /// Shuffles the run queue, and counts the polls of busy loops.

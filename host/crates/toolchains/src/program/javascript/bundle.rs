@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::Result;
-use glomers_runtime::program::ProcessModel;
+use glomers_runtime::program::{ProcessModel, properties};
 use serde_json::{Value, json};
 
 use super::runtime::{self, Runtime};
@@ -77,7 +77,7 @@ pub(super) fn make(esbuild: &Found, entry: &Path, model: ProcessModel) -> Result
     }
     let name = entry.file_name().unwrap_or_default().to_string_lossy();
     let runtime = Runtime::of_bundle(&text);
-    if model == ProcessModel::V1 {
+    if !properties(model).has_revised_javascript_shim {
         // The entry point's "use strict" must not apply to the other modules. After a statement it has no effect.
         let prefix = if places.sources.len() > 1 { ";" } else { "" };
         let source = json!({ "name": name, "text": format!("{prefix}{text}"), "places": places });

@@ -10,7 +10,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, anyhow};
-use glomers_runtime::program::ProcessModel;
+use glomers_runtime::program::{ProcessModel, properties};
 use include_dir::{Dir, include_dir};
 
 use self::runtime::Runtime;
@@ -58,14 +58,19 @@ const COMPONENT_FLAGS: &[&str] =
 
 pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     let entry = entry_point(source)?;
-    if let Some(runtime) = Runtime::of_shebang(&entry).filter(|_| model != ProcessModel::V1) {
+    if let Some(runtime) =
+        Runtime::of_shebang(&entry).filter(|_| properties(model).rejects_other_javascript_runtimes)
+    {
         return Err(runtime.refusal(&entry));
     }
     let (esbuild, componentize) = (LANGUAGE.require(&ESBUILD)?, LANGUAGE.require(&COMPONENTIZE)?);
     let bundle = bundle::make(&esbuild, &entry, model).map_err(|error| explain(error, &entry))?;
     // Programs can see the names of the shim's classes.
-    let (shim, naming): (_, &[&str]) =
-        if model == ProcessModel::V1 { (&SHIM_V1, &[]) } else { (&SHIM, &["--keep-names"]) };
+    let (shim, naming): (_, &[&str]) = if properties(model).has_revised_javascript_shim {
+        (&SHIM, &["--keep-names"])
+    } else {
+        (&SHIM_V1, &[])
+    };
     let mut inputs = [script::inputs(shim, "", "js"), script::inputs(shim, "", "json")].concat();
     let sdk = vendored_sdk::embedded(&["js"])?.into_iter();
     let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path == Path::new(name)));

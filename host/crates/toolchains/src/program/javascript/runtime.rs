@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use glomers_runtime::program::ProcessModel;
+use glomers_runtime::program::{ProcessModel, properties};
 
 use crate::program::{Native, Unsupported, script};
 
@@ -72,7 +72,7 @@ impl Runtime {
 
 /// The flags that make esbuild replace the globals of the runtimes with the trap.
 pub(super) fn flags(model: ProcessModel) -> &'static [&'static str] {
-    if model == ProcessModel::V1 {
+    if !properties(model).rejects_other_javascript_runtimes {
         &["--define:Deno.stdin=__otherRuntime.Deno", "--define:Bun.stdin=__otherRuntime.Bun"]
     } else {
         &["--define:Deno=__otherRuntime.Deno", "--define:Bun=__otherRuntime.Bun"]

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result};
-use glomers_runtime::program::ProcessModel;
+use glomers_runtime::program::{ProcessModel, properties};
 use serde::Deserialize;
 
 use self::gaps::Suspects;
@@ -177,18 +177,20 @@ pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Prob
         settings: ASSERTIONS.map(str::to_owned).into(),
         flags: None,
     };
-    if model >= ProcessModel::V2 {
+    if properties(model).uses_cargo_configuration {
         // A member may have its own configuration.
         project.directory = mirror.path(package_directory);
         project.flags =
             Some(Rustflags::of_project(package_directory, TARGET)?.without(IGNORED_FLAGS).with(FLAGS));
-        if profile(root, "release").is_none_or(|release| release.get("overflow-checks").is_none()) {
+        if properties(model).checks_integer_overflow
+            && profile(root, "release").is_none_or(|release| release.get("overflow-checks").is_none())
+        {
             project.settings.extend(OVERFLOW_CHECKS.map(str::to_owned));
         }
     }
     ensure_target(&project.directory)?;
     project.update_tokio()?;
-    if model >= ProcessModel::V2 {
+    if properties(model).patches_parking_lot {
         project.settings.extend(parking_lot::patch(&project.dependencies(&features), &cache.path)?);
     }
     let mut notes = Vec::new();
@@ -238,7 +240,8 @@ fn with_visible_gaps(
     inputs: &Inputs,
     build_unoptimized: impl FnOnce() -> Result<Result<Vec<u8>, String>>,
 ) -> Result<Vec<u8>> {
-    let Some(suspects) = Suspects::of(&wasm, inputs).filter(|_| model >= ProcessModel::V2) else {
+    let Some(suspects) = Suspects::of(&wasm, inputs).filter(|_| properties(model).has_unoptimized_fallback)
+    else {
         return Ok(wasm);
     };
     let unoptimized =
@@ -400,7 +403,11 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
     let build = format!("rustc --edition=2021 -O {} -o {binary}", quoted(&file));
     let native = Native { build: Some(build), command: vec![binary] };
     let output = cache.path.join("program.wasm");
-    let checks = if model >= ProcessModel::V2 { "-Coverflow-checks=on" } else { "-Coverflow-checks=off" };
+    let checks = if properties(model).checks_integer_overflow {
+        "-Coverflow-checks=on"
+    } else {
+        "-Coverflow-checks=off"
+    };
     let profile = ["-Copt-level=1", "-Cstrip=debuginfo", "-Cdebug-assertions=on", checks];
     let flags = [&["--target", TARGET][..], &profile, &FLAGS].concat();
     let compile = |command: &mut Command| match run(command)? {
