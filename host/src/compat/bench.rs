@@ -18,7 +18,8 @@ pub mod decisions {
     pub use glomers_simulator::decisions::{Decisions, Next};
 
     pub mod adversary {
-        pub use glomers_simulator::decisions::adversary::{Options, Strike};
+        pub use glomers_simulator::compat::Strike;
+        pub use glomers_simulator::decisions::adversary::Options;
     }
 }
 
@@ -65,7 +66,7 @@ pub mod log {
 }
 
 pub mod nemesis {
-    pub use glomers_simulator::nemesis::compat::Fault;
+    pub use glomers_simulator::compat::Fault;
     pub use glomers_simulator::nemesis::{
         Action, DUPLICATION, Episode, Faults, LOSS, Nemesis, Share, Skew, Span, Targets,
     };

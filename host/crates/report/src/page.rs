@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
+use glomers_simulator::nemesis::TABLE;
+
 use super::markup::escaped;
 use super::recording::Recording;
 use super::{columns, lamport, plots};
@@ -100,5 +102,12 @@ const PARTS: [(&str, Fill); 4] = [
     ("{title}", |recording, out| out.write_all(escaped(&recording.about.workload).as_bytes())),
     ("/*style*/", |_, out| out.write_all(STYLE.as_bytes())),
     ("{data}", |recording, mut out| columns::write(recording, &mut out)),
-    ("/*script*/", |_, out| SCRIPT.iter().try_for_each(|part| out.write_all(part.as_bytes()))),
+    ("/*script*/", |_, out| write_script(out)),
 ];
+
+/// Writes the script, with the labels of crashes from the fault table.
+fn write_script(out: &mut dyn Write) -> io::Result<()> {
+    let crashes: Vec<_> = TABLE.iter().filter_map(|row| Some((row.name, row.crash_label?))).collect();
+    let crashes = serde_json::to_string(&crashes)?;
+    SCRIPT.iter().try_for_each(|part| out.write_all(part.replace("/*crashes*/", &crashes).as_bytes()))
+}

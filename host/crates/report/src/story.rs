@@ -11,7 +11,7 @@ use glomers_checker::history::{Kind, Op, Process, Value, notation};
 use glomers_protocol::json::{Member, scan_object};
 use glomers_protocol::{excerpt, quote};
 use glomers_simulator::journal::{self, Happening, MessageId, Note};
-use glomers_simulator::nemesis::{Fault, Span};
+use glomers_simulator::nemesis::{Fault, Phrases, Span, Storage, describe_named};
 use glomers_simulator::network::{DropReason, NETWORK};
 use glomers_simulator::operator::OPERATOR;
 use serde::Serialize;
@@ -158,7 +158,8 @@ fn with_context(recording: &Recording, mut events: Vec<Event>) -> Vec<Event> {
 /// The notes of a run in which faults damage files. They name the files, and the nodes that stopped because of them.
 #[doc(hidden)]
 pub fn damage_notes(recording: &Recording) -> impl Iterator<Item = &Note> {
-    let is_damage = |fault: &Span| matches!(fault.family.parse(), Ok(Fault::BitFlip | Fault::Truncate));
+    let is_damage =
+        |fault: &Span| describe_named(&fault.family).is_some_and(|row| row.damages == Some(Storage::File));
     let has_damage = recording.faults.iter().any(is_damage);
     recording.messages.notes.iter().filter(move |note| has_damage && note.message.is_none())
 }
@@ -273,18 +274,12 @@ fn told(fault: &Span) -> Option<String> {
         Some(to_ns) => (format!("until {}", seconds(to_ns)), format!("restart at {}", seconds(to_ns))),
         None => ("until the end".to_owned(), "down until the end".to_owned()),
     };
+    if let Some(row) = describe_named(&fault.family) {
+        let losses =
+            fault.losses.iter().map(|(node, loss)| format!("; the disk of {node} loses {loss}")).collect();
+        return (row.timeline)(&Phrases { nodes, until, restart, losses, cut: unheard(&fault.effect) });
+    }
     Some(match fault.family.as_str() {
-        "partition" => format!("partition {until}: {}", unheard(&fault.effect)?),
-        "kill" | "corrupt" => {
-            let losses = fault.losses.iter().map(|(node, loss)| format!("; the disk of {node} loses {loss}"));
-            format!("crash of {nodes}, {restart}{}", losses.collect::<String>())
-        }
-        "kill-process" => format!("kill of the process of {nodes}, {restart}; unsynced writes survive"),
-        // A note names the file, unless the node was spared.
-        "bit-flip" => format!("kill of the process of {nodes} for a bit flip, {restart}"),
-        "truncate" => format!("kill of the process of {nodes} for a file truncation, {restart}"),
-        "reset" => format!("reset of the connections of {nodes}"),
-        "wipe" => format!("crash of {nodes} with loss of the whole disk, {restart}"),
         "swap" | "finish-swap" => format!("swap of {nodes} to another plugin version"),
         "operator" => {
             let effect = Value::from_json(&fault.effect).ok()?;
@@ -293,13 +288,6 @@ fn told(fault: &Span) -> Option<String> {
         }
         "upgrade" => format!("restart of {nodes} with the upgraded plugin"),
         "rollback" => format!("restart of {nodes} with the original plugin"),
-        "slow-disk" => format!("slow disk syncs on {nodes} {until}"),
-        "pause" => format!("pause of {nodes} {until}"),
-        "kill-server" => format!("crash of the NATS servers of {nodes}, {restart}"),
-        "pause-server" => format!("pause of the NATS servers of {nodes} {until}"),
-        "slow" => format!("slow links at {nodes} {until}"),
-        "skew" => format!("clock skew on {nodes} {until}"),
-        // The timeline lists the messages that these faults hit.
         _ => return None,
     })
 }

@@ -12,7 +12,7 @@ use glomers_checker::checker::verdict::plain_seconds;
 use glomers_checker::history::notation;
 use glomers_protocol::{excerpt, printable};
 use glomers_simulator::journal::{Happening, Message, Moment};
-use glomers_simulator::nemesis::{Fault, Span};
+use glomers_simulator::nemesis::{Span, describe_named};
 
 use super::participants::{is_client, is_service};
 use super::recording::Recording;
@@ -185,7 +185,10 @@ impl<'a> Trace<'a> {
             style: coloured(AnsiColor::Yellow),
         };
         let lines = |fault: &'a Span| match fault.to_ns {
-            to_ns if to_ns == Some(fault.from_ns) || fault.family == Fault::Reset.as_str() => {
+            to_ns
+                if to_ns == Some(fault.from_ns)
+                    || describe_named(&fault.family).is_some_and(|row| !row.has_duration) =>
+            {
                 vec![line(fault.from_ns, &fault.family, fault.effect.clone())]
             }
             to_ns => {

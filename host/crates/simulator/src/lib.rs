@@ -6,6 +6,7 @@
 
 mod clients;
 pub mod cluster;
+pub mod compat;
 pub mod decisions;
 pub mod disks;
 pub mod inspection;

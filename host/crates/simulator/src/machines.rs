@@ -35,7 +35,7 @@ pub trait Machines {
     /// Aborts a node's connections with other machines.
     fn reset_connections(&mut self, node: usize);
 
-    /// Applies `bit-flip` or `truncate` to a file of a node that is down. Returns what was done, if it has a file.
+    /// Applies a fault that damages files to one file of a node that is down. Returns what was done, if it has a file.
     fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String>;
 
     /// The first node that was refused something which may work natively, and a clause about it that follows its name.

@@ -7,55 +7,15 @@ use glomers_protocol::{HOST, with_command_name};
 use glomers_report::verdict::word;
 use glomers_simulator::inspection::turns::Cause;
 use glomers_simulator::journal::MessageId;
-use glomers_simulator::nemesis::{Action, Fault};
+use glomers_simulator::nemesis::{Description, FaultAction, Requirement, describe_named};
 use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 
+pub use super::help::HELP;
 use super::stop::{Field, Stop, next, previous};
 use super::what_if::{WhatIf, around, targets};
 use super::{Session, comparison, telling, why};
 use crate::trial::spec::shell::quoted_path;
-
-/// Everything that can be said.
-pub const HELP: &str = "\
-Moving through the run
-  step [STOP]           go to the next event, or to the next STOP
-  back [STOP]           go to the previous event, or to the previous STOP
-  run [STOP]            go to the next breakpoint or STOP, or to the end
-  rewind [STOP]         go to the previous breakpoint or STOP, or to the start
-  go TIME|@EVENT|#MESSAGE  go to a time in seconds since the load began, an event, or a message's delivery
-  break [STOP]          set a breakpoint, or list the breakpoints
-  clear [N]             remove breakpoint N, or all breakpoints
-STOP is one of
-  message [TYPE]        a node receives a message
-  NODE                  this node handles an event
-  change FIELD [NODE]   a field of a node's state changes, such as `change log.0.term n2`
-  assertion             an assertion fails or is first satisfied, or an invariant is violated
-  anomaly               a violation becomes visible
-  a CEL condition       it becomes true, such as `nodes.exists(n, n.state.role == 'leader')` or `time > 1.5`
-Inspecting state
-  state [NODE]          print the node states at this point
-  why FIELD [NODE]      show the last event that changed a field, and its causes
-Changing the run (each command replays it with one change at this point, as a new branch)
-  lose [#MESSAGE]       drop a message, by default the one delivered here
-  delay [#MESSAGE] MS   delay a message
-  duplicate [#MESSAGE] [MS]  deliver a message twice
-  kill NODE… [for MS]   crash nodes and restart them, by default after one second
-  kill-process NODE… [for MS]  the same, but the operating system keeps unsynced writes and closes sockets
-  bit-flip NODE… [for MS]  kill a program, and invert a bit in one of its files
-  truncate NODE… [for MS]  kill a program, and cut off the end of one of its files
-  reset NODE…           reset a program's TCP connections
-  pause NODE… [for MS]  pause nodes
-  cut NODE… [for MS]    partition nodes from the rest; `cut n1 -> n2` drops only messages from n1 to n2
-  heal                  end all active faults
-  without [FAULT]       skip the next fault, or the next of a kind such as `kill`
-  reseed [SEED]         continue with another seed
-Branches
-  branches              list the branches and their verdicts
-  branch N              switch to a branch; 0 is the original run
-  compare [N]           compare this branch with branch N, by default with its parent
-  save FILE             save this branch as a scenario for `host test --schedule` and `host shrink`
-  quit                  leave the debugger";
 
 /// How long a fault lasts unless it is said.
 const LASTS_MS: u64 = 1_000;
@@ -123,7 +83,7 @@ impl Session {
             }
             ("clear", _) => self.clear(&words)?.into(),
             ("lose" | "delay" | "duplicate", _) => self.with_message(verb, &words)?.into(),
-            ("kill" | "kill-process" | "bit-flip" | "truncate" | "reset" | "pause" | "cut", [_, ..]) => {
+            (_, [_, ..]) if verb == "cut" || fault_of_command(verb).is_some() => {
                 self.with_fault(verb, &words)?.into()
             }
             ("heal", []) => self.what_if(&WhatIf::Heal, "heal".to_owned())?.into(),
@@ -346,24 +306,23 @@ impl Session {
             nodes.dedup();
             Ok(nodes)
         };
-        let action = match (verb, named) {
-            ("cut", [src, "->", dest]) => {
+        let row = fault_of_command(verb);
+        let action = match (row, named) {
+            (Some(row), _) => {
+                if row.requires == Requirement::Programs && !self.trial.subject.capabilities().environment {
+                    bail!("`{verb}` needs a run with --program");
+                }
+                row.start_on(targets(nodes()?)).expect("a fault with a command needs only its victims")
+            }
+            (None, [src, "->", dest]) => {
                 let mut cut = Links::none(count);
                 cut.insert(self.node(src)?, self.node(dest)?);
-                Action::StartPartition(None, cut)
+                FaultAction::StartPartition(None, cut)
             }
-            ("cut", _) => Action::StartPartition(None, around(&nodes()?, count)),
-            ("kill", _) => Action::Kill(targets(nodes()?)),
-            ("pause", _) => Action::Pause(targets(nodes()?)),
-            ("kill-process", _) => Fault::KillProcess.start(targets(nodes()?)),
-            _ if !self.trial.subject.capabilities().environment => {
-                bail!("`{verb}` needs a run with --program")
-            }
-            ("bit-flip", _) => Fault::BitFlip.start(targets(nodes()?)),
-            ("truncate", _) => Fault::Truncate.start(targets(nodes()?)),
-            _ => Fault::Reset.start(targets(nodes()?)),
+            (None, _) => FaultAction::StartPartition(None, around(&nodes()?, count)),
         };
-        let length = if verb == "reset" { String::new() } else { format!(" for {lasts_ms} ms") };
+        let has_duration = row.is_none_or(|row| row.has_duration);
+        let length = if has_duration { format!(" for {lasts_ms} ms") } else { String::new() };
         let change = format!("{verb} {}{length}", named.join(" "));
         self.what_if(&WhatIf::Fault(action, Some(lasts_ms * 1_000_000)), change)
     }
@@ -411,6 +370,11 @@ impl Session {
         }
         lines
     }
+}
+
+/// The fault that a command of the same name injects.
+fn fault_of_command(verb: &str) -> Option<&'static Description> {
+    describe_named(verb).filter(|row| row.command.is_some())
 }
 
 fn number_of_message(text: &str) -> Result<MessageId> {

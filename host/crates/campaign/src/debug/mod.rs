@@ -6,6 +6,7 @@
 
 pub mod commands;
 mod comparison;
+mod help;
 pub mod server;
 mod states;
 mod stop;

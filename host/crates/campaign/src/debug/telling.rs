@@ -7,7 +7,7 @@ use glomers_report::sockets::Addressed;
 use glomers_report::{payload, story};
 use glomers_simulator::inspection::turns::{Cause, Turn};
 use glomers_simulator::journal::{Happening, MessageId, Moment};
-use glomers_simulator::nemesis::Fault;
+use glomers_simulator::nemesis::describe_named;
 use serde_json::Value;
 
 use super::comparison::{Comparison, Parting, fields};
@@ -129,7 +129,8 @@ pub fn around(track: &Track, [from_ns, to_ns]: [u64; 2]) -> Vec<String> {
     for fault in &recording.faults {
         let nodes =
             if fault.nodes.is_empty() { String::new() } else { format!(" of {}", fault.nodes.join(", ")) };
-        let lasts = |to_ns: &u64| *to_ns != fault.from_ns && fault.family != Fault::Reset.as_str();
+        let has_duration = describe_named(&fault.family).is_none_or(|row| row.has_duration);
+        let lasts = |to_ns: &u64| *to_ns != fault.from_ns && has_duration;
         let times = [(Some(fault.from_ns), "begins"), (fault.to_ns.filter(lasts), "ends")];
         for (time_ns, what) in times {
             let time_ns = time_ns.map(|time_ns| i64::try_from(time_ns).unwrap_or(i64::MAX));

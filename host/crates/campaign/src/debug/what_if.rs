@@ -5,7 +5,7 @@ use glomers_protocol::services;
 use glomers_search::shrink::Candidate;
 use glomers_simulator::Test;
 use glomers_simulator::journal::{Happening, MessageId};
-use glomers_simulator::nemesis::{Action, Episode, Targets};
+use glomers_simulator::nemesis::{FaultAction, FaultEpisode, Targets};
 use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Fate, Message, MessageName, Schedule, Scripted};
@@ -24,7 +24,7 @@ pub enum WhatIf {
     /// A message arrives a second time, so many milliseconds after the first.
     Duplicate(MessageId, u64),
     /// A fault begins, and ends after so many nanoseconds or when everything is healed.
-    Fault(Action, Option<u64>),
+    Fault(FaultAction, Option<u64>),
     /// Faults that last end.
     Heal,
     /// The next fault does not happen; the next of this kind, if one is named.
@@ -51,7 +51,8 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
         WhatIf::Fault(action, lasts_ns) => {
             let from_ns = moment_after(run, at_ns)?;
             let until_ns = lasts_ns.map(|lasts_ns| from_ns.saturating_add(lasts_ns));
-            entries.push(Entry::Fault(Episode { from_ns, until_ns, action: action.clone() }));
+            entries
+                .push(Entry::Fault(FaultEpisode { from_ns, until_ns, action: action.clone() }.to_released()));
         }
         WhatIf::Heal => {
             if end_faults(&mut entries, moment_after(run, at_ns)?, |_| true) == 0 {
@@ -77,7 +78,8 @@ pub fn variant(track: &Track, run: &Candidate, at_ns: i64, what_if: &WhatIf) -> 
         WhatIf::Reseed(seed) => {
             let from_ns = moment_after(run, at_ns)?;
             // The seed ends what it could have begun itself. The rest would last for ever.
-            let is_foreign = |action: &Action| !action.fault().is_some_and(|kind| run.test.faults.has(kind));
+            let is_foreign =
+                |action: &FaultAction| !action.fault().is_some_and(|kind| run.test.faults.has(kind));
             end_faults(&mut entries, from_ns - 1, is_foreign);
             fork = Some((from_ns, *seed));
         }
@@ -99,12 +101,13 @@ fn moment_after(run: &Candidate, at_ns: i64) -> Result<u64, String> {
 }
 
 /// Ends the faults that last at a moment, as far as they are meant. Says how many there are.
-fn end_faults(entries: &mut [Entry], at_ns: u64, is_meant: impl Fn(&Action) -> bool) -> usize {
+fn end_faults(entries: &mut [Entry], at_ns: u64, is_meant: impl Fn(&FaultAction) -> bool) -> usize {
     let mut ended = 0;
     for entry in entries {
         let Entry::Fault(fault) = entry else { continue };
         let lasts = fault.from_ns < at_ns && fault.until_ns.is_none_or(|until_ns| until_ns > at_ns);
-        if lasts && fault.action.end().is_some() && is_meant(&fault.action) {
+        let action = FaultAction::from_released(&fault.action);
+        if lasts && action.end().is_some() && is_meant(&action) {
             fault.until_ns = Some(at_ns);
             ended += 1;
         }

@@ -11,11 +11,8 @@
  * @property {number} [until] For `down`: the end of the outage, if it is known.
  */
 
-/** The faults that stop a node, and how the lane names them. */
-const CRASHES = new Map([
-  ['kill', 'crash'], ['wipe', 'crash, disk wiped'], ['corrupt', 'crash, disk corrupted'],
-  ['kill-process', 'process killed'], ['bit-flip', 'killed for a bit flip'], ['truncate', 'killed for a truncation'],
-]);
+/** The faults that stop a node, and how the lane names them. page.rs fills it from the fault table. @type {Map<string, string>} */
+const CRASHES = new Map(/*crashes*/);
 const VERSION_CHANGES = new Set(['upgrade', 'rollback']);
 /** Above this many in view, syncs cannot be told apart. */
 const MOST_SYNCS = 400;

@@ -9,7 +9,7 @@ use rustc_hash::FxHashMap;
 use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Rarity, Shapes, Traffic};
 use crate::Test;
-use crate::nemesis::{Action, Fault, Faults, Share, Targets, describe};
+use crate::nemesis::{Fault, FaultAction, Faults, Share, Targets, describe};
 use crate::network::Links;
 use crate::random::{Probability, Seed, Stream};
 
@@ -61,11 +61,11 @@ pub struct Options {
 
 /// A fault that the adversary has chosen.
 #[derive(Debug)]
-pub struct Strike {
+pub(crate) struct Ambush {
     /// When it begins, in nanoseconds from now.
     pub after_ns: u64,
     /// What.
-    pub action: Action,
+    pub action: FaultAction,
     /// How long it lasts.
     pub lasts_ns: u64,
 }
@@ -182,7 +182,13 @@ impl Adversary {
     }
 
     /// Hears what a node says to another one, or to a client. May answer with a fault.
-    pub fn hear(&mut self, now_ns: u64, src: usize, dest: Option<usize>, shape: u64) -> Option<Strike> {
+    pub(super) fn hear(
+        &mut self,
+        now_ns: u64,
+        src: usize,
+        dest: Option<usize>,
+        shape: u64,
+    ) -> Option<Ambush> {
         let is_rare = self.note(src, dest, shape);
         let rng = &mut self.rng;
         let is_moment = is_rare && self.options.ambushes.happens(rng) || rng.random_ratio(1, COMMON);
@@ -209,7 +215,7 @@ impl Adversary {
         let after_ns = if is_at_once { rng.random_range(1..NS_PER_MS) } else { LATE_MS.draw_ns(rng) };
         let lasts_ns = if fault == Fault::Kill { DOWN_MS } else { FAULT_MS }.draw_ns(rng);
         *peace_until_ns = now_ns + after_ns + lasts_ns + PEACE_MS.draw_ns(rng);
-        Some(Strike { after_ns, action, lasts_ns })
+        Some(Ambush { after_ns, action, lasts_ns })
     }
 
     /// Notes a message; says whether it is a rare one.
@@ -227,7 +233,7 @@ impl Adversary {
     }
 
     /// A fault that hits this node or, one time in three, random nodes. `None` if the fault is skipped.
-    fn action(&mut self, fault: Fault, victim: usize) -> Option<Action> {
+    fn action(&mut self, fault: Fault, victim: usize) -> Option<FaultAction> {
         let (count, rng) = (self.sent.len(), &mut self.rng);
         let others = rng.random_ratio(1, 3).then(|| Targets::draw(count, rng));
         let targets = others.unwrap_or(Targets { share: Some(Share::One), nodes: vec![victim] });
@@ -250,7 +256,7 @@ impl Planner for Adversary {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
         if self.options.ambushes != Probability::NEVER
             && let Observation::Message { node, dest, shape, .. } = observation
-            && let Some(Strike { after_ns, action, lasts_ns }) = self.hear(now_ns, node, dest, shape)
+            && let Some(Ambush { after_ns, action, lasts_ns }) = self.hear(now_ns, node, dest, shape)
         {
             let (from_ns, stop) = (now_ns + after_ns, action.end().expect("every fault has a stop action"));
             steps.extend([(from_ns, Step::Act(action)), (from_ns + lasts_ns, Step::Act(stop))]);

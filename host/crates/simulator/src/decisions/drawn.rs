@@ -12,7 +12,7 @@ use super::rounds::Rounds;
 use super::{Next, Odds, Passage};
 use crate::Test;
 use crate::disks::Kept;
-use crate::nemesis::{Action, Nemesis, Operator};
+use crate::nemesis::{FaultAction, Nemesis, Operator};
 use crate::network::{Latency, Links};
 use crate::random::{Probability, Seed, Stream, uniform};
 use crate::workload::{Draws, Invocation};
@@ -176,8 +176,8 @@ impl Drawn {
         Kept { writes, torn_after }
     }
 
-    pub fn next_fault(&mut self) -> Option<(u64, Action)> {
-        self.nemesis.next()
+    pub fn next_fault(&mut self) -> Option<(u64, FaultAction)> {
+        self.nemesis.next_action()
     }
 
     pub fn passage(&mut self, now_ns: u64, ends: Option<(u32, u32)>, odds: Odds) -> Passage {

@@ -18,13 +18,13 @@ use glomers_protocol::services::{self, Choices};
 use rand::Rng;
 use rustc_hash::FxHashMap;
 
-use self::adversary::Strike;
+use self::adversary::Ambush;
 use self::drawn::Drawn;
 use self::planner::{Fork, Observation, Planner, Step, Steps};
 use self::script::Script;
 use super::Test;
 use super::disks::Kept;
-use super::nemesis::{Action, Nemesis};
+use super::nemesis::{FaultAction, Nemesis};
 use super::network::{Chance, Latency, Links, Odds, Passage};
 use super::random::{Probability, Seed};
 use super::schedule::{self, Entry, Fate, Flaw, Message, MessageName};
@@ -41,7 +41,7 @@ pub struct Decisions {
     /// Who takes over from the script, and when, in nanoseconds since the load began.
     fork: Option<(u64, Seed)>,
     /// What makes everything work again.
-    healing: Vec<Action>,
+    healing: Vec<FaultAction>,
     /// How many messages there have been from one server to another.
     sent: FxHashMap<(u32, u32), u32>,
     /// How many turns each node has waited for.
@@ -93,7 +93,7 @@ impl Decisions {
         let fork = test.script.as_ref().and_then(|scripted| scripted.fork);
         let entries = test.script.iter().flat_map(|scripted| &scripted.schedule.entries);
         let healing =
-            Nemesis::new(&test.all_faults().and(&schedule::faults(entries)), 0, nodes, test.seed).heal();
+            Nemesis::new(&test.all_faults().and(&schedule::faults(entries)), 0, nodes, test.seed).healing();
         Decisions { script, fork, healing, ..Decisions::of(test.seed, drawn, nodes) }
     }
 
@@ -126,20 +126,25 @@ impl Decisions {
     /// Lets the fork's seed take over from the schedule. The original seed continues the run unchanged, unless the run has
     /// rounds. Otherwise this cancels the `planned` action and returns true, and the caller must ask for the next action again.
     /// `lasting` holds the faults in progress, which still end.
-    pub fn let_go(&mut self, now_ns: u64, lasting: &[Action], planned: Option<&(u64, Action)>) -> bool {
+    pub(crate) fn leave_schedule(
+        &mut self,
+        now_ns: u64,
+        lasting: &[FaultAction],
+        planned: Option<(u64, FaultAction)>,
+    ) -> bool {
         let Some((_, seed)) = self.fork.take() else { return false };
         let is_unchanged = self.drawn.is_of(seed) && self.drawn.rounds.is_none();
         let Some(script) = self.script.take().filter(|_| !is_unchanged) else { return false };
-        let remaining: Vec<_> = planned.cloned().into_iter().chain(script.into_faults()).collect();
+        let remaining: Vec<_> = planned.into_iter().chain(script.into_faults()).collect();
         self.drawn.fork(&Fork { seed, now_ns, lasting, remaining: &remaining });
         true
     }
 
     /// Lets the seed take over from the schedule. Returns whether the planned steps are cancelled, in which case the planners
     /// must be started again.
-    pub(crate) fn fork(&mut self, now_ns: u64, lasting: &[Action]) -> bool {
+    pub(crate) fn fork(&mut self, now_ns: u64, lasting: &[FaultAction]) -> bool {
         let planned = self.script.as_ref().and_then(Script::awaited_fault);
-        self.let_go(now_ns, lasting, planned.as_ref())
+        self.leave_schedule(now_ns, lasting, planned)
     }
 
     /// Passes an observation to the planners, and returns the steps that follow from it.
@@ -269,7 +274,7 @@ impl Decisions {
     }
 
     /// What the nemesis does next, and when, in nanoseconds since the load began.
-    pub fn next_fault(&mut self) -> Option<(u64, Action)> {
+    pub(crate) fn next_action(&mut self) -> Option<(u64, FaultAction)> {
         self.ask(Drawn::next_fault, Script::next_fault)
     }
 
@@ -279,7 +284,7 @@ impl Decisions {
     }
 
     /// What makes everything work again.
-    pub fn heal(&mut self) -> Vec<Action> {
+    pub(crate) fn take_healing(&mut self) -> Vec<FaultAction> {
         self.end_adversary();
         std::mem::take(&mut self.healing)
     }
@@ -294,7 +299,13 @@ impl Decisions {
     }
 
     /// What a node provokes that says something to another one, or to a client, if anything. `shape` tells messages apart.
-    pub fn provoked(&mut self, now_ns: u64, src: usize, dest: Option<usize>, shape: u64) -> Option<Strike> {
+    pub(crate) fn ambush(
+        &mut self,
+        now_ns: u64,
+        src: usize,
+        dest: Option<usize>,
+        shape: u64,
+    ) -> Option<Ambush> {
         self.drawn.adversary.hear(now_ns, src, dest, shape)
     }
 

@@ -1,7 +1,7 @@
 //! The interface between the run loop and everything that plans faults: the steady nemesis, the adversary's ambushes, rounds
 //! and a schedule. Times are in nanoseconds since the load began.
 
-use crate::nemesis::{Action, Nemesis};
+use crate::nemesis::{FaultAction, Nemesis};
 use crate::random::Seed;
 
 /// Observes a run and plans its steps. A planner changes nothing itself; `run/steps` carries the steps out.
@@ -41,11 +41,11 @@ pub(crate) enum Observation {
 #[derive(Debug)]
 pub(crate) enum Step {
     /// Carries out an action. A stop action ends all faults of its kind.
-    Act(Action),
+    Act(FaultAction),
     /// The same for an action of a sequence, which is planned one action at a time.
-    Next(Action),
+    Next(FaultAction),
     /// Ends the fault that this action began, and leaves others of its kind.
-    End(Action),
+    End(FaultAction),
     /// A client of this node reads or writes.
     Operation { node: usize, is_write: bool },
     /// Delivers the held messages.
@@ -61,16 +61,16 @@ pub(super) struct Fork<'a> {
     pub seed: Seed,
     pub now_ns: u64,
     /// The faults in progress, which the planners must end.
-    pub lasting: &'a [Action],
+    pub lasting: &'a [FaultAction],
     /// The actions that the schedule had left, in order of time.
-    pub remaining: &'a [(u64, Action)],
+    pub remaining: &'a [(u64, FaultAction)],
 }
 
 /// Plans the next action of a sequence, if the observation calls for it.
 pub(super) fn advance(
     observation: Observation,
     steps: &mut Steps,
-    next: impl FnOnce() -> Option<(u64, Action)>,
+    next: impl FnOnce() -> Option<(u64, FaultAction)>,
 ) {
     if matches!(observation, Observation::Start | Observation::Advanced) {
         steps.extend(next().map(|(at_ns, action)| (at_ns, Step::Next(action))));
@@ -79,7 +79,7 @@ pub(super) fn advance(
 
 impl Planner for Nemesis {
     fn observe(&mut self, _: u64, observation: Observation, steps: &mut Steps) {
-        advance(observation, steps, || self.next());
+        advance(observation, steps, || self.next_action());
     }
 
     fn fork(&mut self, fork: &Fork) {

@@ -21,7 +21,7 @@ use self::triggers::{Cue, Trigger};
 use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Shapes, Traffic};
 use crate::Test;
-use crate::nemesis::{Action, Operator, Targets};
+use crate::nemesis::{FaultAction, Operator, Targets};
 use crate::random::{Seed, Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
@@ -33,7 +33,7 @@ struct Round {
     began_ns: u64,
     disruption: Disruption,
     victims: Vec<usize>,
-    faults: Vec<Action>,
+    faults: Vec<FaultAction>,
     /// What ends it early, and from when on.
     trigger: Option<(Trigger, u64)>,
     /// The node that set off the trigger.
@@ -131,7 +131,7 @@ impl Rounds {
         (self.has_started, self.cursor_ns, self.round.began_ns) = (true, now_ns, now_ns);
         if let Some(node) = self.style.slow_disk {
             // It lasts for the whole run. After a fork it is already in progress.
-            let slow_disk = Action::StartSlowDisk(Targets { share: None, nodes: vec![node] });
+            let slow_disk = FaultAction::StartSlowDisk(Targets { share: None, nodes: vec![node] });
             if self.round.faults.extract_if(.., |fault| *fault == slow_disk).count() == 0 {
                 self.at_once(Step::Act(slow_disk));
             }
@@ -333,7 +333,7 @@ impl Rounds {
         if self.style.swaps && self.percent(60) {
             let node = if self.percent(50) { busiest } else { self.rng.random_range(0..self.nodes) };
             let after_ns = self.moment_in(length_ns);
-            self.after(after_ns, Step::Act(Action::Swap(node)));
+            self.after(after_ns, Step::Act(FaultAction::Swap(node)));
         }
     }
 
@@ -359,7 +359,7 @@ impl Rounds {
 
     fn restart(&mut self, nodes: Vec<usize>) {
         if !nodes.is_empty() {
-            let kill = Action::Kill(Targets { share: None, nodes });
+            let kill = FaultAction::Kill(Targets { share: None, nodes });
             self.at_once(Step::Act(kill.clone()));
             self.at_once(Step::End(kill));
         }

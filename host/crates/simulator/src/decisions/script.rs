@@ -8,7 +8,7 @@ use rustc_hash::FxHashMap;
 use super::planner::{self, Fork, Observation, Planner, Steps};
 use super::{Next, Passage};
 use crate::disks::Kept;
-use crate::nemesis::{Action, Episode, Faults};
+use crate::nemesis::{FaultAction, FaultEpisode, Faults};
 use crate::network::Links;
 use crate::schedule::{Entry, Fate, Flaw, MessageName, Operation, Schedule};
 
@@ -24,9 +24,9 @@ pub(super) struct Script {
     /// Until when it is known that an operation is due.
     announced_ns: Option<u64>,
     /// Beginnings and ends, in order of time; at the same time what began first.
-    faults: VecDeque<(Moment, Decided<Action>)>,
+    faults: VecDeque<(Moment, Decided<FaultAction>)>,
     /// The beginning or end that the run loop is waiting for, with its time.
-    awaited_fault: Option<Decided<(u64, Action)>>,
+    awaited_fault: Option<Decided<(u64, FaultAction)>>,
     messages: FxHashMap<MessageName, Decided<Fate>>,
     turns: FxHashMap<(usize, u32), Decided<u64>>,
     syncs: FxHashMap<(usize, u32), Decided<u64>>,
@@ -73,10 +73,16 @@ impl Script {
                 Entry::Operation(operation) => {
                     script.operations.push_back(Decided { entry, answer: operation });
                 }
-                Entry::Fault(Episode { action: Action::Swap(_), .. }) if faults.successor().is_none() => {}
-                Entry::Fault(Episode { action: Action::Upgrade(_) | Action::Rollback(_), .. })
-                    if faults.upgrade().is_none() => {}
                 Entry::Fault(fault) => {
+                    let fault = FaultEpisode::from_released(&fault);
+                    let lacks_plugin = match fault.action {
+                        FaultAction::Swap(_) => faults.successor().is_none(),
+                        FaultAction::Upgrade(_) | FaultAction::Rollback(_) => faults.upgrade().is_none(),
+                        _ => false,
+                    };
+                    if lacks_plugin {
+                        continue;
+                    }
                     let end = fault.until_ns.zip(fault.action.end());
                     let all = [(fault.from_ns, fault.action)].into_iter().chain(end);
                     let moment = |at_ns| (at_ns, fault.from_ns);
@@ -107,17 +113,18 @@ impl Script {
 
     /// What ends a fault ends all of its kind, as a nemesis has it. Where others are to last longer, it ends alone.
     fn end_singly(&mut self, schedule: &Schedule) {
-        let mut lasting: Vec<(usize, &Episode)> = Vec::new();
+        let mut lasting: Vec<(usize, FaultEpisode)> = Vec::new();
         for ((at_ns, _), Decided { entry, answer }) in &mut self.faults {
             let Entry::Fault(fault) = &schedule.entries[*entry] else { continue };
+            let fault = FaultEpisode::from_released(fault);
             if answer.faults_begun() >= 0 {
                 lasting.extend(answer.end().map(|_| (*entry, fault)));
                 continue;
             }
             lasting.retain(|(begun, _)| begun != entry);
-            let lasts_longer = |other: &Episode| other.until_ns.is_none_or(|until_ns| until_ns > *at_ns);
+            let lasts_longer = |other: &FaultEpisode| other.until_ns.is_none_or(|until_ns| until_ns > *at_ns);
             if lasting.iter().any(|(_, other)| answer.ends(&other.action) && lasts_longer(other)) {
-                *answer = Action::End(Box::new(fault.action.clone()));
+                *answer = FaultAction::End(Box::new(fault.action));
             }
         }
     }
@@ -178,7 +185,7 @@ impl Script {
     }
 
     /// What the nemesis does next. The one before has happened when the next is asked for, and the last may come too late.
-    pub fn next_fault(&mut self) -> Option<(u64, Action)> {
+    pub fn next_fault(&mut self) -> Option<(u64, FaultAction)> {
         if let Some(Decided { entry, .. }) = self.awaited_fault.take() {
             self.has_decided[entry] = true;
         }
@@ -188,12 +195,12 @@ impl Script {
     }
 
     /// The last result of [`next_fault`](Self::next_fault), which has not happened yet.
-    pub fn awaited_fault(&self) -> Option<(u64, Action)> {
+    pub fn awaited_fault(&self) -> Option<(u64, FaultAction)> {
         self.awaited_fault.as_ref().map(|decided| decided.answer.clone())
     }
 
     /// Beginnings and ends of faults that nobody has asked for yet, in order of time.
-    pub fn into_faults(self) -> impl Iterator<Item = (u64, Action)> {
+    pub fn into_faults(self) -> impl Iterator<Item = (u64, FaultAction)> {
         self.faults.into_iter().map(|((at_ns, _), decided)| (at_ns, decided.answer))
     }
 
@@ -271,33 +278,35 @@ mod tests {
 
     #[test]
     fn faults_that_end_at_the_same_time_end_in_the_order_in_which_they_began() {
-        let fault = |from_ns, action| Entry::Fault(Episode { from_ns, until_ns: Some(9), action });
-        let pause = || Action::Pause(Targets { share: None, nodes: vec![0] });
-        let entries = vec![fault(8, pause()), fault(2, Action::StartLoss(LOSS))];
+        let fault =
+            |from_ns, action| Entry::Fault(FaultEpisode { from_ns, until_ns: Some(9), action }.to_released());
+        let pause = || FaultAction::Pause(Targets { share: None, nodes: vec![0] });
+        let entries = vec![fault(8, pause()), fault(2, FaultAction::StartLoss(LOSS))];
         let mut script = script(entries);
         let happened: Vec<_> = std::iter::from_fn(|| script.next_fault()).collect();
-        let ends = [(9, Action::StopLoss), (9, Action::Resume)];
-        assert_eq!(happened, [[(2, Action::StartLoss(LOSS)), (8, pause())], ends].concat());
+        let ends = [(9, FaultAction::StopLoss), (9, FaultAction::Resume)];
+        assert_eq!(happened, [[(2, FaultAction::StartLoss(LOSS)), (8, pause())], ends].concat());
     }
 
     #[test]
     fn a_fault_ends_alone_if_others_of_its_kind_are_to_last() {
         let hit = |node| Targets { share: None, nodes: vec![node] };
-        let fault = |from_ns, until_ns, action: &Action| {
-            Entry::Fault(Episode { from_ns, until_ns, action: action.clone() })
+        let fault = |from_ns, until_ns, action: &FaultAction| {
+            Entry::Fault(FaultEpisode { from_ns, until_ns, action: action.clone() }.to_released())
         };
-        let [kill, wipe, pause] = [Action::Kill(hit(0)), Action::Wipe(hit(1)), Action::Pause(hit(2))];
+        let [kill, wipe, pause] =
+            [FaultAction::Kill(hit(0)), FaultAction::Wipe(hit(1)), FaultAction::Pause(hit(2))];
         let ends = |entries| {
             let mut script = script(entries);
             let happened = std::iter::from_fn(move || script.next_fault());
             happened.filter(|(_, action)| action.faults_begun() < 0).collect::<Vec<_>>()
         };
-        let alone = |fault: &Action| Action::End(Box::new(fault.clone()));
+        let alone = |fault: &FaultAction| FaultAction::End(Box::new(fault.clone()));
         let nested = vec![fault(2, Some(6), &kill), fault(3, Some(4), &wipe), fault(1, Some(5), &pause)];
-        assert_eq!(ends(nested), [(4, alone(&wipe)), (5, Action::Resume), (6, Action::Restart)]);
+        assert_eq!(ends(nested), [(4, alone(&wipe)), (5, FaultAction::Resume), (6, FaultAction::Restart)]);
         assert_eq!(ends(vec![fault(2, None, &kill), fault(3, Some(4), &wipe)]), [(4, alone(&wipe))]);
         let in_turn = vec![fault(2, Some(3), &kill), fault(3, Some(4), &wipe)];
-        assert_eq!(ends(in_turn), [(3, Action::Restart), (4, Action::Restart)]);
+        assert_eq!(ends(in_turn), [(3, FaultAction::Restart), (4, FaultAction::Restart)]);
     }
 
     #[test]

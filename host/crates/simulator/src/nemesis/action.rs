@@ -2,7 +2,6 @@
 
 use glomers_checker::history::Value;
 
-use super::carrier::Edge;
 use super::skew::Skew;
 use super::table::{Fault, describe};
 use super::targets::Targets;
@@ -11,7 +10,7 @@ use crate::random::Probability;
 
 /// A fault that begins or ends. Nodes are indices in the cluster's list.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Action {
+pub enum FaultAction {
     /// These links refuse all messages.
     StartPartition(Option<Partition>, Links),
     /// All links work again.
@@ -61,86 +60,117 @@ pub enum Action {
     /// The same on every node that still runs the first plugin.
     FinishSwap,
     /// The fault that this began ends, and others of its kind last. Only a schedule has that.
-    End(Box<Action>),
-    /// The operator announces the action of this name, which concerns one node. A name that begins with `fault:` is
-    /// reserved: it starts or stops a fault that has no variant of its own.
+    End(Box<FaultAction>),
+    /// The operator announces the action of this name, which concerns one node.
     Operator(String, Targets),
     /// These nodes restart on the same disk with the upgraded plugin.
     Upgrade(Targets),
     /// These nodes restart on the same disk with the plugin that they began with.
     Rollback(Targets),
+    /// The processes of these nodes die. Their operating systems keep unsynced writes, and close their sockets.
+    KillProcess(Targets),
+    /// The processes of these nodes die, and one file of each is damaged.
+    DamageFile(Targets, FileDamage),
+    /// The TCP connections of these nodes are aborted.
+    Reset(Targets),
+    /// Ends a reset in the history. It has no effect on the nodes.
+    StopReset,
 }
 
-impl Action {
+/// A way to damage a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileDamage {
+    /// Inverts one bit.
+    BitFlip,
+    /// Cuts off the end.
+    Truncation,
+}
+
+impl FileDamage {
+    /// The fault that does this damage.
+    pub fn fault(self) -> Fault {
+        match self {
+            FileDamage::BitFlip => Fault::BitFlip,
+            FileDamage::Truncation => Fault::Truncate,
+        }
+    }
+}
+
+impl FaultAction {
     /// Its name in the history; those that Maelstrom has too are called as there.
     pub fn f(&self) -> &'static str {
         match self {
-            Action::StartPartition(..) => "start-partition",
-            Action::StopPartition => "stop-partition",
-            Action::Kill(_) => "kill",
-            Action::Wipe(_) => "wipe",
-            Action::Corrupt(..) => "corrupt",
-            Action::StartSlowDisk(_) => "start-slow-disk",
-            Action::StopSlowDisk => "stop-slow-disk",
-            Action::Restart => "start",
-            Action::Pause(_) => "pause",
-            Action::Resume => "resume",
-            Action::KillServers(_) => "kill-server",
-            Action::RestartServers => "start-server",
-            Action::PauseServers(_) => "pause-server",
-            Action::ResumeServers => "resume-server",
-            Action::StartLoss(_) => "start-loss",
-            Action::StopLoss => "stop-loss",
-            Action::StartDuplicate(_) => "start-duplicate",
-            Action::StopDuplicate => "stop-duplicate",
-            Action::StartSlow(_) => "start-slow",
-            Action::StopSlow => "stop-slow",
-            Action::StartSkew(_) => "start-skew",
-            Action::StopSkew => "stop-skew",
-            Action::Swap(_) => "swap",
-            Action::FinishSwap => "finish-swap",
-            Action::Operator(..) => match self.carried() {
-                None => "operator",
-                Some((fault, Edge::Start)) => fault.as_str(),
-                Some((fault, Edge::Stop)) => describe(fault).stop.carried_name().unwrap_or("end"),
-            },
-            Action::Upgrade(_) => "upgrade",
-            Action::Rollback(_) => "rollback",
-            Action::End(fault) => fault.end().as_ref().map_or("end", Action::f),
+            FaultAction::StartPartition(..) => "start-partition",
+            FaultAction::StopPartition => "stop-partition",
+            FaultAction::Kill(_) => "kill",
+            FaultAction::Wipe(_) => "wipe",
+            FaultAction::Corrupt(..) => "corrupt",
+            FaultAction::StartSlowDisk(_) => "start-slow-disk",
+            FaultAction::StopSlowDisk => "stop-slow-disk",
+            FaultAction::Restart => "start",
+            FaultAction::Pause(_) => "pause",
+            FaultAction::Resume => "resume",
+            FaultAction::KillServers(_) => "kill-server",
+            FaultAction::RestartServers => "start-server",
+            FaultAction::PauseServers(_) => "pause-server",
+            FaultAction::ResumeServers => "resume-server",
+            FaultAction::StartLoss(_) => "start-loss",
+            FaultAction::StopLoss => "stop-loss",
+            FaultAction::StartDuplicate(_) => "start-duplicate",
+            FaultAction::StopDuplicate => "stop-duplicate",
+            FaultAction::StartSlow(_) => "start-slow",
+            FaultAction::StopSlow => "stop-slow",
+            FaultAction::StartSkew(_) => "start-skew",
+            FaultAction::StopSkew => "stop-skew",
+            FaultAction::Swap(_) => "swap",
+            FaultAction::FinishSwap => "finish-swap",
+            FaultAction::KillProcess(_) => Fault::KillProcess.as_str(),
+            FaultAction::DamageFile(_, damage) => damage.fault().as_str(),
+            FaultAction::Reset(_) => Fault::Reset.as_str(),
+            FaultAction::StopReset => "stop-reset",
+            FaultAction::Operator(..) => "operator",
+            FaultAction::Upgrade(_) => "upgrade",
+            FaultAction::Rollback(_) => "rollback",
+            FaultAction::End(fault) => fault.end().as_ref().map_or("end", FaultAction::f),
         }
     }
 
     /// What ends the fault that it begins, if that lasts.
-    pub fn end(&self) -> Option<Action> {
+    pub fn end(&self) -> Option<FaultAction> {
         let stop = &describe(self.fault()?).stop;
-        (self != stop && !matches!(self, Action::End(_))).then(|| stop.clone())
+        (self != stop && !matches!(self, FaultAction::End(_))).then(|| stop.clone())
     }
 
     /// Whether it ends the fault that another one began.
-    pub fn ends(&self, begun: &Action) -> bool {
-        if let Action::End(fault) = self { **fault == *begun } else { begun.end().as_ref() == Some(self) }
+    pub fn ends(&self, begun: &FaultAction) -> bool {
+        if let FaultAction::End(fault) = self {
+            **fault == *begun
+        } else {
+            begun.end().as_ref() == Some(self)
+        }
     }
 
     /// What one asks for to have such faults; none for swaps, upgrades and operator actions.
-    #[doc(hidden)]
     pub fn fault(&self) -> Option<Fault> {
         Some(match self {
-            Action::StartPartition(..) | Action::StopPartition => Fault::Partition,
-            Action::Kill(_) | Action::Restart => Fault::Kill,
-            Action::Wipe(_) => Fault::Wipe,
-            Action::Corrupt(..) => Fault::Corrupt,
-            Action::StartSlowDisk(_) | Action::StopSlowDisk => Fault::SlowDisk,
-            Action::Pause(_) | Action::Resume => Fault::Pause,
-            Action::KillServers(_) | Action::RestartServers => Fault::KillServer,
-            Action::PauseServers(_) | Action::ResumeServers => Fault::PauseServer,
-            Action::StartLoss(_) | Action::StopLoss => Fault::Loss,
-            Action::StartDuplicate(_) | Action::StopDuplicate => Fault::Duplicate,
-            Action::StartSlow(_) | Action::StopSlow => Fault::Slow,
-            Action::StartSkew(_) | Action::StopSkew => Fault::Skew,
-            Action::Swap(_) | Action::FinishSwap => return None,
-            Action::Operator(..) => return self.carried().map(|(fault, _)| fault),
-            Action::Upgrade(_) | Action::Rollback(_) => return None,
-            Action::End(fault) => return fault.fault(),
+            FaultAction::StartPartition(..) | FaultAction::StopPartition => Fault::Partition,
+            FaultAction::Kill(_) | FaultAction::Restart => Fault::Kill,
+            FaultAction::Wipe(_) => Fault::Wipe,
+            FaultAction::Corrupt(..) => Fault::Corrupt,
+            FaultAction::StartSlowDisk(_) | FaultAction::StopSlowDisk => Fault::SlowDisk,
+            FaultAction::Pause(_) | FaultAction::Resume => Fault::Pause,
+            FaultAction::KillServers(_) | FaultAction::RestartServers => Fault::KillServer,
+            FaultAction::PauseServers(_) | FaultAction::ResumeServers => Fault::PauseServer,
+            FaultAction::StartLoss(_) | FaultAction::StopLoss => Fault::Loss,
+            FaultAction::StartDuplicate(_) | FaultAction::StopDuplicate => Fault::Duplicate,
+            FaultAction::StartSlow(_) | FaultAction::StopSlow => Fault::Slow,
+            FaultAction::StartSkew(_) | FaultAction::StopSkew => Fault::Skew,
+            FaultAction::Swap(_) | FaultAction::FinishSwap => return None,
+            FaultAction::KillProcess(_) => Fault::KillProcess,
+            FaultAction::DamageFile(_, damage) => damage.fault(),
+            FaultAction::Reset(_) | FaultAction::StopReset => Fault::Reset,
+            FaultAction::Operator(..) | FaultAction::Upgrade(_) | FaultAction::Rollback(_) => return None,
+            FaultAction::End(fault) => return fault.fault(),
         })
     }
 
@@ -155,15 +185,15 @@ impl Action {
             return targets.nodes.clone();
         }
         match self {
-            Action::StartPartition(_, cut) => cut.destinations().collect(),
-            Action::StartSkew(skews) => skews.iter().map(|&(node, _)| node).collect(),
-            Action::Swap(node) => vec![*node],
-            Action::End(fault) => fault.targets(nodes),
-            Action::Restart
-            | Action::Resume
-            | Action::RestartServers
-            | Action::ResumeServers
-            | Action::FinishSwap => (0..nodes).collect(),
+            FaultAction::StartPartition(_, cut) => cut.destinations().collect(),
+            FaultAction::StartSkew(skews) => skews.iter().map(|&(node, _)| node).collect(),
+            FaultAction::Swap(node) => vec![*node],
+            FaultAction::End(fault) => fault.targets(nodes),
+            FaultAction::Restart
+            | FaultAction::Resume
+            | FaultAction::RestartServers
+            | FaultAction::ResumeServers
+            | FaultAction::FinishSwap => (0..nodes).collect(),
             _ => Vec::new(),
         }
     }
@@ -171,7 +201,7 @@ impl Action {
     /// By how much the number of faults that last changes.
     pub fn faults_begun(&self) -> isize {
         match self {
-            Action::End(_) => -1,
+            FaultAction::End(_) => -1,
             _ if self.fault().is_none() => 0,
             _ if self.end().is_some() => 1,
             _ => -1,
@@ -180,63 +210,68 @@ impl Action {
 
     /// How wrong it makes the clock of a node.
     pub fn skew_of(&self, node: usize) -> Option<Skew> {
-        let Action::StartSkew(skews) = self else { return None };
+        let FaultAction::StartSkew(skews) = self else { return None };
         skews.iter().find(|(hit, _)| *hit == node).map(|(_, skew)| *skew)
     }
 
     /// The nodes that were chosen for it, if it is a fault of single nodes and the same for each.
     pub fn hit(&self) -> Option<&Targets> {
         match self {
-            _ if matches!(self.carried(), Some((_, Edge::Stop))) => None,
-            Action::Kill(targets)
-            | Action::Wipe(targets)
-            | Action::Corrupt(targets, _)
-            | Action::Pause(targets)
-            | Action::KillServers(targets)
-            | Action::PauseServers(targets)
-            | Action::StartSlow(targets)
-            | Action::Operator(_, targets)
-            | Action::Upgrade(targets)
-            | Action::Rollback(targets)
-            | Action::StartSlowDisk(targets) => Some(targets),
+            FaultAction::Kill(targets)
+            | FaultAction::Wipe(targets)
+            | FaultAction::Corrupt(targets, _)
+            | FaultAction::Pause(targets)
+            | FaultAction::KillServers(targets)
+            | FaultAction::PauseServers(targets)
+            | FaultAction::StartSlow(targets)
+            | FaultAction::Operator(_, targets)
+            | FaultAction::Upgrade(targets)
+            | FaultAction::Rollback(targets)
+            | FaultAction::KillProcess(targets)
+            | FaultAction::DamageFile(targets, _)
+            | FaultAction::Reset(targets)
+            | FaultAction::StartSlowDisk(targets) => Some(targets),
             _ => None,
         }
     }
 
     /// The same for other nodes, if nodes are chosen for it.
-    pub fn hitting(&self, targets: Targets) -> Action {
+    pub fn hitting(&self, targets: Targets) -> FaultAction {
         match self {
-            Action::Kill(_) => Action::Kill(targets),
-            Action::Wipe(_) => Action::Wipe(targets),
-            Action::Corrupt(_, place) => Action::Corrupt(targets, *place),
-            Action::Pause(_) => Action::Pause(targets),
-            Action::KillServers(_) => Action::KillServers(targets),
-            Action::PauseServers(_) => Action::PauseServers(targets),
-            Action::StartSlow(_) => Action::StartSlow(targets),
-            Action::StartSlowDisk(_) => Action::StartSlowDisk(targets),
-            Action::Operator(name, _) if self.hit().is_some() => Action::Operator(name.clone(), targets),
-            Action::Upgrade(_) => Action::Upgrade(targets),
-            Action::Rollback(_) => Action::Rollback(targets),
+            FaultAction::Kill(_) => FaultAction::Kill(targets),
+            FaultAction::Wipe(_) => FaultAction::Wipe(targets),
+            FaultAction::Corrupt(_, place) => FaultAction::Corrupt(targets, *place),
+            FaultAction::Pause(_) => FaultAction::Pause(targets),
+            FaultAction::KillServers(_) => FaultAction::KillServers(targets),
+            FaultAction::PauseServers(_) => FaultAction::PauseServers(targets),
+            FaultAction::StartSlow(_) => FaultAction::StartSlow(targets),
+            FaultAction::StartSlowDisk(_) => FaultAction::StartSlowDisk(targets),
+            FaultAction::KillProcess(_) => FaultAction::KillProcess(targets),
+            FaultAction::DamageFile(_, damage) => FaultAction::DamageFile(targets, *damage),
+            FaultAction::Reset(_) => FaultAction::Reset(targets),
+            FaultAction::Operator(name, _) => FaultAction::Operator(name.clone(), targets),
+            FaultAction::Upgrade(_) => FaultAction::Upgrade(targets),
+            FaultAction::Rollback(_) => FaultAction::Rollback(targets),
             other => other.clone(),
         }
     }
 
     /// The value of the record before: what is wanted.
     pub fn intent(&self) -> Value {
-        if let (Action::Operator(name, _), None) = (self, self.carried()) {
+        if let FaultAction::Operator(name, _) = self {
             return name.as_str().into();
         }
         if let Some(targets) = self.hit() {
             return targets.share.map_or(Value::Null, |share| share.as_str().into());
         }
         match self {
-            Action::StartPartition(kind, _) => kind.map_or(Value::Null, |kind| kind.as_str().into()),
-            Action::Restart
-            | Action::Resume
-            | Action::RestartServers
-            | Action::ResumeServers
-            | Action::FinishSwap => Value::from("all"),
-            Action::StartLoss(probability) | Action::StartDuplicate(probability) => {
+            FaultAction::StartPartition(kind, _) => kind.map_or(Value::Null, |kind| kind.as_str().into()),
+            FaultAction::Restart
+            | FaultAction::Resume
+            | FaultAction::RestartServers
+            | FaultAction::ResumeServers
+            | FaultAction::FinishSwap => Value::from("all"),
+            FaultAction::StartLoss(probability) | FaultAction::StartDuplicate(probability) => {
                 Value::Float(probability.get())
             }
             _ => Value::Null,
@@ -251,37 +286,39 @@ impl Action {
         };
         let all: Vec<usize> = (0..nodes.len()).collect();
         match self {
-            Action::StartPartition(_, cut) => vec![Value::from("isolated"), refused(cut, nodes)].into(),
-            Action::StopPartition => Value::from("network-healed"),
-            Action::Kill(targets) => each(&targets.nodes, "killed"),
-            Action::Wipe(targets) => each(&targets.nodes, "wiped"),
-            Action::Corrupt(targets, _) => each(&targets.nodes, "corrupted"),
-            Action::StartSlowDisk(targets) => each(&targets.nodes, "slow"),
-            Action::StopSlowDisk => Value::from("disks-healed"),
-            Action::Restart => each(&all, "started"),
-            Action::Pause(targets) => each(&targets.nodes, "paused"),
-            Action::Resume => each(&all, "resumed"),
-            Action::KillServers(targets) => each(&targets.nodes, "server-killed"),
-            Action::RestartServers => each(&all, "server-started"),
-            Action::PauseServers(targets) => each(&targets.nodes, "server-paused"),
-            Action::ResumeServers => each(&all, "server-resumed"),
-            Action::StartLoss(_) | Action::StartDuplicate(_) => self.intent(),
-            Action::StartSlow(targets) => each(&targets.nodes, "slow"),
-            Action::StartSkew(skews) => {
+            FaultAction::StartPartition(_, cut) => vec![Value::from("isolated"), refused(cut, nodes)].into(),
+            FaultAction::StopPartition => Value::from("network-healed"),
+            FaultAction::Kill(targets) => each(&targets.nodes, "killed"),
+            FaultAction::Wipe(targets) => each(&targets.nodes, "wiped"),
+            FaultAction::Corrupt(targets, _) => each(&targets.nodes, "corrupted"),
+            FaultAction::StartSlowDisk(targets) => each(&targets.nodes, "slow"),
+            FaultAction::StopSlowDisk => Value::from("disks-healed"),
+            FaultAction::Restart => each(&all, "started"),
+            FaultAction::Pause(targets) => each(&targets.nodes, "paused"),
+            FaultAction::Resume => each(&all, "resumed"),
+            FaultAction::KillServers(targets) => each(&targets.nodes, "server-killed"),
+            FaultAction::RestartServers => each(&all, "server-started"),
+            FaultAction::PauseServers(targets) => each(&targets.nodes, "server-paused"),
+            FaultAction::ResumeServers => each(&all, "server-resumed"),
+            FaultAction::StartLoss(_) | FaultAction::StartDuplicate(_) => self.intent(),
+            FaultAction::StartSlow(targets) => each(&targets.nodes, "slow"),
+            FaultAction::StartSkew(skews) => {
                 Value::Map(skews.iter().map(|&(node, skew)| (name(nodes, node), clock_error(skew))).collect())
             }
-            Action::StopLoss | Action::StopDuplicate | Action::StopSlow => Value::from("network-healed"),
-            Action::StopSkew => Value::from("clocks-reset"),
-            Action::Swap(node) => each(&[*node], "swapping"),
-            Action::FinishSwap => each(&all, "swapping"),
-            Action::Operator(name, targets) => match self.carried() {
-                None => each(&targets.nodes, name),
-                Some((fault, Edge::Start)) => each(&targets.nodes, fault.as_str()),
-                Some((_, Edge::Stop)) => Value::from("healed"),
-            },
-            Action::Upgrade(targets) => each(&targets.nodes, "upgraded"),
-            Action::Rollback(targets) => each(&targets.nodes, "rolled-back"),
-            Action::End(fault) => vec![Value::from("ended"), fault.effect(nodes)].into(),
+            FaultAction::StopLoss | FaultAction::StopDuplicate | FaultAction::StopSlow => {
+                Value::from("network-healed")
+            }
+            FaultAction::StopSkew => Value::from("clocks-reset"),
+            FaultAction::Swap(node) => each(&[*node], "swapping"),
+            FaultAction::FinishSwap => each(&all, "swapping"),
+            FaultAction::KillProcess(targets)
+            | FaultAction::DamageFile(targets, _)
+            | FaultAction::Reset(targets) => each(&targets.nodes, self.f()),
+            FaultAction::StopReset => Value::from("healed"),
+            FaultAction::Operator(name, targets) => each(&targets.nodes, name),
+            FaultAction::Upgrade(targets) => each(&targets.nodes, "upgraded"),
+            FaultAction::Rollback(targets) => each(&targets.nodes, "rolled-back"),
+            FaultAction::End(fault) => vec![Value::from("ended"), fault.effect(nodes)].into(),
         }
     }
 }
@@ -307,7 +344,7 @@ mod tests {
     use super::*;
 
     /// `f`, `value` before and `value` after in a cluster of three.
-    fn told(action: Action) -> [String; 3] {
+    fn told(action: FaultAction) -> [String; 3] {
         let nodes = ["n1", "n2", "n3"].map(str::to_owned);
         [action.f().to_owned(), action.intent().to_string(), action.effect(&nodes).to_string()]
     }
@@ -318,34 +355,40 @@ mod tests {
         for (src, dest) in [(0, 1), (1, 0), (0, 2), (2, 0)] {
             cut.insert(src, dest);
         }
-        let start = told(Action::StartPartition(Some(Partition::One), cut));
+        let start = told(FaultAction::StartPartition(Some(Partition::One), cut));
         let isolated = r#"["isolated",{"n1":["n2","n3"],"n2":["n1"],"n3":["n1"]}]"#;
         assert_eq!(start, ["start-partition", r#""one""#, isolated]);
-        assert_eq!(told(Action::StopPartition), ["stop-partition", "null", r#""network-healed""#]);
+        assert_eq!(told(FaultAction::StopPartition), ["stop-partition", "null", r#""network-healed""#]);
     }
 
     #[test]
     fn the_nodes_a_fault_has_hit_are_named() {
         let targets = Targets { share: Some(Share::Minority), nodes: vec![1] };
-        assert_eq!(told(Action::Kill(targets.clone())), ["kill", r#""minority""#, r#"{"n2":"killed"}"#]);
-        assert_eq!(told(Action::Pause(targets.clone())), ["pause", r#""minority""#, r#"{"n2":"paused"}"#]);
-        assert_eq!(told(Action::StartSlow(targets)), ["start-slow", r#""minority""#, r#"{"n2":"slow"}"#]);
+        assert_eq!(told(FaultAction::Kill(targets.clone())), ["kill", r#""minority""#, r#"{"n2":"killed"}"#]);
+        assert_eq!(
+            told(FaultAction::Pause(targets.clone())),
+            ["pause", r#""minority""#, r#"{"n2":"paused"}"#]
+        );
+        assert_eq!(
+            told(FaultAction::StartSlow(targets)),
+            ["start-slow", r#""minority""#, r#"{"n2":"slow"}"#]
+        );
         let started = r#"{"n1":"started","n2":"started","n3":"started"}"#;
-        assert_eq!(told(Action::Restart), ["start", r#""all""#, started]);
+        assert_eq!(told(FaultAction::Restart), ["start", r#""all""#, started]);
     }
 
     #[test]
     fn the_node_that_is_swapped_is_named() {
-        assert_eq!(told(Action::Swap(1)), ["swap", "null", r#"{"n2":"swapping"}"#]);
+        assert_eq!(told(FaultAction::Swap(1)), ["swap", "null", r#"{"n2":"swapping"}"#]);
         let all = r#"{"n1":"swapping","n2":"swapping","n3":"swapping"}"#;
-        assert_eq!(told(Action::FinishSwap), ["finish-swap", r#""all""#, all]);
+        assert_eq!(told(FaultAction::FinishSwap), ["finish-swap", r#""all""#, all]);
     }
 
     #[test]
     fn the_measure_of_a_fault_is_told() {
-        let loss = Action::StartLoss(Probability::percent(30));
+        let loss = FaultAction::StartLoss(Probability::percent(30));
         assert_eq!(told(loss), ["start-loss", "0.3", "0.3"]);
-        let skew = Action::StartSkew(vec![(2, Skew { offset_ms: -4, gain_ppm: 7 })]);
+        let skew = FaultAction::StartSkew(vec![(2, Skew { offset_ms: -4, gain_ppm: 7 })]);
         assert_eq!(told(skew), ["start-skew", "null", r#"{"n3":{"offset-ms":-4,"gain-ppm":7}}"#]);
     }
 }

@@ -3,7 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::{Fault, compat};
+use super::Fault;
+use crate::compat;
 
 /// A set of faults, and the plugin that nodes are swapped for while they run; as text a comma list, in which the plugin
 /// stands as `swap=FILE`.
@@ -11,7 +12,7 @@ use super::{Fault, compat};
 pub struct Faults {
     faults: Vec<Fault>,
     /// The same, as the released [`Faults::all`] lends them.
-    pub(super) released: Vec<compat::Fault>,
+    pub(crate) released: Vec<compat::Fault>,
     successor: Option<String>,
     upgrade: Option<String>,
     has_rollback: bool,

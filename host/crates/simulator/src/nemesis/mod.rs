@@ -2,8 +2,7 @@
 //! out on network, nodes and clocks, and records them.
 
 mod action;
-mod carrier;
-pub mod compat;
+mod description;
 mod faults;
 mod operator;
 mod skew;
@@ -18,14 +17,16 @@ use rand::seq::{IndexedMutRandom, IndexedRandom, SliceRandom};
 use super::network::Partition;
 use super::random::{Probability, Seed, Stream, uniform};
 
-pub use action::Action;
+pub use crate::compat::{Action, Episode};
+pub use action::{FaultAction, FileDamage};
+pub(crate) use description::Start;
+pub use description::{Command, Description, Phrases, Requirement, Storage};
 pub use faults::Faults;
 pub(crate) use operator::Operator;
 pub use skew::Skew;
 pub(crate) use span::Spans;
-pub use span::{Episode, Span};
-pub(crate) use table::Start;
-pub use table::{Description, Fault, Requirement, describe};
+pub use span::{FaultEpisode, Span};
+pub use table::{Fault, TABLE, describe, describe_named};
 pub use targets::{Share, Targets};
 
 /// How many messages get lost while `loss` lasts.
@@ -52,7 +53,7 @@ pub struct Nemesis {
     interval_ns: u64,
     schedules: Vec<Schedule>,
     /// Ends of faults that began under another plan, which has no such faults itself; in order of time.
-    inherited: VecDeque<(u64, Action)>,
+    inherited: VecDeque<(u64, FaultAction)>,
     /// The operator, if there is one: when it acts next, and its random stream.
     operator: Option<(Operator, u64, Stream)>,
 }
@@ -110,14 +111,14 @@ impl Nemesis {
         &mut self,
         seed: Seed,
         now_ns: u64,
-        lasting: &[Action],
-        ends: impl IntoIterator<Item = (u64, Action)>,
+        lasting: &[FaultAction],
+        ends: impl IntoIterator<Item = (u64, FaultAction)>,
     ) {
         if let Some((_, at_ns, rng)) = &mut self.operator {
             *rng = seed.stream(OPERATOR_STREAM, 0);
             *at_ns = now_ns.saturating_add(uniform(rng, self.interval_ns));
         }
-        let mut open: Vec<&Action> = lasting.iter().collect();
+        let mut open: Vec<&FaultAction> = lasting.iter().collect();
         for schedule in &mut self.schedules {
             schedule.rng = seed.stream(&format!("nemesis/{}", schedule.family), 0);
             // Before anything has happened it begins as every plan does.
@@ -140,16 +141,12 @@ impl Nemesis {
     }
 
     /// What makes everything work again: an end to each fault of the plan, whether it lasts or not.
-    pub fn heal(&self) -> Vec<Action> {
+    pub(crate) fn healing(&self) -> Vec<FaultAction> {
         self.schedules.iter().flat_map(|schedule| &schedule.cycles).map(|cycle| cycle.kind.stop()).collect()
     }
-}
 
-impl Iterator for Nemesis {
-    type Item = (u64, Action);
-
-    /// `None` only if there are no faults.
-    fn next(&mut self) -> Option<(u64, Action)> {
+    /// The next action and its time; `None` only if there are no faults.
+    pub(crate) fn next_action(&mut self) -> Option<(u64, FaultAction)> {
         let operator_ns = self.operator.as_ref().map(|(_, at_ns, _)| *at_ns);
         let next_ns = self.schedules.iter().map(|schedule| schedule.at_ns).chain(operator_ns).min();
         if let Some(end) = self.inherited.pop_front_if(|(at_ns, _)| next_ns.is_none_or(|next| *at_ns <= next))
@@ -171,7 +168,7 @@ impl Iterator for Nemesis {
 
 /// The faults by family, in the order of the table.
 fn families(faults: &Faults) -> Vec<(&'static str, Vec<Kind>)> {
-    let rows: Vec<_> = table::TABLE.iter().filter(|row| faults.has(row.fault)).collect();
+    let rows: Vec<_> = TABLE.iter().filter(|row| faults.has(row.fault)).collect();
     let families = rows.chunk_by(|one, other| one.family == other.family).map(|family| {
         let kinds = family.chunk_by(|one, other| one.stop == other.stop);
         (family[0].family, kinds.map(|rows| Kind::Faults(rows.to_vec())).collect())
@@ -180,10 +177,10 @@ fn families(faults: &Faults) -> Vec<(&'static str, Vec<Kind>)> {
 }
 
 impl Schedule {
-    fn step(&mut self, nodes: usize) -> Action {
+    fn step(&mut self, nodes: usize) -> FaultAction {
         let cycle = self.cycles.choose_mut(&mut self.rng).expect("a family is not empty");
         match &mut cycle.kind {
-            Kind::Swap(turns) => Action::Swap(next_turn(turns, nodes, &mut self.rng)),
+            Kind::Swap(turns) => FaultAction::Swap(next_turn(turns, nodes, &mut self.rng)),
             Kind::Faults(rows) => {
                 cycle.is_active = !cycle.is_active;
                 if cycle.is_active { start_one(rows, nodes, &mut self.rng) } else { cycle.kind.stop() }
@@ -193,7 +190,7 @@ impl Schedule {
 }
 
 /// Starts one of these faults on random victims.
-fn start_one(rows: &[&'static Description], nodes: usize, rng: &mut Stream) -> Action {
+fn start_one(rows: &[&'static Description], nodes: usize, rng: &mut Stream) -> FaultAction {
     let shapes: Vec<Partition> = rows.iter().flat_map(|row| row.shapes()).copied().collect();
     // Faults that cut links differ only in their shapes, all of which are equally likely.
     let has_choice = rows.len() > 1 && shapes.is_empty();
@@ -215,10 +212,10 @@ fn next_turn(turns: &mut Vec<usize>, nodes: usize, rng: &mut Stream) -> usize {
 }
 
 impl Kind {
-    fn stop(&self) -> Action {
+    fn stop(&self) -> FaultAction {
         match self {
             Kind::Faults(rows) => rows[0].stop.clone(),
-            Kind::Swap(_) => Action::FinishSwap,
+            Kind::Swap(_) => FaultAction::FinishSwap,
         }
     }
 }

@@ -3,7 +3,7 @@
 use rand::RngExt;
 use rand::seq::{IndexedRandom, IteratorRandom};
 
-use super::{Action, Faults, Targets};
+use super::{FaultAction, Faults, Targets};
 use crate::operator::{ADD_NODE, REMOVE_NODE};
 use crate::random::Stream;
 
@@ -33,7 +33,7 @@ impl Operator {
     }
 
     /// The next action. Half of the time it concerns the node `busiest`, if that node is eligible.
-    pub fn next(&mut self, busiest: Option<usize>, rng: &mut Stream) -> Action {
+    pub fn next(&mut self, busiest: Option<usize>, rng: &mut Stream) -> FaultAction {
         let useful: Vec<&Task> = self.tasks.iter().filter(|task| self.is_useful(task)).collect();
         let task = (*useful.choose(rng).unwrap_or(&&self.tasks[0])).clone();
         let eligible: Vec<usize> = self.eligible(&task).collect();
@@ -47,15 +47,15 @@ impl Operator {
                 if name == ADD_NODE || name == REMOVE_NODE {
                     self.is_removed[node] = name == REMOVE_NODE;
                 }
-                Action::Operator(name, targets)
+                FaultAction::Operator(name, targets)
             }
             Task::Upgrade => {
                 self.is_upgraded[node] = true;
-                Action::Upgrade(targets)
+                FaultAction::Upgrade(targets)
             }
             Task::Rollback => {
                 self.is_upgraded[node] = false;
-                Action::Rollback(targets)
+                FaultAction::Rollback(targets)
             }
         }
     }
@@ -93,7 +93,9 @@ mod tests {
         let (rng, mut members, mut sizes) =
             (&mut Seed(1).stream("test", 0), BTreeSet::from([0, 1, 2]), BTreeSet::new());
         for _ in 0..500 {
-            let Action::Operator(name, targets) = operator.next(Some(0), rng) else { panic!("an upgrade") };
+            let FaultAction::Operator(name, targets) = operator.next(Some(0), rng) else {
+                panic!("an upgrade")
+            };
             match name == ADD_NODE {
                 true => members.insert(targets.nodes[0]),
                 false => members.remove(&targets.nodes[0]),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Action, Start, describe};
+use super::{FaultAction, Start, describe_named};
 use crate::disks::Loss;
 
 /// A fault from its beginning to its end. Times are in nanoseconds since the load began.
@@ -29,36 +29,49 @@ pub struct Span {
 
 /// A fault as the nemesis knows it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Episode {
+pub struct FaultEpisode {
     /// When it begins, in nanoseconds since the load began.
     pub from_ns: u64,
     /// When it ends; otherwise it lasts until everything is healed after the load. Some have no length.
     pub until_ns: Option<u64>,
     /// What begins.
-    pub action: Action,
+    pub action: FaultAction,
 }
 
-impl Episode {
-    fn is_ended_by(&self, action: &Action) -> bool {
+impl FaultEpisode {
+    /// The same fault as reports show it. `nodes` are the cluster's.
+    pub fn span(&self, nodes: &[String]) -> Span {
+        let hit = self.action.targets(nodes.len());
+        Span {
+            family: self.action.family().to_owned(),
+            from_ns: self.from_ns,
+            to_ns: self.until_ns,
+            nodes: hit.into_iter().map(|node| nodes[node].clone()).collect(),
+            effect: self.action.effect(nodes).to_string(),
+            losses: BTreeMap::new(),
+        }
+    }
+
+    fn is_ended_by(&self, action: &FaultAction) -> bool {
         self.until_ns.is_none() && action.ends(&self.action)
     }
 }
 
 /// The faults of a run in the order in which they began.
 #[derive(Debug, Default)]
-pub(crate) struct Spans(Vec<Episode>);
+pub(crate) struct Spans(Vec<FaultEpisode>);
 
 impl Spans {
     /// Notes an action of the nemesis.
-    pub fn note(&mut self, time_ns: u64, action: &Action) {
+    pub fn note(&mut self, time_ns: u64, action: &FaultAction) {
         match action.faults_begun() {
             ..0 => {
                 // Two may be alike, and one of them lasts.
-                let most = if matches!(action, Action::End(_)) { 1 } else { usize::MAX };
+                let most = if matches!(action, FaultAction::End(_)) { 1 } else { usize::MAX };
                 let ended = self.0.iter_mut().filter(|fault| fault.is_ended_by(action)).take(most);
                 ended.for_each(|fault| fault.until_ns = Some(time_ns));
             }
-            begun => self.0.push(Episode {
+            begun => self.0.push(FaultEpisode {
                 from_ns: time_ns,
                 until_ns: (begun == 0).then_some(time_ns),
                 action: action.clone(),
@@ -67,7 +80,7 @@ impl Spans {
     }
 
     /// Whether an action begins something, or ends something that lasts.
-    pub fn is_in_place(&self, action: &Action) -> bool {
+    pub fn is_in_place(&self, action: &FaultAction) -> bool {
         action.faults_begun() >= 0 || self.0.iter().any(|fault| fault.is_ended_by(action))
     }
 
@@ -77,43 +90,30 @@ impl Spans {
     }
 
     /// What began them.
-    pub fn lasting(&self) -> Vec<Action> {
+    pub fn lasting(&self) -> Vec<FaultAction> {
         self.0.iter().filter(|fault| fault.until_ns.is_none()).map(|fault| fault.action.clone()).collect()
     }
 
     /// What began those that last and end as this one does, or by it.
-    pub fn alike(&self, action: &Action) -> Vec<Action> {
+    pub fn alike(&self, action: &FaultAction) -> Vec<FaultAction> {
         let end = action.end().unwrap_or_else(|| action.clone());
         self.lasting().into_iter().filter(|begun| end.ends(begun)).collect()
     }
 
-    pub fn all(&self) -> &[Episode] {
+    pub fn all(&self) -> &[FaultEpisode] {
         &self.0
     }
 
-    pub fn into_all(self) -> Vec<Episode> {
+    pub fn into_all(self) -> Vec<FaultEpisode> {
         self.0
     }
 }
 
 impl Span {
-    /// A fault as people read of it. `nodes` are the cluster's.
-    pub fn of(fault: &Episode, nodes: &[String]) -> Span {
-        let hit = fault.action.targets(nodes.len());
-        Span {
-            family: fault.action.family().to_owned(),
-            from_ns: fault.from_ns,
-            to_ns: fault.until_ns,
-            nodes: hit.into_iter().map(|node| nodes[node].clone()).collect(),
-            effect: fault.action.effect(nodes).to_string(),
-            losses: BTreeMap::new(),
-        }
-    }
-
     /// Whether no node could notice it. Loss and duplication hit the network, and so everybody.
     pub fn hits_nobody(&self) -> bool {
         let is_of_all =
-            self.family.parse().is_ok_and(|fault| matches!(describe(fault).start, Start::Network(_)));
+            describe_named(&self.family).is_some_and(|row| matches!(row.start, Start::Network(_)));
         self.nodes.is_empty() && !is_of_all
     }
 }
@@ -130,16 +130,16 @@ mod tests {
         let mut cut = Links::none(2);
         cut.insert(1, 0);
         let actions = [
-            Action::StartPartition(Some(Partition::One), cut),
-            Action::Kill(Targets { share: Some(Share::One), nodes: vec![1] }),
-            Action::StopPartition,
-            Action::Swap(0),
+            FaultAction::StartPartition(Some(Partition::One), cut),
+            FaultAction::Kill(Targets { share: Some(Share::One), nodes: vec![1] }),
+            FaultAction::StopPartition,
+            FaultAction::Swap(0),
         ];
         let mut spans = Spans::default();
         for (time_ns, action) in (1..).zip(&actions) {
             spans.note(time_ns, action);
         }
-        let all: Vec<_> = spans.into_all().iter().map(|fault| Span::of(fault, &nodes)).collect();
+        let all: Vec<_> = spans.into_all().iter().map(|fault| fault.span(&nodes)).collect();
         let told: Vec<_> =
             all.iter().map(|span| (&*span.family, span.from_ns, span.to_ns, span.nodes.join(" "))).collect();
         let expected = [

@@ -1,14 +1,15 @@
-//! The kinds of fault, and the table that describes each of them to every planner.
+//! The kinds of fault, and the table that describes each of them to planners, reports and the debugger.
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::LazyLock;
 
 use rand::Rng;
 
-use super::{Action, DUPLICATION, LOSS, Skew, Targets};
-use crate::network::{Links, Partition};
-use crate::random::Stream;
+use super::{
+    Command, DUPLICATION, Description, FaultAction, FileDamage, LOSS, Phrases, Requirement, Skew, Start,
+    Storage,
+};
+use crate::network::Partition;
 
 /// A kind of fault. Add new ones at the end, because their positions seed the choice of ambushes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,246 +87,292 @@ impl FromStr for Fault {
     }
 }
 
-/// What planners and front ends need to know about a fault.
-#[derive(Debug)]
-#[non_exhaustive]
-pub struct Description {
-    /// The fault.
-    pub fault: Fault,
-    /// Its name on the command line and in a schedule.
-    pub name: &'static str,
-    /// Steady faults of one family share a timetable and a random stream.
-    pub family: &'static str,
-    /// What the test environment must provide.
-    pub requires: Requirement,
-    /// Whether its victims may stop being heard by the other nodes.
-    pub(crate) silences: bool,
-    pub(crate) start: Start,
-    /// The action that ends it. Faults with the same `stop` end together.
-    pub stop: Action,
-}
-
-/// What a fault needs from the test environment.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Requirement {
-    /// Nodes that the test starts, which every test has.
-    Nodes,
-    /// Links that the test can cut: the simulated network, or NATS servers that it starts.
-    Links,
-    /// The simulated network.
-    SimulatedNetwork,
-    /// Simulated clocks and disks.
-    VirtualTime,
-    /// NATS servers that the test starts.
-    Servers,
-    /// The files and sockets of simulated programs.
-    Programs,
-}
-
-/// How a fault starts.
-#[derive(Debug)]
-pub(crate) enum Start {
-    /// It cuts links. A cut without chosen victims has one of these shapes.
-    Cut(&'static [Partition]),
-    /// It does the same to each victim.
-    Nodes(fn(Targets) -> Action),
-    /// It hits its victims with random parameters.
-    Random(fn(Targets, &mut Stream) -> Action),
-    /// It affects the whole network and has no victims.
-    Network(Action),
-}
-
 /// Every fault, in the order in which faults are healed: servers return before the nodes that need them, and a pause ends
 /// before a restart. Rows with the same `family` must be adjacent, as must rows with the same `stop`. Reordering rows changes
-/// the runs of existing seeds. A fault without variants in [`Action`] has the actions [`Fault::start`] and [`Fault::stop`].
-pub(super) static TABLE: LazyLock<Vec<Description>> = LazyLock::new(|| {
-    vec![
-        Description {
-            fault: Fault::Partition,
-            name: "partition",
-            family: "partition",
-            requires: Requirement::Links,
-            silences: true,
-            start: Start::Cut(&Partition::MAELSTROMS),
-            stop: Action::StopPartition,
+/// the runs of existing seeds.
+pub const TABLE: &[Description] = &[
+    Description {
+        fault: Fault::Partition,
+        name: "partition",
+        family: "partition",
+        requires: Requirement::Links,
+        silences: true,
+        start: Start::Cut(&Partition::MAELSTROMS),
+        stop: FaultAction::StopPartition,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { until, cut, .. }| Some(format!("partition {until}: {}", cut.as_ref()?)),
+        command: None,
+    },
+    Description {
+        fault: Fault::OneWay,
+        name: "one-way",
+        family: "partition",
+        requires: Requirement::Links,
+        silences: true,
+        start: Start::Cut(&[Partition::OneWay]),
+        stop: FaultAction::StopPartition,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        // A one-way cut is recorded as a partition.
+        timeline: |_| None,
+        command: None,
+    },
+    Description {
+        fault: Fault::PauseServer,
+        name: "pause-server",
+        family: "server",
+        requires: Requirement::Servers,
+        silences: true,
+        start: Start::Nodes(FaultAction::PauseServers),
+        stop: FaultAction::ResumeServers,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, until, .. }| {
+            Some(format!("pause of the NATS servers of {nodes} {until}"))
         },
-        Description {
-            fault: Fault::OneWay,
-            name: "one-way",
-            family: "partition",
-            requires: Requirement::Links,
-            silences: true,
-            start: Start::Cut(&[Partition::OneWay]),
-            stop: Action::StopPartition,
+        command: None,
+    },
+    Description {
+        fault: Fault::KillServer,
+        name: "kill-server",
+        family: "server",
+        requires: Requirement::Servers,
+        silences: true,
+        start: Start::Nodes(FaultAction::KillServers),
+        stop: FaultAction::RestartServers,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, restart, .. }| {
+            Some(format!("crash of the NATS servers of {nodes}, {restart}"))
         },
-        Description {
-            fault: Fault::PauseServer,
-            name: "pause-server",
-            family: "server",
-            requires: Requirement::Servers,
-            silences: true,
-            start: Start::Nodes(Action::PauseServers),
-            stop: Action::ResumeServers,
+        command: None,
+    },
+    Description {
+        fault: Fault::Pause,
+        name: "pause",
+        family: "process",
+        requires: Requirement::Nodes,
+        silences: true,
+        start: Start::Nodes(FaultAction::Pause),
+        stop: FaultAction::Resume,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, until, .. }| Some(format!("pause of {nodes} {until}")),
+        command: Some(Command { position: 5, help: "pause NODE… [for MS]  pause nodes" }),
+    },
+    Description {
+        fault: Fault::Kill,
+        name: "kill",
+        family: "process",
+        requires: Requirement::Nodes,
+        silences: true,
+        start: Start::Nodes(FaultAction::Kill),
+        stop: FaultAction::Restart,
+        has_duration: true,
+        crash_label: Some("crash"),
+        damages: None,
+        timeline: |Phrases { nodes, restart, losses, .. }| {
+            Some(format!("crash of {nodes}, {restart}{losses}"))
         },
-        Description {
-            fault: Fault::KillServer,
-            name: "kill-server",
-            family: "server",
-            requires: Requirement::Servers,
-            silences: true,
-            start: Start::Nodes(Action::KillServers),
-            stop: Action::RestartServers,
+        command: Some(Command {
+            position: 0,
+            help: "kill NODE… [for MS]   crash nodes and restart them, by default after one second",
+        }),
+    },
+    Description {
+        fault: Fault::Wipe,
+        name: "wipe",
+        family: "process",
+        requires: Requirement::VirtualTime,
+        silences: true,
+        start: Start::Nodes(FaultAction::Wipe),
+        stop: FaultAction::Restart,
+        has_duration: true,
+        crash_label: Some("crash, disk wiped"),
+        damages: Some(Storage::Disk),
+        timeline: |Phrases { nodes, restart, .. }| {
+            Some(format!("crash of {nodes} with loss of the whole disk, {restart}"))
         },
-        Description {
-            fault: Fault::Pause,
-            name: "pause",
-            family: "process",
-            requires: Requirement::Nodes,
-            silences: true,
-            start: Start::Nodes(Action::Pause),
-            stop: Action::Resume,
+        command: None,
+    },
+    Description {
+        fault: Fault::Corrupt,
+        name: "corrupt",
+        family: "process",
+        requires: Requirement::VirtualTime,
+        silences: true,
+        start: Start::Random(|targets, rng| FaultAction::Corrupt(targets, rng.next_u64())),
+        stop: FaultAction::Restart,
+        has_duration: true,
+        crash_label: Some("crash, disk corrupted"),
+        damages: Some(Storage::Disk),
+        timeline: |Phrases { nodes, restart, losses, .. }| {
+            Some(format!("crash of {nodes}, {restart}{losses}"))
         },
-        Description {
-            fault: Fault::Kill,
-            name: "kill",
-            family: "process",
-            requires: Requirement::Nodes,
-            silences: true,
-            start: Start::Nodes(Action::Kill),
-            stop: Action::Restart,
+        command: None,
+    },
+    Description {
+        fault: Fault::KillProcess,
+        name: "kill-process",
+        family: "process",
+        requires: Requirement::VirtualTime,
+        silences: true,
+        start: Start::Nodes(FaultAction::KillProcess),
+        stop: FaultAction::Restart,
+        has_duration: true,
+        crash_label: Some("process killed"),
+        damages: None,
+        timeline: |Phrases { nodes, restart, .. }| {
+            Some(format!("kill of the process of {nodes}, {restart}; unsynced writes survive"))
         },
-        Description {
-            fault: Fault::Wipe,
-            name: "wipe",
-            family: "process",
-            requires: Requirement::VirtualTime,
-            silences: true,
-            start: Start::Nodes(Action::Wipe),
-            stop: Action::Restart,
+        command: Some(Command {
+            position: 1,
+            help: "kill-process NODE… [for MS]  the same, but the operating system keeps unsynced writes and closes sockets",
+        }),
+    },
+    Description {
+        fault: Fault::BitFlip,
+        name: "bit-flip",
+        family: "process",
+        requires: Requirement::Programs,
+        silences: true,
+        start: Start::Nodes(|targets| FaultAction::DamageFile(targets, FileDamage::BitFlip)),
+        stop: FaultAction::Restart,
+        has_duration: true,
+        crash_label: Some("killed for a bit flip"),
+        damages: Some(Storage::File),
+        timeline: |Phrases { nodes, restart, .. }| {
+            Some(format!("kill of the process of {nodes} for a bit flip, {restart}"))
         },
-        Description {
-            fault: Fault::Corrupt,
-            name: "corrupt",
-            family: "process",
-            requires: Requirement::VirtualTime,
-            silences: true,
-            start: Start::Random(|targets, rng| Action::Corrupt(targets, rng.next_u64())),
-            stop: Action::Restart,
+        command: Some(Command {
+            position: 2,
+            help: "bit-flip NODE… [for MS]  kill a program, and invert a bit in one of its files",
+        }),
+    },
+    Description {
+        fault: Fault::Truncate,
+        name: "truncate",
+        family: "process",
+        requires: Requirement::Programs,
+        silences: true,
+        start: Start::Nodes(|targets| FaultAction::DamageFile(targets, FileDamage::Truncation)),
+        stop: FaultAction::Restart,
+        has_duration: true,
+        crash_label: Some("killed for a truncation"),
+        damages: Some(Storage::File),
+        timeline: |Phrases { nodes, restart, .. }| {
+            Some(format!("kill of the process of {nodes} for a file truncation, {restart}"))
         },
-        Description {
-            fault: Fault::KillProcess,
-            name: "kill-process",
-            family: "process",
-            requires: Requirement::VirtualTime,
-            silences: true,
-            start: Start::Nodes(|targets| Fault::KillProcess.start(targets)),
-            stop: Action::Restart,
-        },
-        Description {
-            fault: Fault::BitFlip,
-            name: "bit-flip",
-            family: "process",
-            requires: Requirement::Programs,
-            silences: true,
-            start: Start::Nodes(|targets| Fault::BitFlip.start(targets)),
-            stop: Action::Restart,
-        },
-        Description {
-            fault: Fault::Truncate,
-            name: "truncate",
-            family: "process",
-            requires: Requirement::Programs,
-            silences: true,
-            start: Start::Nodes(|targets| Fault::Truncate.start(targets)),
-            stop: Action::Restart,
-        },
-        Description {
-            fault: Fault::Reset,
-            name: "reset",
-            family: "reset",
-            requires: Requirement::Programs,
-            silences: false,
-            start: Start::Nodes(|targets| Fault::Reset.start(targets)),
-            stop: Fault::stop("reset"),
-        },
-        Description {
-            fault: Fault::Loss,
-            name: "loss",
-            family: "loss",
-            requires: Requirement::SimulatedNetwork,
-            silences: false,
-            start: Start::Network(Action::StartLoss(LOSS)),
-            stop: Action::StopLoss,
-        },
-        Description {
-            fault: Fault::Duplicate,
-            name: "duplicate",
-            family: "duplicate",
-            requires: Requirement::SimulatedNetwork,
-            silences: false,
-            start: Start::Network(Action::StartDuplicate(DUPLICATION)),
-            stop: Action::StopDuplicate,
-        },
-        Description {
-            fault: Fault::Slow,
-            name: "slow",
-            family: "slow",
-            requires: Requirement::SimulatedNetwork,
-            silences: false,
-            start: Start::Nodes(Action::StartSlow),
-            stop: Action::StopSlow,
-        },
-        Description {
-            fault: Fault::SlowDisk,
-            name: "slow-disk",
-            family: "slow-disk",
-            requires: Requirement::VirtualTime,
-            silences: false,
-            start: Start::Nodes(Action::StartSlowDisk),
-            stop: Action::StopSlowDisk,
-        },
-        Description {
-            fault: Fault::Skew,
-            name: "skew",
-            family: "skew",
-            requires: Requirement::VirtualTime,
-            silences: false,
-            start: Start::Random(|targets, rng| {
-                Action::StartSkew(targets.nodes.into_iter().map(|node| (node, Skew::draw(rng))).collect())
-            }),
-            stop: Action::StopSkew,
-        },
-    ]
-});
+        command: Some(Command {
+            position: 3,
+            help: "truncate NODE… [for MS]  kill a program, and cut off the end of one of its files",
+        }),
+    },
+    Description {
+        fault: Fault::Reset,
+        name: "reset",
+        family: "reset",
+        requires: Requirement::Programs,
+        silences: false,
+        start: Start::Nodes(FaultAction::Reset),
+        stop: FaultAction::StopReset,
+        has_duration: false,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, .. }| Some(format!("reset of the connections of {nodes}")),
+        command: Some(Command {
+            position: 4,
+            help: "reset NODE…           reset a program's TCP connections",
+        }),
+    },
+    Description {
+        fault: Fault::Loss,
+        name: "loss",
+        family: "loss",
+        requires: Requirement::SimulatedNetwork,
+        silences: false,
+        start: Start::Network(FaultAction::StartLoss(LOSS)),
+        stop: FaultAction::StopLoss,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        // The timeline lists the messages that it hits.
+        timeline: |_| None,
+        command: None,
+    },
+    Description {
+        fault: Fault::Duplicate,
+        name: "duplicate",
+        family: "duplicate",
+        requires: Requirement::SimulatedNetwork,
+        silences: false,
+        start: Start::Network(FaultAction::StartDuplicate(DUPLICATION)),
+        stop: FaultAction::StopDuplicate,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        // The timeline lists the messages that it hits.
+        timeline: |_| None,
+        command: None,
+    },
+    Description {
+        fault: Fault::Slow,
+        name: "slow",
+        family: "slow",
+        requires: Requirement::SimulatedNetwork,
+        silences: false,
+        start: Start::Nodes(FaultAction::StartSlow),
+        stop: FaultAction::StopSlow,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, until, .. }| Some(format!("slow links at {nodes} {until}")),
+        command: None,
+    },
+    Description {
+        fault: Fault::SlowDisk,
+        name: "slow-disk",
+        family: "slow-disk",
+        requires: Requirement::VirtualTime,
+        silences: false,
+        start: Start::Nodes(FaultAction::StartSlowDisk),
+        stop: FaultAction::StopSlowDisk,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, until, .. }| Some(format!("slow disk syncs on {nodes} {until}")),
+        command: None,
+    },
+    Description {
+        fault: Fault::Skew,
+        name: "skew",
+        family: "skew",
+        requires: Requirement::VirtualTime,
+        silences: false,
+        start: Start::Random(|targets, rng| {
+            FaultAction::StartSkew(targets.nodes.into_iter().map(|node| (node, Skew::draw(rng))).collect())
+        }),
+        stop: FaultAction::StopSkew,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, until, .. }| Some(format!("clock skew on {nodes} {until}")),
+        command: None,
+    },
+];
 
 /// The row of a fault in the table.
 pub fn describe(fault: Fault) -> &'static Description {
     TABLE.iter().find(|row| row.fault == fault).expect("every fault has a row")
 }
 
-impl Description {
-    /// The action that starts the fault. A planner supplies the victims: `targets` for a fault of nodes, or `cut` for a fault
-    /// of links. At most one of them is called.
-    pub(crate) fn start(
-        &self,
-        rng: &mut Stream,
-        targets: impl FnOnce(&mut Stream) -> Targets,
-        cut: impl FnOnce(&mut Stream) -> (Option<Partition>, Links),
-    ) -> Action {
-        match &self.start {
-            Start::Cut(_) => {
-                let (shape, links) = cut(rng);
-                Action::StartPartition(shape, links)
-            }
-            Start::Nodes(start) => start(targets(rng)),
-            Start::Random(start) => start(targets(rng), rng),
-            Start::Network(action) => action.clone(),
-        }
-    }
-
-    /// The shapes of its cuts; none unless it cuts links.
-    pub(super) fn shapes(&self) -> &'static [Partition] {
-        if let Start::Cut(shapes) = self.start { shapes } else { &[] }
-    }
+/// The row of the fault with this name, such as the family of a [`Span`](super::Span); none for swaps, upgrades and operator actions.
+pub fn describe_named(name: &str) -> Option<&'static Description> {
+    TABLE.iter().find(|row| row.name == name)
 }

@@ -6,8 +6,9 @@ use glomers_runtime::program::{Damage, Process, SharedStack};
 
 use super::{ProgramCluster, Slot};
 use crate::cluster::Delivery;
+use crate::compat;
 use crate::machines::Machines;
-use crate::nemesis::Fault;
+use crate::nemesis::{Fault, FileDamage};
 
 impl ProgramCluster<'_> {
     /// Gives a segment to a stack. Returns false if the message is none.
@@ -119,7 +120,10 @@ impl Machines for ProgramCluster<'_> {
     }
 
     fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String> {
-        let damage = if fault == Fault::Truncate { Damage::Truncation } else { Damage::BitFlip };
+        let damage = match compat::file_damage(fault)? {
+            FileDamage::BitFlip => Damage::BitFlip,
+            FileDamage::Truncation => Damage::Truncation,
+        };
         let is_provided = |path: &str| {
             self.server.is_some_and(|server| server.files.iter().any(|(given, _)| given == path))
         };

@@ -4,12 +4,8 @@ use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::Kind;
 
-use crate::nemesis::{Fault, Faults, Span};
+use crate::nemesis::{Description, Faults, Span, describe, describe_named};
 use crate::{Run, Test};
-
-/// The faults that take a node's memory.
-const CRASHES: [Fault; 6] =
-    [Fault::Kill, Fault::Wipe, Fault::Corrupt, Fault::KillProcess, Fault::BitFlip, Fault::Truncate];
 
 /// Whether faults were wanted, and there was none that a node could have noticed: then the run says nothing of them.
 pub fn is_harmless(test: &Test, run: &Run) -> bool {
@@ -46,14 +42,14 @@ fn missed_state(test: &Test, run: &Run) -> Option<&'static str> {
     let successes = || history.completed().filter(|(_, end)| end.kind == Kind::Ok);
     // A node can have state without a client of its own, through replication.
     let first_ns = successes().map(|(_, end)| end.time_ns).min()?;
-    let is_crash = |fault: &&Span| CRASHES.iter().any(|crash| fault.family == crash.as_str());
+    let is_crash = |fault: &&Span| describe_named(&fault.family).is_some_and(Description::is_crash);
     let is_tested = |crash: &Span| {
         let Some(restart_ns) = crash.to_ns.filter(|_| first_ns <= crash.from_ns) else { return false };
         let is_victim = |node: &str| crash.nodes.iter().any(|victim| victim == node);
         successes()
             .any(|(_, end)| end.time_ns >= restart_ns && history.node_of(end.process).is_some_and(is_victim))
     };
-    if CRASHES.iter().any(|crash| test.faults.has(*crash))
+    if test.faults.kinds().iter().any(|fault| describe(*fault).is_crash())
         && !run.faults.iter().filter(is_crash).any(is_tested)
     {
         return Some(

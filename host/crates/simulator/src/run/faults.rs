@@ -5,17 +5,17 @@ use glomers_checker::history::{Kind, Op, Process, Value};
 use super::{Life, Loop};
 use crate::disks::SimulatedDisk;
 use crate::inspection::turns::Cause;
-use crate::nemesis::Action;
+use crate::nemesis::FaultAction;
 use crate::network::{DropReason, Links};
 
 impl Loop<'_> {
     /// Carries out an action of the nemesis, between two records of it.
-    pub(super) fn act(&mut self, action: Action) {
+    pub(super) fn act(&mut self, action: FaultAction) {
         let (f, intent, effect) = (action.f(), action.intent(), action.effect(self.nodes.names));
         self.incidents.faults.note(self.world.since_load_ns(), &action);
         self.record_fault(f, intent);
         let action = match action {
-            Action::End(fault) => fault.end().expect("it has lasted"),
+            FaultAction::End(fault) => fault.end().expect("it has lasted"),
             other => other,
         };
         // Several of a kind may last. Whom one of them still hits stays as it is.
@@ -25,64 +25,78 @@ impl Loop<'_> {
         let (network, everyone) = (&mut self.world.network, 0..self.nodes.len());
         let spared = everyone.clone().filter(|node| hit.binary_search(node).is_err());
         match action {
-            Action::StartPartition(..) | Action::StopPartition => self.cut_links(&alike),
-            Action::KillServers(targets) => {
+            FaultAction::StartPartition(..) | FaultAction::StopPartition => self.cut_links(&alike),
+            FaultAction::KillServers(targets) => {
                 self.nodes.cluster.on_broker(|broker| broker.kill_servers(&targets.nodes))
             }
-            Action::RestartServers => self.nodes.cluster.on_broker(|broker| broker.restart_servers(&hit)),
-            Action::PauseServers(targets) => {
+            FaultAction::RestartServers => {
+                self.nodes.cluster.on_broker(|broker| broker.restart_servers(&hit))
+            }
+            FaultAction::PauseServers(targets) => {
                 self.nodes.cluster.on_broker(|broker| broker.pause_servers(&targets.nodes))
             }
-            Action::ResumeServers => self.nodes.cluster.on_broker(|broker| broker.resume_servers(&hit)),
-            Action::Kill(targets) => targets.nodes.iter().for_each(|&node| self.kill(node)),
-            Action::Wipe(targets) => targets.nodes.iter().for_each(|&node| {
+            FaultAction::ResumeServers => self.nodes.cluster.on_broker(|broker| broker.resume_servers(&hit)),
+            FaultAction::Kill(targets) => targets.nodes.iter().for_each(|&node| self.kill(node)),
+            FaultAction::Wipe(targets) => targets.nodes.iter().for_each(|&node| {
                 self.kill(node);
                 self.on_disk(node, SimulatedDisk::wipe);
             }),
-            Action::Corrupt(targets, place) => targets.nodes.iter().for_each(|&node| {
+            FaultAction::Corrupt(targets, place) => targets.nodes.iter().for_each(|&node| {
                 self.kill(node);
                 self.spoil_disk(node, place);
             }),
-            Action::StartSlowDisk(_) | Action::StopSlowDisk => {
+            FaultAction::StartSlowDisk(_) | FaultAction::StopSlowDisk => {
                 spared.for_each(|node| self.nodes.all[node].has_slow_disk = false);
                 hit.iter().for_each(|&node| self.nodes.all[node].has_slow_disk = true);
             }
-            Action::Restart => spared.for_each(|node| {
+            FaultAction::Restart => spared.for_each(|node| {
                 if self.nodes.all[node].life == Life::Killed {
                     self.start_node(node);
                 }
             }),
-            Action::Pause(targets) => targets.nodes.iter().for_each(|&node| self.pause(node)),
-            Action::Resume => spared.for_each(|node| self.resume(node)),
-            Action::StartLoss(_) | Action::StopLoss => match alike.last() {
-                Some(Action::StartLoss(probability)) => network.start_loss(*probability),
+            FaultAction::Pause(targets) => targets.nodes.iter().for_each(|&node| self.pause(node)),
+            FaultAction::Resume => spared.for_each(|node| self.resume(node)),
+            FaultAction::StartLoss(_) | FaultAction::StopLoss => match alike.last() {
+                Some(FaultAction::StartLoss(probability)) => network.start_loss(*probability),
                 _ => network.stop_loss(),
             },
-            Action::StartDuplicate(_) | Action::StopDuplicate => match alike.last() {
-                Some(Action::StartDuplicate(probability)) => network.start_duplication(*probability),
+            FaultAction::StartDuplicate(_) | FaultAction::StopDuplicate => match alike.last() {
+                Some(FaultAction::StartDuplicate(probability)) => network.start_duplication(*probability),
                 _ => network.stop_duplication(),
             },
-            Action::StartSlow(_) | Action::StopSlow => {
+            FaultAction::StartSlow(_) | FaultAction::StopSlow => {
                 network.stop_slow();
                 network.start_slow(&hit);
             }
-            Action::StartSkew(_) | Action::StopSkew => everyone.for_each(|node| {
+            FaultAction::StartSkew(_) | FaultAction::StopSkew => everyone.for_each(|node| {
                 let skew = alike.iter().rev().find_map(|fault| fault.skew_of(node));
                 self.nodes.cluster.skew(node, skew, self.world.now_ns);
             }),
-            Action::Swap(node) => self.swap(node, true),
-            Action::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
-            Action::Operator(ref name, ref targets) => match action.fault() {
-                None => targets.nodes.iter().for_each(|&node| self.announce_action(name, node)),
-                Some(fault) => targets.nodes.iter().for_each(|&node| self.hit_machine(node, fault)),
-            },
-            Action::Upgrade(targets) => {
+            FaultAction::Swap(node) => self.swap(node, true),
+            FaultAction::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
+            FaultAction::KillProcess(targets) => targets.nodes.iter().for_each(|&node| {
+                self.kill_process(node);
+                self.collect_outputs(Cause::End);
+            }),
+            FaultAction::DamageFile(targets, damage) => targets.nodes.iter().for_each(|&node| {
+                self.kill_process(node);
+                self.damage_file(node, damage);
+                self.collect_outputs(Cause::End);
+            }),
+            FaultAction::Reset(targets) => {
+                targets.nodes.iter().for_each(|&node| self.reset_connections(node))
+            }
+            FaultAction::StopReset => {}
+            FaultAction::Operator(name, targets) => {
+                targets.nodes.iter().for_each(|&node| self.announce_action(&name, node))
+            }
+            FaultAction::Upgrade(targets) => {
                 targets.nodes.iter().for_each(|&node| self.change_version(node, true))
             }
-            Action::Rollback(targets) => {
+            FaultAction::Rollback(targets) => {
                 targets.nodes.iter().for_each(|&node| self.change_version(node, false))
             }
-            Action::End(_) => unreachable!("it is what it ends by now"),
+            FaultAction::End(_) => unreachable!("it is what it ends by now"),
         }
         self.update_connections();
         self.record_fault(f, effect);
@@ -124,10 +138,10 @@ impl Loop<'_> {
     }
 
     /// Cuts what these partitions cut together, and nothing else.
-    fn cut_links(&mut self, partitions: &[Action]) {
+    fn cut_links(&mut self, partitions: &[FaultAction]) {
         let mut cut: Option<Links> = None;
         for partition in partitions {
-            let Action::StartPartition(_, links) = partition else { continue };
+            let FaultAction::StartPartition(_, links) = partition else { continue };
             match &mut cut {
                 Some(cut) => links.pairs().for_each(|(src, dest)| cut.insert(src, dest)),
                 None => cut = Some(links.clone()),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::cluster::Death;
 use crate::disks::Loss;
 use crate::inspection::assertions::Assertions;
-use crate::nemesis::{Action, Episode, Span, Spans};
+use crate::nemesis::{FaultAction, FaultEpisode, Span, Spans};
 use crate::offence::Offences;
 use crate::operator::Declaration;
 use crate::{Aborted, Crash, DiskCrash, Swap};
@@ -30,19 +30,19 @@ impl Incidents {
     }
 
     /// A fault as people read of it, with what it cost.
-    pub fn span(&self, fault: &Episode, nodes: &[String]) -> Span {
-        let (Action::Kill(targets)
-        | Action::Corrupt(targets, _)
-        | Action::Upgrade(targets)
-        | Action::Rollback(targets)) = &fault.action
+    pub fn span(&self, fault: &FaultEpisode, nodes: &[String]) -> Span {
+        let (FaultAction::Kill(targets)
+        | FaultAction::Corrupt(targets, _)
+        | FaultAction::Upgrade(targets)
+        | FaultAction::Rollback(targets)) = &fault.action
         else {
-            return Span::of(fault, nodes);
+            return fault.span(nodes);
         };
         let loss = |node: &usize| {
             let DiskCrash { loss, .. } = self.disks.get(&(fault.from_ns, *node))?;
             (*loss != Loss::default()).then(|| (nodes[*node].clone(), loss.clone()))
         };
-        Span { losses: targets.nodes.iter().filter_map(loss).collect(), ..Span::of(fault, nodes) }
+        Span { losses: targets.nodes.iter().filter_map(loss).collect(), ..fault.span(nodes) }
     }
 
     /// A plugin was swapped, or was not.

@@ -8,7 +8,7 @@ use crate::cluster::Delivery;
 use crate::inspection::turns::Cause;
 use crate::journal::{MessageId, Note};
 use crate::machines::Machines;
-use crate::nemesis::Fault;
+use crate::nemesis::FileDamage;
 use crate::network::{DropReason, Receiver};
 
 impl Loop<'_> {
@@ -70,31 +70,25 @@ impl Loop<'_> {
         }
     }
 
-    /// Starts a fault of a machine.
-    pub(super) fn hit_machine(&mut self, node: usize, fault: Fault) {
-        if fault == Fault::Reset {
-            self.on_machines(|machines| machines.reset_connections(node));
-            if self.nodes.all[node].is_up() {
-                self.world.plan_after(0, Event::Alarm { node });
-            }
-        } else {
-            self.kill_process(node);
-        }
-        if matches!(fault, Fault::BitFlip | Fault::Truncate) {
-            self.damage_file(node, fault);
+    pub(super) fn reset_connections(&mut self, node: usize) {
+        self.on_machines(|machines| machines.reset_connections(node));
+        if self.nodes.all[node].is_up() {
+            self.world.plan_after(0, Event::Alarm { node });
         }
         self.collect_outputs(Cause::End);
     }
 
     /// No system can survive the loss of most of its copies, so only a minority of the nodes is ever damaged.
-    fn damage_file(&mut self, node: usize, fault: Fault) {
+    pub(super) fn damage_file(&mut self, node: usize, damage: FileDamage) {
         let others =
             self.nodes.all.iter().enumerate().filter(|(other, state)| *other != node && state.damages > 0);
         if others.count() >= ((self.nodes.len() - 1) / 2).max(1) {
             return;
         }
         let seed = self.test.seed.stream(&format!("damage/{node}"), self.nodes.all[node].damages).next_u64();
-        if let Some(text) = self.on_machines(|machines| machines.damage_file(node, fault, seed)).flatten() {
+        if let Some(text) =
+            self.on_machines(|machines| machines.damage_file(node, damage.fault(), seed)).flatten()
+        {
             self.nodes.all[node].damages += 1;
             self.add_note(format!("on the disk of {}, {text}", self.nodes.names[node]));
         }

@@ -215,7 +215,8 @@ impl<'t> Loop<'t> {
         exchanges.sort_unstable();
         let contacts = Contacts { nodes: nodes.names.to_vec(), workers: test.options.concurrency };
         let spans = incidents.faults.all().iter().map(|fault| incidents.span(fault, nodes.names)).collect();
-        decided.extend(incidents.faults.into_all().into_iter().map(Entry::Fault));
+        decided
+            .extend(incidents.faults.into_all().into_iter().map(|fault| Entry::Fault(fault.to_released())));
         Run {
             history: History::of_run(operations.records)
                 .expect("the run loop records operations in pairs")
@@ -334,7 +335,7 @@ impl<'t> Loop<'t> {
 
     /// Ends all faults.
     fn heal(&mut self) {
-        for action in self.world.decisions.heal() {
+        for action in self.world.decisions.take_healing() {
             self.act(action);
         }
         self.end_slow_timers();

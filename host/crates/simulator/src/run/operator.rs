@@ -1,7 +1,7 @@
 //! Carries out operator actions, upgrades and rollbacks, and restores the membership at the end of a run.
 
 use super::{Event, Loop, NS_PER_MS, QUIET_NS};
-use crate::nemesis::Action;
+use crate::nemesis::FaultAction;
 use crate::operator::{self, ADD_NODE, OPERATOR, REMOVE_NODE};
 
 /// The time between two `add-node` actions after the load. Most protocols change one member at a time.
@@ -32,7 +32,7 @@ impl Loop<'_> {
     /// The nodes that the operator has tried to remove.
     pub(super) fn removed_nodes(&self) -> Vec<usize> {
         let removals = self.incidents.faults.all().iter().filter_map(|fault| match &fault.action {
-            Action::Operator(name, targets) if name == REMOVE_NODE => Some(&targets.nodes),
+            FaultAction::Operator(name, targets) if name == REMOVE_NODE => Some(&targets.nodes),
             _ => None,
         });
         let mut nodes: Vec<usize> = removals.flatten().copied().collect();

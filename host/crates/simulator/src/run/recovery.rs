@@ -17,7 +17,7 @@ use super::operations::Operations;
 use super::{Life, Loop, NS_PER_MS};
 use crate::journal::Note;
 use crate::liveness::{Failure, Recovery, Scope, StuckProbe};
-use crate::nemesis::{Action, Fault, Targets};
+use crate::nemesis::{FaultAction, Storage, Targets, describe};
 use crate::network::{Links, majority};
 use crate::random::Stream;
 use crate::workload::probes::{Data, latest, touch};
@@ -112,7 +112,7 @@ fn pause_ns(attempts: u32) -> u64 {
 impl Loop<'_> {
     /// Checks liveness, if the test asks for it. `lasting` are the faults that were active when the load ended. Returns `None`
     /// if the run was cut short, or if a node has died or broken an assertion, which is a finding of its own.
-    pub(super) fn check_recovery(&mut self, lasting: &[Action]) -> Option<Recovery> {
+    pub(super) fn check_recovery(&mut self, lasting: &[FaultAction]) -> Option<Recovery> {
         if !self.test.liveness.is_checked() || self.is_cut_short() {
             return None;
         }
@@ -161,7 +161,7 @@ impl Loop<'_> {
             || !self.incidents.assertions.broken.is_empty()
     }
 
-    fn recover(&mut self, check: &mut Check, lasting: &[Action]) -> Result<(), Failure> {
+    fn recover(&mut self, check: &mut Check, lasting: &[FaultAction]) -> Result<(), Failure> {
         let scope = self.test.liveness.scope;
         self.end_slow_timers();
         self.world.network.clear_permanent_faults();
@@ -206,12 +206,12 @@ impl Loop<'_> {
     }
 
     /// Ends one fault, if it lasts, and leaves others of its kind.
-    pub(super) fn end_fault(&mut self, fault: Action) {
+    pub(super) fn end_fault(&mut self, fault: FaultAction) {
         let alike = self.incidents.faults.alike(&fault);
         match fault.end() {
             _ if !alike.contains(&fault) => {}
             Some(end) if alike.len() == 1 => self.act(end),
-            _ => self.act(Action::End(Box::new(fault))),
+            _ => self.act(FaultAction::End(Box::new(fault))),
         }
     }
 
@@ -225,7 +225,7 @@ impl Loop<'_> {
 
     /// Confines the faults to a random minority. One node of the majority then has to complete its probes: a quorum system
     /// need not serve a node that cannot reach the leader.
-    fn probe_majority(&mut self, check: &mut Check, lasting: &[Action]) -> Result<(), Failure> {
+    fn probe_majority(&mut self, check: &mut Check, lasting: &[FaultAction]) -> Result<(), Failure> {
         let mut core: Vec<usize> = (0..self.nodes.len()).collect();
         core.shuffle(&mut check.rng);
         core.truncate(majority(self.nodes.len()));
@@ -420,21 +420,19 @@ impl Loop<'_> {
 }
 
 /// The part of a fault that spares the `core` nodes and the links between them.
-fn outside(fault: &Action, core: &[usize], nodes: usize) -> Option<Action> {
-    if let Action::StartPartition(_, cut) = fault {
+fn outside(fault: &FaultAction, core: &[usize], nodes: usize) -> Option<FaultAction> {
+    if let FaultAction::StartPartition(_, cut) = fault {
         let is_inside = |src, dest| core.contains(&src) && core.contains(&dest);
         let cut = Links::such_that(nodes, |src, dest| cut.contains(src, dest) && !is_inside(src, dest));
         let is_left = cut.pairs().next().is_some();
-        return is_left.then_some(Action::StartPartition(None, cut));
+        return is_left.then_some(FaultAction::StartPartition(None, cut));
     }
     let nodes = fault.hit()?.nodes.iter().copied().filter(|node| !core.contains(node)).collect();
     let targets = Some(Targets { share: None, nodes }).filter(|targets| !targets.nodes.is_empty())?;
-    Some(match fault {
-        // The disk has had its damage already.
-        Action::Wipe(_) | Action::Corrupt(..) => Action::Kill(targets),
-        _ if matches!(fault.fault(), Some(Fault::BitFlip | Fault::Truncate)) => {
-            Fault::KillProcess.start(targets)
-        }
-        _ => fault.hitting(targets),
+    // The damage has been done already, so only the crash is repeated.
+    Some(match fault.fault().and_then(|fault| describe(fault).damages) {
+        Some(Storage::Disk) => FaultAction::Kill(targets),
+        Some(Storage::File) => FaultAction::KillProcess(targets),
+        None => fault.hitting(targets),
     })
 }

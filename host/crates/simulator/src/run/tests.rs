@@ -9,7 +9,7 @@ use glomers_protocol::Body;
 use super::*;
 use crate::cluster::{Death, Delivery, Output, Written};
 use crate::log::Log;
-use crate::nemesis::{Action, Episode, Share, Skew, Targets};
+use crate::nemesis::{FaultAction, FaultEpisode, Share, Skew, Targets};
 use crate::network::{self, Latency};
 use crate::random::{Probability, Seed};
 use crate::schedule::{Entry, Fate, MessageName, Schedule, Scripted};
@@ -191,8 +191,9 @@ fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_s
         "init" if message.id > 6 => Vec::new(),
         _ => answer(node, kind, message),
     };
-    let action = Action::Kill(one(0));
-    let kill = Entry::Fault(Episode { from_ns: 100 * MS, until_ns: Some(700 * MS), action });
+    let action = FaultAction::Kill(one(0));
+    let kill =
+        Entry::Fault(FaultEpisode { from_ns: 100 * MS, until_ns: Some(700 * MS), action }.to_released());
     // Its client waits for five seconds before it asks again.
     let short = Test { time_limit_ns: 8_000 * MS, rate: 50.0, ..test("unique-ids", 3) };
     let killed = scripted(&short, Schedule { entries: vec![kill] }, Some((300 * MS, Seed(2))));
@@ -210,11 +211,11 @@ fn a_node_that_does_not_answer_init_after_a_restart_is_named_though_the_run_is_s
 #[test]
 fn a_paused_node_gets_what_came_meanwhile_when_it_goes_on() {
     let told = told(&test("unique-ids", 2), |run| {
-        run.act(Action::Pause(one(1)));
+        run.act(FaultAction::Pause(one(1)));
         run.world.post("n0", "n1", r#"{"type":"a"}"#);
         run.world.post("n0", "n1", r#"{"type":"b"}"#);
         pass(run, 10);
-        run.act(Action::Resume);
+        run.act(FaultAction::Resume);
     });
     assert_eq!(told, ["pause 1", "resume 1", "a 1 10", "b 1 10"]);
 }
@@ -225,8 +226,8 @@ fn a_killed_node_loses_what_is_on_its_way_and_begins_anew() {
         network::Options { latency: Latency { mean_ms: 5, ..Latency::default() }, ..Default::default() };
     let told = told(&Test { network, ..test("unique-ids", 2) }, |run| {
         run.world.post("n0", "n1", r#"{"type":"a"}"#);
-        run.act(Action::Kill(one(1)));
-        run.act(Action::Restart);
+        run.act(FaultAction::Kill(one(1)));
+        run.act(FaultAction::Restart);
         pass(run, 10);
         run.world.post("n0", "n1", r#"{"type":"b"}"#);
         pass(run, 10);
@@ -237,9 +238,9 @@ fn a_killed_node_loses_what_is_on_its_way_and_begins_anew() {
 #[test]
 fn a_stopped_node_is_swapped_when_it_goes_on() {
     let told = told(&test("unique-ids", 1), |run| {
-        run.act(Action::Pause(one(0)));
-        run.act(Action::Swap(0));
-        run.act(Action::Resume);
+        run.act(FaultAction::Pause(one(0)));
+        run.act(FaultAction::Swap(0));
+        run.act(FaultAction::Resume);
     });
     assert_eq!(told, ["pause 0", "resume 0", "swap 0"]);
 }
@@ -338,9 +339,11 @@ fn a_seed_that_takes_over_at_any_moment_goes_on_as_if_nothing_had_been() {
 fn what_a_schedule_has_begun_still_ends_after_another_seed_has_taken_over_and_the_rest_does_not_begin() {
     let hit = || Targets { share: None, nodes: vec![0] };
     let fault = |from_ms, until_ms, action| {
-        Entry::Fault(Episode { from_ns: from_ms * MS, until_ns: Some(until_ms * MS), action })
+        Entry::Fault(
+            FaultEpisode { from_ns: from_ms * MS, until_ns: Some(until_ms * MS), action }.to_released(),
+        )
     };
-    let entries = vec![fault(100, 700, Action::Pause(hit())), fault(500, 600, Action::Kill(hit()))];
+    let entries = vec![fault(100, 700, FaultAction::Pause(hit())), fault(500, 600, FaultAction::Kill(hit()))];
     let schedule = Schedule { entries };
     let plain = test("unique-ids", 3);
     let spans = |test: &Test| -> Vec<_> {
@@ -362,8 +365,9 @@ fn what_a_schedule_has_begun_still_ends_after_another_seed_has_taken_over_and_th
 fn rounds_continue_a_forked_run_and_end_its_faults() {
     let mut test = Test { faults: "partition".parse().unwrap(), rate: 1_000.0, ..test("unique-ids", 3) };
     (test.variation.rounds, test.strategies) = (Some(100), crate::strategies::Strategies::all());
-    let pause = Action::Pause(Targets { share: None, nodes: vec![0] });
-    let entries = vec![Entry::Fault(Episode { from_ns: 100 * MS, until_ns: None, action: pause })];
+    let pause = FaultAction::Pause(Targets { share: None, nodes: vec![0] });
+    let entries =
+        vec![Entry::Fault(FaultEpisode { from_ns: 100 * MS, until_ns: None, action: pause }.to_released())];
     let mut journals = std::collections::BTreeSet::new();
     for seed in [test.seed, Seed(77), Seed(78)] {
         let schedule = Schedule { entries: entries.clone() };

@@ -15,6 +15,7 @@ use smallvec::SmallVec;
 
 use super::{Entry, Fate, Flaw, Message, MessageName, Operation, server};
 use crate::disks::Kept;
+use crate::nemesis::FaultEpisode;
 use crate::workload::{Invocation, Options, Workload};
 
 /// Between the two ends of a message or a link.
@@ -384,7 +385,7 @@ impl<'a> Names<'a> {
                 replicas: fate.replicas.clone(),
                 ..Written::default()
             },
-            Entry::Fault(fault) => self.written_fault(fault),
+            Entry::Fault(fault) => self.written_fault(&FaultEpisode::from_released(fault)),
         }
     }
 }

@@ -3,7 +3,7 @@
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 
-use crate::nemesis::{Action, Fault, Faults, Targets, describe};
+use crate::nemesis::{Fault, FaultAction, Faults, Targets, describe};
 use crate::network::Links;
 use crate::random::Stream;
 
@@ -75,7 +75,7 @@ impl Disruption {
     }
 
     /// The faults that disrupt `victims` in a cluster of `count` nodes.
-    pub fn actions(self, victims: &[usize], count: usize, rng: &mut Stream) -> Vec<Action> {
+    pub fn actions(self, victims: &[usize], count: usize, rng: &mut Stream) -> Vec<FaultAction> {
         let is_hit = |node: usize| victims.contains(&node);
         let cut = |rng: &mut Stream| match self {
             Disruption::CutLink => {

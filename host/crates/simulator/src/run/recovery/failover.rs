@@ -1,7 +1,7 @@
 //! Measures how long a cluster needs to serve requests again after it has lost a node. A search scales its faults to that time.
 
 use super::{Check, Loop, Probe};
-use crate::nemesis::Action;
+use crate::nemesis::FaultAction;
 use crate::network::Links;
 use crate::run::Phase;
 use crate::workload::probes::Data;
@@ -21,7 +21,7 @@ impl Loop<'_> {
             if self.complete_all(&mut check, &mut probes).is_err() {
                 break;
             }
-            self.act(Action::StartPartition(
+            self.act(FaultAction::StartPartition(
                 None,
                 Links::such_that(count, |src, dest| src == victim || dest == victim),
             ));
@@ -33,7 +33,7 @@ impl Loop<'_> {
                 break;
             }
             longest_ns = longest_ns.max(self.world.now_ns - began_ns);
-            self.act(Action::StopPartition);
+            self.act(FaultAction::StopPartition);
         }
         longest_ns
     }

@@ -1,7 +1,7 @@
 //! Faults as JSON: what can stand in an entry that has `fault`.
 
 use super::{Clock, Names, Written, moment_ns};
-use crate::nemesis::{Action, Episode, Fault, Share, Skew, Start, Targets, describe};
+use crate::nemesis::{Fault, FaultAction, FaultEpisode, Share, Skew, Start, Targets, describe};
 use crate::network::{Links, Partition};
 use crate::operator;
 use crate::random::Probability;
@@ -47,18 +47,20 @@ impl Names<'_> {
         }
         let action = self.action(&written)?;
         check_parts(&written)?;
-        Ok(Entry::Fault(Episode { from_ns, until_ns, action }))
+        Ok(Entry::Fault(FaultEpisode { from_ns, until_ns, action }.to_released()))
     }
 
     pub(super) fn operator_action(self, written: Written) -> Result<Entry, String> {
         let name = written.action.unwrap_or_default();
         operator::check_name(&name)?;
         let node = written.node.ok_or("an action needs `node`, the node that it concerns")?;
-        let action = Action::Operator(name, Targets { share: None, nodes: vec![self.node(&node)?] });
-        Ok(Entry::Fault(Episode { from_ns: moment_ns("at", written.at)?, until_ns: None, action }))
+        let action = FaultAction::Operator(name, Targets { share: None, nodes: vec![self.node(&node)?] });
+        Ok(Entry::Fault(
+            FaultEpisode { from_ns: moment_ns("at", written.at)?, until_ns: None, action }.to_released(),
+        ))
     }
 
-    fn action(self, written: &Written) -> Result<Action, String> {
+    fn action(self, written: &Written) -> Result<FaultAction, String> {
         let targets = || -> Result<Targets, String> {
             let named = written.nodes.as_ref().ok_or("`nodes` is missing")?;
             let mut nodes = named.iter().map(|node| self.node(node)).collect::<Result<Vec<_>, _>>()?;
@@ -75,23 +77,23 @@ impl Names<'_> {
             "partition" => {
                 let kind =
                     written.kind.as_deref().map(|kind| Partition::named(kind).ok_or("`kind` is unknown"));
-                Action::StartPartition(kind.transpose()?, self.cut(written)?)
+                FaultAction::StartPartition(kind.transpose()?, self.cut(written)?)
             }
-            "upgrade" => Action::Upgrade(targets()?),
-            "rollback" => Action::Rollback(targets()?),
-            "corrupt" => Action::Corrupt(targets()?, written.key.unwrap_or_default()),
-            "loss" => Action::StartLoss(probability()?),
-            "duplicate" => Action::StartDuplicate(probability()?),
+            "upgrade" => FaultAction::Upgrade(targets()?),
+            "rollback" => FaultAction::Rollback(targets()?),
+            "corrupt" => FaultAction::Corrupt(targets()?, written.key.unwrap_or_default()),
+            "loss" => FaultAction::StartLoss(probability()?),
+            "duplicate" => FaultAction::StartDuplicate(probability()?),
             "skew" => {
                 let clocks = written.clocks.iter().flatten();
                 let skew = |(node, clock): (&String, &Clock)| {
                     let Clock { offset_ms, gain_ppm } = *clock;
                     Ok((self.node(node)?, Skew { offset_ms, gain_ppm }))
                 };
-                Action::StartSkew(clocks.map(skew).collect::<Result<_, String>>()?)
+                FaultAction::StartSkew(clocks.map(skew).collect::<Result<_, String>>()?)
             }
             "swap" => match targets()?.nodes[..] {
-                [node] => Action::Swap(node),
+                [node] => FaultAction::Swap(node),
                 _ => return Err("a swap takes exactly one node".to_owned()),
             },
             other => match other.parse().map(|fault| &describe(fault).start) {
@@ -127,34 +129,34 @@ impl Names<'_> {
         Ok(cut)
     }
 
-    pub(super) fn written_fault(self, Episode { from_ns, until_ns, action }: &Episode) -> Written {
+    pub(super) fn written_fault(self, FaultEpisode { from_ns, until_ns, action }: &FaultEpisode) -> Written {
         let name = |place: usize| self.name(place).to_owned();
         let names = |places: &[usize]| Some(places.iter().map(|place| name(*place)).collect());
         let what = match action {
-            Action::Operator(named, targets) if action.fault().is_none() => {
+            FaultAction::Operator(named, targets) => {
                 let (at, node) = (Some(*from_ns as f64 / 1e9), targets.nodes.first().copied().map(name));
                 return Written { at, action: Some(named.clone()), node, ..Written::default() };
             }
-            Action::StartPartition(kind, cut) => {
+            FaultAction::StartPartition(kind, cut) => {
                 let sources = |dest| cut.sources_of(dest).map(name).collect();
                 let cut = cut.destinations().map(|dest| (name(dest), sources(dest))).collect();
                 let kind = kind.map(|kind| kind.as_str().to_owned());
                 Written { kind, cut: Some(cut), ..Written::default() }
             }
-            Action::StartLoss(probability) | Action::StartDuplicate(probability) => {
+            FaultAction::StartLoss(probability) | FaultAction::StartDuplicate(probability) => {
                 Written { probability: Some(probability.get()), ..Written::default() }
             }
-            Action::StartSkew(skews) => {
+            FaultAction::StartSkew(skews) => {
                 let clock = |&(node, Skew { offset_ms, gain_ppm }): &(usize, Skew)| {
                     (name(node), Clock { offset_ms, gain_ppm })
                 };
                 Written { clocks: Some(skews.iter().map(clock).collect()), ..Written::default() }
             }
-            Action::Swap(node) => Written { nodes: names(&[*node]), ..Written::default() },
+            FaultAction::Swap(node) => Written { nodes: names(&[*node]), ..Written::default() },
             other => {
                 let targets = other.hit();
                 let share = targets.and_then(|targets| targets.share);
-                let key = if let Action::Corrupt(_, key) = other { Some(*key) } else { None };
+                let key = if let FaultAction::Corrupt(_, key) = other { Some(*key) } else { None };
                 Written {
                     kind: share.map(|share| share.as_str().to_owned()),
                     nodes: targets.and_then(|targets| names(&targets.nodes)),

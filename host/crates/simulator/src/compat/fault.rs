@@ -3,7 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use super::{Action, Faults};
+use super::Action;
+use crate::nemesis::{self, Faults};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,25 +60,25 @@ impl Fault {
         self.current().as_str()
     }
 
-    pub(super) fn of(fault: super::Fault) -> Option<Fault> {
+    pub(crate) fn of(fault: nemesis::Fault) -> Option<Fault> {
         Fault::ALL.into_iter().find(|released| released.current() == fault)
     }
 
-    fn current(self) -> super::Fault {
+    fn current(self) -> nemesis::Fault {
         match self {
-            Fault::Partition => super::Fault::Partition,
-            Fault::OneWay => super::Fault::OneWay,
-            Fault::Kill => super::Fault::Kill,
-            Fault::Pause => super::Fault::Pause,
-            Fault::Loss => super::Fault::Loss,
-            Fault::Duplicate => super::Fault::Duplicate,
-            Fault::Slow => super::Fault::Slow,
-            Fault::Skew => super::Fault::Skew,
-            Fault::Wipe => super::Fault::Wipe,
-            Fault::Corrupt => super::Fault::Corrupt,
-            Fault::SlowDisk => super::Fault::SlowDisk,
-            Fault::KillServer => super::Fault::KillServer,
-            Fault::PauseServer => super::Fault::PauseServer,
+            Fault::Partition => nemesis::Fault::Partition,
+            Fault::OneWay => nemesis::Fault::OneWay,
+            Fault::Kill => nemesis::Fault::Kill,
+            Fault::Pause => nemesis::Fault::Pause,
+            Fault::Loss => nemesis::Fault::Loss,
+            Fault::Duplicate => nemesis::Fault::Duplicate,
+            Fault::Slow => nemesis::Fault::Slow,
+            Fault::Skew => nemesis::Fault::Skew,
+            Fault::Wipe => nemesis::Fault::Wipe,
+            Fault::Corrupt => nemesis::Fault::Corrupt,
+            Fault::SlowDisk => nemesis::Fault::SlowDisk,
+            Fault::KillServer => nemesis::Fault::KillServer,
+            Fault::PauseServer => nemesis::Fault::PauseServer,
         }
     }
 }

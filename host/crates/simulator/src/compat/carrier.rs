@@ -1,0 +1,67 @@
+//! The actions of faults that have no variants in [`Action`]. That enum is released, exhaustive and part of every schedule, so it
+//! cannot grow. Such a fault travels in [`Action::Operator`], under a name that no operator action may have.
+
+use super::Action;
+use crate::nemesis::{Fault, FaultAction, Targets, describe_named};
+
+/// [`check_name`](crate::operator::check_name) rejects the colon.
+const RESERVED: &str = "fault:";
+
+const STOP: &str = "stop-";
+
+impl Fault {
+    /// The action that starts this fault on `targets`.
+    pub fn start(self, targets: Targets) -> Action {
+        Action::Operator(format!("{RESERVED}{self}"), targets)
+    }
+
+    /// The action that stops the fault of this name.
+    pub fn stop(name: &str) -> Action {
+        Action::Operator(format!("{RESERVED}{STOP}{name}"), Targets { share: None, nodes: Vec::new() })
+    }
+}
+
+/// The carrier of an action. It holds only the action's name and victims, so any other parameter must follow from the name.
+pub(super) fn encode(action: &FaultAction) -> Action {
+    let targets = action.hit().cloned().unwrap_or(Targets { share: None, nodes: Vec::new() });
+    Action::Operator(format!("{RESERVED}{}", action.f()), targets)
+}
+
+/// The action that an [`Action::Operator`] carries; none for a real operator action.
+pub(super) fn decode(name: &str, targets: &Targets) -> Option<FaultAction> {
+    let name = name.strip_prefix(RESERVED)?;
+    match describe_named(name) {
+        Some(row) => row.start_on(targets.clone()),
+        None => Some(describe_named(name.strip_prefix(STOP)?)?.stop.clone()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::operator::check_name;
+
+    fn on(node: usize) -> Targets {
+        Targets { share: None, nodes: vec![node] }
+    }
+
+    #[test]
+    fn a_carried_fault_lasts_and_has_victims() {
+        let (start, stop) = (Fault::Reset.start(on(1)), Fault::stop("reset"));
+        assert_eq!((start.fault(), start.family(), start.faults_begun()), (Some(Fault::Reset), "reset", 1));
+        assert_eq!(start.effect(&["n1".into(), "n2".into()]).to_string(), r#"{"n2":"reset"}"#);
+        assert_eq!(start.hitting(on(0)), Fault::Reset.start(on(0)));
+        assert_eq!((stop.fault(), stop.hit()), (Some(Fault::Reset), None));
+        assert_eq!(stop.hitting(on(0)), stop);
+    }
+
+    #[test]
+    fn no_operator_action_is_taken_for_a_fault() {
+        let Action::Operator(name, _) = Fault::Reset.start(on(0)) else { unreachable!() };
+        assert!(check_name(&name).is_err());
+        for name in ["slow", "stop-slow"] {
+            let action = Action::Operator(name.to_owned(), on(0));
+            assert_eq!((action.fault(), action.f(), action.faults_begun()), (None, "operator", 0));
+        }
+    }
+}

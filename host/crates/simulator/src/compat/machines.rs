@@ -1,0 +1,11 @@
+//! The released [`Machines::damage_file`](crate::machines::Machines::damage_file) takes a fault instead of its parameter.
+
+use crate::nemesis::{Fault, FaultAction, FileDamage, Targets, describe};
+
+/// How a fault damages a file, if it does.
+pub(crate) fn file_damage(fault: Fault) -> Option<FileDamage> {
+    match describe(fault).start_on(Targets { share: None, nodes: Vec::new() })? {
+        FaultAction::DamageFile(_, damage) => Some(damage),
+        _ => None,
+    }
+}
