@@ -11,6 +11,7 @@ use glomers_protocol::HOST;
 
 use super::instrumentation::{go, rust};
 use super::{Profile, has_checks, language_of, source_of};
+pub use crate::compat::program;
 
 /// A build with probes.
 pub struct Instrumented {
@@ -40,11 +41,6 @@ pub fn plugin(component: &Path) -> Result<Instrumented> {
         language => bail!("only Rust and Go are supported, and this plugin is written in {}", language.title),
     };
     finish(wasm, probes)
-}
-
-/// Builds the source of a stdio program, for the first process model.
-pub fn program(path: &Path) -> Result<Instrumented> {
-    program_for(path, ProcessModel::V1)
 }
 
 /// Builds the source of a stdio program, for any process model.

@@ -5,6 +5,7 @@ mod build_directory;
 mod c;
 mod cargo;
 mod cargo_mirror;
+mod compat;
 mod compiler;
 mod component;
 pub mod coverage;

@@ -8,9 +8,11 @@ mod fault;
 #[cfg(feature = "wasm")]
 mod machines;
 mod planning;
+mod workloads;
 
 pub use self::action::{Action, Episode};
 pub use self::fault::Fault;
 #[cfg(feature = "wasm")]
 pub(crate) use self::machines::file_damage;
 pub use self::planning::Strike;
+pub use self::workloads::NAMES;

@@ -36,6 +36,7 @@ use glomers_protocol::interface::Trap;
 use glomers_protocol::quote;
 use monitor::{Watched, Watcher};
 
+pub use crate::compat::NAMES;
 pub use awkward::ValueKind;
 pub use definition::Definition;
 pub use descriptor::Descriptor;
@@ -50,7 +51,7 @@ pub use topology::Topology;
 pub use glomers_checker::checker::Checked;
 
 /// The built-in workloads (spec §2.1). Add new ones at the end, because [`NAMES`] lists the first ten.
-const BUILT_IN: &[&Descriptor] = &[
+pub(crate) const BUILT_IN: &[&Descriptor] = &[
     &broadcast::DESCRIPTOR,
     &echo::DESCRIPTOR,
     &counter::GROW_ONLY,
@@ -62,17 +63,6 @@ const BUILT_IN: &[&Descriptor] = &[
     &txn_rw_register::DESCRIPTOR,
     &unique_ids::DESCRIPTOR,
 ];
-
-/// The names of Maelstrom's ten workloads, which are built in.
-// The length is part of the released type. The host itself uses `Descriptor::names`.
-pub const NAMES: [&str; 10] = {
-    let (mut names, mut index) = ([""; 10], 0);
-    while index < names.len() {
-        names[index] = BUILT_IN[index].name;
-        index += 1;
-    }
-    names
-};
 
 /// How many operations succeeded: each kind must once, unless the workload says that it may always fail.
 pub fn stats(workload: &dyn Workload, history: &History) -> StatsResult {

@@ -19,6 +19,7 @@ use glomers_runtime::guest::Cache;
 use glomers_runtime::program::{Executable, ProcessModel};
 
 use super::{Inputs, Language, Missing, from_here, inputs};
+pub use crate::compat::build;
 
 /// A program that is ready to simulate.
 #[derive(Clone)]
@@ -80,12 +81,7 @@ struct Module {
 
 /// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command.
 ///
-/// If the simulator is the obstacle, the error is an [`Unsupported`]. The program has the first process model.
-pub fn build(path: &Path) -> Result<Program> {
-    build_for(path, ProcessModel::V1)
-}
-
-/// Like [`build`], for any process model.
+/// If the simulator is the obstacle, the error is an [`Unsupported`].
 pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
     let program = compile(path, model)?;
     Ok(Program { executable: program.executable.with_model(model), ..program })
