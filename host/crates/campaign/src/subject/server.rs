@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
-use glomers_runtime::program::ProcessModel;
+use glomers_runtime::program::{ProcessModel, properties};
 use glomers_simulator::Test;
 use glomers_simulator::programs::{Placeholders, Server, SimulatedProgram};
 use glomers_toolchains::program::Native;
@@ -138,7 +138,7 @@ impl Source for ServerSource {
     ) -> Result<Arc<dyn Subject>> {
         let ServerTable { package, client, args, env, .. } = &self.table;
         let model = spec.process_model.and_then(ProcessModel::numbered).unwrap_or(ProcessModel::LATEST);
-        ensure!(model > ProcessModel::V1, "a server needs sockets; remove --process-model 1");
+        ensure!(properties(model).has_sockets, "a server needs sockets; remove --process-model 1");
         let (files, advice) = (self.read_files()?, |_: &Native| FALLBACK.to_owned());
         let place = |key: &str| format!("{}, `{key}` of [server]", self.file.display());
         let client =
