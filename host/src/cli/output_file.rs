@@ -2,7 +2,7 @@
 //! writes into a pipe or a device as a shell redirection does.
 
 use std::fs::{self, File};
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
@@ -30,8 +30,15 @@ pub(super) type Inputs<'a> = &'a dyn Fn() -> Vec<PathBuf>;
 pub(super) struct OutputFile {
     path: PathBuf,
     format: &'static Format,
-    /// An open pipe or device.
-    stream: Option<File>,
+    stream: Option<Stream>,
+}
+
+/// A destination that is written to instead of replaced.
+enum Stream {
+    Stdout,
+    Stderr,
+    /// A pipe, a device or another descriptor.
+    Other(File),
 }
 
 impl OutputFile {
@@ -59,8 +66,11 @@ impl OutputFile {
     /// Writes the whole output, unless that would replace one of `inputs`.
     pub fn write(&self, bytes: &[u8], inputs: Inputs<'_>) -> Result<()> {
         let write = || -> Result<()> {
-            if let Some(mut stream) = self.stream.as_ref() {
-                return Ok(stream.write_all(bytes)?);
+            match self.stream.as_ref() {
+                Some(Stream::Stdout) => return Ok(io::stdout().write_all(bytes)?),
+                Some(Stream::Stderr) => return Ok(io::stderr().write_all(bytes)?),
+                Some(Stream::Other(file)) => return Ok(file.try_clone()?.write_all(bytes)?),
+                None => {}
             }
             if !self.is_disposable() {
                 let own = dunce::canonicalize(&self.path)?;
@@ -74,12 +84,8 @@ impl OutputFile {
 
     fn prepare(&mut self) -> Result<()> {
         ensure!(!self.path.is_dir(), "it is a directory");
-        // `/dev/stdout` is a stream even if the shell has redirected it to a regular file.
-        let is_descriptor = ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc/self/fd"]
-            .iter()
-            .any(|name| self.path.starts_with(name));
-        if is_descriptor || self.path.exists() && !self.path.is_file() {
-            self.stream = Some(File::options().append(true).open(&self.path)?);
+        self.stream = open_stream(&self.path)?;
+        if self.is_stream() {
             return Ok(());
         }
         let name = self.format.name;
@@ -111,4 +117,18 @@ impl OutputFile {
     fn context(&self) -> String {
         format!("cannot write {}; pass another path to {}", self.path.display(), self.format.flag)
     }
+}
+
+/// Opens a path if it is a stream. A descriptor is one even if the shell has redirected it to a regular file.
+fn open_stream(path: &Path) -> io::Result<Option<Stream>> {
+    let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd");
+    Ok(match path.to_str() {
+        // Opening these again would give them a second position, and the two outputs would overwrite each other.
+        Some("/dev/stdout" | "/dev/fd/1") => Some(Stream::Stdout),
+        Some("/dev/stderr" | "/dev/fd/2") => Some(Stream::Stderr),
+        _ if is_descriptor || path.exists() && !path.is_file() => {
+            Some(Stream::Other(File::options().append(true).open(path)?))
+        }
+        _ => None,
+    })
 }

@@ -117,3 +117,29 @@ fn every_front_end_gives_the_same_verdict() {
         );
     }
 }
+
+/// A correct node for unique IDs. In a cluster of five it also starts a subprocess, which the simulator lacks.
+const SPAWNER: &str = r##"
+fn main() {
+    for (number, line) in std::io::stdin().lines().map(Result::unwrap).enumerate() {
+        let field = |key: &str| line.split(&format!("\"{key}\":")).nth(1).unwrap().split([',', '}']).next().unwrap();
+        let [node, client, id, kind] = ["dest", "src", "msg_id", "type"].map(field);
+        let kind = kind.trim_matches('"');
+        if kind == "init" && line.contains("n4") {
+            std::process::Command::new("true").status().unwrap();
+        }
+        let body = format!(r#""type":"{kind}_ok","in_reply_to":{id},"id":[{node},{number}]"#);
+        println!(r#"{{"src":{node},"dest":{client},"body":{{{body}}}}}"#);
+    }
+}
+"##;
+
+#[test]
+fn a_hunt_does_not_pass_if_some_runs_reach_a_limitation() {
+    let place = tempfile::tempdir().unwrap();
+    fs::write(place.path().join("node.rs"), SPAWNER).unwrap();
+    let hunt = "hunt -w unique-ids --program node.rs --nemesis partition --time-limit 2 --runs 12 --for 1h";
+    assert_status(place.path(), &format!("{hunt} --node-count 2"), 0);
+    let summary = String::from_utf8(assert_status(place.path(), hunt, 2).stdout).unwrap();
+    assert!(summary.contains("has no verdict") && !summary.contains("every run"), "{summary}");
+}

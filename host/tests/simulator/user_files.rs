@@ -108,3 +108,20 @@ fn a_pipe_gets_one_report_even_if_the_command_fails() {
         assert!(report.contains(&format!(r#"errors="{errors}""#)) && !pipe.is_file(), "{report}");
     }
 }
+
+#[test]
+fn a_report_on_redirected_standard_output_leaves_the_other_text_whole() {
+    let dir = tempfile::tempdir().unwrap();
+    let log = dir.path().join("log");
+    let mut hunt = Command::new(env!("CARGO_BIN_EXE_host"));
+    hunt.args("hunt -w echo --plugin echo --runs 1 --junit /dev/stdout".split(' ')).current_dir(&dir);
+    hunt.env("GLOMERS_PLUGINS", plugins()).stdout(fs::File::create(&log).unwrap());
+    assert!(hunt.status().unwrap().success());
+    let text = fs::read_to_string(log).unwrap();
+    assert!(
+        ["hunting with", "<?xml", "</testsuites>", "no violations found"]
+            .iter()
+            .all(|part| text.contains(part)),
+        "{text}"
+    );
+}

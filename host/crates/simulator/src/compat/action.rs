@@ -19,7 +19,7 @@ pub enum Action {
     Wipe(Targets),
     /// These nodes die, and a value that was synced cannot be read any more: of the how manyth key, counted in a circle.
     Corrupt(Targets, u64),
-    /// Every node that is dead starts anew.
+    /// Every node that is down restarts.
     Restart,
     /// These nodes stop; what arrives for them waits.
     Pause(Targets),
@@ -27,7 +27,7 @@ pub enum Action {
     Resume,
     /// The NATS servers of these nodes die.
     KillServers(Targets),
-    /// Every server that is dead starts anew.
+    /// Every server that is down restarts.
     RestartServers,
     /// The NATS servers of these nodes stop.
     PauseServers(Targets),

@@ -21,7 +21,7 @@ pub enum FaultAction {
     Wipe(Targets),
     /// These nodes die, and a value that was synced cannot be read any more: of the how manyth key, counted in a circle.
     Corrupt(Targets, u64),
-    /// Every node that is dead starts anew.
+    /// Every node that is down restarts.
     Restart,
     /// These nodes stop; what arrives for them waits.
     Pause(Targets),
@@ -29,7 +29,7 @@ pub enum FaultAction {
     Resume,
     /// The NATS servers of these nodes die.
     KillServers(Targets),
-    /// Every server that is dead starts anew.
+    /// Every server that is down restarts.
     RestartServers,
     /// The NATS servers of these nodes stop.
     PauseServers(Targets),
