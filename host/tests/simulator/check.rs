@@ -158,7 +158,7 @@ fn what_is_proven_makes_a_history_invalid_whatever_cannot_be_judged() {
         + &pair("txn", "[[:r :x nil]]", "[[:r :x [2 1]]]");
     let unjudged = "inconclusive: ";
     for (workload, input, violation, beside) in [
-        ("kafka", kafka.concat(), "  Lost message (lost-write): no poll returned message 1", true),
+        ("kafka", kafka.concat(), "  Lost write (lost-write): no poll returned message 1", true),
         ("unique-ids", ids.concat(), "  Duplicate ID: ID 1 was returned 2 times", true),
         ("g-set", set, "  Lost element: element 1 (acknowledged", true),
         (

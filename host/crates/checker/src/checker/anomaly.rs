@@ -152,8 +152,9 @@ anomalies! {
 
     /// A transaction polled what it sent itself.
     PrecommittedRead "precommitted-read" "Read before commit",
-    /// A message that was in the log and that no poll returned, though one returned a later message.
-    LostWrite "lost-write" "Lost message",
+    /// A message that was in the log and that no poll returned, though one returned a later message. In a queue or a
+    /// register, an acknowledged write that is gone in the end.
+    LostWrite "lost-write" "Lost write",
     /// One message at several offsets.
     Duplicate "duplicate" "Duplicate message",
     /// One offset that holds several messages.
