@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use anyhow::{Context, Result};
-use glomers_runtime::sandbox::Cache;
+use glomers_runtime::sandbox::{Cache, cache};
 
 use super::terminal::note;
 
@@ -47,6 +47,7 @@ pub(super) fn from_checkout(source: &Path) -> Result<Option<PathBuf>> {
 fn unpack(place: &Path, name: &str, wasm: &[u8]) -> io::Result<PathBuf> {
     let dir = place.join(format!("plugin-{}", blake3::hash(wasm).to_hex()));
     let path = dir.join(format!("{name}.wasm"));
+    cache::hold(&dir);
     if fs::read(&path).is_ok_and(|there| there == wasm) {
         return Ok(path);
     }

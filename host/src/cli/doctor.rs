@@ -4,9 +4,11 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use bytesize::ByteSize;
 use clap::Args;
 use comfy_table::{Cell, Color, Table, presets};
 use glomers_protocol::HOST;
+use glomers_runtime::sandbox::cache::{LIMIT_VARIABLE, size_and_limit, tree_bytes};
 use glomers_runtime::sandbox::{Cache, Sandbox};
 use glomers_toolchains::program::missing_tool;
 use glomers_toolchains::{LANGUAGES, Language, nats};
@@ -90,7 +92,11 @@ fn bundled_plugins() -> Finding {
 fn store() -> Finding {
     let store = Path::new("store");
     match unwritable(store) {
-        None => (State::Works, "results", format!("runs are saved in ./store; `{HOST} runs` lists them")),
+        None => {
+            let size = ByteSize(tree_bytes(store));
+            let next = format!("`{HOST} runs` lists them, and its --keep deletes old ones");
+            (State::Works, "results", format!("runs are saved in ./store, which takes {size}; {next}"))
+        }
         Some(error) => {
             let next = "change to a writable directory, or pass --store DIR";
             (State::Broken, "results", format!("cannot write to ./store ({error}); {next}"))
@@ -101,10 +107,22 @@ fn store() -> Finding {
 fn cache() -> Finding {
     let what = "cache";
     let next = "set GLOMERS_CACHE to a writable directory, or every command will recompile its plugin";
-    match Cache::for_user().directory() {
+    let cache = Cache::for_user();
+    match cache.directory() {
         None => (State::Missing, what, format!("there is no home directory; {next}")),
         Some(dir) => match unwritable(dir) {
-            None => (State::Works, what, format!("compiled plugins are cached in {}", dir.display())),
+            None => {
+                let (size, limit) = size_and_limit(&cache);
+                let size = format!("{} of at most {} ({LIMIT_VARIABLE})", ByteSize(size), ByteSize(limit));
+                (
+                    State::Works,
+                    what,
+                    format!(
+                        "builds, compiled code and passes are cached in {}, and take {size}",
+                        dir.display()
+                    ),
+                )
+            }
             Some(error) => {
                 (State::Missing, what, format!("cannot write to {} ({error}); {next}", dir.display()))
             }

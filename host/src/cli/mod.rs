@@ -110,6 +110,10 @@ pub fn main() -> ExitCode {
         terminal::note(instead);
         return ExitCode::from(status::BAD_ARGUMENTS);
     }
+    if let Err(error) = glomers_runtime::sandbox::cache::user_limit() {
+        terminal::note(error);
+        return ExitCode::from(status::BAD_ARGUMENTS);
+    }
     let done = match browse::requested() {
         Some(browsing) => browsing.map(|browsing| browse::run(&browsing)),
         None => command_line::parse().map(run),

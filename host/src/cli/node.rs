@@ -168,6 +168,7 @@ impl Running {
         };
         let quick = quick.inspect(|_| log_loaded(&wasm));
         let load = Box::new(move |wasm: &[u8]| -> Result<Plugin> {
+            glomers_runtime::sandbox::cache::release();
             Ok(Plugin::load(&sandbox, &Cache::for_user(), wasm).inspect(|_| log_loaded(wasm))?)
         });
         let plugin = quick.map_or_else(|| load(&wasm), Ok);

@@ -2,6 +2,7 @@
 
 mod assertions;
 mod batches;
+mod cache;
 mod cluster;
 mod contract;
 mod conversation;

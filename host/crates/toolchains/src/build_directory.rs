@@ -2,39 +2,51 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use anyhow::{Context, Result};
-use glomers_runtime::guest::Cache;
+use glomers_runtime::guest::{Cache, cache};
 
-/// A directory in the cache for the builds of one source. It is locked for as long as this value lives.
+/// A directory in the cache for the builds of one source. It is locked for as long as this value lives, and safe from
+/// eviction for the rest of the command.
 pub(super) struct BuildDirectory {
     pub path: PathBuf,
+    /// Its size before this build.
+    bytes: u64,
     _lock: File,
 }
 
 impl BuildDirectory {
     /// Where the directory is, whether or not it exists.
     pub fn path_of(source: &Path) -> Result<PathBuf> {
-        let cache = Cache::for_user();
-        let cache =
-            cache.directory().context("there is no cache directory to build in; set GLOMERS_CACHE")?;
-        let key = blake3::hash(source.as_os_str().as_encoded_bytes()).to_hex();
-        Ok(std::path::absolute(cache)?.join("programs").join(&key[..16]))
+        let path = cache::build_directory(&Cache::for_user(), source);
+        Ok(std::path::absolute(path.context("there is no cache directory to build in; set GLOMERS_CACHE")?)?)
     }
 
     pub fn open(source: &Path) -> Result<BuildDirectory> {
         let path = BuildDirectory::path_of(source)?;
         let lock = || -> std::io::Result<File> {
+            cache::hold(&path);
             fs::create_dir_all(&path)?;
             // It holds copies of sources, which may lie in a directory that other users cannot enter.
             #[cfg(unix)]
             fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
             let lock = File::create(path.join("lock"))?;
             lock.lock()?;
+            // Eviction reads the time of the last use from this file.
+            let _ = lock.set_modified(SystemTime::now());
             Ok(lock)
         };
         let lock =
             lock().with_context(|| format!("cannot write to {}; set GLOMERS_CACHE", path.display()))?;
-        Ok(BuildDirectory { path, _lock: lock })
+        Ok(BuildDirectory { bytes: cache::tree_bytes(&path), path, _lock: lock })
+    }
+}
+
+impl Drop for BuildDirectory {
+    fn drop(&mut self) {
+        if cache::tree_bytes(&self.path) > self.bytes {
+            cache::trim(&Cache::for_user(), &self.path);
+        }
     }
 }

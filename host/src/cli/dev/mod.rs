@@ -112,6 +112,7 @@ fn watch(
     let mut rounds = Rounds::default();
     loop {
         changes.reattach(&typed);
+        glomers_runtime::sandbox::cache::release();
         let (sources, files) = locate();
         let saved = changes.take(&sources, &files)?;
         let interrupt = changes.interrupt().clone();

@@ -4,14 +4,16 @@
 //! An entry is `<key>/<checksum>.cwasm`. The key covers the plugin's bytes and everything that decides whether an
 //! artefact fits this engine; the checksum, in the name, covers the artefact. An entry appears whole through a rename
 //! and is checked before use, so a reader meets it complete or not at all; a damaged one is compiled anew. One process
-//! compiles under a file lock while the others wait for its result. The oldest entries go when the directory grows
-//! beyond its bound.
+//! compiles under a file lock while the others wait for its result. One size limit covers these entries, the [records](record)
+//! and the toolchains' [build directories](build_directory).
 //!
 //! A component that was built but not compiled has a key chosen by its toolchain, which begins with the language's
 //! name; its `.cwasm` holds the component as it is.
 
 mod artefact;
 mod eviction;
+mod lease;
+pub mod record;
 mod template;
 
 use std::fs::{self, File};
@@ -22,16 +24,22 @@ use std::sync::Arc;
 use std::thread;
 use std::time::SystemTime;
 
+use bytesize::ByteSize;
 use wasmtime::component::Component;
 use wasmtime::{Engine, Module, Strategy};
 
 use self::artefact::Artefact;
-use self::eviction::{evict, is_artefact, is_key};
+pub use self::eviction::{Deferral, build_directory, size_and_limit, tree_bytes, trim};
+use self::eviction::{is_artefact, is_key};
+pub use self::lease::{hold, release};
 use super::functions::Functions;
 use super::{Sandbox, engine, go};
 
 /// Enough for some thousand Rust plugins, or ten in Python.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
+
+/// The variable that replaces the default limit.
+pub const LIMIT_VARIABLE: &str = "GLOMERS_CACHE_LIMIT";
 
 /// A component of this size brings its language's runtime along.
 const RUNTIME_BYTES: usize = 1 << 20;
@@ -41,6 +49,8 @@ const RUNTIME_BYTES: usize = 1 << 20;
 pub struct Cache {
     dir: Option<PathBuf>,
     max_bytes: u64,
+    /// Whether this is the user's cache, in which a process holds the entries that it uses.
+    is_shared: bool,
 }
 
 impl Cache {
@@ -50,12 +60,12 @@ impl Cache {
         let dir = std::env::var_os("GLOMERS_CACHE")
             .map(PathBuf::from)
             .or_else(|| dirs::cache_dir().map(|dir| dir.join("glomers")));
-        Cache { dir, max_bytes: DEFAULT_MAX_BYTES }
+        Cache { dir, max_bytes: user_limit().unwrap_or(DEFAULT_MAX_BYTES), is_shared: true }
     }
 
     /// A cache in a given directory with a given bound in bytes.
     pub fn at(dir: impl Into<PathBuf>, max_bytes: u64) -> Cache {
-        Cache { dir: Some(dir.into()), max_bytes }
+        Cache { dir: Some(dir.into()), max_bytes, is_shared: false }
     }
 
     /// Where entries are, or would be; none if there is no place.
@@ -72,13 +82,13 @@ impl Cache {
     ) -> anyhow::Result<Vec<u8>> {
         let Some(dir) = &self.dir else { return make() };
         let name = if is_key(key) { key.to_owned() } else { blake3::hash(key.as_bytes()).to_string() };
-        let entry = Entry { dir: dir.join(name) };
+        let entry = self.entry(dir.join(name));
         let Ok(_lock) = entry.lock() else { return make() };
         if let Some(wasm) = entry.load_bytes() {
             return Ok(wasm);
         }
         let wasm = make()?;
-        self.keep(dir, &entry, &wasm);
+        self.keep(&entry, &wasm);
         Ok(wasm)
     }
 
@@ -101,7 +111,7 @@ impl Cache {
     fn compiled<A: Artefact>(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<A> {
         let uncached = || compile(wasm, |wasm| A::compile(engine, wasm));
         let Some(dir) = &self.dir else { return uncached() };
-        let entry = Entry { dir: dir.join(key(engine, wasm)) };
+        let entry = self.entry(dir.join(key(engine, wasm)));
         if let Some(compiled) = entry.load(engine) {
             return Ok(compiled);
         }
@@ -116,7 +126,7 @@ impl Cache {
             }
             template::fill(self, engine, wasm).map_or_else(|| self.compile_news::<A>(dir, engine, wasm), Ok)
         })?;
-        self.keep(dir, &entry, &artefact);
+        self.keep(&entry, &artefact);
         // SAFETY: the artefact comes from this very engine. In a template, only the guest's initial memory was replaced.
         unsafe { A::from_bytes(engine, &artefact) }
     }
@@ -136,11 +146,32 @@ impl Cache {
         Ok(artefact)
     }
 
-    fn keep(&self, dir: &Path, entry: &Entry, artefact: &[u8]) {
+    /// The entry in this folder, which this process is about to use.
+    fn entry(&self, dir: PathBuf) -> Entry {
+        if self.is_shared {
+            hold(&dir);
+        }
+        Entry { dir }
+    }
+
+    fn keep(&self, entry: &Entry, artefact: &[u8]) {
         if entry.store(artefact).is_ok() {
-            let _ = evict(dir, self.max_bytes, &entry.dir);
+            trim(self, &entry.dir);
         }
     }
+}
+
+/// The limit of the user's cache in bytes, or why the variable that sets it is wrong.
+pub fn user_limit() -> anyhow::Result<u64> {
+    let Some(text) = std::env::var_os(LIMIT_VARIABLE).filter(|text| !text.is_empty()) else {
+        return Ok(DEFAULT_MAX_BYTES);
+    };
+    let size = text.to_str().and_then(|text| text.trim().parse::<ByteSize>().ok());
+    size.map(|size| size.as_u64()).ok_or_else(|| {
+        anyhow::anyhow!(
+            "{LIMIT_VARIABLE} is {text:?}, which is not a size; set it to one such as 4GiB, or unset it"
+        )
+    })
 }
 
 /// Whether a component is in the cache, compiled for this sandbox.

@@ -34,7 +34,7 @@ pub(super) fn fill(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Vec<u8
         Some(path) => fs::read(path).ok()?,
         None => {
             let artefact = cache.compile_news::<Component>(dir, engine, &template).ok()?;
-            cache.keep(dir, &entry, &artefact);
+            cache.keep(&entry, &artefact);
             artefact
         }
     };

@@ -1,0 +1,27 @@
+//! Small results that other crates keep in the cache. They have checksums, and count towards the limit.
+
+use std::fs;
+
+use super::{Cache, Entry, artefacts};
+
+/// The bytes that were stored under `key`, unless they are damaged.
+pub fn load(cache: &Cache, key: &blake3::Hash) -> Option<Vec<u8>> {
+    let path = entry(cache, key)?.undamaged()?;
+    fs::read(path).ok()
+}
+
+/// Replaces the bytes under `key`, or removes them. If that fails, a later command repeats the work.
+pub fn store(cache: &Cache, key: &blake3::Hash, bytes: Option<&[u8]>) {
+    let Some(entry) = entry(cache, key) else { return };
+    for old in artefacts(&entry.dir).into_iter().flatten() {
+        let _ = fs::remove_file(old);
+    }
+    match bytes {
+        Some(bytes) if fs::create_dir_all(&entry.dir).is_ok() => cache.keep(&entry, bytes),
+        _ => _ = fs::remove_dir(&entry.dir),
+    }
+}
+
+fn entry(cache: &Cache, key: &blake3::Hash) -> Option<Entry> {
+    Some(Entry { dir: cache.directory()?.join(format!("record-{key}")) })
+}
