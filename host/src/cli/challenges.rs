@@ -88,6 +88,13 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
 
+    /// Run every challenge, even if its pass is cached.
+    ///
+    /// By default, a solution that has passed in the simulator is not run again until its code, its arguments or the
+    /// host changes.
+    #[arg(long, conflicts_with = "explain")]
+    no_cache: bool,
+
     /// Describe the challenges instead of running them.
     ///
     /// Prints the task, its messages, its load and its targets.
@@ -191,6 +198,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         say(&serde_json::to_string_pretty(summary.rows())?)?;
     } else {
         print(&summary)?;
+        if summary.rows().iter().any(|row| row.cached) {
+            note("the cached rows passed before, with the same code and flags; --no-cache runs them again");
+        }
     }
     summary.notes().iter().for_each(note);
     if arguments.save {
@@ -210,6 +220,7 @@ fn grade(arguments: &Arguments) -> Result<Summary> {
     }
     let mut console = Console::new(arguments.json);
     console.announces_rows = !arguments.json && requested.len() != 1;
+    console.reads_cache = !arguments.no_cache;
     console.installs_signal_handlers = arguments.bin.is_empty();
     let pipeline = Pipeline { seeds: arguments.seeds, frontend: &console, interrupt: Arc::default() };
     pipeline.grade(&arguments.origin(), &requested)

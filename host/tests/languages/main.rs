@@ -37,6 +37,7 @@ mod projects;
 mod python;
 mod releases;
 mod remembering;
+mod repeated_work;
 mod repository;
 mod script_programs;
 mod starters;

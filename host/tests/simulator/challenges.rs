@@ -8,7 +8,7 @@ use super::support::{plugins, test};
 
 fn challenges(words: &str) -> Output {
     let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
-    host.arg("challenges").args(words.split_whitespace()).env("GLOMERS_PLUGINS", plugins());
+    host.args(["challenges", "--no-cache"]).args(words.split_whitespace()).env("GLOMERS_PLUGINS", plugins());
     host.output().expect("the host runs")
 }
 
@@ -127,7 +127,7 @@ fn the_rows_do_not_depend_on_the_number_of_cores() {
     for (plugin, verdict) in [("broadcast", "pass"), ("saboteur --set fault=lose", "invalid")] {
         let [one, many] = ["1", "8"].map(|cores| {
             let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
-            host.args(["challenges", "3b", "3c", "--json", "--plugin"]).args(plugin.split(' '));
+            host.args(["challenges", "3b", "3c", "--json", "--no-cache", "--plugin"]).args(plugin.split(' '));
             let output =
                 host.env("GLOMERS_PLUGINS", plugins()).env("RAYON_NUM_THREADS", cores).output().unwrap();
             let mut rows: Vec<Value> = serde_json::from_slice(&output.stdout).expect("JSON and nothing else");

@@ -23,6 +23,11 @@ pub trait Frontend: Sync {
     /// The command that runs `test`. Tests with the same command share one run, so it must cover every field.
     fn replay_command(&self, test: &Invocation) -> String;
 
+    /// Whether the results of earlier commands may replace runs. New results are stored in any case.
+    fn reads_cache(&self) -> bool {
+        true
+    }
+
     /// A solution is built, and will be graded on one more challenge.
     fn on_queued(&self) {}
 
@@ -31,6 +36,9 @@ pub trait Frontend: Sync {
     fn on_selected(&self, _has_native: bool) -> Result<()> {
         Ok(())
     }
+
+    /// A solution of the repository cannot run. The summary has the same row.
+    fn on_blocked(&self, _row: &Row) {}
 
     /// A run has advanced.
     fn on_progress(&self, _challenge: &Challenge, _solution: &Solution, _progress: &Progress) {}

@@ -13,6 +13,7 @@ use glomers_simulator::nemesis::Fault;
 use glomers_simulator::{Progress, Test};
 
 use super::assignment::Claim;
+use super::cache::Key;
 use super::list::{BUSY, CHALLENGES, Challenge, MAIN, Series};
 use super::partitions::Pattern;
 use super::row::{Grade, Row};
@@ -26,6 +27,9 @@ const NEAR_MISS_SEEDS: u64 = 4;
 
 /// Further runs may start on idle cores once the main run has survived one in this many parts of its load.
 const HEAD_START: u64 = 4;
+
+/// A short run, which shows whether a program that has failed in a smaller cluster works at all in this one.
+const SCREENING: Series = Series { flags: "--time-limit 1 --rate 20", has_targets: false, ..MAIN };
 
 /// Grades solutions.
 pub(super) struct Grader<'a> {
@@ -66,34 +70,74 @@ impl Grader<'_> {
         challenge: &'static Challenge,
         solution: &Solution,
         claim: Claim,
-        earlier: &[Grade],
+        earlier: &[(&Challenge, Grade)],
     ) -> Result<Row> {
-        let mut since_pass = earlier.iter().copied().skip_while(|verdict| *verdict != Grade::Pass);
+        let skipped = || Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
+        let not_started = || Ok(Row::without_run(challenge, None, Grade::NotStarted));
+        let mut since_pass =
+            earlier.iter().map(|(_, verdict)| *verdict).skip_while(|verdict| *verdict != Grade::Pass);
         let has_passed = since_pass.next().is_some();
         match since_pass.find(|verdict| ![Grade::Pass, Grade::Missed].contains(verdict)) {
-            Some(Grade::NotStarted) => {
-                return Ok(Row::without_run(challenge, None, Grade::NotStarted));
-            }
-            Some(_) => {
-                return Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
-            }
+            Some(Grade::NotStarted) => return not_started(),
+            Some(_) => return skipped(),
             None => {}
         }
-        let row = self.run_challenge(challenge, solution)?;
-        // The first part has the same bug, unless the program only works in a larger cluster.
-        if !has_passed && !earlier.is_empty() && row.verdict > Grade::Missed {
-            return Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
+        let test = solution.test(challenge.spec(), self.frontend)?;
+        let purpose = format!("challenge {} with {} seeds", challenge.id, self.seeds);
+        let key_now = || Key::of(&purpose, &test, &test.plan(self.frontend).ok()?, self.frontend);
+        // A row that is not shown is no failure, so the cache keeps that outcome too.
+        let unclaimed = |key: &Key| key.with(&format!("unclaimed: {claim:?}, {has_passed}"));
+        let key = key_now();
+        if let Some(key) = key.as_ref().filter(|_| self.frontend.reads_cache()) {
+            if let Some(row) = key.load().and_then(|pass| Row::of_pass(challenge, solution, &test, pass)) {
+                return Ok(row);
+            } else if unclaimed(key).load() == Some(true) {
+                return not_started();
+            }
         }
-        let is_unclaimed = match claim {
-            Claim::Stated => false,
-            Claim::Inferred => has_passed && row.shown.as_ref().is_some_and(|run| run.is_solitary),
-            Claim::Borrowed => true,
+        // The first part has shown the bug already, unless the program only works in a larger cluster.
+        let has_only_failed = !has_passed && !earlier.is_empty();
+        if has_only_failed && !self.may_work(challenge, solution, earlier)? {
+            return skipped();
+        }
+        let row = self.run_challenge(challenge, solution)?;
+        let is_unclaimed = row.verdict != Grade::Pass
+            && match claim {
+                Claim::Stated => false,
+                Claim::Inferred => has_passed && row.shown.as_ref().is_some_and(|run| run.is_solitary),
+                Claim::Borrowed => true,
+            };
+        // An interrupt cuts runs short. A plugin's file is read again for each series, and may have changed.
+        if let Some(key) = key.filter(|key| !self.interrupt.load(Relaxed) && key_now().as_ref() == Some(key))
+        {
+            key.store(row.to_pass());
+            unclaimed(&key).store((is_unclaimed && row.verdict != Grade::Unknown).then_some(true));
+        }
+        match row.verdict > Grade::Missed {
+            true if has_only_failed => skipped(),
+            _ if is_unclaimed => not_started(),
+            _ => Ok(row),
+        }
+    }
+
+    /// Whether a solution that has passed no part is worth the runs of this one.
+    fn may_work(
+        &self,
+        challenge: &Challenge,
+        solution: &Solution,
+        earlier: &[(&Challenge, Grade)],
+    ) -> Result<bool> {
+        let spec = challenge.spec();
+        let has_failed_at_this_size = |(part, verdict): &(&Challenge, Grade)| {
+            *verdict != Grade::Missed && part.spec().node_count == spec.node_count
         };
-        Ok(if is_unclaimed && row.verdict != Grade::Pass {
-            Row::without_run(challenge, None, Grade::NotStarted)
-        } else {
-            row
-        })
+        if earlier.iter().any(has_failed_at_this_size) {
+            return Ok(false);
+        }
+        let jobs = jobs(&[SCREENING], solution, &spec, self.frontend)?;
+        let mut runs = jobs.iter().filter_map(|job| self.run(challenge, job, solution, Role::Main(&|| {})));
+        // So short a run may prove too little for a correct program.
+        Ok(runs.all(|run| run.verdict <= Grade::Unproven))
     }
 
     fn run_challenge(&self, challenge: &'static Challenge, solution: &Solution) -> Result<Row> {

@@ -5,6 +5,7 @@
 //! challenge. This crate never prints; a [`Frontend`] resolves names and receives the progress.
 
 mod assignment;
+mod cache;
 mod discovery;
 mod frontend;
 mod grader;

@@ -8,6 +8,7 @@ use std::{panic, thread};
 
 use anyhow::{Context, Result};
 use glomers_protocol::HOST;
+use glomers_runtime::sandbox::cache::Deferral;
 
 use super::assignment::{Claim, Entry};
 use super::grader::Grader;
@@ -53,7 +54,7 @@ impl<T> Drop for Promise<T> {
 impl Pipeline<'_> {
     /// Grades the `requested` challenges, or all challenges if there are none. Where there is no solution, the bundled plugins run.
     pub fn grade(&self, origin: &Origin, requested: &[&'static Challenge]) -> Result<Summary> {
-        let (selection, rows) = self.run(|work| Selection::of(origin, requested, work))?;
+        let (selection, rows) = self.run(origin, |work| Selection::of(origin, requested, work))?;
         Ok(Summary::new(selection, rows, !requested.is_empty()))
     }
 
@@ -66,12 +67,17 @@ impl Pipeline<'_> {
             )
         };
         let (selection, rows) =
-            self.run(|work| Selection::of_own(origin, requested, work)?.with_context(missing))?;
+            self.run(origin, |work| Selection::of_own(origin, requested, work)?.with_context(missing))?;
         Ok(Summary::new(selection, rows, !requested.is_empty()))
     }
 
     /// Grades the selection that `select` makes, and returns it with a row for each entry.
-    fn run(&self, select: impl FnOnce(Work<'_>) -> Result<Selection>) -> Result<(Selection, Vec<Row>)> {
+    fn run(
+        &self,
+        origin: &Origin,
+        select: impl FnOnce(Work<'_>) -> Result<Selection>,
+    ) -> Result<(Selection, Vec<Row>)> {
+        let _evictions = Deferral::start();
         let slots = &Slots::of_machine();
         let (seeds, frontend, interrupt) = (self.seeds, self.frontend, self.interrupt.clone());
         let grader = &Grader { seeds, slots, frontend, interrupt, memory: Default::default() };
@@ -79,10 +85,17 @@ impl Pipeline<'_> {
             let (builds, are_built) = Promise::new();
             let started = RefCell::new(Vec::<(Entry, Awaited<Grade>, _)>::new());
             let submit = |entry: &Entry| {
+                // The build error of a solution from the command line is the error of the whole command.
+                if let (Origin::Repository, Some(solution), Some(obstacle)) =
+                    (origin, &entry.solution, &entry.obstacle)
+                {
+                    frontend.on_blocked(&Row::blocked(entry.challenge, solution, obstacle));
+                }
                 let Some(solution) = entry.runnable().cloned() else { return };
                 let mut started = started.borrow_mut();
                 let earlier = started.iter().filter(|(other, ..)| depends_on(entry, other));
-                let earlier: Vec<_> = earlier.map(|(_, verdict, _)| verdict.clone()).collect();
+                let earlier: Vec<_> =
+                    earlier.map(|(other, verdict, _)| (other.challenge, verdict.clone())).collect();
                 let ((promise, verdict), own, are_built) = (Promise::new(), entry.clone(), are_built.clone());
                 frontend.on_queued();
                 let thread = scope.spawn(move || -> Result<Row> {
@@ -116,14 +129,15 @@ impl Pipeline<'_> {
         grader: &Grader<'_>,
         entry: &Entry,
         solution: &Solution,
-        earlier: &[Awaited<Grade>],
+        earlier: &[(&Challenge, Awaited<Grade>)],
         are_built: &Awaited<()>,
     ) -> Result<Row> {
         if solution.is_native() {
             // A build would take the processor from a real-time run, and might replace its files.
             are_built.wait().context("the selection failed")?;
         }
-        let earlier: Option<Vec<_>> = earlier.iter().map(|verdict| *verdict.wait()).collect();
+        let earlier: Option<Vec<_>> =
+            earlier.iter().map(|(part, verdict)| Some((*part, (*verdict.wait())?))).collect();
         let row = grader.grade(
             entry.challenge,
             solution,

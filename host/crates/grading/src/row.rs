@@ -12,7 +12,7 @@ use glomers_protocol::HOST;
 use glomers_report::findings;
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Results;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::assignment::Obstacle;
 use super::list::Challenge;
@@ -57,6 +57,9 @@ pub struct Row {
     /// The run that the reason and the replay command are about.
     #[serde(skip)]
     pub(crate) shown: Option<Arc<Run>>,
+    /// The test of `shown`, if the row comes from the cache and so has no run.
+    #[serde(skip)]
+    cached_test: Option<Invocation>,
     /// The challenge's ID.
     pub challenge: &'static str,
     /// The challenge's title.
@@ -80,10 +83,23 @@ pub struct Row {
     pub replay: String,
     /// The sum over its runs.
     pub wall_seconds: f64,
+    /// Whether it is a pass of an earlier command, for which nothing ran now.
+    pub cached: bool,
+}
+
+/// What the cache keeps of a row that passes.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Pass {
+    /// The flags and the seed of the run that the row shows.
+    test: (String, u64),
+    /// Each metric with its text.
+    figures: Vec<(Metric, String)>,
+    warnings: Vec<String>,
+    replay: String,
 }
 
 /// A metric with its target.
-#[derive(Serialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Metric {
     name: String,
     /// None if it was not measured.
@@ -136,6 +152,7 @@ impl Row {
             of: challenge,
             solution: solution.cloned(),
             shown: None,
+            cached_test: None,
             challenge: challenge.id,
             title: challenge.title,
             plugin: solution.map(Solution::to_string).unwrap_or_default(),
@@ -146,7 +163,41 @@ impl Row {
             warnings: Vec::new(),
             replay: String::new(),
             wall_seconds: 0.0,
+            cached: false,
         }
+    }
+
+    /// The row of a stored pass. `test` is any test of the solution.
+    pub(crate) fn of_pass(
+        challenge: &'static Challenge,
+        solution: &Solution,
+        test: &Invocation,
+        pass: Pass,
+    ) -> Option<Row> {
+        let Pass { test: (flags, seed), figures, warnings, replay } = pass;
+        Some(Row {
+            cached_test: Some(Invocation {
+                spec: flags.parse().ok()?,
+                seed: Some(Seed(seed)),
+                ..test.clone()
+            }),
+            figures: figures.into_iter().map(|(metric, text)| Metric { text, ..metric }).collect(),
+            warnings,
+            replay,
+            cached: true,
+            ..Row::without_run(challenge, Some(solution), Grade::Pass)
+        })
+    }
+
+    /// What the cache keeps of it, if it passes.
+    pub(crate) fn to_pass(&self) -> Option<Pass> {
+        let test = self.shown_test().filter(|_| self.verdict == Grade::Pass)?;
+        Some(Pass {
+            test: (test.spec.to_string(), test.seed?.0),
+            figures: self.figures.iter().map(|metric| (metric.clone(), metric.text.clone())).collect(),
+            warnings: self.warnings.clone(),
+            replay: self.replay.clone(),
+        })
     }
 
     /// The row of a solution that cannot run.
@@ -243,9 +294,19 @@ impl Row {
         self
     }
 
-    /// Whether a run was graded. Only then does the row have a replay command.
+    /// The test that the replay command runs.
+    pub(crate) fn shown_test(&self) -> Option<&Invocation> {
+        self.shown.as_ref().map(|run| &run.test).or(self.cached_test.as_ref())
+    }
+
+    /// Whether a run was graded, now or earlier. Only then does the row have a replay command.
     pub fn has_run(&self) -> bool {
-        self.shown.is_some()
+        self.shown_test().is_some()
+    }
+
+    /// Why it does not pass, with the evidence and the replay command.
+    pub fn cause(&self) -> Option<String> {
+        self.reason.as_ref().and_then(|_| self.remarks(true, &[]))
     }
 
     /// The text below the table. `has_rivals`: whether the challenge has other solutions. It does not repeat `earlier` rows.

@@ -77,14 +77,14 @@ impl Summary {
 
     /// The test that each row shows.
     pub fn shown_tests(&self) -> impl Iterator<Item = &Invocation> {
-        self.rows.iter().filter_map(|row| row.shown.as_ref()).map(|run| &run.test)
+        self.rows.iter().filter_map(Row::shown_test)
     }
 
     /// The test that shows the first failure, or else the first test, and whether it is invalid.
     pub fn shown_test(&self) -> Option<(&Invocation, bool)> {
-        let ran = || self.rows.iter().filter_map(|row| Some((row, row.shown.as_ref()?)));
-        let (row, run) = ran().find(|(row, _)| row.verdict != Grade::Pass).or_else(|| ran().next())?;
-        Some((&run.test, row.verdict == Grade::Invalid))
+        let ran = || self.rows.iter().filter_map(|row| Some((row, row.shown_test()?)));
+        let (row, test) = ran().find(|(row, _)| row.verdict != Grade::Pass).or_else(|| ran().next())?;
+        Some((test, row.verdict == Grade::Invalid))
     }
 
     /// Pins each challenge that has a solution.

@@ -1,6 +1,7 @@
 //! Connects grading to the command line: the search path, replay commands and the progress bar.
 
 use std::path::Path;
+use std::sync::Once;
 
 use anyhow::Result;
 use glomers_campaign::Loader;
@@ -16,11 +17,14 @@ use crate::cli::{host_test, plugin};
 
 /// The front end of one grading. It shows a progress bar until it is dropped.
 pub(super) struct Console {
-    /// Whether each row is announced on standard error when it is finished.
+    /// Whether each row is announced on standard error when it is finished, and the first failure with its cause.
     pub announces_rows: bool,
     /// Whether to install the signal handlers that end native nodes, if the selection has any.
     pub installs_signal_handlers: bool,
+    /// Whether cached passes replace runs.
+    pub reads_cache: bool,
     bar: ProgressBar,
+    first_cause: Once,
     /// The defaults of `host test`, which load what belongs to no test.
     defaults: host_test::Arguments,
 }
@@ -31,8 +35,17 @@ impl Console {
         Console {
             announces_rows: false,
             installs_signal_handlers: false,
+            reads_cache: true,
+            first_cause: Once::new(),
             bar: terminal::bar(is_quiet, 0, "{bar:30} {elapsed}: {wide_msg}"),
             defaults: host_test::Arguments::default(),
+        }
+    }
+
+    /// Prints the cause of the first failure, so that the user can start on it while the other challenges run.
+    fn announce_cause(&self, row: &Row) {
+        if let Some(cause) = row.cause().filter(|_| self.announces_rows) {
+            self.first_cause.call_once(|| note(cause));
         }
     }
 }
@@ -62,6 +75,14 @@ impl Frontend for Console {
         format!("{HOST} test {}{seed}{}", test.replay_flags(), test.replay_arguments())
     }
 
+    fn reads_cache(&self) -> bool {
+        self.reads_cache
+    }
+
+    fn on_blocked(&self, row: &Row) {
+        self.announce_cause(row);
+    }
+
     fn on_queued(&self) {
         self.bar.inc_length(1);
     }
@@ -89,6 +110,7 @@ impl Frontend for Console {
         if self.announces_rows && row.verdict.is_graded() {
             note(output::headline(row));
         }
+        self.announce_cause(row);
     }
 }
 

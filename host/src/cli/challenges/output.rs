@@ -19,7 +19,8 @@ pub(in crate::cli) fn print(summary: &Summary) -> Result<()> {
 /// The line that announces a row before the table is complete.
 pub(super) fn headline(row: &Row) -> String {
     let metrics: String = measured(row).map(|metric| format!(", {metric}")).collect();
-    format!("{} ({}): {}{metrics}", row.challenge, row.plugin, word(row.verdict).0)
+    let cached = if row.cached { " (cached)" } else { "" };
+    format!("{} ({}): {}{metrics}{cached}", row.challenge, row.plugin, word(row.verdict).0)
 }
 
 /// A JUnit test case for each row that counts.
@@ -87,7 +88,9 @@ fn table(rows: &[Row]) -> Table {
     for row in rows {
         let (verdict, color) = word(row.verdict);
         let figures: Vec<_> = measured(row).collect();
-        let wall = row.has_run().then(|| format!("{:.2} s", row.wall_seconds));
+        let wall = row
+            .has_run()
+            .then(|| if row.cached { "cached".to_owned() } else { format!("{:.2} s", row.wall_seconds) });
         table.add_row([
             Cell::new(row.challenge),
             Cell::new(row.title),

@@ -72,6 +72,11 @@ pub trait Subject: Send + Sync + 'static {
         None
     }
 
+    /// A hash of all the code that nodes run, if that and the options of a test determine each run.
+    fn fingerprint(&self) -> Option<String> {
+        None
+    }
+
     /// The error for a test that reads node state, if the nodes expose none.
     fn why_no_state(&self) -> String {
         "--inspect, invariants and workloads that watch node state need a plugin, or a program that sends its \

@@ -108,6 +108,10 @@ impl Subject for PluginSubject {
         Some(&self.name)
     }
 
+    fn fingerprint(&self) -> Option<String> {
+        self.name.hash.clone().filter(|_| self.successor.is_none())
+    }
+
     fn why_no_state(&self) -> String {
         format!(
             "cannot inspect the state of {}: it does not export `inspect`; in Rust, use `export!(…, inspect)`",

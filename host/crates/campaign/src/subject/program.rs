@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, bail};
 use glomers_protocol::HOST;
-use glomers_runtime::program::{Executable, Options, ProcessModel};
+use glomers_runtime::program::{Executable, Options, ProcessModel, code_hash};
 use glomers_runtime::sandbox::Cache;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
@@ -125,6 +125,10 @@ impl Subject for ProgramSubject {
 
     fn name(&self) -> Option<&PluginName> {
         Some(&self.name)
+    }
+
+    fn fingerprint(&self) -> Option<String> {
+        self.server.is_none().then(|| code_hash(&self.program.executable).to_string())
     }
 
     fn has_sockets(&self) -> bool {

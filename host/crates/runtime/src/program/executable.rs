@@ -17,6 +17,8 @@ use crate::sandbox::{Cache, Sandbox};
 pub struct Executable {
     format: Format,
     model: ProcessModel,
+    /// A hash of the command, or of the script and its interpreter.
+    code_hash: blake3::Hash,
 }
 
 #[derive(Clone)]
@@ -37,17 +39,20 @@ pub(super) enum Launcher {
 impl Executable {
     /// Compiles a WASI preview 1 command, or takes it from the cache. The error says why the file cannot be run.
     pub fn command(cache: &Cache, wasm: &[u8]) -> Result<Executable> {
-        Tiers::load(cache, wasm).map(|tiers| Executable::new(Format::Command(Arc::new(tiers))))
+        Tiers::load(cache, wasm)
+            .map(|tiers| Executable::new(Format::Command(Arc::new(tiers)), blake3::hash(wasm)))
     }
 
     /// Compiles an interpreter, or takes it from the cache. It is a component of [`SCRIPT_WORLD`](super::SCRIPT_WORLD), and each
     /// process passes `source` to it.
     pub fn script(cache: &Cache, interpreter: &[u8], source: &str) -> Result<Executable> {
-        Script::load(cache, interpreter, source).map(|script| Executable::new(Format::Script(script)))
+        let code_hash = blake3::keyed_hash(blake3::hash(source.as_bytes()).as_bytes(), interpreter);
+        Script::load(cache, interpreter, source)
+            .map(|script| Executable::new(Format::Script(script), code_hash))
     }
 
-    fn new(format: Format) -> Executable {
-        Executable { format, model: ProcessModel::V1 }
+    fn new(format: Format, code_hash: blake3::Hash) -> Executable {
+        Executable { format, model: ProcessModel::V1, code_hash }
     }
 
     /// Selects the model of its processes. The default is the first one, which embedders of earlier releases rely on.
@@ -105,6 +110,11 @@ impl Executable {
             Format::Script(script) => Launcher::Script(script.clone()),
         }
     }
+}
+
+/// A hash of all the code that the processes of an executable run. For a script, that includes the interpreter.
+pub fn code_hash(executable: &Executable) -> blake3::Hash {
+    executable.code_hash
 }
 
 impl Launcher {

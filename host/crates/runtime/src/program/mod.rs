@@ -23,7 +23,7 @@ mod tiers;
 mod wasi;
 
 pub use self::engines::end_calls;
-pub use self::executable::Executable;
+pub use self::executable::{Executable, code_hash};
 pub use self::exit::{Exit, Stop};
 pub use self::files::{Damage, DiskCommand, DiskRequest, SyncScope};
 pub use self::kernel::{Options, Output, PIPE_BYTES, Time};
