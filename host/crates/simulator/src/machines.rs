@@ -1,8 +1,21 @@
 //! What a cluster of programs has besides its nodes' processes: network stacks, files and, beside servers, client programs. These
 //! keep working while a process is paused or killed.
 
+use std::net::SocketAddrV4;
+
 use crate::cluster::Delivery;
 use crate::nemesis::Fault;
+
+/// The ports of a node's machine.
+#[derive(Debug)]
+pub struct Ports {
+    /// Where it listens.
+    pub listeners: Vec<SocketAddrV4>,
+    /// The ports of its own machine that it dialled, and on which nothing ever listened.
+    pub missing: Vec<u16>,
+    /// The same for its client program.
+    pub missing_for_client: Vec<u16>,
+}
 
 /// The machines of a cluster, named by the index of their node.
 pub trait Machines {
@@ -37,6 +50,9 @@ pub trait Machines {
 
     /// Applies a fault that damages files to one file of a node that is down. Returns what was done, if it has a file.
     fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String>;
+
+    /// The ports of each node.
+    fn ports(&self) -> Vec<Ports>;
 
     /// The first node that was refused something which may work natively, and a clause about it that follows its name.
     fn limitation(&mut self) -> Option<(usize, String)>;

@@ -2,6 +2,7 @@
 //! person has to go by.
 
 mod cause;
+pub(crate) mod server;
 
 use std::{fmt, iter};
 
@@ -181,6 +182,7 @@ impl Failure {
     /// What happened, in words; `node` is its name.
     pub fn told_of(&self, node: &str) -> String {
         match self {
+            Failure::Unanswered { cause, .. } if cause.is_of_server() => format!("{node} {cause}"),
             Failure::Unanswered { request, within_s, cause, .. } => {
                 format!("{node} did not reply to {request} within {within_s} s: {cause}")
             }
@@ -223,8 +225,11 @@ impl Failure {
     /// What to do about it, and who else needs that.
     pub fn advice(&self) -> Vec<String> {
         match self {
+            Failure::Unanswered { cause, others, .. } if cause.is_of_server() => {
+                Vec::from_iter(also(others, "did not become ready"))
+            }
             Failure::Unanswered { cause, others, .. } => {
-                cause.advice().into_iter().chain(also(others)).collect()
+                cause.advice().into_iter().chain(also(others, "did not reply")).collect()
             }
             Failure::Storm { dest, is_timeless, .. } if services::NAMES.contains(&&**dest) => {
                 let latency = if *is_timeless { "; --latency 10 makes each message take time" } else { "" };
@@ -246,12 +251,12 @@ impl Failure {
     }
 }
 
-fn also(others: &[String]) -> Option<String> {
+fn also(others: &[String], predicate: &str) -> Option<String> {
     let named = others.iter().take(MAX_NAMED).map(String::as_str).collect::<Vec<_>>().join(", ");
     match others.len() {
         0 => None,
-        1..=MAX_NAMED => Some(format!("{named} did not reply either")),
-        count => Some(format!("{named} and {} more did not reply either", count - MAX_NAMED)),
+        1..=MAX_NAMED => Some(format!("{named} {predicate} either")),
+        count => Some(format!("{named} and {} more {predicate} either", count - MAX_NAMED)),
     }
 }
 
@@ -261,7 +266,9 @@ mod tests {
 
     #[test]
     fn other_nodes_that_are_mute_are_named_as_far_as_there_is_room() {
-        let also = |count: usize| also(&(2..2 + count).map(|node| format!("n{node}")).collect::<Vec<_>>());
+        let also = |count: usize| {
+            also(&(2..2 + count).map(|node| format!("n{node}")).collect::<Vec<_>>(), "did not reply")
+        };
         assert_eq!(also(0), None);
         assert_eq!(also(2).as_deref(), Some("n2, n3 did not reply either"));
         assert_eq!(also(24).as_deref(), Some("n2, n3, n4, n5, n6 and 19 more did not reply either"));

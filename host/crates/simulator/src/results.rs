@@ -117,10 +117,22 @@ impl Results {
     /// Judges a run, or says why there is nothing to be judged.
     pub fn of(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
         let judged = Results::judged(test, workload, run);
-        match &run.aborted {
+        let results = match &run.aborted {
             Some(aborted) => judged.without_run(aborted),
             None => causes::explain(judged, &test.options.nodes, run),
+        };
+        results.with_server_evidence(&run.journal.server_evidence)
+    }
+
+    /// Shows below the first violation why servers did not start, or served nothing.
+    fn with_server_evidence(mut self, evidence: &[String]) -> Results {
+        let place = self.place_of_gravest();
+        if let Some(finding) = self.violations.get_mut(place).filter(|_| !evidence.is_empty()) {
+            finding
+                .details
+                .extend_from_slice(self.aborted.as_ref().map_or(evidence, |aborted| &aborted.details));
         }
+        self
     }
 
     /// The results of a run that could not begin. It proves nothing, good or bad.

@@ -190,6 +190,7 @@ fn advance(bar: &ProgressBar, progress: Progress) {
     let time_ms = progress.time_ns / 1_000_000;
     bar.set_position(time_ms);
     let what = match time_ms < bar.length().unwrap_or_default() {
+        _ if progress.time_ns == 0 => return bar.set_message("starting the nodes"),
         true => "under load",
         // The last requests, the quiet time, the final reads and the judgement.
         false => "load finished, waiting for the run to end",

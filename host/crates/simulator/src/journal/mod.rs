@@ -59,6 +59,8 @@ pub struct Journal {
     pub syncs: Vec<(usize, u64)>,
     /// The node that was refused something which may work natively, and a clause about it. It voids a failure of the run.
     pub(super) limitation: Option<(String, String)>,
+    /// The lines that show why servers did not start, or served nothing.
+    pub(super) server_evidence: Vec<String>,
     /// The result of a run that measures its failover time.
     #[doc(hidden)]
     pub failover_ns: u64,

@@ -7,7 +7,7 @@ use glomers_runtime::program::{Damage, Process, SharedStack};
 use super::{ProgramCluster, Slot};
 use crate::cluster::Delivery;
 use crate::compat;
-use crate::machines::Machines;
+use crate::machines::{Machines, Ports};
 use crate::nemesis::{Fault, FileDamage};
 
 impl ProgramCluster<'_> {
@@ -133,6 +133,10 @@ impl Machines for ProgramCluster<'_> {
         changes.iter().for_each(|change| disk.contents().apply(change));
         disk.write_through(changes);
         Some(text)
+    }
+
+    fn ports(&self) -> Vec<Ports> {
+        self.nodes.iter().map(Slot::ports).collect()
     }
 
     fn limitation(&mut self) -> Option<(usize, String)> {

@@ -5,6 +5,7 @@ mod client;
 mod clock;
 mod machines;
 mod pipe;
+mod ports;
 mod server;
 mod streams;
 

@@ -5,6 +5,7 @@ use std::fmt;
 
 use glomers_checker::history::Value;
 use glomers_protocol::interface::Origin;
+use glomers_protocol::segment::Segment;
 use glomers_protocol::{Envelope, is_client, json, quote, services};
 
 use crate::cluster::{Cluster, Partial, Written};
@@ -81,6 +82,7 @@ impl fmt::Display for Cause {
                 };
                 write!(f, "it sent a message whose `in_reply_to` is {what}; it must be {asked}: {sent}")
             }
+            Cause::Unreadable(_, predicate) if self.is_of_server() => f.write_str(predicate),
             Cause::Unreadable(sent, why) => write!(f, "its message cannot be parsed: {why}: {sent}"),
             Cause::Late(sent) => write!(f, "its reply arrived too late: {sent}"),
             Cause::OtherDest(sent, dest, client) => {
@@ -116,9 +118,20 @@ impl fmt::Display for Cause {
 }
 
 impl Cause {
+    /// Why a server is not ready, as a predicate that follows its name. The released enum cannot gain a variant, so this is
+    /// an unreadable message without a body, which no node can send.
+    pub(super) fn of_server(predicate: String) -> Cause {
+        Cause::Unreadable(Sent { message: 0, body: String::new() }, predicate)
+    }
+
+    pub(super) fn is_of_server(&self) -> bool {
+        matches!(self, Cause::Unreadable(sent, _) if sent.body.is_empty())
+    }
+
     /// The message that shows it, if there is one.
     pub fn message(&self) -> Option<MessageId> {
         match self {
+            _ if self.is_of_server() => None,
             Cause::NoInReplyTo(sent)
             | Cause::OtherInReplyTo(sent, ..)
             | Cause::Unreadable(sent, _)
@@ -240,7 +253,12 @@ pub(crate) fn why_unanswered(journal: &Journal, asked: Asked<'_>, written: &Writ
         request.and_then(|request| Value::from_json(&journal.body(request)).ok()).unwrap_or_default();
     let msg_id = request_body.get("msg_id").and_then(Value::as_i64).unwrap_or_default();
     let kind = request_body.get("type").and_then(Value::as_str).unwrap_or_default();
-    let since = || request.map_or(0..0, |request| request + 1..journal.messages().end);
+    // The traffic of sockets is no attempt at a reply.
+    let is_segment =
+        |message: MessageId| journal.has_segments() && Segment::parse(&journal.body(message)).is_some();
+    let later = request.map_or(0..0, |request| request + 1..journal.messages().end);
+    let later: Vec<MessageId> = later.filter(|message| !is_segment(*message)).collect();
+    let since = || later.iter().copied();
     let sent = |message: MessageId| Sent { message, body: journal.body(message).to_string() };
     let dest = |message: MessageId| journal.dest(message).to_owned();
     let own = || since().filter(|message| journal.src(*message) == node);

@@ -42,6 +42,7 @@ use crate::journal::MessageId;
 use crate::offence::Kind as Offending;
 use crate::operator::ADD_NODE;
 use crate::random::Seed;
+use crate::readiness::server::{START_EVENTS_PER_NODE, Start};
 use crate::readiness::{self, Asked, Failure, Request};
 use crate::schedule::Entry;
 use crate::strategies::Branch;
@@ -188,6 +189,7 @@ impl<'t> Loop<'t> {
 
     pub fn run(mut self) -> Run {
         self.prepare();
+        let start = self.outcome_of_start();
         let mut recovery = None;
         if self.incidents.aborted.is_none() && self.test.variation.measures_failover {
             self.world.journal.failover_ns = self.measure_failover();
@@ -205,6 +207,9 @@ impl<'t> Loop<'t> {
         let limitation = self.on_machines(|machines| machines.limitation()).flatten();
         self.world.journal.limitation =
             limitation.map(|(node, clause)| (self.nodes.names[node].clone(), clause));
+        // A run that was cut short after its start may have had no time to serve a request.
+        let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
+        let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
         let Loop { test, mut world, nodes, operations, incidents, inside, .. } = self;
         let has_written =
             (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
@@ -217,7 +222,7 @@ impl<'t> Loop<'t> {
         let spans = incidents.faults.all().iter().map(|fault| incidents.span(fault, nodes.names)).collect();
         decided
             .extend(incidents.faults.into_all().into_iter().map(|fault| Entry::Fault(fault.to_released())));
-        Run {
+        let mut run = Run {
             history: History::of_run(operations.records)
                 .expect("the run loop records operations in pairs")
                 .between(contacts),
@@ -243,7 +248,30 @@ impl<'t> Loop<'t> {
             recovery,
             declaration: incidents.declaration,
             journal: world.journal,
+        };
+        if let Some(ports) = ports {
+            readiness::server::explain(&mut run, &test.options.nodes, &ports, start);
         }
+        run
+    }
+
+    fn outcome_of_start(&self) -> Start {
+        match self.incidents.aborted {
+            None => Start::Complete,
+            Some(_) if self.test.given_up.load(Relaxed) => Start::Cancelled,
+            Some(_) if self.is_start_over_budget() || self.world.planned() >= self.test.max_events => {
+                Start::OverBudget
+            }
+            Some(_) => Start::Failed,
+        }
+    }
+
+    /// Whether servers have taken too many events to start. An earlier release may have run a schedule to a verdict.
+    fn is_start_over_budget(&self) -> bool {
+        self.phase == Phase::Preparation
+            && self.world.has_clients
+            && self.test.script.is_none()
+            && self.world.planned() >= START_EVENTS_PER_NODE * self.nodes.len() as u64
     }
 
     // Phases
@@ -280,7 +308,7 @@ impl<'t> Loop<'t> {
         let until_ns = self.world.now_ns + timeout_ns;
         let is_over =
             |this: &Self| this.incidents.aborted.is_some() || this.nodes.all.iter().all(|node| node.is_ready);
-        self.advance(until_ns, is_over);
+        self.advance(until_ns, |this| is_over(this) || this.is_start_over_budget());
         let mut late = (0..self.nodes.len()).filter(|node| !self.nodes.all[*node].is_ready);
         let Some(node) = late.next().filter(|_| self.incidents.aborted.is_none()) else { return };
         let others = late.map(|node| self.nodes.names[node].clone()).collect();
@@ -411,7 +439,7 @@ impl<'t> Loop<'t> {
 
     fn tell_progress(&mut self) {
         (self.progress)(Progress {
-            time_ns: self.world.since_load_ns(),
+            time_ns: if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() },
             ops: self.operations.completed,
             faults: self.incidents.faults.active(),
         });

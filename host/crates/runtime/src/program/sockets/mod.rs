@@ -6,6 +6,7 @@ mod calls;
 mod connection;
 mod hosts;
 mod outbox;
+mod ports;
 #[cfg(test)]
 mod tests;
 

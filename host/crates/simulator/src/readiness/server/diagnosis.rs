@@ -1,0 +1,181 @@
+//! The one sentence that says why a server does not serve. It states only what the simulator has seen.
+
+use glomers_protocol::quote;
+use glomers_protocol::segment::client_of;
+
+use super::Facts;
+use super::evidence::{excerpt_of, listed};
+use super::routes::Route;
+use crate::Crash;
+use crate::log::Line;
+use crate::machines::Ports;
+
+/// What to do if a node expects its peers on its own machine.
+pub(super) const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the other nodes' names, as with \
+     {peers}. Clusters that hard-code localhost ports are out of scope";
+
+/// Words with which flag parsers reject a command line.
+const COMPLAINTS: [&str; 7] = ["flag", "error", "invalid", "unknown", "required", "missing", "must"];
+
+pub(super) struct Diagnosis {
+    pub text: String,
+    /// Whether an address is misconfigured, which neither a fault nor more time explains.
+    pub is_wrong_address: bool,
+}
+
+/// Why the client program of `node` got no service. The first cause that applies is the closest to the root.
+pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagnosis {
+    let (name, client) = (&facts.nodes[node], client_of(&facts.nodes[node]));
+    let mut own: Vec<&Route> = facts.routes.iter().filter(|route| route.from == client).collect();
+    own.sort_by_key(|route| (!route.has_replies(), route.to != *name));
+    let is_reached = own.iter().any(|route| !route.is_unreached());
+    // A lone datagram needs no reply, so only TCP shows that a peer is unreachable.
+    let between_peers = facts.routes.iter().filter(|route| !route.is_from_client() && !route.is_udp);
+    let failing: Vec<&Route> = own
+        .iter()
+        .copied()
+        .chain(between_peers)
+        .filter(|route| route.is_unreached() && (route.refused > 0 || route.is_udp))
+        .collect();
+    let wrong = |cause: fn(&Facts<'_>, &Route) -> Option<String>| {
+        failing.iter().find_map(|route| cause(facts, route))
+    };
+    if let Some(text) = wrong(loopback_only).or_else(|| wrong(wrong_port)).filter(|_| crash.is_none()) {
+        return Diagnosis { text, is_wrong_address: true };
+    }
+    let closed = || {
+        failing
+            .iter()
+            .filter(|route| !is_reached || !route.is_from_client())
+            .find_map(|route| closed_port(facts, route))
+    };
+    let text = crash.map(|crash| format!("{} died: {}", crash.node, crash.death.reason)).or_else(closed);
+    let text = text.unwrap_or_else(|| match own.first() {
+        Some(route) => conversation(route),
+        None => {
+            "its client program dialled no server; check that it handles `init`, and flushes standard output"
+                .to_owned()
+        }
+    });
+    Diagnosis { text, is_wrong_address: false }
+}
+
+fn ports_of<'f>(facts: &Facts<'f>, route: &Route) -> Option<&'f Ports> {
+    facts.ports.get(facts.nodes.iter().position(|node| *node == route.to)?)
+}
+
+fn attempt(route: &Route) -> String {
+    match route.is_udp {
+        true => format!("datagrams from {} to {} got no reply", route.from, route.target()),
+        false => format!("connections from {} to {} were refused", route.from, route.target()),
+    }
+}
+
+fn loopback_only(facts: &Facts<'_>, route: &Route) -> Option<String> {
+    let mut on_port = ports_of(facts, route)?.listeners.iter().filter(|address| address.port() == route.port);
+    let address = on_port
+        .next()
+        .filter(|first| first.ip().is_loopback() && on_port.all(|other| other.ip().is_loopback()))?;
+    Some(format!(
+        "{}, because {} listens only on the loopback address {address}; make it listen on 0.0.0.0:{} or {{ip}}:{}",
+        attempt(route),
+        route.to,
+        route.port,
+        route.port
+    ))
+}
+
+/// The target listens on a port that nobody uses, and not on the one that was dialled.
+fn wrong_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
+    let ports: Vec<u16> = ports_of(facts, route)?.listeners.iter().map(|address| address.port()).collect();
+    let is_used = |port: &u16| facts.routes.iter().any(|other| other.to == route.to && other.port == *port);
+    let unused: Vec<String> = ports.iter().filter(|port| !is_used(port)).map(u16::to_string).collect();
+    let setting = if route.is_from_client() { "the client's port" } else { "the peers' addresses" };
+    (!ports.contains(&route.port) && !unused.is_empty()).then(|| {
+        format!(
+            "{}: {} listens on port {}, but not on {}; check {setting}",
+            attempt(route),
+            route.to,
+            listed(&unused),
+            route.port
+        )
+    })
+}
+
+fn closed_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
+    let (listeners, to) = (&ports_of(facts, route)?.listeners, &route.to);
+    Some(match listeners.iter().any(|address| address.port() == route.port) {
+        true if route.is_udp => return None,
+        true => format!("{} before {to} listened, and {} did not try again", attempt(route), route.from),
+        false if listeners.is_empty() => {
+            format!("{}, because nothing listens on {to}; see its log", attempt(route))
+        }
+        false => format!("{}, because {to} has not opened that port; see its log", attempt(route)),
+    })
+}
+
+/// What the client and a server said to each other.
+fn conversation(route: &Route) -> String {
+    let target = route.target();
+    let reply = route.exchanges.iter().rfind(|exchange| !exchange.reply.is_empty());
+    match reply {
+        Some(exchange) => format!(
+            "{target} answers, but its client does not take that for success; the last reply was {}",
+            excerpt_of(&exchange.reply)
+        ),
+        None if route.is_unreached() => format!("{target} did not respond to {}", route.from),
+        None if route.exchanges.is_empty() => {
+            format!("{target} accepted a connection, but neither end sent anything")
+        }
+        None if route.dropped > 0 => {
+            format!(
+                "{target} accepts connections and closes them without an answer; check that the client speaks its protocol"
+            )
+        }
+        None => format!("{target} accepts connections, but has answered no request"),
+    }
+}
+
+/// A node that expects a server of the cluster on its own machine, and a clause about it that follows its name.
+pub(super) fn localhost(nodes: &[String], ports: &[Ports]) -> Option<(String, String)> {
+    let listener = |port: &u16| {
+        ports.iter().position(|other| other.listeners.iter().any(|address| address.port() == *port))
+    };
+    nodes.iter().zip(ports).find_map(|(node, own)| {
+        let of_server = own.missing.iter().find_map(|port| {
+            let peer = &nodes[listener(port)?];
+            Some(format!("dialled localhost:{port}, but it is {peer} that listens on that port. {LOCALHOST_PEERS}"))
+        });
+        let of_client = || {
+            let port = own.missing_for_client.iter().find(|port| listener(port).is_some())?;
+            Some(format!(
+                "has a client program that dialled localhost:{port}. A client has a machine of its own, so dial the \
+                 `node_id` from `init`, as in {node}:{port}"
+            ))
+        };
+        Some((node.clone(), of_server.or_else(of_client)?))
+    })
+}
+
+/// The reason for a node's exit, if its last output is a usage message.
+pub(super) fn usage(facts: &Facts<'_>, node: usize) -> Option<String> {
+    let (lines, _) = facts.lines(node);
+    let line = &lines[start_of_usage(&lines)?].text;
+    Some(format!("it exited with a usage message, so check `args` of [server]: {}", quote(line.trim())))
+}
+
+/// The first line of the usage message with which a log ends, or the complaint before it.
+pub(super) fn start_of_usage(lines: &[Line]) -> Option<usize> {
+    let is_heading = |line: &Line| {
+        let text = line.text.trim_start_matches(|letter: char| !letter.is_alphabetic()).to_lowercase();
+        text.starts_with("usage:") || text.starts_with("usage of ")
+    };
+    // Logs have whole milliseconds, and the simulator may delay a thread by a fraction of one.
+    let is_last_output =
+        |line: &Line| lines.last().is_some_and(|last| last.time_ns - line.time_ns <= 10_000_000);
+    let heading = lines.iter().rposition(is_heading).filter(|at| is_last_output(&lines[*at]))?;
+    let is_complaint = |line: &Line| COMPLAINTS.iter().any(|word| line.text.to_lowercase().contains(word));
+    let complaint =
+        heading.checked_sub(1).filter(|at| is_last_output(&lines[*at]) && is_complaint(&lines[*at]));
+    Some(complaint.unwrap_or(heading))
+}
