@@ -44,7 +44,7 @@ const SUITE: &str = "host hunt";
 /// Exit status: 0 nothing found, 1 violation found, 2 no verdict, 254 bad arguments, 255 error.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Time limit for the search, including shrinking.
+    /// Time limit for the search, including its preparation and shrinking.
     ///
     /// Takes a duration such as `30s` or `10m`. Defaults to 60s, or 5m for a server.
     #[arg(long = "for", value_name = "TIME", value_parser = duration, help_heading = "Hunt")]
@@ -124,7 +124,7 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<
         );
     }
     let report = Report::begin(test.junit.as_deref(), SUITE)?;
-    let plan = test.plan(Goal::Hunt)?;
+    let plan = test.plan_within(Goal::Hunt, arguments.budget)?;
     let mut flags = host_test::Arguments { spec: plan.spec.clone(), ..test.clone() };
     flags.spec.process_model = test.spec.process_model;
     let code = CodeCoverage::prepare(&flags, &plan.trial)?;
@@ -171,6 +171,9 @@ fn hunt(
     report.finish(&cases(arguments, &hunt, details), &|| flags.inputs())?;
     if flags.json {
         say(&json(&hunt).to_string())?;
+    } else if hunt.tally.runs == 0 && hunt.verdict() == Verdict::Unknown {
+        let lines: String = why_inconclusive(&hunt).iter().map(|line| findings::line("", line)).collect();
+        say(&format!("inconclusive: {}", lines.trim_end()))?;
     } else {
         say(&summary(&hunt, &plan.trial))?;
         say(&format!("{}  replay any run: {}", coverage.told(), one_run(flags, "N")))?;
@@ -291,11 +294,16 @@ fn json(hunt: &HuntSummary) -> serde_json::Value {
     let Tally { runs, events, operations, invalid, undecided, endless, faults, .. } = &hunt.tally;
     let finding = |Found { problem, candidate, run, events, .. }: &Found| serde_json::json!({"problem": problem.to_string(), "seed": candidate.test.seed.0, "branches": branches(&candidate.test), "runs": run, "events": events});
     let findings: Vec<_> = hunt.findings.iter().map(finding).collect();
-    serde_json::json!({
+    let mut json = serde_json::json!({
         "verdict": hunt.verdict(), "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
-    })
+    });
+    if let Some(inconclusive) = &hunt.inconclusive {
+        json["inconclusive"] =
+            serde_json::json!({"reason": inconclusive.reason, "causes": inconclusive.causes});
+    }
+    json
 }
 
 /// A JUnit test case for each problem, or one for the hunt if it has found none.

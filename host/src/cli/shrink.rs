@@ -71,5 +71,5 @@ fn shrink_file(arguments: &Arguments) -> Result<()> {
 
 /// The time limit of a hunt or a shrink that names none.
 pub(super) fn default_budget(plan: &Plan) -> Duration {
-    Duration::from_secs(60) * plan.trial.subject.time_factor()
+    glomers_campaign::default_budget(&*plan.trial.subject)
 }

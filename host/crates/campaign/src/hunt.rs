@@ -17,6 +17,7 @@ use super::deadline::Deadline;
 use super::shrink::unshrunk;
 use super::{Campaign, Event, FIRST_SEED, Loader, Plan};
 use crate::counterexample::{Counterexample, Replay};
+use crate::preparation::Preparation;
 use crate::trial::Outcome;
 use crate::verdict::{Verdict, is_limitation};
 
@@ -29,7 +30,7 @@ const MAX_SHRUNK: usize = 5;
 /// The limits of a hunt, and where it resumes.
 #[derive(Clone, Debug)]
 pub struct HuntOptions {
-    /// The time limit for replaying the corpus, searching and shrinking together.
+    /// The time limit for the plan's preparatory runs, replaying the corpus, searching and shrinking together.
     pub budget: Duration,
     /// The maximum number of runs.
     pub runs: Option<u64>,
@@ -72,6 +73,7 @@ pub struct HuntSummary {
 }
 
 /// Why a hunt has no verdict.
+#[derive(Clone)]
 #[non_exhaustive]
 pub struct Inconclusive {
     /// The reason, in one line.
@@ -94,7 +96,12 @@ impl HuntSummary {
 impl Campaign<'_> {
     /// Hunts until a limit is reached. `loader` loads what the scenarios of the corpus name.
     pub fn hunt(&self, options: &HuntOptions, loader: &dyn Loader) -> Result<HuntSummary> {
-        let deadline = Deadline::new(options.budget, &self.interrupt);
+        let Preparation { elapsed, obstacle, doubt } = &self.plan.preparation;
+        if obstacle.is_some() {
+            let (tally, search_time, findings) = Default::default();
+            return Ok(HuntSummary { tally, runs: 0, search_time, findings, inconclusive: obstacle.clone() });
+        }
+        let deadline = Deadline::new(options.budget.saturating_sub(*elapsed), &self.interrupt);
         let first = self.plan.request.seed.map_or(FIRST_SEED, |seed| seed.0);
         let (mut corpus, mut tally) = (None, Tally { next: first, ..Tally::default() });
         let mut without_verdict = None;
@@ -177,6 +184,7 @@ impl Campaign<'_> {
                 .or(without_verdict)
                 .or(limitation)
                 .map(|reason| Inconclusive { reason, causes: Vec::new() })
+                .or_else(|| doubt.clone().filter(|_| tally.known.is_empty()))
         };
         for Wanted { problem, known, others } in wanted {
             if others.is_empty() || deadline.is_over() {

@@ -1,6 +1,7 @@
 //! The options that a hunt enables unless they are set: strict checks, liveness, swarm testing, search strategies, the usual faults,
 //! and the operator actions, settings, faults and invariants that the nodes declare.
 
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -15,6 +16,7 @@ use crate::trial::Trial;
 use crate::trial::declared::{DECLARED, declared_settings};
 use crate::trial::spec::{LivenessMode, TestSpec};
 use crate::trial::swarm::Parts;
+use crate::{Files, Loader};
 
 /// How long nodes are watched to learn whether they use their disk, in virtual time.
 const GLANCE: Duration = Duration::from_secs(5);
@@ -35,13 +37,23 @@ const MAX_FAILOVER: Duration = Duration::from_secs(60);
 
 /// Adds the defaults of a hunt to `spec` and returns its trial, which `build` creates.
 pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
+    add_flags(spec);
+    let trial = build(spec)?;
+    choose(spec, trial, &Files)
+}
+
+/// Adds the defaults that do not depend on the subject.
+pub(crate) fn add_flags(spec: &mut TestSpec) {
     spec.strict.get_or_insert(Strict::Answers);
     spec.liveness.get_or_insert(LivenessMode::All);
     if spec.swarm.is_none() {
         spec.swarm = Some(Parts::ALL);
         spec.strategies.get_or_insert_with(Strategies::all);
     }
-    let mut trial = build(spec)?;
+}
+
+/// Adds the defaults that take runs of the subject to choose, and returns the trial with them.
+pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader) -> Result<Trial> {
     if trial.subject.capabilities().node_state {
         (spec.start_timers, trial.test.variation.starts_timers) = (true, true);
     }
@@ -62,12 +74,13 @@ pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result
     if spec.actions.is_empty() {
         (spec.actions, trial.test.variation.actions) = (actions.clone(), actions);
     }
-    let failover = trial.subject.has_sockets().then(|| measure_failover(&trial)).flatten();
+    let measure = || loader.during("measuring the failover time", || measure_failover(&trial));
+    let failover = (trial.subject.has_sockets() && !is_cancelled(&trial)).then(measure).flatten();
     if let Some(time) = failover.filter(|time| *time > spec.failover_time && !spec.is_set("failover-time")) {
         (spec.failover_time, trial.test.variation.failover_ns) = (time, time.as_nanos() as u64);
     }
     if spec.nemesis.is_none() {
-        let (has_disk, has_sockets) = (remembers(&trial), failover.is_some());
+        let (has_disk, has_sockets) = (!is_cancelled(&trial) && remembers(&trial), failover.is_some());
         let groups: [(bool, &[Fault]); 4] = [
             (true, &USUAL),
             (has_disk, &USUAL_WITH_DISK),
@@ -83,9 +96,15 @@ pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result
     Ok(trial)
 }
 
+/// Whether the time is over. Even the start of a run may take long, because it may optimize the program.
+fn is_cancelled(trial: &Trial) -> bool {
+    trial.test.given_up.load(Relaxed)
+}
+
 /// How long the cluster needs to get over the loss of a node, to a tenth of a second. `None` if the nodes sent no segment.
 fn measure_failover(trial: &Trial) -> Option<Duration> {
     let mut test = Test::plain(trial.test.workload.clone(), trial.test.options.clone());
+    test.given_up = trial.test.given_up.clone();
     (test.variation.measures_failover, test.liveness.recovery_time_ns) =
         (true, MAX_FAILOVER.as_nanos() as u64);
     let journal = trial.subject.run(&test, &mut |_| {}).run.journal;

@@ -3,12 +3,15 @@
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::Level;
+use glomers_simulator::Test;
 use glomers_simulator::random::Seed;
 
 use super::{Loader, checks, hunt_defaults};
+use crate::preparation::{self, Preparation};
 use crate::subject::{Source, Subject};
 use crate::targets::Target;
 use crate::trial::scenario::Scenario;
@@ -38,6 +41,8 @@ pub struct Request {
     pub store: PathBuf,
     /// Whether stored runs get a `report.html`.
     pub has_report: bool,
+    /// The time limit of a hunt, which begins with the runs that its plan needs. `None` stands for the subject's default.
+    pub hunt_budget: Option<Duration>,
 }
 
 impl Request {
@@ -53,6 +58,7 @@ impl Request {
             inspect: false,
             store: store.to_owned(),
             has_report: true,
+            hunt_budget: Some(Duration::MAX),
         }
     }
 }
@@ -81,6 +87,7 @@ pub struct Plan {
     /// How its runs are stored.
     pub keeping: Keeping,
     pub(super) request: Request,
+    pub(super) preparation: Preparation,
 }
 
 impl Plan {
@@ -99,23 +106,24 @@ impl Plan {
         {
             spec.swap_model.get_or_insert(1);
         }
-        let build = |spec: &TestSpec| request.trial(spec, loader);
-        let trial = match goal {
-            Goal::Test => build(&spec)?,
-            Goal::Hunt => hunt_defaults::apply(&mut spec, build)?,
+        if matches!(goal, Goal::Hunt) {
+            hunt_defaults::add_flags(&mut spec);
+        }
+        let (test, subject) = request.load(&spec, loader)?;
+        let (trial, preparation) = match goal {
+            Goal::Test => {
+                let trial = spec.trial_on(test, subject)?;
+                trial.check_declared_invariants(&request.spec)?;
+                (trial, Preparation::default())
+            }
+            Goal::Hunt => preparation::prepare(&request, &mut spec, (test, subject), loader)?,
+            // A scenario also replays on code that declares no invariants.
             Goal::Replay(scenario) => {
-                let trial = build(&spec)?.replaying(scenario)?;
+                let trial = spec.trial_on(test, subject)?.replaying(scenario)?;
                 note_other_version(scenario, &*trial.subject, loader);
-                trial
+                (trial, Preparation::default())
             }
         };
-        // A scenario also replays on code that has no such declaration.
-        ensure!(
-            matches!(goal, Goal::Replay(_))
-                || !request.spec.has_declared_invariants()
-                || trial.declaration().is_none_or(|declaration| !declaration.invariants.is_empty()),
-            "--invariant declared: the nodes declare no invariant when they start; pass an expression instead"
-        );
         request.targets.iter().try_for_each(|target| target.check(&trial.test))?;
         let expect = match goal {
             Goal::Replay(scenario) => scenario.header.expect.clone(),
@@ -123,7 +131,7 @@ impl Plan {
         };
         let criteria = Criteria { expect, targets: request.targets.clone(), ..Criteria::default() };
         let keeping = Keeping { has_report: request.has_report, ..trial.subject.keeping(&request, &spec) };
-        Ok(Plan { criteria, keeping, spec, trial, request })
+        Ok(Plan { criteria, keeping, spec, trial, request, preparation })
     }
 
     /// Plans a replay on the subject of `request`, whose options override those of the scenario.
@@ -138,7 +146,7 @@ impl Plan {
 }
 
 impl Request {
-    fn trial(&self, spec: &TestSpec, loader: &dyn Loader) -> Result<Trial> {
+    fn load(&self, spec: &TestSpec, loader: &dyn Loader) -> Result<(Test, Arc<dyn Subject>)> {
         let capabilities = self.source.capabilities();
         let workload = loader.workload(&spec.workload, spec.setup().limits)?;
         let seed = match self.seed {
@@ -155,7 +163,7 @@ impl Request {
         {
             bail!("no -w was given, so the workload is {}: {error}", spec.workload);
         }
-        spec.trial_on(test, subject)
+        Ok((test, subject))
     }
 }
 

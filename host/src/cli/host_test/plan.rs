@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use glomers_campaign::subject::plugin::PluginSource;
@@ -22,12 +23,19 @@ use crate::cli::{self, plugin};
 impl Arguments {
     /// The plan that the command line describes.
     pub(in crate::cli) fn plan(&self, goal: Goal<'_>) -> Result<Plan> {
+        self.plan_within(goal, Some(Duration::MAX))
+    }
+
+    /// The same, with the time limit of a hunt, or else the subject's default.
+    pub(in crate::cli) fn plan_within(&self, goal: Goal<'_>, hunt_budget: Option<Duration>) -> Result<Plan> {
         let counts_messages = self.targets.iter().any(|target| target.figure == Figure::MsgsPerOp);
         ensure!(
             !(counts_messages && self.on.is_some()),
             "--target msgs-per-op cannot count the messages that travel over NATS; remove --on nats"
         );
-        let mut plan = Plan::new(self.request()?, goal, self)?;
+        let mut request = self.request()?;
+        request.hunt_budget = hunt_budget;
+        let mut plan = Plan::new(request, goal, self)?;
         plan.keeping.is_looked_at =
             self.log_stderr || self.log_net_send || self.log_net_recv || self.trace.trace;
         Ok(plan)

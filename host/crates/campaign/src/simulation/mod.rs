@@ -17,16 +17,18 @@ use glomers_simulator::random::Seed;
 use crate::counterexample::what_is_wrong;
 use crate::subject::Source;
 use crate::subject::plugin::PluginSource;
-use crate::subject::program::ProgramSource;
+use crate::subject::program::source_of;
 use crate::trial::scenario::{self, Scenario};
 use crate::trial::spec::shell::quoted;
 use crate::trial::spec::{SpecError, TestSpec};
 use crate::verdict::{RunResult, Verdict};
-use crate::{Campaign, Files, Goal, HuntOptions, Plan, Request, SHRINK_TIME, SweepOptions, targets};
+use crate::{
+    Campaign, Files, Goal, HuntOptions, Inconclusive, Plan, Request, SHRINK_TIME, SweepOptions, targets,
+};
 
 pub use self::error::{Failure, SimulationError};
 
-/// Runs a cluster of a plugin or a program in virtual time, injects faults and checks the history.
+/// Runs a cluster of a plugin, a program or a server in virtual time, injects faults and checks the history.
 ///
 /// A failing run is shrunk and stored. Its error prints the counterexample and a replay command.
 ///
@@ -50,7 +52,8 @@ pub use self::error::{Failure, SimulationError};
 #[derive(Clone, Debug)]
 #[must_use = "call `seeds`, `hunt` or `scenarios` to run the simulation"]
 pub struct Simulation {
-    source: Arc<dyn Source>,
+    /// The error is that of a `[server]` table.
+    source: Result<Arc<dyn Source>, String>,
     arguments: Vec<OsString>,
     spec: Result<TestSpec, SpecError>,
     store: PathBuf,
@@ -59,15 +62,16 @@ pub struct Simulation {
 impl Simulation {
     /// A simulation of the plugin component at this path, with the defaults of `host test`.
     pub fn new(plugin: impl Into<PathBuf>) -> Simulation {
-        Simulation::of(Arc::new(PluginSource(absolute(&plugin.into()))))
+        Simulation::of(Ok(Arc::new(PluginSource(absolute(&plugin.into())))))
     }
 
-    /// A simulation of an ordinary Maelstrom program, as with `--program`. The path is its source or a WASI command.
+    /// A simulation of an ordinary Maelstrom program or a server, as with `--program`. The path is a program's source, a WASI
+    /// command, or a TOML file with a `[server]` table.
     pub fn program(path: impl Into<PathBuf>) -> Simulation {
-        Simulation::of(Arc::new(ProgramSource(absolute(&path.into()).into())))
+        Simulation::of(source_of(absolute(&path.into()).into()).map_err(|error| format!("{error:#}")))
     }
 
-    fn of(source: Arc<dyn Source>) -> Simulation {
+    fn of(source: Result<Arc<dyn Source>, String>) -> Simulation {
         Simulation { source, arguments: Vec::new(), spec: Ok(TestSpec::default()), store: "store".into() }
     }
 
@@ -104,8 +108,11 @@ impl Simulation {
             count: if seeds.is_empty() { 0 } else { (last - first).saturating_add(1) },
             stops_at_first: true,
             replay: &|seed| {
-                let parts =
-                    ["host test".to_owned(), format!("{} --seed {seed}", plan.spec), self.subject_flags()];
+                let parts = [
+                    "host test".to_owned(),
+                    format!("{} --seed {seed}", plan.spec),
+                    subject_flags(&plan.request),
+                ];
                 parts.join(" ")
             },
         };
@@ -132,7 +139,9 @@ impl Simulation {
         let mut hunt = Campaign::new(&plan).hunt(&options, &Files)?;
         match (hunt.findings.pop(), hunt.inconclusive) {
             (Some(found), _) => fail(&plan, found.candidate, found.problem),
-            (None, Some(inconclusive)) => Err(SimulationError::Inconclusive(inconclusive.reason)),
+            (None, Some(Inconclusive { reason, causes })) => {
+                Err(SimulationError::Inconclusive([vec![reason], causes].concat().join("\n  ")))
+            }
             (None, None) if runs == 0 => Err(SimulationError::Inconclusive("there were no runs".to_owned())),
             (None, None) => Ok(()),
         }
@@ -162,7 +171,7 @@ impl Simulation {
             _ if results.valid == Valid::True => format!("expected {expected}, got valid"),
             _ => format!("expected {expected}, got {}", results.reason()),
         };
-        let mut replay = vec![replay(&path), overrides, self.subject_flags()];
+        let mut replay = vec![replay(&path), overrides, subject_flags(&plan.request)];
         replay.retain(|part| !part.is_empty());
         Err(SimulationError::Failed(Box::new(Failure {
             problem: what_is_wrong(&outcome),
@@ -174,18 +183,19 @@ impl Simulation {
     }
 
     fn request(&self) -> Result<Request, SimulationError> {
-        let request = Request::new(self.source.clone(), self.spec.clone()?, &self.store);
+        let source = self.source.clone().map_err(anyhow::Error::msg)?;
+        let request = Request::new(source, self.spec.clone()?, &self.store);
         Ok(Request { arguments: self.arguments.clone(), ..request })
     }
+}
 
-    /// The end of a replay command.
-    fn subject_flags(&self) -> String {
-        let (flag, path) = self.source.flag();
-        let words: String =
-            self.arguments.iter().map(|word| format!(" {}", quoted(&word.to_string_lossy()))).collect();
-        let separator = if words.is_empty() { "" } else { " --" };
-        format!("{flag} {}{separator}{words}", quoted(&path.to_string_lossy()))
-    }
+/// The end of a replay command.
+fn subject_flags(request: &Request) -> String {
+    let (flag, path) = request.source.flag();
+    let words: String =
+        request.arguments.iter().map(|word| format!(" {}", quoted(&word.to_string_lossy()))).collect();
+    let separator = if words.is_empty() { "" } else { " --" };
+    format!("{flag} {}{separator}{words}", quoted(&path.to_string_lossy()))
 }
 
 /// The error for a verdict that is neither a pass nor a failure.

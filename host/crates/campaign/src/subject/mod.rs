@@ -99,6 +99,11 @@ pub trait Subject: Send + Sync + 'static {
         false
     }
 
+    /// Whether the nodes are servers, whose requests come from client programs.
+    fn has_clients(&self) -> bool {
+        false
+    }
+
     /// The factor by which a search or a shrink gets more time than usual, because its runs are expensive.
     fn time_factor(&self) -> u32 {
         1

@@ -135,6 +135,10 @@ impl Subject for ProgramSubject {
         self.program.executable.has_sockets()
     }
 
+    fn has_clients(&self) -> bool {
+        self.server.is_some()
+    }
+
     fn time_factor(&self) -> u32 {
         if self.server.is_some() { SERVER_TIME_FACTOR } else { 1 }
     }

@@ -82,6 +82,16 @@ impl Trial {
         Ok(())
     }
 
+    /// Fails if `spec` asks for declared invariants, and the nodes declare none.
+    pub(crate) fn check_declared_invariants(&self, spec: &TestSpec) -> Result<()> {
+        ensure!(
+            !spec.has_declared_invariants()
+                || self.declaration().is_none_or(|declaration| !declaration.invariants.is_empty()),
+            "--invariant declared: the nodes declare no invariant when they start; pass an expression instead"
+        );
+        Ok(())
+    }
+
     fn lacks_state(&self) -> bool {
         let reads_state = self.test.inspection.looks() || !self.test.liveness.invariants.is_empty();
         reads_state && !self.subject.can_inspect()

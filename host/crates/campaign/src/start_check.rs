@@ -1,0 +1,140 @@
+//! The short run without faults with which the hunt of a server begins. It shows whether the cluster starts and serves at all.
+
+use anyhow::Result;
+use glomers_checker::checker::Valid;
+use glomers_protocol::HOST;
+use glomers_search::MAX_EVENTS;
+use glomers_simulator::Test;
+use glomers_simulator::operator::Declaration;
+use glomers_simulator::random::Seed;
+
+use crate::deadline::Deadline;
+use crate::trial::spec::{TestOptions, TestSpec};
+use crate::trial::{Outcome, Trial};
+use crate::{FIRST_SEED, Inconclusive, Request};
+
+/// The seconds of load and the operations per second of each attempt. A failure gets a second attempt with another seed,
+/// because a start may fail by chance, and a client program may report its server ready too early.
+const ATTEMPTS: [(f64, f64); 2] = [(1.0, 10.0), (60.0, 1.0)];
+
+/// A start that has failed after this many events takes too long to be tried again.
+const COSTLY_START_EVENTS: u64 = 100_000;
+
+/// The result of the check.
+pub(crate) enum StartCheck {
+    /// The cluster started, and an operation succeeded.
+    Passed,
+    /// The run shows an anomaly. The search may find it again and shrink it, and must not pass otherwise.
+    Doubtful(Inconclusive),
+    /// A search would prove nothing.
+    Failed(Inconclusive),
+}
+
+/// One run of the check.
+struct Attempt {
+    spec: TestSpec,
+    test: Test,
+    outcome: Outcome,
+    is_cancelled: bool,
+}
+
+/// Runs the check, and stores its run unless it passes.
+pub(crate) fn run(
+    request: &Request,
+    spec: &TestSpec,
+    trial: &Trial,
+    deadline: &Deadline,
+) -> Result<StartCheck> {
+    let mut failed = None::<Attempt>;
+    for (seed, load) in (FIRST_SEED..).zip(ATTEMPTS) {
+        let attempt = Attempt::new(without_faults(spec, load), trial, Seed(seed), deadline)?;
+        let Outcome { run, results, .. } = &attempt.outcome;
+        let is_cut_short = attempt.is_cancelled || attempt.is_endless();
+        let is_anomaly = results.gravest().is_some_and(|finding| !finding.kind.is_mere_unavailability());
+        if !is_cut_short && results.valid == Valid::False && is_anomaly {
+            return Ok(StartCheck::Doubtful(attempt.report(request, trial)));
+        }
+        // With a workload that generates no operation, the search reports that nothing was checked.
+        if !is_cut_short && run.aborted.is_none() && (results.stats.total.ok_count > 0 || !attempt.has_load())
+        {
+            return Ok(StartCheck::Passed);
+        }
+        let is_last = is_cut_short || !attempt.has_load() && run.events >= COSTLY_START_EVENTS;
+        // A failed start says more than a second attempt that was cut short, but a short load says less than a long one.
+        failed = failed.filter(|earlier| !earlier.has_load()).or(Some(attempt));
+        if is_last {
+            break;
+        }
+    }
+    Ok(failed.map_or(StartCheck::Passed, |attempt| StartCheck::Failed(attempt.report(request, trial))))
+}
+
+/// The cluster and the workload of `spec` on a reliable network, under a light load.
+fn without_faults(spec: &TestSpec, (time_limit, rate): (f64, f64)) -> TestSpec {
+    let (mut spec, default) = (spec.clone(), TestOptions::default());
+    (spec.time_limit, spec.rate) = (time_limit, rate);
+    (spec.nemesis, spec.actions, spec.swarm, spec.strategies, spec.slow_timers) = Default::default();
+    (spec.loss, spec.duplicate) = (default.loss, default.duplicate);
+    (spec.slow_links, spec.one_way_cuts) = (default.slow_links, default.one_way_cuts);
+    (spec.liveness, spec.availability) = Default::default();
+    (spec.invariant, spec.invariants, spec.final_invariant) = Default::default();
+    spec
+}
+
+impl Attempt {
+    fn new(spec: TestSpec, hunted: &Trial, seed: Seed, deadline: &Deadline) -> Result<Attempt> {
+        let test = spec.test(hunted.test.workload.clone(), seed)?;
+        // The hunt's own trial checks later whether the nodes expose the state that the workload reads.
+        let mut declaration = Declaration::default();
+        declaration.has_state = true;
+        let trial = spec.trial_with_declaration(test, hunted.subject.clone(), Some(declaration))?;
+        let test = deadline.bound(Test { max_events: MAX_EVENTS, ..trial.test_of(seed) });
+        let outcome = trial.run_as(&test, &mut |_| {});
+        Ok(Attempt { spec, test, outcome, is_cancelled: deadline.has_cancelled() })
+    }
+
+    fn has_load(&self) -> bool {
+        self.outcome.run.history.requests().next().is_some()
+    }
+
+    fn is_endless(&self) -> bool {
+        self.outcome.run.events >= self.test.max_events
+    }
+
+    /// Stores the run, and says what is wrong with it.
+    fn report(self, request: &Request, trial: &Trial) -> Inconclusive {
+        let results = &self.outcome.results;
+        let explanation = results.explanation().into_iter().map(str::to_owned).collect();
+        let (reason, mut causes): (_, Vec<_>) = match &results.aborted {
+            Some(aborted) if self.is_cancelled => {
+                let advice =
+                    "the hunt ended before its first run; if the cluster only needs longer, raise --for";
+                (aborted.sentence(), [vec![advice.to_owned()], explanation].concat())
+            }
+            Some(aborted) => {
+                (aborted.sentence(), [aborted.failure.advice(), aborted.details.clone()].concat())
+            }
+            // The results of a run that was cut short mean nothing, so it is not stored.
+            None if self.is_cancelled || self.is_endless() => {
+                let reason = match self.is_cancelled {
+                    true => "the hunt ended before its first run, during the run without faults; raise --for"
+                        .to_owned(),
+                    false => format!("even a short run without faults takes more than {MAX_EVENTS} events"),
+                };
+                return Inconclusive { reason, causes: Vec::new() };
+            }
+            None => (format!("the run without faults failed: {}", results.reason()), explanation),
+        };
+        let Attempt { spec, test, outcome, .. } = self;
+        let mut keeping = trial.subject.keeping(request, &spec);
+        keeping.has_report = request.has_report;
+        match keeping.keep(&test, test.seed, format!("{HOST} test --schedule schedule.json"), outcome) {
+            Ok(kept) => {
+                causes.push(format!("files: {}", kept.folder.display()));
+                causes.extend(kept.page.map(|page| format!("report: {}", page.display())));
+            }
+            Err(error) => causes.push(format!("cannot save the files of this run: {error:#}")),
+        }
+        Inconclusive { reason, causes }
+    }
+}
