@@ -19,6 +19,7 @@ use serde::Serialize;
 use super::payload;
 use super::recording::Recording;
 use super::sockets::Addressed;
+use super::sockets::answers::Answers;
 use crate::participants::is_client;
 
 /// Sentences that people read one after the other.
@@ -172,7 +173,9 @@ pub(super) fn damage_events(recording: &Recording) -> Vec<Event> {
 /// The operations, faults and failures of a run, in order of time.
 fn main_events(recording: &Recording) -> Vec<Event> {
     let faults = recording.faults.iter().filter_map(|fault| Some(Event::new(fault.from_ns, &told(fault)?)));
-    let operation = |op: &Op| Event { op: Some(op.index), ..Event::new(op.time_ns, &asked(recording, op)) };
+    let answers = Answers::of(recording);
+    let operation =
+        |op: &Op| Event { op: Some(op.index), ..Event::new(op.time_ns, &asked(recording, &answers, op)) };
     let mut events: Vec<Event> =
         faults.chain(without_retries(recording).into_iter().map(operation)).collect();
     let results: serde_json::Value = serde_json::from_str(&recording.results).unwrap_or_default();
@@ -245,7 +248,7 @@ fn without_retries(recording: &Recording) -> Vec<&Op> {
 }
 
 /// An operation from its question to its answer.
-fn asked(recording: &Recording, op: &Op) -> String {
+fn asked(recording: &Recording, answers: &Answers, op: &Op) -> String {
     let Process::Client(process) = op.process else { return String::new() };
     if op.f == "crash" {
         return format!("process {process} crashes, and a new client replaces it");
@@ -258,7 +261,9 @@ fn asked(recording: &Recording, op: &Op) -> String {
     let until = until.map(|until| format!(", until {until}")).unwrap_or_default();
     // Findings name an operation by the index of its completion.
     let index = end.unwrap_or(op).index;
-    format!("{node}: {} (operation {index}, process {process}{until})", notation::operation(op, end))
+    let server = answers.server(op.index).map(|server| &recording.messages.names()[server as usize]);
+    let server = server.map(|server| format!(", answered by {server}")).unwrap_or_default();
+    format!("{node}: {} (operation {index}, process {process}{until}{server})", notation::operation(op, end))
 }
 
 /// What a fault does to which nodes, if it does anything by itself.

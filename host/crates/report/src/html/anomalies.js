@@ -78,7 +78,7 @@ function explanation(finding) {
   if (details.length) content.push(make('pre', { class: 'proof' }, details.join('\n')));
   if (parts.length) {
     content.push(make('ol', { class: 'parts' }, ...parts.map(part => make('li', {}, make('button', { type: 'button', onclick: () => showPart(finding, part), title: 'Show in the diagram' },
-      make('span', { class: 'pin' }, String(part.number)), make('span', {}, `${part.role}, ${seconds(part.time)}`, part.row === undefined ? null : make('span', { class: 'op' }, `process ${run.ops.process[part.row]}: ${shortOp(part.row, 70)}`)))))));
+      make('span', { class: 'pin' }, String(part.number)), make('span', {}, `${part.role}, ${seconds(part.time)}`, part.row === undefined ? null : make('span', { class: 'op' }, `process ${run.ops.process[part.row]}: ${shortOp(part.row, 70)}${answeredBy(part.row)}`)))))));
   }
   const proof = evidence?.steps ? [make('pre', { class: 'proof' }, evidence.explanation)] : evidence?.['final-paths'] ? linearization(evidence) : [];
   if (proof.length) content.push(make('details', {}, make('summary', {}, 'Checker details'), ...proof));
@@ -154,6 +154,7 @@ function showPart(finding, part) {
   const turn = row === undefined ? turnOfPart(part) : undefined;
   if (turn !== undefined) selectTurn(turn);
   partInHand = part;
+  scrollLogsTo(part.time);
   show(part.time - room, part.time + room);
 }
 

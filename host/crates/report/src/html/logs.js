@@ -1,6 +1,8 @@
 // What the nodes logged in the time that is shown. Only the lines in sight are in the document.
 
 const ROW = 18;
+// The lines that stay in sight above the one that the list scrolls to. They show what led to it.
+const ROWS_BEFORE = 5;
 
 // The line that the list scrolls to when it is next drawn.
 let wantedLog = null;
@@ -13,6 +15,7 @@ function followSelection() {
   if (selection?.kind === 'log') wantedLog = selection.id;
   else if (selection?.kind === 'op') scrollLogsTo(run.ops.invoked[selection.id]);
   else if (selection?.kind === 'message') scrollLogsTo(run.messages.sent[selection.id]);
+  else if (selection?.kind === 'finding' && findings[selection.id].time !== null) scrollLogsTo(findings[selection.id].time);
 }
 
 function makeLogs() {
@@ -40,7 +43,7 @@ function makeLogs() {
         let row = 0;
         while (row < shown.length && shown.at(row) < wantedLog) row++;
         const isListed = row * ROW >= scroll.scrollTop && (row + 1) * ROW <= scroll.scrollTop + scroll.clientHeight;
-        if (!isListed) scroll.scrollTop = Math.max(0, row - 2) * ROW;
+        if (!isListed) scroll.scrollTop = Math.max(0, row - ROWS_BEFORE) * ROW;
         wantedLog = null;
       }
       const top = Math.floor(scroll.scrollTop / ROW);

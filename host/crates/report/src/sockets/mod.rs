@@ -1,6 +1,7 @@
 //! The traffic of simulated sockets in a readable form. This file describes one segment in words, `connections` groups the
-//! segments of a journal, and `columns` prepares them for the page.
+//! segments of a journal, `answers` finds the server behind an operation, and `columns` prepares them for the page.
 
+pub(super) mod answers;
 pub(super) mod columns;
 pub(super) mod connections;
 #[cfg(test)]
