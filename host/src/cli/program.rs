@@ -27,7 +27,12 @@ pub(super) fn rebuild(path: &Path) -> Result<()> {
     build_once(path, ProcessModel::LATEST, || program::build_for(path, ProcessModel::LATEST)).map(drop)
 }
 
-fn build_once(path: &Path, model: ProcessModel, build: impl FnOnce() -> Result<Program>) -> Result<Program> {
+/// Calls `build`, unless the program at `path` has been built already.
+pub(super) fn build_once(
+    path: &Path,
+    model: ProcessModel,
+    build: impl FnOnce() -> Result<Program>,
+) -> Result<Program> {
     let built = || BUILT.lock().unwrap_or_else(PoisonError::into_inner);
     let key = (path.to_owned(), model);
     let known = built().get(&key).cloned();

@@ -8,6 +8,7 @@ mod compile;
 mod desk;
 mod project;
 mod round;
+mod server;
 mod subject;
 
 use std::cell::RefCell;
@@ -29,12 +30,14 @@ use self::subject::Subject;
 use super::report;
 use super::terminal::{fitted, say, while_saying};
 
-/// Rebuild and test a plugin or program whenever its source changes
+/// Rebuild and test a plugin, program or server whenever its source changes
 ///
 /// After each save, prints which tests pass, which metrics changed, and the first failure, shrunk. It watches every
 /// file that the build reads, including those of local dependencies. Press Ctrl-C to stop.
 ///
 /// The tests are listed in the plugin's host.toml, each as flags of `host test`: `tests = ["-w echo", "-w broadcast --seeds 10"]`.
+///
+/// With a `[server]` table in host.toml, it tests that server, and also watches its client and its files.
 ///
 /// `host dev 3c` reruns a Gossip Glomers challenge instead, on the solution that `host challenges` finds here.
 ///
@@ -49,7 +52,7 @@ pub(super) struct Arguments {
 
     /// Test an ordinary Maelstrom program instead of a plugin
     ///
-    /// Takes a source directory, a source file or a WASI command. The positional PATH is then only the directory of host.toml.
+    /// Takes a source directory, a source file, a WASI command or the TOML file of a server. The positional PATH is then only the directory of host.toml.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
 
@@ -84,7 +87,12 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let find = || -> Result<(PathBuf, Subject)> {
         let dir = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
         let subject = Subject::of(&dir, arguments.program.as_deref())?;
-        Ok((if is_module(&dir) { project::directory_of_module(&dir)? } else { dir }, subject))
+        let dir = match &subject {
+            Subject::Server(server) if !dir.is_dir() => server.directory.clone(),
+            _ if is_module(&dir) => project::directory_of_module(&dir)?,
+            _ => dir,
+        };
+        Ok((dir, subject))
     };
     let found = RefCell::new(find()?);
     let locate = || {
@@ -167,7 +175,8 @@ impl Round<'_> {
             return say(&format!("{name} does not compile:\n\n{error}"));
         }
         let (workloads, flags) = (&self.arguments.workloads, &self.arguments.flags);
-        let mut tests = project::tests(dir, workloads, flags).inspect_err(|_| clear())?;
+        let mut tests = project::tests(dir, workloads, flags, matches!(subject, Subject::Server(_)))
+            .inspect_err(|_| clear())?;
         tests.iter_mut().try_for_each(|test| subject.select(&mut test.flags)).inspect_err(|_| clear())?;
         let tested = while_saying(&format!("testing {name}"), || self.rounds.test(&tests, self.interrupt));
         let Some((tested, shown)) = tested.inspect_err(|_| clear())? else { return Ok(()) };

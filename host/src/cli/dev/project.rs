@@ -23,11 +23,21 @@ pub(super) fn directory_of_module(file: &Path) -> Result<PathBuf> {
     dunce::canonicalize(own.unwrap_or(Path::new("."))).context("cannot read the working directory")
 }
 
-/// The tests, without their subject. Workloads that were said count more than the list.
-pub(super) fn tests(dir: &Path, workloads: &[String], more: &[String]) -> Result<Vec<Wanted>> {
+/// The tests, without their subject. Workloads that were said count more than the list. A server needs no list, because its
+/// table has flags.
+pub(super) fn tests(
+    dir: &Path,
+    workloads: &[String],
+    more: &[String],
+    is_server: bool,
+) -> Result<Vec<Wanted>> {
     let more: String = more.iter().map(|word| format!(" {}", quoted(word))).collect();
     let mut said: Vec<_> = workloads.iter().map(|name| format!("-w {}", quoted(name))).collect();
     let file = dir.join(project_file::NAME);
+    if said.is_empty() && is_server && ProjectFile::read(&file)?.tests.is_none() {
+        let test = Wanted::new(dir, more.clone())?;
+        return Ok(vec![Wanted { words: format!("[server]{more}"), ..test }]);
+    }
     if said.is_empty() {
         ensure!(
             file.is_file(),
@@ -43,7 +53,7 @@ pub(super) fn tests(dir: &Path, workloads: &[String], more: &[String]) -> Result
 
 /// The files that the tests need, or patterns for them: scenarios and invariants. None as long as the list cannot be read.
 pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<PathBuf> {
-    let tests = tests(dir, workloads, more).unwrap_or_default();
+    let tests = tests(dir, workloads, more, true).unwrap_or_default();
     let files = tests.iter().flat_map(|test| {
         test.flags.schedule.iter().map(PathBuf::from).chain(test.flags.spec.invariants.clone())
     });

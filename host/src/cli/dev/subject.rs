@@ -1,16 +1,15 @@
-//! What `host dev` builds and tests: a plugin, a module that another tool builds, or an ordinary program.
+//! What `host dev` builds and tests: a plugin, a module that another tool builds, an ordinary program, or a server.
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use glob::Pattern;
 use glomers_campaign::project_file;
-use glomers_campaign::subject::server::ServerSource;
-use glomers_protocol::HOST;
 use glomers_toolchains::program::{self, inputs_of};
 use glomers_toolchains::{Inputs, from_module, is_module};
 
 use super::compile::{compile, first_error};
+use super::server::Server;
 use crate::cli::{host_test, plugin};
 
 pub(super) enum Subject {
@@ -27,11 +26,15 @@ pub(super) enum Subject {
         source: PathBuf,
         project: PathBuf,
     },
+    Server(Server),
 }
 
 impl Subject {
-    /// The program if one is given. Otherwise the plugin or program at `directory`, which may also be a module's file.
+    /// The program if one is given. Otherwise the server, plugin or program at `directory`, which may also be a file.
     pub fn of(directory: &Path, program: Option<&Path>) -> Result<Subject> {
+        if let Some(server) = Server::find(directory, program)? {
+            return Ok(Subject::Server(server));
+        }
         let found = || program::is_program(directory).then(|| plugin::from_here(directory).into());
         let Some(typed) = program.map(Path::to_owned).or_else(found) else {
             if is_module(directory) {
@@ -42,12 +45,6 @@ impl Subject {
                 component: glomers_toolchains::component_of(directory)?,
             });
         };
-        let table = program.map_or_else(|| directory.join(project_file::NAME), Path::to_owned);
-        ensure!(
-            !matches!(ServerSource::read(&table), Ok(Some(_))),
-            "{} describes a server, which `{HOST} dev` cannot watch; use `{HOST} test` or `{HOST} hunt`",
-            table.display()
-        );
         let source =
             dunce::canonicalize(&typed).with_context(|| format!("cannot find {}", typed.display()))?;
         Ok(Subject::Program { typed, project: program::project_of(&source), source })
@@ -56,7 +53,8 @@ impl Subject {
     pub fn name(&self) -> String {
         let (Subject::Plugin { component: path, .. }
         | Subject::Module { file: path }
-        | Subject::Program { source: path, .. }) = self;
+        | Subject::Program { source: path, .. }
+        | Subject::Server(Server { directory: path, .. })) = self;
         path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }
 
@@ -64,7 +62,8 @@ impl Subject {
     pub fn sources(&self) -> &Path {
         let (Subject::Plugin { directory, .. }
         | Subject::Module { file: directory }
-        | Subject::Program { project: directory, .. }) = self;
+        | Subject::Program { project: directory, .. }
+        | Subject::Server(Server { directory, .. })) = self;
         directory
     }
 
@@ -76,6 +75,10 @@ impl Subject {
                 .map(|path| Pattern::escape(&path.to_string_lossy()).into())
                 .into(),
             Subject::Program { source, .. } => vec![source.clone(), directory.join(project_file::NAME)],
+            Subject::Server(server) => {
+                let files = server.files().into_iter().chain([directory.join(project_file::NAME)]);
+                files.map(|path| Pattern::escape(&path.to_string_lossy()).into()).collect()
+            }
         }
     }
 
@@ -89,6 +92,7 @@ impl Subject {
                 Some(inputs)
             }
             Subject::Program { source, .. } => inputs_of(source),
+            Subject::Server(server) => server.inputs(),
         }
     }
 
@@ -100,11 +104,8 @@ impl Subject {
                 let load = || plugin::load(&binary_of(file)?, 1);
                 Ok(load().map(drop).map_err(|error| format!("{error:#}")))
             }
-            Subject::Program { typed, .. } => Ok(match crate::cli::program::rebuild(typed) {
-                // The tests report a limitation of the simulator, because they know the flags for the native command.
-                Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&format!("{error:#}"))),
-                _ => Ok(()),
-            }),
+            Subject::Program { typed, .. } => Ok(compiler_error(crate::cli::program::rebuild(typed))),
+            Subject::Server(server) => Ok(compiler_error(server.rebuild())),
         }
     }
 
@@ -118,9 +119,19 @@ impl Subject {
             Subject::Module { file } => {
                 (test.plugin, test.program) = (Some(plugin::from_here(&binary_of(file)?)), None);
             }
-            Subject::Program { typed, .. } => (test.plugin, test.program) = (None, Some(typed.clone())),
+            Subject::Program { typed, .. } | Subject::Server(Server { typed, .. }) => {
+                (test.plugin, test.program) = (None, Some(typed.clone()))
+            }
         }
         test.check_subject()
+    }
+}
+
+fn compiler_error(built: Result<()>) -> Result<(), String> {
+    match built {
+        // The tests report a limitation of the simulator, because they know the flags for the native command.
+        Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&format!("{error:#}"))),
+        _ => Ok(()),
     }
 }
 

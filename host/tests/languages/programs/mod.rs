@@ -13,6 +13,7 @@ mod refusals;
 mod rust;
 mod servers;
 mod sockets;
+mod startup;
 mod system;
 
 use std::collections::BTreeMap;

@@ -101,12 +101,6 @@ fn the_debugger_injects_the_faults_of_a_machine() {
 }
 
 #[test]
-fn dev_refuses_a_server() {
-    let text = Session::new().expect(1, "dev -w echo --program {}", &source("counter/host.toml"));
-    assert!(text.contains("describes a server"), "{text}");
-}
-
-#[test]
 fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
     with_debian_sources(|_, host| {
         let example = root().join("plugins/third-party/servers/hashicorp-raft/host.toml");

@@ -72,6 +72,17 @@ fn extended(mut inputs: Inputs, go: &mut Command, selection: &[PathBuf]) -> Resu
 
 /// Lists the inputs of the program at `source`, which is in `directory` and has been built. Ported packages use their files for Linux.
 pub(crate) fn of_program(source: &Path, directory: &Path, has_ported_packages: bool) -> Result<Inputs> {
+    list(source, directory, None, has_ported_packages)
+}
+
+/// The same for the package with this import path, as seen from `directory`, which is canonical.
+pub fn inputs_of_go_package(directory: &Path, package: &str) -> Result<Inputs> {
+    // That is the name of its build directory.
+    let source = directory.join(format!("\0{package}"));
+    list(&source, directory, Some(package), true)
+}
+
+fn list(source: &Path, directory: &Path, package: Option<&str>, has_ported_packages: bool) -> Result<Inputs> {
     let compiler = Tool { oldest: None, ..COMPILER }.find().context("Go is not installed")?;
     let command = || {
         let mut go = compiler.command();
@@ -94,6 +105,7 @@ pub(crate) fn of_program(source: &Path, directory: &Path, has_ported_packages: b
     };
     let files = with_extension(directory, "go")?;
     let selection = match (Path::new(module).is_file(), files.is_empty()) {
+        _ if let Some(package) = package => vec![package.into()],
         (true, true) => vec!["./...".into()],
         (true, false) => vec![".".into()],
         (false, true) => vec!["work".into()],

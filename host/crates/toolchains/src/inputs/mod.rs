@@ -89,6 +89,13 @@ impl Inputs {
         }
     }
 
+    /// Adds the inputs of another build.
+    pub fn merge(&mut self, other: Inputs) {
+        self.files.extend(other.files);
+        self.absent.extend(other.absent);
+        self.scans.extend(other.scans);
+    }
+
     /// The files that were read.
     pub fn files(&self) -> impl Iterator<Item = &Path> {
         self.files.iter().map(PathBuf::as_path)

@@ -1,0 +1,133 @@
+//! A server as the subject of `host dev`: the packages and the files that its `[server]` table names.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use glomers_campaign::project_file;
+use glomers_campaign::trial::spec::toml_file;
+use glomers_runtime::program::ProcessModel;
+use glomers_toolchains::program::{self as toolchain, Program, inputs_of};
+use glomers_toolchains::{Inputs, inputs_of_go_package};
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use crate::cli::{plugin, program};
+
+/// A file with a `[server]` table.
+pub(super) struct Server {
+    /// Its path, as tests name it.
+    pub typed: PathBuf,
+    /// The canonical path of its directory.
+    pub directory: PathBuf,
+}
+
+/// The keys of the table that name sources. The tests validate the others.
+#[derive(Deserialize)]
+struct Table {
+    package: Option<String>,
+    client: Option<Client>,
+    #[serde(default)]
+    files: BTreeMap<String, PathBuf>,
+}
+
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Client {
+    Package(PathBuf),
+    BuiltIn(IgnoredAny),
+}
+
+enum Package {
+    Directory(PathBuf),
+    Imported(String),
+}
+
+impl Server {
+    /// The server of `--program`, or else of `path`, which is canonical: a table's file, or a directory with a `host.toml`.
+    pub fn find(path: &Path, program: Option<&Path>) -> Result<Option<Server>> {
+        let own = if path.is_dir() { path.join(project_file::NAME) } else { path.to_owned() };
+        let typed = program.map_or_else(|| plugin::from_here(&own).into(), Path::to_owned);
+        // A table with a mistake is watched too, until the mistake is corrected.
+        let has_heading = || {
+            fs::read_to_string(&typed)
+                .is_ok_and(|text| text.lines().any(|line| line.trim_start().starts_with("[server")))
+        };
+        if typed.extension().is_none_or(|extension| extension != "toml")
+            || !read(&typed).map_or_else(|_| has_heading(), |table| table.is_some())
+        {
+            return Ok(None);
+        }
+        let directory = dunce::canonicalize(beside(&typed, "."));
+        Ok(Some(Server {
+            directory: directory.with_context(|| format!("cannot find {}", typed.display()))?,
+            typed,
+        }))
+    }
+
+    /// The table's own file, and those that it copies to the nodes.
+    pub fn files(&self) -> Vec<PathBuf> {
+        let copied = read(&self.typed).ok().flatten().map(|table| table.files).unwrap_or_default();
+        let own = self.typed.file_name().map(PathBuf::from);
+        own.into_iter().chain(copied.into_values()).map(|file| self.directory.join(file)).collect()
+    }
+
+    fn packages(&self) -> Vec<Package> {
+        let Ok(Some(Table { package, client, .. })) = read(&self.typed) else { return Vec::new() };
+        let server = package.map(|package| match package.starts_with(['.', '/']) {
+            true => Package::Directory(beside(&self.typed, package)),
+            false => Package::Imported(package),
+        });
+        let client = client.and_then(|client| match client {
+            Client::Package(path) => Some(Package::Directory(beside(&self.typed, path))),
+            Client::BuiltIn(_) => None,
+        });
+        server.into_iter().chain(client).collect()
+    }
+
+    /// Builds the server and its client program from their current sources.
+    pub fn rebuild(&self) -> Result<()> {
+        program::forget_builds();
+        self.packages().iter().try_for_each(|package| self.build(package).map(drop))
+    }
+
+    fn build(&self, package: &Package) -> Result<Program> {
+        let (model, directory) = (ProcessModel::LATEST, beside(&self.typed, "."));
+        match package {
+            Package::Directory(path) => {
+                program::build_once(path, model, || toolchain::build_for(path, model))
+            }
+            Package::Imported(name) => program::build_once(&directory.join(name), model, || {
+                toolchain::build_go_package(&directory, name, model)
+            }),
+        }
+    }
+
+    /// The files that the latest successful builds read, and those of [`Server::files`].
+    pub fn inputs(&self) -> Option<Inputs> {
+        let mut inputs = Inputs::default();
+        for package in self.packages() {
+            inputs.merge(match package {
+                Package::Directory(path) => inputs_of(&dunce::canonicalize(path).ok()?)?,
+                Package::Imported(name) => inputs_of_go_package(&self.directory, &name).ok()?,
+            });
+        }
+        self.files().iter().for_each(|file| inputs.add(file));
+        Some(inputs)
+    }
+}
+
+fn read(file: &Path) -> Result<Option<Table>> {
+    #[derive(Deserialize)]
+    struct File {
+        server: Option<Table>,
+    }
+    Ok(toml_file::read::<File>(file)?.server)
+}
+
+/// A path of the table, spelled as the tests spell it, so that they reuse its build.
+fn beside(file: &Path, path: impl AsRef<Path>) -> PathBuf {
+    let path: PathBuf = file.with_file_name(path.as_ref()).components().collect();
+    if path.as_os_str().is_empty() { ".".into() } else { path }
+}
