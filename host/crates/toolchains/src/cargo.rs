@@ -92,6 +92,11 @@ pub(super) fn package_name(dir: &Path) -> Result<String> {
     Ok(package.with_context(|| format!("the Cargo.toml in {} has no [package] section", dir.display()))?.name)
 }
 
+/// Whether the crate in a directory has a build script.
+pub(super) fn has_build_script(dir: &Path) -> bool {
+    dir.join("build.rs").exists() || manifest(dir).ok().and_then(|manifest| manifest.package?.build).is_some()
+}
+
 /// A profile of the workspace's manifest.
 pub(super) fn profile(root: &Path, name: &str) -> Option<toml::Value> {
     manifest(root).ok()?.profile.remove(name)
@@ -123,6 +128,7 @@ struct Lib {
 #[derive(Deserialize)]
 struct Package {
     name: String,
+    build: Option<toml::Value>,
     metadata: Option<toml::Value>,
 }
 

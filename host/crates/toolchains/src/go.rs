@@ -7,10 +7,10 @@ use anyhow::Result;
 
 use super::compiler::run_for_module;
 use super::files::File;
-use super::inputs;
 use super::language::{Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
+use super::{inputs, integrity};
 
 /// Go, as the rest of the host knows it.
 pub(super) const GO: Language = Language {
@@ -56,8 +56,9 @@ pub(super) fn command(go: &Found) -> Command {
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let go = GO.require(&COMPILER)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
-    let component =
-        run_for_module(command(&go).args(BUILD).arg("-o").arg(&module).arg("."), source, &module)?;
+    let component = integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {
+        run_for_module(command(&go).args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
+    })?;
     source.record(inputs::go::of(command(&go).current_dir(&source.dir), &[".".into()]));
     Ok(component)
 }

@@ -15,6 +15,7 @@ mod go;
 mod inputs;
 mod install;
 mod instrumentation;
+mod integrity;
 mod js;
 mod language;
 mod local_dependencies;

@@ -1,13 +1,18 @@
 //! The tools that languages need: how each is found, which version everything here is tested with, and the command that
 //! installs it. The one place where versions are pinned: `host build`, `host toolchains` and the tests all read it here.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result, ensure};
 use glomers_protocol::HOST;
+
+/// The versions that tools have reported, by the command and the time of its file. A command may build dozens of programs.
+static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
 /// A tool from a package registry.
 #[derive(Debug)]
@@ -205,8 +210,17 @@ impl Tool {
         }
         let mut command = Command::new(program);
         command.args(arguments).args(self.version_arguments).stdin(Stdio::null());
+        // Otherwise Go first switches to the toolchain that a `go.mod` names, and fails if it cannot download that.
+        command.env("GOTOOLCHAIN", "local");
+        let key = format!("{command:?} {:?}", program.metadata().and_then(|file| file.modified()).ok());
+        let versions = || VERSIONS.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(version) = versions().get(&key) {
+            return Some(version.clone());
+        }
         let output = command.output().ok().filter(|output| output.status.success())?;
-        version_in(&String::from_utf8_lossy(&output.stdout))
+        let version = version_in(&String::from_utf8_lossy(&output.stdout))?;
+        versions().insert(key, version.clone());
+        Some(version)
     }
 }
 

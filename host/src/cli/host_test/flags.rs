@@ -78,6 +78,8 @@ pub(in crate::cli) struct RunOptions {
     /// PATH is a source directory or file in Go, Rust, Python or JavaScript, or a WASI command (.wasm). Pass
     /// the program's arguments after `--`. PATH can also be a TOML file whose `[server]` table describes a Go server
     /// and its client. Without --program or --plugin, that is `host.toml`.
+    ///
+    /// `PATH@a,b` builds the program with exactly these Cargo features, or with these Go build tags.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["plugin", "bin", "real_time", "on", "inspect"])]
     #[serde(with = "notation")]
     pub program: Option<PathBuf>,

@@ -23,7 +23,7 @@ impl Arguments {
     /// The files that the latest build of the subject read.
     pub(in crate::cli) fn build_inputs(&self) -> Option<Inputs> {
         match &self.program {
-            Some(program) => inputs_of(&dunce::canonicalize(program).ok()?),
+            Some(program) => inputs_of(program),
             None => {
                 let component = plugin::find(self.plugin.as_ref()?).ok()?;
                 Inputs::recorded(&dunce::canonicalize(source_of(&component)?).ok()?)

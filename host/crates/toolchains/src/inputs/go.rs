@@ -84,8 +84,11 @@ pub fn inputs_of_go_package(directory: &Path, package: &str) -> Result<Inputs> {
 
 fn list(source: &Path, directory: &Path, package: Option<&str>, has_ported_packages: bool) -> Result<Inputs> {
     let compiler = Tool { oldest: None, ..COMPILER }.find().context("Go is not installed")?;
+    // The build uses the installed toolchain if Go cannot get the one that the module names.
+    let has_toolchain = run(compiler.command().arg("version").current_dir(directory))?.is_ok();
     let command = || {
         let mut go = compiler.command();
+        go.envs((!has_toolchain).then_some(("GOTOOLCHAIN", "local")));
         go.current_dir(directory).env("PWD", directory).envs([("GOOS", "wasip1"), ("GOARCH", "wasm")]);
         go
     };

@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use glomers_runtime::program::ProcessModel;
 
-use super::{Kind, detect, go, rust};
+use super::{Kind, Variant, detect, go, rust};
 use crate::instrumentation::Probes;
 
 pub(crate) fn build(path: &Path, model: ProcessModel, probes: &mut Probes) -> Result<Vec<u8>> {
-    let source = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
-    let module = match detect(&source) {
-        Some(Kind::Go) => go::build(&source, model, Some(probes))?,
-        Some(Kind::Rust) => rust::build(&source, model, Some(probes))?,
+    let variant = Variant::find(path)?;
+    let module = match detect(&variant.source) {
+        Some(Kind::Go) => go::build(&variant, model, Some(probes))?,
+        Some(Kind::Rust) => rust::build(&variant, model, Some(probes))?,
         _ => bail!("only Rust and Go are supported, and {} is not source in either", path.display()),
     };
     Ok(module.wasm)

@@ -8,6 +8,8 @@ mod javascript;
 mod python;
 mod rust;
 mod script;
+mod stamp;
+mod variant;
 
 use std::fmt;
 use std::fs::{self, File};
@@ -18,6 +20,8 @@ use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::program::{Executable, ProcessModel};
 
+pub use self::go::{Directory as GoDirectory, StackPaths};
+pub use self::variant::Variant;
 use super::{Inputs, Language, Missing, from_here, inputs};
 pub use crate::compat::build;
 
@@ -79,7 +83,8 @@ struct Module {
     notes: Vec<String>,
 }
 
-/// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command.
+/// Builds and compiles the program at `path`: a source directory, a source file, or a WASI command. The path may name
+/// a [`Variant`].
 ///
 /// If the simulator is the obstacle, the error is an [`Unsupported`].
 pub fn build_for(path: &Path, model: ProcessModel) -> Result<Program> {
@@ -97,18 +102,24 @@ pub fn build_go_package(directory: &Path, package: &str, model: ProcessModel) ->
 }
 
 fn compile(path: &Path, model: ProcessModel) -> Result<Program> {
-    let source = dunce::canonicalize(path).with_context(|| format!("cannot find {}", path.display()))?;
-    let module = match detect(&source) {
-        Some(Kind::Go) => go::build(&source, model, None)?,
-        Some(Kind::Rust) => rust::build(&source, model, None)?,
-        Some(Kind::Python) => return python::build(&source),
-        Some(Kind::JavaScript) => return javascript::build(&source, model),
+    let variant = Variant::find(path)?;
+    let source = &variant.source;
+    let module = match detect(source) {
+        Some(Kind::Go) => go::build(&variant, model, None)?,
+        Some(Kind::Rust) => rust::build(&variant, model, None)?,
+        _ if variant.features.is_some() => bail!(
+            "cannot find {}; a list after `@` selects Cargo features or Go build tags, and {} has neither",
+            path.display(),
+            shown(source)
+        ),
+        Some(Kind::Python) => return python::build(source),
+        Some(Kind::JavaScript) => return javascript::build(source, model),
         Some(Kind::Wasm) => Module {
-            wasm: fs::read(&source).with_context(|| format!("cannot read {}", path.display()))?,
+            wasm: fs::read(source).with_context(|| format!("cannot read {}", path.display()))?,
             native: Native::placeholder(),
             notes: Vec::new(),
         },
-        None => return Err(foreign::explain(&source, path)),
+        None => return Err(foreign::explain(source, path)),
     };
     load(module).with_context(|| format!("cannot use {}", path.display()))
 }
@@ -127,7 +138,7 @@ pub fn missing_tool(language: &Language) -> Option<Missing> {
 
 /// Whether `path` looks like a stdio program rather than a plugin.
 pub fn is_program(path: &Path) -> bool {
-    let Ok(path) = dunce::canonicalize(path) else { return false };
+    let Ok(Variant { source: path, .. }) = Variant::find(path) else { return false };
     match detect(&path) {
         Some(Kind::Go) => !go::is_plugin(&path),
         Some(Kind::Rust) => rust::has_binaries(&path),
@@ -152,12 +163,12 @@ fn is_command(wasm: &[u8]) -> bool {
         })
 }
 
-/// The files that the program at `source` is built from. It is a canonical path, and the program has been built.
-pub fn inputs_of(source: &Path) -> Option<Inputs> {
+/// The files that the program at `path` is built from. The program has been built.
+pub fn inputs_of(path: &Path) -> Option<Inputs> {
+    let variant = Variant::find(path).ok()?;
+    let source = &variant.source;
     match detect(source)? {
-        Kind::Go => {
-            inputs::go::of_program(source, directory_of(source), go::has_ported_packages(source)).ok()
-        }
+        Kind::Go => go::inputs_of(&variant).ok(),
         Kind::Rust => Inputs::recorded(source),
         Kind::Python => {
             let (entry, project) = (python::LANGUAGE.entry_point(source).ok()?, project_of(source));

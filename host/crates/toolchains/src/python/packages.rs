@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow};
 use crate::build_directory::BuildDirectory;
 use crate::subprocess::run;
 use crate::tool::Found;
-use crate::{files, from_here, subdirectories};
+use crate::{files, from_here, integrity, subdirectories};
 
 /// The `site-packages` of the `.venv` or `venv` in the first of these directories that has one.
 pub(crate) fn of_environment(directories: &[&Path]) -> Option<PathBuf> {
@@ -42,8 +42,20 @@ pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Opt
         directories.iter().map(|dir| (dir, dir.join("requirements.txt"))).find(|(_, file)| file.is_file());
     let Some((directory, file)) = found else { return Ok(None) };
     let cache = BuildDirectory::open(&file)?;
-    let (packages, stamp) = (cache.path.join("packages"), cache.path.join("installed"));
-    let requirements = with_included(&file);
+    let products = ["packages", "installed"].map(|name| cache.path.join(name));
+    integrity::guard(&cache.path.join("packages.sum"), &products, || {
+        install(&file, directory, tool, products.clone())
+    })
+}
+
+/// Installs the requirements in `file` into `packages`, unless `stamp` shows that they are there.
+fn install(
+    file: &Path,
+    directory: &Path,
+    tool: &Found,
+    [packages, stamp]: [PathBuf; 2],
+) -> Result<Option<PathBuf>> {
+    let requirements = with_included(file);
     if packages.is_dir() && fs::read(&stamp).is_ok_and(|installed| installed == requirements) {
         return Ok(Some(packages));
     }
@@ -63,7 +75,7 @@ pub(crate) fn of_requirements(directories: &[&Path], tool: &Found) -> Result<Opt
     ]);
     pip.args(["--no-user", "--requirement", "requirements.txt", "--target"]).arg(&packages);
     run(pip.current_dir(directory))?
-        .map_err(|messages| anyhow!("cannot install {}; pip reports:\n{messages}", from_here(&file)))?;
+        .map_err(|messages| anyhow!("cannot install {}; pip reports:\n{messages}", from_here(file)))?;
     files::write(&stamp, &requirements)?;
     Ok(Some(packages))
 }

@@ -1,5 +1,10 @@
 //! Go programs: built by the user's Go toolchain for `wasip1`, with an [overlay] that puts goroutines under the simulator's control.
 
+mod constraint;
+mod dependencies;
+mod directory;
+mod modules;
+mod outline;
 mod overlay;
 mod parts;
 mod patch;
@@ -10,23 +15,31 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use glomers_runtime::program::{ProcessModel, properties};
 use serde::Deserialize;
 
+pub use self::directory::Directory;
+use self::directory::Selection;
+pub use self::modules::StackPaths;
 use self::overlay::Overlay;
 use self::port::Port;
-use super::{Module, Native, Unsupported, compile_error, directory_of, has_files, only, quoted};
+use super::stamp::{Dependencies, Stamp};
+use super::{Module, Native, Unsupported, Variant, directory_of, has_files, only, quoted, shown};
 use crate::build_directory::BuildDirectory;
-use crate::files::{entries, update, with_extension};
+use crate::files::{entries, update};
+use crate::inputs::{self, Inputs};
 use crate::instrumentation::{self, Probes};
+use crate::integrity;
 use crate::subprocess::run;
 use crate::tool::{Found, Missing, Tool};
 
 /// The first version with `GOOS=wasip1`.
 pub(super) const COMPILER: Tool = Tool { oldest: Some("1.21"), ..crate::go::COMPILER };
 
-const APPENGINE_TAG: &str = "-tags=appengine";
+/// The settings that change the module, and may come from Go's own configuration file instead of the environment.
+const SETTINGS: &str =
+    "GOROOT GOVERSION GOHOSTOS GOHOSTARCH GOMOD GOMODCACHE GOWORK GOFLAGS GOEXPERIMENT GOWASM GOFIPS140";
 
 /// The values of `go env` that the build needs.
 #[derive(Deserialize)]
@@ -40,6 +53,9 @@ struct Environment {
     gomodcache: PathBuf,
     gowork: String,
     goflags: String,
+    /// The whole output, which has further settings.
+    #[serde(skip)]
+    text: String,
 }
 
 /// One way to compile the program.
@@ -67,12 +83,19 @@ impl Attempt {
 
 struct Build {
     go: Found,
-    /// The directory in which `go` runs, and the package or file in it.
+    /// The directory in which `go` runs, and the package or the files to build there.
     directory: PathBuf,
-    target: String,
+    targets: Vec<String>,
     variables: Vec<(&'static str, PathBuf)>,
     flags: Vec<&'static str>,
+    /// The build tags of the variant and of `GOFLAGS`.
+    tags: Vec<String>,
+    /// Go's reason for not using the toolchain that the project asks for.
+    toolchain_error: Option<String>,
 }
+
+/// A module, and the paths that it depends on if they are known.
+type Built = (Module, Option<Dependencies>);
 
 /// The files that a compilation reads instead of the user's.
 #[derive(Default)]
@@ -83,12 +106,30 @@ struct Substitutes {
 }
 
 /// Builds the program, with coverage probes if there is a place to list them.
-pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
+pub(super) fn build(
+    variant: &Variant,
+    model: ProcessModel,
+    mut probes: Option<&mut Probes>,
+) -> Result<Module> {
+    let (source, stamp) = (&variant.source, Stamp::new(variant, model));
     let mut build = Build::new(directory_of(source))?;
     let cache = BuildDirectory::open(source)?;
     let environment = build.isolate(source, &cache.path)?;
-    build.select(source)?;
-    build.finish(source, &environment, &cache.path, model, probes)
+    build.add_tags(variant.features.as_deref().unwrap_or_default(), &environment)?;
+    build.enter_package(source)?;
+    let stamp = stamp.with_toolchain(&format!("{} {:?}", environment.text, build.directory));
+    if let Some(module) = probes.is_none().then(|| stamp.load(&cache.path)).flatten() {
+        return Ok(build.with_toolchain_note(module, &environment));
+    }
+    let (module, dependencies) = guarded(&cache.path, model, |products| {
+        build.first_that_compiles(source, |build| {
+            build.finish(source, &environment, products, model, probes.as_deref_mut())
+        })
+    })?;
+    if let Some(dependencies) = dependencies {
+        stamp.store(&cache.path, &module, dependencies);
+    }
+    Ok(build.with_toolchain_note(module, &environment))
 }
 
 /// Builds the `main` package with this import path, as seen from `directory`.
@@ -97,14 +138,49 @@ pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel
     // No path contains a NUL, so no program shares this build directory.
     let cache = BuildDirectory::open(&directory.join(format!("\0{package}")))?;
     let environment = build.isolate(directory, &cache.path)?;
+    build.add_tags(&[], &environment)?;
     build.select_package(package, &environment)?;
-    build.finish(Path::new(package), &environment, &cache.path, model, None)
+    let finish = |products: &Path| build.finish(Path::new(package), &environment, products, model, None);
+    let (module, _) = guarded(&cache.path, model, finish)?;
+    Ok(build.with_toolchain_note(module, &environment))
 }
 
-/// Whether the last build of `source` for some process model has ported packages.
-pub(super) fn has_ported_packages(source: &Path) -> bool {
-    BuildDirectory::path_of(source)
-        .is_ok_and(|cache| entries(&cache).any(|products| port::is_recorded(&products)))
+/// Calls `build` with the directory for its products, which holds no damaged file.
+fn guarded(
+    cache: &Path,
+    model: ProcessModel,
+    mut build: impl FnMut(&Path) -> Result<Built>,
+) -> Result<Built> {
+    // Each model has its own files, so that `go build` finds its last output up to date.
+    let products = cache.join(format!("model-{}", model.number()));
+    integrity::guard(&products.with_extension("sum"), std::slice::from_ref(&products), || {
+        fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
+        build(&products)
+    })
+}
+
+/// The files that a program has been built from.
+pub(super) fn inputs_of(Variant { source, features }: &Variant) -> Result<Inputs> {
+    let directory = directory_of(source);
+    let has_ported_packages =
+        entries(&BuildDirectory::path_of(source)?).any(|products| port::is_recorded(&products));
+    let mut inputs = inputs::go::of_program(source, directory, has_ported_packages)?;
+    // A list of files or a tag selects files that the package does not have by default.
+    let (files, tags) = (Directory::read(directory), features.as_deref().unwrap_or_default());
+    let selected = files.names(tags).map(|name| directory.join(name));
+    selected.chain(source.is_file().then(|| source.clone())).for_each(|file| inputs.add(&file));
+    Ok(inputs)
+}
+
+/// The error for a program that Go does not build natively either.
+fn compile_error(source: &Path, messages: &str) -> anyhow::Error {
+    match messages.contains(" requires go >= ") {
+        true => anyhow!(
+            "{} needs a newer version of Go; install it, or lower the `go` line:\n{messages}",
+            shown(source)
+        ),
+        false => super::compile_error(source, messages),
+    }
 }
 
 fn partial_patch_note(version: &str, losses: &[&str]) -> Option<String> {
@@ -140,7 +216,68 @@ impl Build {
         let go =
             COMPILER.find().ok_or_else(|| Missing::new(&COMPILER, "go", "Go programs need".to_owned()))?;
         let directory = directory.to_owned();
-        Ok(Build { go, directory, target: ".".to_owned(), variables: Vec::new(), flags: Vec::new() })
+        let (variables, flags, tags) = Default::default();
+        Ok(Build {
+            go,
+            directory,
+            targets: vec![".".to_owned()],
+            variables,
+            flags,
+            tags,
+            toolchain_error: None,
+        })
+    }
+
+    /// Calls `finish` with each list of files that `source` may mean, until one compiles.
+    fn first_that_compiles(
+        &mut self,
+        source: &Path,
+        mut finish: impl FnMut(&Build) -> Result<Built>,
+    ) -> Result<Built> {
+        let mut errors = Vec::new();
+        for Selection { files, omitted } in self.selections(source)? {
+            self.targets = files.iter().map(|name| format!("./{name}")).collect();
+            self.targets.extend(files.is_empty().then(|| ".".to_owned()));
+            match finish(self) {
+                Ok((mut module, dependencies)) => {
+                    module.notes.extend((!omitted.is_empty()).then(|| {
+                        format!(
+                            "{} is built without {}, because they do not compile together",
+                            shown(source),
+                            omitted.join(", ")
+                        )
+                    }));
+                    return Ok((module, dependencies));
+                }
+                // These files are a valid program, and fewer of them would be another one.
+                Err(error) if error.is::<Unsupported>() => return Err(error),
+                Err(error) => errors.push((omitted.len(), error)),
+            }
+        }
+        // The shortest list has the fewest errors that do not matter, unless it lacks a declaration.
+        let rank = |(omitted, error): &(usize, anyhow::Error)| match error.to_string().contains("undefined") {
+            true => (true, *omitted),
+            false => (false, usize::MAX - omitted),
+        };
+        let (_, error) = errors.into_iter().min_by_key(rank).context("the program has no files")?;
+        Err(self.with_toolchain_error(error))
+    }
+
+    fn with_toolchain_note(&self, mut module: Module, environment: &Environment) -> Module {
+        module.notes.extend(self.toolchain_error.iter().map(|reason| {
+            format!(
+                "the build uses the installed {}, because Go cannot switch toolchains ({reason})",
+                environment.goversion
+            )
+        }));
+        module
+    }
+
+    fn with_toolchain_error(&self, error: anyhow::Error) -> anyhow::Error {
+        match &self.toolchain_error {
+            Some(reason) if !error.is::<Unsupported>() => anyhow!("{error:#}\n{reason}"),
+            _ => error,
+        }
     }
 
     /// Compiles the selected program in the first way that works.
@@ -148,15 +285,12 @@ impl Build {
         &self,
         source: &Path,
         environment: &Environment,
-        cache: &Path,
+        products: &Path,
         model: ProcessModel,
         probes: Option<&mut Probes>,
-    ) -> Result<Module> {
-        // Each model has its own files, so that `go build` finds its last output up to date.
-        let products = cache.join(format!("model-{}", model.number()));
-        fs::create_dir_all(&products).with_context(|| format!("cannot create {}", products.display()))?;
+    ) -> Result<Built> {
         let mut patch = Overlay::new(&environment.goroot, model);
-        let mut port = Port::recall(self, environment, &products)?;
+        let mut port = Port::recall(self, environment, products)?;
         let output = products.join("program.wasm");
         let mut first_error = None;
         for attempt in Attempt::all(model, !port.is_empty()) {
@@ -164,7 +298,7 @@ impl Build {
             let mut substitutes = Substitutes::default();
             let result = loop {
                 if has_overlay {
-                    let overlay = patch.write(&products, &port.changes.replacements)?;
+                    let overlay = patch.write(products, &port.changes.replacements)?;
                     substitutes = Substitutes { overlay, module_cache: port.changes.module_cache.clone() };
                     if substitutes.overlay.is_none() {
                         break Err(String::new());
@@ -179,8 +313,12 @@ impl Build {
             };
             match result {
                 Ok(()) => {
+                    let dependencies = (probes.is_none() && port.is_empty()).then(|| {
+                        let mut list = self.invocation("list", attempt, &substitutes);
+                        dependencies::of(&mut list, &self.targets, &self.directory, environment)
+                    });
                     let output = match probes {
-                        Some(probes) => self.compile_with_probes(attempt, substitutes, &products, probes)?,
+                        Some(probes) => self.compile_with_probes(attempt, substitutes, products, probes)?,
                         None => output,
                     };
                     let wasm =
@@ -188,23 +326,24 @@ impl Build {
                     ensure!(
                         wasm.starts_with(b"\0asm"),
                         "{} is a library, not a `main` package",
-                        super::shown(source)
+                        shown(source)
                     );
                     let notes = match has_overlay {
                         true => partial_patch_note(&environment.goversion, &patch.losses),
                         false => Some(stock_runtime_note(&environment.goversion)),
                     };
-                    return Ok(Module { wasm, native: self.native(), notes: Vec::from_iter(notes) });
+                    let module = Module { wasm, native: self.native(), notes: Vec::from_iter(notes) };
+                    return Ok((module, dependencies.flatten()));
                 }
                 // The remaining attempts would fail in the packages that needed porting.
                 Err(messages) if !port.is_empty() && !messages.is_empty() => {
-                    return Err(self.diagnose(source, &port.with_original_paths(&messages), cache)?);
+                    return Err(self.diagnose(source, &port.with_original_paths(&messages), products)?);
                 }
                 Err(messages) if !has_overlay => _ = first_error.get_or_insert(messages),
                 Err(_) => {}
             }
         }
-        Err(self.diagnose(source, &first_error.unwrap_or_default(), cache)?)
+        Err(self.diagnose(source, &first_error.unwrap_or_default(), products)?)
     }
 
     fn command(&self) -> Command {
@@ -222,13 +361,19 @@ impl Build {
 
     /// Reads Go's settings, and changes those that would make it write into the project or refuse the overlay.
     fn isolate(&mut self, source: &Path, cache: &Path) -> Result<Environment> {
-        let names =
-            ["GOROOT", "GOVERSION", "GOHOSTOS", "GOHOSTARCH", "GOMOD", "GOMODCACHE", "GOWORK", "GOFLAGS"];
-        let json = run(self.command().args(["env", "-json"]).args(names))?
-            .map_err(|error| compile_error(source, &error))?;
-        #[cfg_attr(not(unix), expect(unused_mut))]
+        let settings = |build: &Build| run(build.command().args(["env", "-json"]).args(SETTINGS.split(' ')));
+        let text = match settings(self)? {
+            Ok(text) => text,
+            // Go may be unable to download the toolchain that the project names. The installed one usually suffices.
+            Err(error) => {
+                self.variables.push(("GOTOOLCHAIN", "local".into()));
+                self.toolchain_error = error.lines().next_back().map(str::to_owned);
+                settings(self)?.map_err(|_| compile_error(source, &error))?
+            }
+        };
         let mut environment: Environment =
-            serde_json::from_str(&json).context("cannot read the output of `go env`")?;
+            serde_json::from_str(&text).context("cannot read the output of `go env`")?;
+        environment.text = text;
         if environment.goflags.contains("-mod=mod") {
             self.flags.push("-mod=readonly");
         }
@@ -288,8 +433,32 @@ impl Build {
         Ok(cache.join("go.work"))
     }
 
-    /// Finds the `main` package that `source` means.
-    fn select(&mut self, source: &Path) -> Result<()> {
+    /// Sets these build tags, in addition to those of `GOFLAGS`.
+    fn add_tags(&mut self, tags: &[String], environment: &Environment) -> Result<()> {
+        let is_valid =
+            |tag: &&String| tag.chars().all(|letter| letter.is_alphanumeric() || "_.".contains(letter));
+        if let Some(tag) = tags.iter().find(|tag| !is_valid(tag)) {
+            bail!("{tag:?} is not a Go build tag; use letters, digits, `_` and `.`");
+        }
+        let mut flags = environment.goflags.split_whitespace().rev();
+        let configured = flags.find_map(|flag| flag.trim_start_matches('-').strip_prefix("tags="));
+        let configured = configured.unwrap_or_default().split(',').filter(|tag| !tag.is_empty());
+        self.tags = configured.map(str::to_owned).chain(tags.iter().cloned()).collect();
+        if !tags.is_empty() {
+            self.variables
+                .push(("GOFLAGS", format!("{} -tags={}", environment.goflags, self.tags.join(",")).into()));
+        }
+        Ok(())
+    }
+
+    /// The flag that adds the tag of an attempt. It replaces the tags of `GOFLAGS`, so it repeats them.
+    fn tag_flag(&self, attempt: Attempt) -> Option<String> {
+        let own: String = self.tags.iter().map(|tag| format!(",{tag}")).collect();
+        attempt.has_appengine_tag.then(|| format!("-tags=appengine{own}"))
+    }
+
+    /// Moves to the only `main` package below the directory, unless that has Go files itself.
+    fn enter_package(&mut self, source: &Path) -> Result<()> {
         if !has_files(&self.directory, "go") {
             let format = r#"{{if eq .Name "main"}}{{.Dir}}{{end}}"#;
             let pattern =
@@ -300,18 +469,23 @@ impl Build {
                 list.lines().filter(|line| !line.is_empty()).map(|line| (line.into(), line.into()));
             self.directory = only(source, packages.collect())?;
         }
-        // Some repositories keep several single-file programs in one directory.
-        let mut mains = with_extension(&self.directory, "go")?;
-        mains.retain(|file| fs::read_to_string(file).is_ok_and(|text| text.contains("\nfunc main()")));
-        let is_module = super::enclosing(&self.directory, "go.mod").is_some();
-        if mains.len() > 1 || !is_module && mains.len() == 1 {
-            let file = match mains.iter().any(|file| file == source) {
-                true => source.to_owned(),
-                false => only(source, mains.into_iter().map(|file| (file.clone(), file)).collect())?,
-            };
-            self.target = format!("./{}", file.file_name().unwrap_or_default().to_string_lossy());
-        }
         Ok(())
+    }
+
+    /// The ways to build the program that `source` means.
+    fn selections(&self, source: &Path) -> Result<Vec<Selection>> {
+        let files = Directory::read(&self.directory);
+        let named = files.all_mains().into_iter().find(|name| self.directory.join(name) == source);
+        let main = match (named, files.mains(&self.tags)) {
+            (Some(name), _) => name,
+            // Go explains what is wrong with the package.
+            (None, mains) if mains.is_empty() => return Ok(vec![Selection::default()]),
+            (None, mains) => {
+                only(source, mains.into_iter().map(|name| (self.directory.join(name), name)).collect())?
+            }
+        };
+        let is_module = super::enclosing(&self.directory, "go.mod").is_some();
+        Ok(files.selections(main, &self.tags, is_module, named.is_some()))
     }
 
     /// Checks that `package` is the import path of a `main` package, and selects it.
@@ -338,36 +512,20 @@ impl Build {
             }
         }
         match found {
-            Ok((path, name)) if name == "main" => self.target = path,
+            Ok((path, name)) if name == "main" => self.targets = vec![path],
             Ok(_) => bail!(
                 "{package} is a library, not a `main` package; name the package that has the server's `main`"
             ),
             Err(messages) => {
-                bail!(
-                    "cannot find the Go package {package} from {}:\n{messages}",
-                    super::shown(&self.directory)
-                )
+                bail!("cannot find the Go package {package} from {}:\n{messages}", shown(&self.directory))
             }
         }
         Ok(())
     }
 
-    /// The arguments that name the code: the package, or one `main` file with the files that have no `main`.
+    /// The arguments that name the code.
     fn targets(&self) -> Vec<String> {
-        let mut targets = vec![self.target.clone()];
-        if self.target.starts_with("./") {
-            let shared =
-                with_extension(&self.directory, "go").unwrap_or_default().into_iter().filter(|file| {
-                    let is_shared =
-                        |text: String| text.contains("package main") && !text.contains("\nfunc main()");
-                    !file.to_string_lossy().ends_with("_test.go")
-                        && fs::read_to_string(file).is_ok_and(is_shared)
-                });
-            targets.extend(
-                shared.map(|file| format!("./{}", file.file_name().unwrap_or_default().to_string_lossy())),
-            );
-        }
-        targets
+        self.targets.clone()
     }
 
     fn compile(
@@ -376,9 +534,14 @@ impl Build {
         substitutes: &Substitutes,
         output: &Path,
     ) -> Result<Result<String, String>> {
+        run(self.invocation("build", attempt, substitutes).arg("-o").arg(output).args(&self.targets))
+    }
+
+    /// A call of `go build` or `go list` with the flags of an attempt.
+    fn invocation(&self, subcommand: &str, attempt: Attempt, substitutes: &Substitutes) -> Command {
         let mut command = self.wasm_command();
         // The same source gives the same bytes wherever it is, so a stored run replays on another machine.
-        command.args(["build", "-trimpath", "-buildvcs=false"]).args(&self.flags);
+        command.args([subcommand, "-trimpath", "-buildvcs=false"]).args(&self.flags);
         if let Some(overlay) = &substitutes.overlay {
             command.arg("-overlay").arg(overlay);
         }
@@ -386,10 +549,8 @@ impl Build {
             // Read-only downloads would keep the user from deleting the build directory.
             command.env("GOMODCACHE", cache).arg("-modcacherw");
         }
-        if attempt.has_appengine_tag {
-            command.arg(APPENGINE_TAG);
-        }
-        run(command.arg("-o").arg(output).args(self.targets()))
+        command.args(self.tag_flag(attempt));
+        command
     }
 
     /// Repeats a successful attempt with coverage probes, and returns the module's path.
@@ -400,8 +561,8 @@ impl Build {
         cache: &Path,
         probes: &mut Probes,
     ) -> Result<PathBuf> {
-        let flags = self.flags.iter().copied().chain(attempt.has_appengine_tag.then_some(APPENGINE_TAG));
-        let selection: Vec<_> = flags.map(str::to_owned).chain(self.targets()).collect();
+        let flags = self.flags.iter().copied().map(str::to_owned).chain(self.tag_flag(attempt));
+        let selection: Vec<_> = flags.chain(self.targets()).collect();
         let go = || {
             let mut go = self.wasm_command();
             go.envs(substitutes.module_cache.iter().map(|cache| ("GOMODCACHE", cache)));
@@ -447,7 +608,9 @@ impl Build {
     fn native(&self) -> Native {
         let binary = quoted(&self.directory.join("node.bin"));
         let targets = shlex::try_join(self.targets().iter().map(String::as_str)).unwrap_or_default();
-        let build = format!("go build -C {} -o node.bin {targets}", quoted(&self.directory));
+        let tags =
+            if self.tags.is_empty() { String::new() } else { format!(" -tags {}", self.tags.join(",")) };
+        let build = format!("go build -C {}{tags} -o node.bin {targets}", quoted(&self.directory));
         Native { build: Some(build), command: vec![binary] }
     }
 }

@@ -1,25 +1,32 @@
 //! Rust programs: built by Cargo for `wasm32-wasip1-threads`, in a [`Mirror`] of the project.
 
+mod dependencies;
+mod features;
 mod gaps;
 mod parking_lot;
 mod portability;
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use glomers_runtime::program::{ProcessModel, properties};
 use serde::Deserialize;
 
 use self::gaps::Suspects;
-use super::{Module, Native, Unsupported, compile_error, directory_of, enclosing, only, quoted};
+use super::stamp::{Dependencies, Stamp};
+use super::{
+    Module, Native, Unsupported, Variant, compile_error, directory_of, enclosing, only, quoted, shown,
+};
 use crate::build_directory::BuildDirectory;
 use crate::cargo::{cargo, package_name, profile};
 use crate::cargo_mirror::Mirror;
 use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
 use crate::instrumentation::{self, Probes};
+use crate::integrity;
 use crate::rustflags::{self, Rustflags};
 use crate::subprocess::run;
 use crate::wasm32::add_target;
@@ -70,7 +77,13 @@ struct Package {
     manifest_path: PathBuf,
     default_run: Option<String>,
     targets: Vec<Target>,
+    /// Each feature with those that it enables.
+    #[serde(default)]
+    features: BTreeMap<String, Vec<String>>,
 }
+
+/// A module, and the paths that it depends on if they are known.
+type Built = (Module, Option<Dependencies>);
 
 #[derive(Deserialize)]
 struct Target {
@@ -134,23 +147,82 @@ pub(super) fn has_binaries(source: &Path) -> bool {
 }
 
 /// Builds the program, with coverage probes if there is a place to list them.
-pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
-    if enclosing(directory_of(source), "Cargo.toml").is_none() {
-        return build_file(source, model, probes);
+pub(super) fn build(variant: &Variant, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
+    if probes.is_some() {
+        return compile(variant, model, probes).map(|(module, _)| module);
     }
-    let metadata = metadata(source)?;
-    let found = candidates(&metadata, source);
-    if found.is_empty() && has_main(source) {
-        return build_file(source, model, probes);
+    let source = &variant.source;
+    let stamp = Stamp::new(variant, model).with_toolchain(&dependencies::toolchain(directory_of(source)));
+    // The build may lock the same directory, so this lock is not held meanwhile.
+    let stored = stamp.load(&BuildDirectory::open(source)?.path);
+    if let Some(module) = stored.filter(|_| Inputs::recorded(source).is_some()) {
+        return Ok(module);
     }
-    let (package, target) =
-        only(source, found.into_iter().map(|found| (found.1.src_path.clone(), found)).collect())?;
+    let (module, dependencies) = compile(variant, model, None)?;
+    if let Some(dependencies) = dependencies {
+        stamp.store(&BuildDirectory::open(source)?.path, &module, dependencies);
+    }
+    Ok(module)
+}
+
+fn compile(variant: &Variant, model: ProcessModel, mut probes: Option<&mut Probes>) -> Result<Built> {
+    let source = &variant.source;
+    let metadata = enclosing(directory_of(source), "Cargo.toml").map(|_| metadata(source)).transpose()?;
+    let is_project = |metadata: &Metadata| !candidates(metadata, source).is_empty() || !has_main(source);
+    let Some(metadata) = metadata.filter(is_project) else {
+        ensure!(
+            variant.features.is_none(),
+            "{} has no features, because it is not a Cargo target",
+            shown(source)
+        );
+        return build_file(source, model, probes);
+    };
+    let found = candidates(&metadata, source).into_iter().map(|found| (found.1.src_path.clone(), found));
+    let (package, target) = only(source, found.collect())?;
+    let root = &metadata.workspace_root;
+    let cache = BuildDirectory::open(&if probes.is_some() { root.join("coverage") } else { root.clone() })?;
+    let products = [cache.path.join("target"), Mirror::empty(&cache.path).path(&root.join("Cargo.lock"))];
+    let mut build = |features: Option<&[String]>| {
+        let features = features::flags(package, target, features)?;
+        let executable = Executable { source, metadata: &metadata, package, target, features };
+        integrity::guard(&cache.path.join("target.sum"), &products, || {
+            build_target(&executable, &cache, model, probes.as_deref_mut())
+        })
+    };
+    match build(variant.features.as_deref()) {
+        // A target may require a feature that excludes a default one.
+        Err(error)
+            if variant.features.is_none()
+                && !target.required_features.is_empty()
+                && package.features.contains_key("default")
+                && !error.is::<Unsupported>() =>
+        {
+            build(Some(&[])).map_err(|_| error)
+        }
+        result => result,
+    }
+}
+
+/// A binary or an example, as `source` selects it.
+struct Executable<'a> {
+    source: &'a Path,
+    metadata: &'a Metadata,
+    package: &'a Package,
+    target: &'a Target,
+    /// Cargo's flags for its features.
+    features: Vec<String>,
+}
+
+fn build_target(
+    executable: &Executable<'_>,
+    cache: &BuildDirectory,
+    model: ProcessModel,
+    probes: Option<&mut Probes>,
+) -> Result<Built> {
+    let Executable { source, metadata, package, target, .. } = *executable;
+    let features: Vec<_> = executable.features.iter().map(String::as_str).collect();
     let kind = if target.is("bin") { "--bin" } else { "--example" };
-    let features = target.required_features.join(",");
-    let mut selection = vec!["--package", &package.name, kind, &target.name];
-    if !features.is_empty() {
-        selection.extend(["--features", &features]);
-    }
+    let selection = [&["--package", &package.name, kind, &target.name], &features[..]].concat();
     let native = Native {
         build: Some(format!(
             "cargo build --release --manifest-path {} {}",
@@ -160,7 +232,6 @@ pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Prob
         command: vec![quoted(&metadata.target_directory.join("release").join(target.output()))],
     };
     let root = &metadata.workspace_root;
-    let cache = BuildDirectory::open(&if probes.is_some() { root.join("coverage") } else { root.clone() })?;
     let inputs = Inputs::recorded(source).filter(|_| probes.is_some());
     let mirror = Mirror::of(root, &cache.path, inputs.as_ref())?;
     let package_directory = directory_of(&package.manifest_path);
@@ -193,15 +264,11 @@ pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Prob
     if properties(model).patches_parking_lot {
         project.settings.extend(parking_lot::patch(&project.dependencies(&features), &cache.path)?);
     }
-    let mut notes = Vec::new();
+    let (mut notes, mut paths) = (Vec::new(), None);
     let wasm = match probes {
         Some(probes) => {
             let mut build = instrumentation::rust::Build::new(&cache.path, TARGET, probes);
-            build.instrument_packages(
-                &mirror,
-                &mirror.path(package_directory),
-                &["--features", &features],
-            )?;
+            build.instrument_packages(&mirror, &mirror.path(package_directory), &features)?;
             project.build_with_probes(build, &mirror, model, &inputs.unwrap_or_default())?
         }
         None => match project.compile(&mut project.build_command(None)?)? {
@@ -210,6 +277,16 @@ pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Prob
                 let inputs = inputs::cargo::of(&artefact, &project.root, |copy| mirror.original(copy))?
                     .without(&cache.path);
                 notes = portability::notes(&inputs);
+                notes.extend(features::note(executable, &inputs));
+                let read = dep_info::prerequisites(&fs::read_to_string(artefact.with_extension("d"))?);
+                let read = read.iter().map(|path| mirror.original(&project.root.join(path)));
+                let members: Vec<_> = metadata.packages.iter().map(|member| &*member.manifest_path).collect();
+                paths = dependencies::of(
+                    source,
+                    &inputs,
+                    read.filter(|path| !path.starts_with(&cache.path)).collect(),
+                    &members,
+                );
                 inputs::record(source, Ok(inputs.clone()));
                 with_visible_gaps(wasm, model, &inputs, || {
                     project.compile(&mut project.build_command(Some(&inputs))?)
@@ -230,7 +307,7 @@ pub(super) fn build(source: &Path, model: ProcessModel, probes: Option<&mut Prob
         format!("the simulated build uses tokio 1.{used}, because 1.{locked} does not run on WASI; your Cargo.lock is unchanged")
     });
     notes.extend(note);
-    Ok(Module { wasm, native, notes })
+    Ok((Module { wasm, native, notes }, paths))
 }
 
 /// Returns `wasm`, or the result of `build_unoptimized` if the program calls a function that WASI lacks. See [`gaps`].
@@ -286,9 +363,10 @@ impl Project<'_> {
     }
 
     /// All packages that the build may use. If Cargo cannot list them, the build fails too and says why.
-    fn dependencies(&self, features: &str) -> Vec<Package> {
-        let arguments = ["--format-version=1", "--filter-platform", TARGET, "--features", features];
-        let json = run(self.cargo("metadata").args(arguments)).ok().and_then(Result::ok).unwrap_or_default();
+    fn dependencies(&self, features: &[&str]) -> Vec<Package> {
+        let mut command = self.cargo("metadata");
+        command.args(["--format-version=1", "--filter-platform", TARGET]).args(features);
+        let json = run(&mut command).ok().and_then(Result::ok).unwrap_or_default();
         serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default()
     }
 
@@ -384,7 +462,7 @@ fn has_main(file: &Path) -> bool {
 }
 
 /// Builds a program that is not part of a Cargo project.
-fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Module> {
+fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -> Result<Built> {
     let files = if source.is_dir() { with_extension(source, "rs")? } else { vec![source.to_owned()] };
     let file = only(
         source,
@@ -426,7 +504,7 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
         let wasm = compile(&mut command)?.map_err(|messages| instrumentation::compile_error(&messages))?;
         let wasm = finish(wasm, &Inputs::recorded(source).unwrap_or_default(), &mut command)?;
         build.finish()?;
-        return Ok(Module { wasm, native, notes: Vec::new() });
+        return Ok((Module { wasm, native, notes: Vec::new() }, None));
     }
     let mut command = rustc(&relative, &output);
     let wasm = match compile(command.args(flags).arg("--emit=link,dep-info"))? {
@@ -441,7 +519,10 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
     };
     let mut inputs = Inputs::default();
     let rules = fs::read_to_string(output.with_extension("d"))?;
-    dep_info::prerequisites(&rules).iter().for_each(|file| inputs.add(&directory.join(file)));
+    let read: Vec<_> = dep_info::prerequisites(&rules).iter().map(|file| directory.join(file)).collect();
+    read.iter().for_each(|file| inputs.add(file));
     inputs::record(source, Ok(inputs.clone()));
-    Ok(Module { wasm: finish(wasm, &inputs, &mut command)?, native, notes: portability::notes(&inputs) })
+    let module =
+        Module { wasm: finish(wasm, &inputs, &mut command)?, native, notes: portability::notes(&inputs) };
+    Ok((module, dependencies::of(source, &inputs, read, &[])))
 }

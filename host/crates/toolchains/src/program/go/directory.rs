@@ -1,0 +1,226 @@
+//! The programs in a directory of Go files, and the files that make up each. It reads source text only.
+//!
+//! Usually the directory is one package. Learners also keep several programs and old drafts in one, and build with a list of files.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use super::constraint::{Constraint, NATIVE, WASM};
+use super::outline::Outline;
+use crate::files::with_extension;
+
+/// The Go files of a directory, without tests, in order.
+pub struct Directory {
+    files: Vec<File>,
+}
+
+struct File {
+    name: String,
+    constraint: Constraint,
+    outline: Outline,
+}
+
+/// One way to name a program for `go build`.
+#[derive(Default, PartialEq, Eq)]
+pub(super) struct Selection {
+    /// The names of its files, or none for the whole package.
+    pub files: Vec<String>,
+    /// The files that it leaves out, although `go build` on the directory would include them.
+    pub omitted: Vec<String>,
+}
+
+impl File {
+    fn has_main(&self) -> bool {
+        self.outline.package == "main" && self.outline.declarations.contains("main")
+    }
+
+    fn conflicts_with(&self, other: &File) -> bool {
+        self.outline.package != other.outline.package
+            || !self.outline.declarations.is_disjoint(&other.outline.declarations)
+    }
+
+    /// Whether `other` declares a name that this file uses, or a method of one of its types.
+    fn needs(&self, other: &File) -> bool {
+        other.outline.declarations.iter().any(|name| match name.split_once('.') {
+            Some((owner, _)) => self.outline.declarations.contains(owner),
+            None => self.outline.words.contains(name),
+        })
+    }
+}
+
+impl Directory {
+    /// From the name and the text of each file.
+    pub fn of<'f>(files: impl IntoIterator<Item = (&'f str, &'f str)>) -> Directory {
+        let files = files
+            .into_iter()
+            .filter(|(name, _)| !name.starts_with(['.', '_']) && !name.ends_with("_test.go"));
+        let parse = |(name, text): (&str, &str)| File {
+            name: name.to_owned(),
+            constraint: Constraint::of(name, text.trim_start_matches('\u{feff}')),
+            outline: Outline::of(text),
+        };
+        let mut files: Vec<_> = files.map(parse).collect();
+        files.sort_by(|a, b| a.name.cmp(&b.name));
+        Directory { files }
+    }
+
+    pub(super) fn read(path: &Path) -> Directory {
+        let read = |file: &Path| {
+            Some((
+                file.file_name()?.to_str()?.to_owned(),
+                String::from_utf8_lossy(&fs::read(file).ok()?).into_owned(),
+            ))
+        };
+        let files: Vec<_> =
+            with_extension(path, "go").unwrap_or_default().iter().filter_map(|file| read(file)).collect();
+        Directory::of(files.iter().map(|(name, text)| (name.as_str(), text.as_str())))
+    }
+
+    fn included<'d>(&'d self, platform: &'d [&str], tags: &'d [String]) -> impl Iterator<Item = &'d File> {
+        self.files.iter().filter(move |file| file.constraint.holds(platform, tags))
+    }
+
+    /// The names of the files that a native build with these tags includes.
+    pub fn names<'d>(&'d self, tags: &'d [String]) -> impl Iterator<Item = &'d str> {
+        self.included(NATIVE, tags).map(|file| file.name.as_str())
+    }
+
+    /// Those among them that have a `main` function.
+    pub fn mains<'d>(&'d self, tags: &'d [String]) -> Vec<&'d str> {
+        self.included(NATIVE, tags).filter(|file| file.has_main()).map(|file| file.name.as_str()).collect()
+    }
+
+    /// The files with a `main` function, whatever their build constraints.
+    pub fn all_mains(&self) -> Vec<&str> {
+        self.files.iter().filter(|file| file.has_main()).map(|file| file.name.as_str()).collect()
+    }
+
+    /// Whether the constraint of a file names only platforms.
+    pub fn is_for_other_platform(&self, name: &str) -> bool {
+        self.files.iter().any(|file| file.name == name && file.constraint.names_only_platforms())
+    }
+
+    /// The build tags that its files test, apart from those of platforms.
+    pub fn custom_tags(&self) -> BTreeSet<&str> {
+        self.files.iter().flat_map(|file| file.constraint.custom_tags()).collect()
+    }
+
+    /// The import paths in all its files.
+    pub fn imports(&self) -> impl Iterator<Item = &str> {
+        self.files.iter().flat_map(|file| &file.outline.imports).map(String::as_str)
+    }
+
+    /// Whether the package cannot compile, because two files declare the same name or different packages.
+    pub fn has_conflict(&self, tags: &[String]) -> bool {
+        has_conflict(&self.included(NATIVE, tags).collect::<Vec<_>>())
+    }
+
+    /// The ways to build the program whose `main` is in this file, in the order in which to try them. If `is_named`, the user has
+    /// named the file, so it may also be built without the files that it does not need.
+    pub(super) fn selections(
+        &self,
+        main: &str,
+        tags: &[String],
+        is_module: bool,
+        is_named: bool,
+    ) -> Vec<Selection> {
+        let Some(main) = self.files.iter().find(|file| file.name == main) else { return Vec::new() };
+        let is_shared = |file: &&File| file.outline.package == "main" && !file.has_main();
+        let whole: Vec<_> = [main].into_iter().chain(self.included(NATIVE, tags).filter(is_shared)).collect();
+        let listing = |files: &[&File]| {
+            let omitted = whole.iter().filter(|file| files.iter().all(|other| other.name != file.name));
+            Selection {
+                files: files.iter().map(|file| file.name.clone()).collect(),
+                omitted: omitted.map(|file| file.name.clone()).collect(),
+            }
+        };
+        let is_package = is_module && self.mains(tags) == [&main.name] && !self.differs_on_wasm(main, tags);
+        let first = if is_package { Selection::default() } else { listing(&whole) };
+        let mut selections = vec![first];
+        if is_named {
+            let has_foreign_files = is_package && self.included(NATIVE, tags).count() > whole.len();
+            let is_new = |selection: &Selection| has_foreign_files || *selection != listing(&whole);
+            selections
+                .extend([listing(&self.needed_by(main, tags)), listing(&[main])].into_iter().filter(is_new));
+            selections.dedup();
+            if has_foreign_files || has_conflict(&whole) {
+                selections.rotate_left(1);
+            }
+        }
+        selections
+    }
+
+    /// Whether the package would compile for WebAssembly as another program: with another `main`, or without an `init` function
+    /// that nothing replaces.
+    fn differs_on_wasm(&self, main: &File, tags: &[String]) -> bool {
+        let only_on =
+            |one, other| self.included(one, tags).filter(move |file| !file.constraint.holds(other, tags));
+        match only_on(WASM, NATIVE).next() {
+            Some(_) => only_on(WASM, NATIVE).any(File::has_main),
+            None => {
+                main.constraint.holds(WASM, tags) && only_on(NATIVE, WASM).any(|file| file.outline.has_init)
+            }
+        }
+    }
+
+    /// `main` and the files that it needs, directly or not. Files that the constraints exclude are the last resort.
+    fn needed_by<'d>(&'d self, main: &'d File, tags: &'d [String]) -> Vec<&'d File> {
+        let is_excluded = !main.constraint.holds(NATIVE, tags);
+        let others = || self.included(NATIVE, tags).chain(self.files.iter().filter(|_| is_excluded));
+        let mut chosen = vec![main];
+        while let Some(next) = others().find(|other| {
+            chosen.iter().any(|file| file.needs(other))
+                && !chosen.iter().any(|file| file.conflicts_with(other))
+        }) {
+            chosen.push(next);
+        }
+        chosen[1..].sort_by_key(|file| &file.name);
+        chosen
+    }
+}
+
+fn has_conflict(files: &[&File]) -> bool {
+    files.iter().enumerate().any(|(at, file)| files[..at].iter().any(|other| file.conflicts_with(other)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MAIN: (&str, &str) = ("main.go", "package main\ntype body int\nfunc main() { serve() }");
+    const NODE: (&str, &str) = ("node.go", "package main\nfunc serve() {}");
+
+    /// The file lists to try for `main.go`.
+    fn lists(files: &[(&str, &str)], is_named: bool) -> Vec<String> {
+        let selections = Directory::of(files.iter().copied()).selections("main.go", &[], true, is_named);
+        selections.iter().map(|selection| selection.files.join(" ")).collect()
+    }
+
+    #[test]
+    fn excluded_files_leave_the_package_one_program() {
+        for (name, header) in
+            [("old.go", "//go:build ignore\n"), ("_old.go", ""), ("a_test.go", ""), ("a_windows.go", "")]
+        {
+            let draft = format!("{header}{}", MAIN.1);
+            assert_eq!(lists(&[MAIN, NODE, (name, &draft)], false), [""], "{name}");
+        }
+    }
+
+    #[test]
+    fn a_named_file_is_built_without_a_conflicting_draft() {
+        let files = [MAIN, NODE, ("draft.go", "package main\ntype body string\nfunc serve() {}")];
+        assert_eq!(lists(&files, true), ["main.go node.go", "main.go", ""]);
+        assert_eq!(lists(&files, false), [""]);
+        assert_eq!(lists(&[MAIN, NODE], true), ["", "main.go"]);
+    }
+
+    #[test]
+    fn the_program_for_linux_is_built_instead_of_a_stub() {
+        let main = format!("//go:build linux\n{}", MAIN.1);
+        let stub = ("other.go", "//go:build !linux\npackage main\nfunc main() {}");
+        assert_eq!(lists(&[("main.go", &main), NODE, stub], false), ["main.go node.go"]);
+        let handlers = ("echo_linux.go", "package main\nfunc init() {}");
+        assert_eq!(lists(&[MAIN, handlers], false), ["main.go echo_linux.go"]);
+    }
+}

@@ -1,0 +1,130 @@
+//! The user's own Go modules, and the files that the paths in a stack trace stand for.
+//!
+//! A build with `-trimpath` is the same on every machine, but its stack traces name a file by its module's path. That path need not
+//! resemble any directory.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::super::{Kind, Variant, detect, directory_of, enclosing};
+use crate::from_here;
+
+/// A module whose source is a directory of the user's.
+pub(super) struct Module {
+    /// The prefix of its import paths.
+    path: String,
+    pub root: PathBuf,
+}
+
+/// The module around `directory`, the members of its workspace, and the directories that replace their dependencies.
+pub(super) fn local_modules(directory: &Path, workspace: Option<&Path>) -> Vec<Module> {
+    let mut modules = workspace.map(modules_named_in).unwrap_or_default();
+    modules.splice(..0, enclosing(directory, "go.mod").map(|root| module_in(root.to_owned())));
+    let replacements: Vec<_> =
+        modules.iter().flat_map(|module| modules_named_in(&module.root.join("go.mod"))).collect();
+    modules.extend(replacements);
+    modules
+}
+
+/// The words of each line of a `go.mod` or `go.work` file.
+fn lines_of(file: &Path) -> Vec<Vec<String>> {
+    let text = fs::read_to_string(file).unwrap_or_default().replace('\\', "/").replace('`', "\"");
+    text.lines().filter_map(|line| shlex::split(line.split("//").next()?.trim())).collect()
+}
+
+fn module_in(root: PathBuf) -> Module {
+    let path = lines_of(&root.join("go.mod")).into_iter().find_map(|words| match &words[..] {
+        [keyword, path] if keyword == "module" => Some(path.clone()),
+        _ => None,
+    });
+    Module { path: path.unwrap_or_default(), root }
+}
+
+/// The directories in the `use` and `replace` directives of a file.
+fn modules_named_in(file: &Path) -> Vec<Module> {
+    let module = |words: Vec<String>| {
+        let root = file.parent()?.join(words.last()?);
+        let module = root.join("go.mod").is_file().then(|| module_in(root))?;
+        let replaced =
+            words.iter().find(|word| *word != "replace").filter(|_| words.iter().any(|word| word == "=>"));
+        Some(Module { path: replaced.cloned().unwrap_or(module.path), ..module })
+    };
+    lines_of(file).into_iter().filter_map(module).collect()
+}
+
+/// Translates the paths in the stack traces of one program.
+#[derive(Default)]
+pub struct StackPaths {
+    modules: Vec<Module>,
+}
+
+impl StackPaths {
+    /// For the program at `path`. It changes nothing unless that is source in Go.
+    pub fn of(path: &Path) -> StackPaths {
+        let source = Variant::find(path).map(|variant| variant.source).ok();
+        let Some(source) = source.filter(|source| matches!(detect(source), Some(Kind::Go))) else {
+            return StackPaths::default();
+        };
+        let directory = directory_of(&source);
+        let workspace = enclosing(directory, "go.work").map(|root| root.join("go.work"));
+        let mut modules = local_modules(directory, workspace.as_deref());
+        // Go gives these paths to a list of files.
+        modules.extend(
+            [".", "command-line-arguments"]
+                .map(|path| Module { path: path.to_owned(), root: directory.to_owned() }),
+        );
+        modules.sort_by_key(|module| std::cmp::Reverse(module.path.len()));
+        StackPaths { modules }
+    }
+
+    /// Replaces the path in a frame such as `\tnode/main.go:21 +0x5` or `main.run (node/main.go:21)` with one that opens from the
+    /// working directory. Returns `None` if the line names no file of the user's.
+    pub fn translate(&self, line: &str) -> Option<String> {
+        let end = line.rfind(".go:")? + ".go".len();
+        let start = line[..end].rfind(['\t', '('])? + 1;
+        let file = self.modules.iter().find_map(|module| {
+            let rest = line[start..end].strip_prefix(&module.path)?;
+            let (version, inner) = rest.split_once('/')?;
+            let file = (version.is_empty() || version.starts_with('@')).then(|| module.root.join(inner))?;
+            dunce::canonicalize(file).ok()
+        })?;
+        Some([&line[..start], &from_here(&file), &line[end..]].concat())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::files::write;
+
+    #[test]
+    fn frames_lead_to_the_files_of_local_modules_only() {
+        let root = tempfile::tempdir().unwrap();
+        let root = dunce::canonicalize(root.path()).unwrap();
+        for (name, text) in [
+            ("go.work", "use (\n\t./node // Mine.\n\t\"./a b\"\n)\n"),
+            ("node/go.mod", "module echo\nreplace a.b/lib v1.0.0 => ../fork\n"),
+            ("node/cmd/main.go", ""),
+            ("node/store/log.go", ""),
+            ("a b/go.mod", "module echo/wire\n"),
+            ("a b/wire.go", ""),
+            ("fork/go.mod", "module other\n"),
+            ("fork/lib.go", ""),
+        ] {
+            write(&root.join(name), text.as_bytes()).unwrap();
+        }
+        let paths = StackPaths::of(&root.join("node/cmd"));
+        for (path, expected) in [
+            ("echo/cmd/main.go", Some("node/cmd/main.go")),
+            ("./main.go", Some("node/cmd/main.go")),
+            ("echo/store/log.go", Some("node/store/log.go")),
+            ("echo/wire/wire.go", Some("a b/wire.go")),
+            ("a.b/lib@v1.0.0/lib.go", Some("fork/lib.go")),
+            ("echoes/store/log.go", None),
+            ("runtime/panic.go", None),
+        ] {
+            let expected = expected.map(|file| format!("at main.(*T).f ({}:7)", root.join(file).display()));
+            assert_eq!(paths.translate(&format!("at main.(*T).f ({path}:7)")), expected);
+        }
+    }
+}

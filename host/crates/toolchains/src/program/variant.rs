@@ -1,0 +1,46 @@
+//! The notation `PATH@a,b`, which selects the Cargo features or Go build tags of a program. It is a part of the program's path, so
+//! pins, schedules and replay commands carry it.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+/// The source of a program, and the options of its build.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Variant {
+    /// A file or a directory.
+    pub source: PathBuf,
+    /// All of its Cargo features, or its Go build tags. `None` selects the defaults.
+    pub features: Option<Vec<String>>,
+}
+
+impl Variant {
+    /// Reads a path. An `@` in the name of an existing file has no special meaning.
+    pub fn of(path: &Path) -> Variant {
+        let parts = path.to_str().and_then(|path| path.rsplit_once('@'));
+        match parts.filter(|(source, _)| !path.exists() && Path::new(source).exists()) {
+            Some((source, list)) => Variant {
+                source: source.into(),
+                features: Some(list.split(',').filter(|name| !name.is_empty()).map(str::to_owned).collect()),
+            },
+            None => Variant { source: path.to_owned(), features: None },
+        }
+    }
+
+    /// Like [`Variant::of`], with a canonical source.
+    pub fn find(path: &Path) -> Result<Variant> {
+        let Variant { source, features } = Variant::of(path);
+        let source =
+            dunce::canonicalize(source).with_context(|| format!("cannot find {}", path.display()))?;
+        Ok(Variant { source, features })
+    }
+
+    /// The path that selects it.
+    pub fn path(&self) -> PathBuf {
+        let mut path = self.source.clone().into_os_string();
+        if let Some(features) = &self.features {
+            path.push(format!("@{}", features.join(",")));
+        }
+        path.into()
+    }
+}
