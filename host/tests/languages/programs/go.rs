@@ -106,7 +106,7 @@ fn a_panic_is_a_crash_with_its_message() {
     with_go(|session, go| {
         let text = session.expect(1, "test -w echo --time-limit 2 --seed 1 --program {} -- panic", go);
         assert!(text.contains("panic: assignment to entry in nil map"), "{text}");
-        assert!(session.latest("results.json").contains("example.org/node/main.go:"));
+        assert!(session.latest("results.json").contains(&format!("({}:", go.join("main.go").display())));
     });
 }
 

@@ -34,7 +34,7 @@ fn concurrent_map_access_is_a_crash_with_both_stacks() {
         ] {
             let text = session.expect(1, &load("--seed 1", mode), go);
             assert!(text.contains(&format!("fatal error: concurrent map {conflict}")), "{mode}: {text}");
-            assert!(text.contains("(example.org/node/races.go:"), "{mode}: {text}");
+            assert!(text.contains(&format!("({}:", go.join("races.go").display())), "{mode}: {text}");
             let log = session.latest("node-logs/n0.log");
             let (_, stacks) = log.split_once("fatal error: ").unwrap();
             let (running, other) = stacks.split_once("The other access:").unwrap();

@@ -7,6 +7,7 @@ pub mod plugin;
 pub mod process;
 pub mod program;
 pub mod server;
+mod stack_traces;
 
 use std::fmt::Debug;
 use std::panic::RefUnwindSafe;

@@ -16,6 +16,7 @@ use glomers_toolchains::coverage::{Probes, program_for};
 use glomers_toolchains::program::{Native, Unsupported};
 
 use super::server::ServerSource;
+use super::stack_traces::WithSourcePaths;
 use super::{Capabilities, Source, Subject};
 use crate::code_coverage::BUILD_ACTIVITY;
 use crate::trial::Keeping;
@@ -112,7 +113,8 @@ impl Subject for ProgramSubject {
     }
 
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
-        Box::new(ProgramCluster::with_server(&self.program, self.server.as_ref(), test))
+        let cluster = ProgramCluster::with_server(&self.program, self.server.as_ref(), test);
+        Box::new(WithSourcePaths::new(cluster, Path::new(&self.name.name)))
     }
 
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping {

@@ -1,0 +1,110 @@
+//! Makes the stack traces of a Go program name files that open from the working directory. The module itself holds no path of
+//! this machine, so that it is the same everywhere.
+
+use std::cell::OnceCell;
+use std::path::Path;
+
+use glomers_protocol::interface::{DroppedReply, TrapCause};
+use glomers_simulator::cluster::{Broker, Cluster, Delivery, Output, SwapIncident, Written};
+use glomers_simulator::disks::SimulatedDisk;
+use glomers_simulator::log::Log;
+use glomers_simulator::machines::Machines;
+use glomers_simulator::nemesis::Skew;
+use glomers_toolchains::program::StackPaths;
+
+/// A cluster whose crash reports and logs have translated paths.
+pub(super) struct WithSourcePaths<'p, C> {
+    cluster: C,
+    translator: Translator<'p>,
+}
+
+/// Reads the program's manifests once it meets a stack trace.
+struct Translator<'p> {
+    program: &'p Path,
+    paths: OnceCell<StackPaths>,
+}
+
+impl Translator<'_> {
+    fn apply(&self, line: &mut String) {
+        if line.contains(".go:")
+            && let Some(translated) = self.paths.get_or_init(|| StackPaths::of(self.program)).translate(line)
+        {
+            *line = translated;
+        }
+    }
+}
+
+impl<'p, C> WithSourcePaths<'p, C> {
+    /// The nodes of `cluster` run the program with this path.
+    pub fn new(cluster: C, program: &'p Path) -> Self {
+        WithSourcePaths { cluster, translator: Translator { program, paths: OnceCell::new() } }
+    }
+}
+
+macro_rules! forward {
+    ($($name:ident($($argument:ident: $kind:ty),*) $(-> $result:ty)?;)*) => {
+        $(fn $name(&mut self, $($argument: $kind),*) $(-> $result)? {
+            self.cluster.$name($($argument),*)
+        })*
+    };
+}
+
+#[deny(clippy::missing_trait_methods)]
+impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
+    fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
+        self.cluster.drain(&mut |node, mut output| {
+            if let Output::Death(death) = &mut output {
+                death.details.iter_mut().for_each(|line| self.translator.apply(line));
+            }
+            take(node, output);
+        });
+    }
+
+    fn written(&mut self, node: usize) -> Written {
+        let mut written = self.cluster.written(node);
+        written.tail.iter_mut().for_each(|line| self.translator.apply(line));
+        written
+    }
+
+    fn stop(&mut self) -> Vec<Log> {
+        let mut logs = self.cluster.stop();
+        for log in &mut logs {
+            if let Log::Lines(lines) = log {
+                let frames = lines.iter_mut().filter(|line| line.text.starts_with('\t'));
+                frames.for_each(|line| self.translator.apply(&mut line.text));
+            }
+        }
+        logs
+    }
+
+    fn may_have_output(&self) -> bool {
+        self.cluster.may_have_output()
+    }
+
+    fn trap_cause(&self, node: usize) -> Option<TrapCause> {
+        self.cluster.trap_cause(node)
+    }
+
+    forward! {
+        start(node: usize, now_ns: u64);
+        kill(node: usize);
+        pause(node: usize, paused: bool);
+        skew(node: usize, skew: Option<Skew>, now_ns: u64);
+        swap(node: usize, again: bool, now_ns: u64);
+        deliver(node: usize, now_ns: u64, message: Delivery<'_>);
+        expect_more(node: usize);
+        fire(node: usize, now_ns: u64);
+        next_alarm_ns(node: usize) -> Option<u64>;
+        take_swap_incidents() -> Vec<(usize, SwapIncident)>;
+        wait(until_ns: u64) -> u64;
+        synced(node: usize, now_ns: u64, call: u64);
+        start_timers(node: usize, now_ns: u64);
+        choose_version(node: usize, is_upgraded: bool);
+        disk(node: usize) -> Option<&mut SimulatedDisk>;
+        inspect(node: usize, now_ns: u64) -> Option<String>;
+        broker() -> Option<&mut dyn Broker>;
+        machines() -> Option<&mut dyn Machines>;
+        dropped_reply(node: usize) -> Option<DroppedReply>;
+        end_input(node: usize);
+    }
+}
