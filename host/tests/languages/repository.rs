@@ -159,6 +159,83 @@ fn broken_programs_fail_their_own_rows_and_no_bundled_plugin_stands_in() {
 }
 
 #[test]
+fn neither_bundled_plugins_nor_maelstrom_s_demos_pass_for_a_missed_solution() {
+    when_installed("js", |_| {
+        let demo = format!("{LIBRARY}node.handlers.echo = body => ({{ echo: body.echo }});");
+        let repository =
+            Repository::with(&[("lib/maelstrom.jar", ""), ("demo/js/echo.js", &demo), ("dist/a.js", "")]);
+        fs::remove_file(repository.path().join("lib/node.js")).unwrap();
+        for directory in [".", "demo/js"] {
+            let (table, error) = repository.run_in(directory, "1 --junit report.xml", 254);
+            assert!(table.is_empty() && error.contains("Maelstrom's own demos"), "{table}{error}");
+            let report = fs::read_to_string(repository.path().join(directory).join("report.xml")).unwrap();
+            assert!(report.contains(r#"errors="1""#), "{report}");
+        }
+        assert!(repository.run_in(".", "", 254).1.contains("\n  dist: "));
+        assert_eq!(repository.rows("1 --program demo/js/echo.js", 0), ["1 demo/js/echo.js pass"]);
+        repository.write("mine/echo.js", &demo.replace("body.echo", "'wrong'"));
+        assert_eq!(repository.rows("", 1), ["1 mine/echo.js invalid"]);
+    });
+}
+
+#[test]
+fn an_imported_script_is_graded_only_if_it_runs_as_a_node() {
+    when_installed("js", |_| {
+        let handlers = "exports.reply = 'send_ok';\nObject.freeze(exports);";
+        let imports = "require('./echo'); require('./kafka');\nconst node = require('./lib/node');";
+        let ids = format!(
+            "{imports} let count = 0; node.handlers.generate = () => ({{ id: node.id + '-' + count++ }});"
+        );
+        let repository = Repository::with(&[("echo.js", ECHO), ("kafka.js", handlers), ("ids.js", &ids)]);
+        assert_eq!(repository.rows("1 5a", 1), ["1 echo.js pass"]);
+        assert!(
+            repository.run_in(".", "5a", 1).1.contains("skipping kafka.js: it is a part of other programs")
+        );
+    });
+}
+
+#[test]
+fn a_node_that_does_not_build_fails_although_its_challenge_is_unknown() {
+    when_installed("js", |_| {
+        let repository = Repository::with(&[("next.js", "require('./lib/node'); const = ;")]);
+        let (table, notes) = repository.run_in(".", "", 1);
+        assert!(table.contains("does not compile") && !notes.contains("told its workload"), "{table}{notes}");
+        repository.write("echo.js", ECHO);
+        assert_eq!(repository.rows("", 1), ["1 echo.js pass", "2 next.js not-run"]);
+        assert_eq!(repository.rows("1", 0), ["1 echo.js pass"]);
+    });
+}
+
+#[test]
+fn cargo_features_select_challenges_in_the_table_in_pins_and_in_replays() {
+    let manifest = "[package]\nname = 'node'\nedition = '2021'\n[features]\ndefault = ['ids']\nids = []\necho = []\nshout = []";
+    let main = r##"
+        #[cfg(all(feature = "ids", feature = "echo"))] compile_error!("choose one");
+        fn main() {
+            for line in std::io::stdin().lines().map(Result::unwrap) {
+                let field = |key: &str| line.split(&format!("\"{key}\":")).nth(1).unwrap_or("0").split([',', '}']).next().unwrap();
+                let kind = if field("type").contains("init") { "init" } else if cfg!(feature = "echo") { "echo" } else { "generate" };
+                let echo = if cfg!(feature = "shout") { field("echo").to_uppercase() } else { field("echo").to_owned() };
+                let extra = if kind == "echo" { format!(r#","echo":{echo}"#) } else { String::new() };
+                let body = format!(r#"{{"type":"{kind}_ok","in_reply_to":{}{extra}}}"#, field("msg_id"));
+                println!(r#"{{"src":{},"dest":{},"body":{body}}}"#, field("dest"), field("src"));
+            }
+        }"##;
+    let repository = Repository::with(&[("Cargo.toml", manifest), ("src/main.rs", main)]);
+    fs::remove_file(repository.path().join("lib/node.js")).unwrap();
+    for words in ["1", "1 --program .", "1 --save", "1"] {
+        assert_eq!(repository.rows(words, 0), ["1 src/main.rs@echo pass"], "{words}");
+    }
+    repository.write("host.toml", "[challenges]\n1 = '.@echo,shout'");
+    let (table, _) = repository.run_in(".", "1", 1);
+    let replay: Vec<_> =
+        table.split_once("replay: host ").unwrap().1.lines().next().unwrap().split(' ').collect();
+    assert_eq!(host(repository.path(), &replay).status.code(), Some(1), "{table}");
+    host_ok(repository.path(), &["test", "--schedule", "store/latest/schedule.json"]);
+    assert!(repository.run_in(".", "1 --program .@ecco", 254).1.contains("it has default, echo, ids, shout"));
+}
+
+#[test]
 fn a_program_that_must_be_told_its_workload_is_not_failed_on_all_of_them() {
     when_installed("js", |_| {
         let choice = format!(

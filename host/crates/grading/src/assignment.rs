@@ -3,7 +3,7 @@
 
 use std::cell::{OnceCell, RefCell};
 
-use super::discovery::Candidate;
+use super::discovery::{Candidate, Standing};
 use super::list::Challenge;
 use super::pins::Pinned;
 use super::probe::Probes;
@@ -119,14 +119,45 @@ impl<'s> Assignment<'s> {
         entries
     }
 
+    /// Gives each node that does not build, and whose challenge is therefore unknown, the first challenge without a solution.
+    /// Otherwise it would be only a note beside passing rows. Returns the changed entries.
+    pub fn place_broken(&self, entries: &mut [Entry]) -> Vec<Entry> {
+        let is_untested =
+            entries.iter().all(|entry| entry.solution.is_none() || entry.claim == Claim::Borrowed);
+        let mut placed = Vec::new();
+        for Contender { candidate: Candidate { solution, hint, mentions, standing, .. }, .. } in
+            &self.candidates
+        {
+            let is_node = *standing == Standing::Node || *standing == Standing::Uncertain && is_untested;
+            let is_unknown = hint.number.is_none() && !hint.is_tutorial && mentions.is_empty();
+            let is_used =
+                entries.iter().flat_map(|entry| &entry.solution).any(|used| used.is_same_code(solution));
+            let is_free = |entry: &&mut Entry| {
+                entry.solution.is_none()
+                    && self.pinned.iter().all(|(pinned, _)| pinned.id != entry.challenge.id)
+            };
+            if let Some(error) =
+                self.build_result(solution).flatten().filter(|_| is_node && is_unknown && !is_used)
+                && let Some(entry) = entries.iter_mut().find(is_free)
+            {
+                (entry.solution, entry.obstacle) = (Some(solution.clone()), Some(Obstacle::Build(error)));
+                placed.push(entry.clone());
+            }
+        }
+        placed
+    }
+
     /// The candidates that no entry has, each with the reason.
     pub fn unused(&self, entries: &[Entry]) -> Vec<(&Solution, String)> {
         let used: Vec<_> = entries.iter().filter_map(|entry| entry.solution.as_ref()).collect();
         let is_used = |solution: &Solution| used.iter().any(|used| used.is_same_code(solution));
         let reason = |contender: &Contender| {
-            let Candidate { solution, hint, .. } = &contender.candidate;
+            let Candidate { solution, hint, standing, .. } = &contender.candidate;
             match (self.build_result(solution).flatten(), contender.probes.get()) {
                 _ if hint.is_tutorial => "it is named after one of Maelstrom's tutorials".to_owned(),
+                _ if *standing == Standing::Fallback => {
+                    "it is a part of other programs, and does not run as a node by itself".to_owned()
+                }
                 (Some(error), _) => error,
                 (_, Some(Some(probes))) if probes.handled().is_empty() => {
                     format!("it does not handle the requests of any challenge; echo: {}", probes.first_reason)
@@ -134,7 +165,19 @@ impl<'s> Assignment<'s> {
                 _ => "other programs are named or pinned for its challenges".to_owned(),
             }
         };
-        let unused = self.candidates.iter().filter(|contender| !is_used(&contender.candidate.solution));
+        let is_missing = |number: u8| {
+            let mut parts = entries.iter().filter(|entry| entry.challenge.number() == number).peekable();
+            parts.peek().is_some() && parts.all(|entry| entry.solution.is_none())
+        };
+        let is_notable = |Contender { candidate, .. }: &&Contender| match candidate.standing {
+            Standing::Fallback => used.is_empty() || candidate.hint.number.is_some_and(is_missing),
+            _ => true,
+        };
+        let unused = self
+            .candidates
+            .iter()
+            .filter(is_notable)
+            .filter(|contender| !is_used(&contender.candidate.solution));
         unused.map(|contender| (&contender.candidate.solution, reason(contender))).collect()
     }
 
@@ -158,7 +201,8 @@ impl<'s> Assignment<'s> {
         let is_usable = |Contender { candidate, .. }: &&Contender| {
             !candidate.hint.is_tutorial && !pins.clone().any(|pin| pin.is_same_code(&candidate.solution))
         };
-        let usable = || self.candidates.iter().filter(is_usable);
+        let is_fallback = |contender: &&Contender| contender.candidate.standing == Standing::Fallback;
+        let usable = || self.candidates.iter().filter(is_usable).filter(|contender| !is_fallback(contender));
         let of_workload = || usable().filter(|contender| contender.candidate.hint.number == Some(number));
         let is_rightly_named = |contender: &&Contender| !self.is_misnumbered(contender, challenge);
 
@@ -178,8 +222,20 @@ impl<'s> Assignment<'s> {
         };
         let unnamed = usable().filter(is_unnamed).filter(|contender| self.attempts(contender, challenge));
         let general = self.without_tools(general.chain(unnamed).collect(), challenge);
+        let inferred = if challenge.part().is_some() { Claim::Inferred } else { Claim::Stated };
         if !general.is_empty() {
-            return (if challenge.part().is_some() { Claim::Inferred } else { Claim::Stated }, general);
+            return (inferred, general);
+        }
+        let is_first = of_workload().next().is_none();
+        let is_suitable = |Contender { candidate: Candidate { hint, .. }, .. }: &&Contender| {
+            hint.names(challenge)
+                || is_first && hint.parts.is_empty() && hint.number.is_none_or(|own| own == number)
+        };
+        let fallbacks = self.candidates.iter().filter(is_usable).filter(is_fallback).filter(is_suitable);
+        let fallbacks: Vec<_> = fallbacks.filter(|contender| self.runs_alone(contender, challenge)).collect();
+        if !fallbacks.is_empty() {
+            let is_named = fallbacks.iter().all(|contender| contender.candidate.hint.names(challenge));
+            return (if is_named { Claim::Stated } else { inferred }, fallbacks);
         }
         // A solution to a later part solves the earlier ones too. An earlier one is tried only on request.
         let (parts, wanted) =
@@ -224,6 +280,15 @@ impl<'s> Assignment<'s> {
             contenders.retain(is_solution);
         }
         contenders
+    }
+
+    /// Whether a possible module is a node for this challenge, correct or not.
+    fn runs_alone(&self, contender: &Contender, challenge: &'static Challenge) -> bool {
+        let (Candidate { hint, mentions, .. }, number) = (&contender.candidate, challenge.number());
+        let is_meant = hint.number == Some(number) || *mentions == [number];
+        self.probes(contender, challenge).is_some_and(|probes| {
+            probes.handled().contains(&number) || is_meant && probes.failed().contains(&number)
+        })
     }
 
     fn attempts(&self, contender: &Contender, challenge: &'static Challenge) -> bool {

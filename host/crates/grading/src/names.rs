@@ -28,6 +28,9 @@ const PARTS: [(&str, &[&str]); 7] = [
 /// Maelstrom's tutorials. Their requests look like those of a challenge, but mean something else.
 const TUTORIALS: [&str; 3] = ["gset", "datomic", "listappend"];
 
+/// Words that mark a Cargo feature or a build tag as an aid to development.
+const AIDS: [&str; 8] = ["debug", "trace", "tracing", "verbose", "test", "bench", "metrics", "stats"];
+
 /// Letters that may directly precede the number of a challenge.
 const PREFIXES: [&str; 12] =
     ["", "c", "ch", "chal", "chall", "challenge", "p", "part", "problem", "task", "ex", "exercise"];
@@ -80,6 +83,22 @@ impl Hint {
             is_tutorial: is_tutorial && parts.is_empty(),
             parts,
         }
+    }
+
+    /// Reads the name of a Cargo feature or a Go build tag. One such as `debug-broadcast` selects no challenge.
+    pub fn of_feature(name: &str) -> Hint {
+        let hint = Hint::of(Path::new(name));
+        if hint.is_tutorial || AIDS.iter().any(|word| name.contains(word)) { Hint::default() } else { hint }
+    }
+
+    /// Whether it names a challenge by more than a number.
+    pub fn is_definite(&self) -> bool {
+        self.has_word || !self.parts.is_empty()
+    }
+
+    /// Whether both name the same workload and parts.
+    pub fn is_same_challenge(&self, other: &Hint) -> bool {
+        (self.number, &self.parts) == (other.number, &other.parts)
     }
 
     /// Whether it names this challenge and its part.

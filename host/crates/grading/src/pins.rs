@@ -9,6 +9,7 @@ use glomers_campaign::project_file::{Pin, ProjectFile};
 use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::spec::shell::{quoted, quoted_path};
 use glomers_checker::input::text_of;
+use glomers_toolchains::program::Variant;
 use glomers_toolchains::{from_here, replace_file};
 use toml_edit::{Array, DocumentMut, InlineTable, Value};
 
@@ -54,7 +55,11 @@ fn solution(pin: Pin, directory: &Path) -> Result<Solution> {
     };
     Ok(match (program, plugin, command) {
         (Some(path), None, None) => Solution::Program {
-            path: from_here(&resolved(&path)).into(),
+            path: {
+                let Variant { source, features } = Variant::of(&directory.join(path));
+                let source = dunce::canonicalize(&source).unwrap_or(source);
+                Variant { source: from_here(&source).into(), features }.path()
+            },
             arguments: args.into_iter().map(OsString::from).collect(),
             env: env.into_iter().collect(),
         },

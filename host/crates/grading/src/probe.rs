@@ -28,6 +28,8 @@ enum Response {
     Handles,
     /// The node does not refuse the operation, but it never succeeds.
     Fails,
+    /// The node ends or gets stuck before the load begins.
+    Dies,
     Refuses,
 }
 
@@ -49,6 +51,7 @@ impl Response {
             }
             Some(aborted) if !has_begun(&aborted.failure) => Response::Refuses,
             _ if results.errors.have_any(&[ErrorCode::NOT_SUPPORTED]) => Response::Refuses,
+            Some(_) => Response::Dies,
             _ => Response::Fails,
         }
     }
@@ -84,9 +87,14 @@ impl Probes {
         self.with(Response::Handles)
     }
 
+    /// The workloads for which it starts, and neither refuses nor completes an operation.
+    pub fn failed(&self) -> Vec<u8> {
+        self.with(Response::Fails)
+    }
+
     /// The workloads that the solution is meant for, broken or not. Its source mentions the replies of `mentioned`.
     pub fn attempted(&self, mentioned: &[u8]) -> Vec<u8> {
-        let (handled, failed) = (self.handled(), self.with(Response::Fails));
+        let (handled, failed) = (self.handled(), [self.failed(), self.with(Response::Dies)].concat());
         if !handled.is_empty() {
             return handled
                 .into_iter()

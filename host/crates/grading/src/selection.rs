@@ -1,20 +1,25 @@
 //! From the command line and the working directory to the entries that are graded.
 
+use std::fs;
 use std::path::Path;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow, bail};
 use glomers_campaign::project_file;
 use glomers_protocol::HOST;
 use glomers_runtime::program::ProcessModel;
 use glomers_toolchains::from_here;
+use glomers_toolchains::program::Variant;
 
 use super::assignment::{Assignment, Claim, Entry, Obstacle};
-use super::discovery::{self, Candidate, Discovery};
+use super::discovery::{self, Candidate, Discovery, Omission};
 use super::list::{CHALLENGES, Challenge};
 use super::pins::{self, Pinned};
 use super::slots::Slots;
 use super::solution::Solution;
 use crate::Frontend;
+
+/// The most omissions that an error lists.
+const MAX_OMISSIONS: usize = 12;
 
 /// Where the solutions come from.
 pub enum Origin {
@@ -71,11 +76,20 @@ impl Selection {
     fn assigned(assignment: &Assignment<'_>, requested: &[&'static Challenge], work: Work<'_>) -> Selection {
         let is_requested = !requested.is_empty();
         let entries = wanted(requested).flat_map(|challenge| assignment.entries(challenge, is_requested));
-        let entries: Vec<_> = entries.inspect(|entry| (work.submit)(entry)).collect();
-        let is_complete = is_requested && entries.iter().all(|entry| entry.solution.is_some());
-        let unused = assignment.unused(&entries).into_iter().filter(|_| !is_complete);
-        let notes = unused.map(|(solution, reason)| format!("skipping {solution}: {reason}")).collect();
-        Selection { entries, notes, is_bundled: false }
+        let mut entries: Vec<_> = entries.inspect(|entry| (work.submit)(entry)).collect();
+        assignment.place_broken(&mut entries).iter().for_each(work.submit);
+        let unused = assignment.unused(&entries);
+        let mut selection = Selection { entries, ..Selection::default() };
+        selection
+            .note_skipped(unused.iter().map(|(solution, reason)| format!("{solution}: {reason}")), requested);
+        selection
+    }
+
+    /// Notes what is not graded, unless the user has named challenges and each has a solution.
+    fn note_skipped(&mut self, skipped: impl Iterator<Item = String>, requested: &[&'static Challenge]) {
+        if requested.is_empty() || self.entries.iter().any(|entry| entry.solution.is_none()) {
+            self.notes.extend(skipped.map(|text| format!("skipping {text}")));
+        }
     }
 
     /// Fails with the first build error.
@@ -142,14 +156,15 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
     let Solution::Program { path, arguments, env } = solution else { return Ok(itself()) };
     let is_pattern = path.ends_with("...");
     let directory = if is_pattern { path.with_file_name(".") } else { path.clone() };
-    if !is_pattern && !directory.exists() {
+    if !is_pattern && !Variant::of(path).source.exists() {
         bail!("cannot find {}", directory.display());
     }
     let builds = || frontend.loader().build_program(path, ProcessModel::LATEST, &|_| String::new()).is_ok();
-    if !is_pattern && (!directory.is_dir() || builds()) {
-        return Ok(itself());
-    }
-    let mut found = Discovery::of(&directory)?.candidates;
+    let mut found = match discovery::variants_of(path) {
+        Some(variants) => variants,
+        None if !is_pattern && (!directory.is_dir() || builds()) => return Ok(itself()),
+        None => Discovery::of(&directory)?.candidates,
+    };
     for candidate in &mut found {
         if let Solution::Program { arguments: own_arguments, env: own_env, .. } = &mut candidate.solution {
             (*own_arguments, *own_env) = (arguments.clone(), env.clone());
@@ -167,7 +182,7 @@ fn expanded(solution: &Solution, frontend: &dyn Frontend) -> Result<Vec<Candidat
     }
 }
 
-/// `None` if the working directory has no solution.
+/// `None` if the working directory has no source code, and the repository around it has no solution.
 fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option<Selection>> {
     let here = dunce::canonicalize(".")?;
     if is_host_checkout(&here) {
@@ -175,18 +190,30 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option
     }
     let mut found = search(&here)?;
     // A directory such as `docs` belongs to the repository around it. A home directory may be a repository of settings.
+    let repository = discovery::repository_of(&here);
     let is_project = |root: &&Path| {
         *root != here && !is_host_checkout(root) && std::env::home_dir().as_deref() != Some(*root)
     };
-    if let Some(root) = discovery::repository_of(&here).filter(is_project) {
-        found = match found {
-            Some((discovery, pinned)) => Some((discovery, merged(pins_above(&here, root)?, pinned))),
-            None => search(root)?,
+    if let Some(root) = repository.filter(is_project) {
+        // A pin may name a program that the search does not find.
+        found.1 = merged(pins_above(&here, root)?, found.1);
+        if !has_solution(&found) {
+            let outer = search(root)?;
+            let is_empty = fs::read_dir(&here)?.next().is_none();
+            if has_solution(&outer) || found.0.omissions.is_empty() && !is_empty {
+                found = outer;
+            }
+        }
+    }
+    if !has_solution(&found) {
+        let is_fixture = repository.is_some_and(is_host_checkout);
+        return if found.0.omissions.is_empty() || is_fixture {
+            Ok(None)
+        } else {
+            Err(no_solution(&found.0.omissions, requested))
         };
     }
-    let Some((Discovery { candidates, unknown, .. }, pinned)) = found else {
-        return Ok(None);
-    };
+    let (Discovery { candidates, unknown, omissions, .. }, pinned) = found;
     let has_commands = pinned.iter().flat_map(|(_, solutions)| solutions).any(Solution::is_native);
     let advice = unknown.filter(|_| !has_commands).map(|project| {
         format!(
@@ -203,6 +230,11 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option
     }
     let mut selection =
         Selection::assigned(&Assignment::new(pinned, candidates, work.slots, work.frontend), requested, work);
+    let pins: Vec<_> =
+        selection.entries.iter().flat_map(|entry| &entry.solution).filter_map(Solution::path).collect();
+    let omissions: Vec<_> =
+        omissions.iter().filter(|omission| !pins.iter().any(|pin| omission.contains(pin))).collect();
+    selection.note_skipped(omissions.iter().map(ToString::to_string), requested);
     selection.notes.extend(advice.filter(|_| requested.is_empty()));
     if selection.entries.iter().all(|entry| entry.solution.is_none() || entry.claim == Claim::Borrowed)
         && requested.is_empty()
@@ -214,9 +246,27 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option
     Ok(Some(selection))
 }
 
-/// The code and the pins below a directory, unless there is none. Outer files take precedence.
-fn search(root: &Path) -> Result<Option<(Discovery, Vec<Pinned>)>> {
-    let discovery = Discovery::of(root)?;
+/// The error for source code among which there is no solution. The bundled plugins must not pass in its place.
+fn no_solution(omissions: &[Omission], requested: &[&'static Challenge]) -> anyhow::Error {
+    let mut list: String =
+        omissions.iter().take(MAX_OMISSIONS).map(|omission| format!("\n  {omission}")).collect();
+    if omissions.len() > MAX_OMISSIONS {
+        list += &format!("\n  and {} more", omissions.len() - MAX_OMISSIONS);
+    }
+    let first = requested.first().unwrap_or(&&CHALLENGES[0]).id;
+    anyhow!(
+        "found source code, but no solution, so nothing was tested. The search skipped:{list}\n\
+         Name your program with --program PATH or --bin FILE, or start one: {HOST} new --challenge {first}"
+    )
+}
+
+fn has_solution((discovery, pinned): &(Discovery, Vec<Pinned>)) -> bool {
+    !discovery.is_empty() || !pinned.is_empty()
+}
+
+/// The code and the pins below a directory. Outer files take precedence.
+fn search(root: &Path) -> Result<(Discovery, Vec<Pinned>)> {
+    let discovery = Discovery::of_own(root)?;
     let mut pinned: Vec<Pinned> = Vec::new();
     for files in discovery.project_files.chunk_by(|a, b| a.components().count() == b.components().count()) {
         let mut siblings: Vec<Pinned> = Vec::new();
@@ -230,14 +280,14 @@ fn search(root: &Path) -> Result<Option<(Discovery, Vec<Pinned>)>> {
         }
         pinned = merged(pinned, siblings);
     }
-    Ok((!discovery.is_empty() || !pinned.is_empty()).then_some((discovery, pinned)))
+    Ok((discovery, pinned))
 }
 
 /// The pins of the directories above `here`, up to `root`, whose solutions are inside `here`.
 fn pins_above(here: &Path, root: &Path) -> Result<Vec<Pinned>> {
     let is_inside = |solution: &Solution| {
-        let path = solution.path().and_then(|path| dunce::canonicalize(path).ok());
-        path.is_some_and(|path| Path::new(&from_here(&path)).is_relative())
+        let path = solution.path().and_then(|path| Variant::find(path).ok());
+        path.is_some_and(|path| Path::new(&from_here(&path.source)).is_relative())
     };
     let mut pinned = Vec::new();
     for directory in here.ancestors().skip(1).take_while(|directory| directory.starts_with(root)) {

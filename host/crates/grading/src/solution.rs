@@ -10,6 +10,7 @@ use glomers_campaign::Loader;
 use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::spec::{TestSpec, setting};
+use glomers_toolchains::program::Variant;
 use glomers_toolchains::{Profile, from_here};
 
 use super::list::Challenge;
@@ -107,16 +108,18 @@ impl Solution {
         self.test(challenge.spec(), frontend)?.plan(frontend).map(drop)
     }
 
-    /// Whether both run the same code, whatever their arguments. A directory stands for the only program in it.
+    /// Whether both run the same code with the same features, whatever their arguments. A directory stands for the only program in it.
     pub(crate) fn is_same_code(&self, other: &Solution) -> bool {
-        let real = |solution: &Solution| dunce::canonicalize(solution.path()?).ok();
+        let real = |solution: &Solution| Variant::find(solution.path()?).ok();
         let contains = |outer: &Path, inner: &Path| {
             let is_entry =
                 inner.is_file() && [inner.parent(), inner.ancestors().nth(2)].contains(&Some(outer));
             inner == outer || is_entry
         };
         match (real(self), real(other)) {
-            (Some(one), Some(other)) => contains(&one, &other),
+            (Some(one), Some(other)) => {
+                contains(&one.source, &other.source) && one.features == other.features
+            }
             _ => self.to_string() == other.to_string(),
         }
     }

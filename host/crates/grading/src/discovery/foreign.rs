@@ -2,9 +2,10 @@
 
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_toolchains::from_here;
+use toml_edit::InlineTable;
 
 use super::tree::{Source, Tree};
-use super::{Program, mentions_reply};
+use super::{Program, build_files, is_node, mentions_reply, repository_of};
 
 /// A language that runs only natively.
 struct Language {
@@ -12,47 +13,50 @@ struct Language {
     extensions: &'static [&'static str],
     /// The interpreter, if a program can be a single script with a `#!` line.
     interpreter: Option<&'static str>,
-    /// A typical value for `host.toml`.
-    example: &'static str,
+    /// The commands for a source `{file}` without a build file. The second one builds it, or is empty.
+    commands: (&'static str, &'static str),
 }
 
-const GRADLE: &str = r#"{ command = "java -jar build/libs/node.jar", build = "./gradlew build" }"#;
-const MAKE: &str = r#"{ command = "./node", build = "make" }"#;
+const fn compiled(name: &'static str, extensions: &'static [&'static str], build: &'static str) -> Language {
+    Language { name, extensions, interpreter: None, commands: ("./node", build) }
+}
 
-const fn language(
+const fn interpreted(
     name: &'static str,
     extensions: &'static [&'static str],
-    example: &'static str,
+    interpreter: &'static str,
+    command: &'static str,
 ) -> Language {
-    Language { name, extensions, interpreter: None, example }
+    Language { name, extensions, interpreter: Some(interpreter), commands: (command, "") }
 }
 
 const LANGUAGES: &[Language] = &[
-    language("Java", &["java"], r#"{ command = "java -jar target/node.jar", build = "mvn -q package" }"#),
-    language("Kotlin", &["kt"], GRADLE),
-    language("Scala", &["scala"], r#"{ command = "java -jar target/node.jar", build = "sbt assembly" }"#),
-    language(
-        ".NET",
-        &["cs", "fs"],
-        r#"{ command = "dotnet out/Node.dll", build = "dotnet publish -o out" }"#,
-    ),
-    language("C or C++", &["c", "cc", "cpp"], MAKE),
-    language("Zig", &["zig"], r#"{ command = "zig-out/bin/node", build = "zig build" }"#),
-    language("Haskell", &["hs"], MAKE),
-    language("OCaml", &["ml"], MAKE),
-    language("Swift", &["swift"], MAKE),
-    language("Gleam", &["gleam"], MAKE),
+    Language { commands: ("java {file}", ""), ..compiled("Java", &["java"], "") },
     Language {
-        interpreter: Some("elixir"),
-        ..language("Elixir", &["ex", "exs"], r#"{ command = "./node", build = "mix escript.build" }"#)
+        commands: ("java -jar node.jar", "kotlinc {file} -include-runtime -d node.jar"),
+        ..compiled("Kotlin", &["kt"], "")
     },
-    Language { interpreter: Some("escript"), ..language("Erlang", &["erl", "escript"], MAKE) },
-    Language {
-        interpreter: Some("bb"),
-        ..language("Clojure", &["clj", "bb"], r#"{ command = "clojure -M -m node" }"#)
-    },
-    Language { interpreter: Some("ruby"), ..language("Ruby", &["rb"], r#"{ command = "ruby node.rb" }"#) },
-    Language { interpreter: Some("php"), ..language("PHP", &["php"], r#"{ command = "php node.php" }"#) },
+    compiled("Scala", &["scala"], "scala-cli --power package {file} -f -o node --assembly"),
+    Language { commands: ("dotnet run {file}", ""), ..compiled(".NET", &["cs", "fs"], "") },
+    compiled("C", &["c"], "cc -O2 -o node {file}"),
+    compiled("C++", &["cc", "cpp", "cxx"], "c++ -O2 -o node {file}"),
+    compiled("Zig", &["zig"], "zig build-exe --name node {file}"),
+    compiled("Haskell", &["hs"], "ghc -o node {file}"),
+    compiled("OCaml", &["ml"], "ocamlopt -o node {file}"),
+    compiled("Swift", &["swift"], "swiftc -o node {file}"),
+    Language { commands: ("gleam run", ""), ..compiled("Gleam", &["gleam"], "") },
+    compiled("Crystal", &["cr"], "crystal build -o node {file}"),
+    compiled("Nim", &["nim"], "nim c -o:node {file}"),
+    compiled("Dart", &["dart"], "dart compile exe -o node {file}"),
+    interpreted("Elixir", &["ex", "exs"], "elixir", "elixir {file}"),
+    interpreted("Erlang", &["erl", "escript"], "escript", "escript {file}"),
+    interpreted("Clojure", &["clj", "bb"], "bb", "bb {file}"),
+    interpreted("Groovy", &["groovy"], "groovy", "groovy {file}"),
+    interpreted("Ruby", &["rb"], "ruby", "ruby {file}"),
+    interpreted("PHP", &["php"], "php", "php {file}"),
+    interpreted("Perl", &["pl"], "perl", "perl {file}"),
+    interpreted("Lua", &["lua"], "lua", "lua {file}"),
+    interpreted("Julia", &["jl"], "julia", "julia {file}"),
 ];
 
 /// Source code of a node that has no obvious command.
@@ -60,13 +64,18 @@ pub(crate) struct Project {
     pub language: &'static str,
     /// A file that speaks the protocol.
     pub file: String,
-    /// A typical value for `host.toml`.
-    pub example: &'static str,
+    /// A likely value for `host.toml`.
+    pub example: String,
 }
 
 /// The extensions of source files in these languages.
 pub fn extensions() -> impl Iterator<Item = &'static str> {
     LANGUAGES.iter().flat_map(|language| language.extensions).copied()
+}
+
+/// The name of the language that has this extension.
+pub(super) fn language_of(extension: &str) -> Option<&'static str> {
+    LANGUAGES.iter().find(|language| language.extensions.contains(&extension)).map(|language| language.name)
 }
 
 /// The scripts that name their interpreter and handle a workload's requests.
@@ -78,7 +87,7 @@ pub(super) fn scripts(tree: &Tree) -> Vec<Program<'_>> {
         let (name, interpreter) =
             LANGUAGES.iter().find_map(|language| Some((language.name, runs(language)?)))?;
         let native = Some((name, format!("{interpreter} {}", quoted_path(from_here(&source.path)))));
-        Some(Program { path: source.path.clone(), sources: vec![source], speaks_protocol: true, native })
+        Some(Program { native, ..Program::new(source.path.clone(), vec![source]) })
     };
     tree.sources.iter().filter(|source| mentions_reply(&[source])).filter_map(program).collect()
 }
@@ -88,9 +97,16 @@ pub(super) fn project(tree: &Tree, programs: &[Program<'_>]) -> Option<Project> 
     let has_script =
         |name: &str| programs.iter().flat_map(|program| &program.native).any(|(known, _)| *known == name);
     LANGUAGES.iter().filter(|language| !has_script(language.name)).find_map(|language| {
-        let is_node = |source: &&Source| source.speaks_protocol() || mentions_reply(&[source]);
-        let file = from_here(&tree.with_extension(language.extensions).find(is_node)?.path);
-        let example = if tree.root.join("gradlew").exists() { GRADLE } else { language.example };
-        Some(Project { language: language.name, file, example })
+        let nodes = || tree.with_extension(language.extensions).filter(|source| is_node(&[source]));
+        let source = nodes().find(|source| mentions_reply(&[source])).or_else(|| nodes().next())?;
+        let file = from_here(&source.path);
+        let root = repository_of(&tree.root).unwrap_or(&tree.root);
+        let (command, build) = build_files::commands(&source.path, root).unwrap_or_else(|| {
+            let filled = |line: &str| line.replace("{file}", &quoted_path(&file));
+            (filled(language.commands.0), filled(language.commands.1))
+        });
+        let entries =
+            [("command", command), ("build", build)].into_iter().filter(|(_, line)| !line.is_empty());
+        Some(Project { language: language.name, file, example: InlineTable::from_iter(entries).to_string() })
     })
 }

@@ -1,6 +1,11 @@
 //! Finds the node programs and plugins below a directory. It reads source text only, so it needs no toolchain and runs nothing.
 
+mod build_files;
 mod foreign;
+mod go;
+mod maelstrom;
+mod omissions;
+mod rust;
 mod scripts;
 mod tree;
 
@@ -8,9 +13,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use glomers_toolchains::from_here;
+use glomers_toolchains::program::Variant;
 
 pub use self::foreign::extensions as foreign_extensions;
-use self::tree::{Source, Tree};
+pub(super) use self::omissions::Omission;
+use self::tree::{Skip, Source, Tree};
 use super::names::Hint;
 use super::solution::Solution;
 
@@ -29,6 +36,18 @@ pub(super) struct Candidate {
     pub mentions: Vec<u8>,
     /// Its language, if the simulator cannot run that. Such a program runs only once `host.toml` names it.
     pub foreign: Option<&'static str>,
+    pub standing: Standing,
+}
+
+/// How certain it is that a candidate is a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// Its own code, or code that it imports, speaks the protocol.
+    Node,
+    /// Only other code in its repository does, so it may be a tool.
+    Uncertain,
+    /// It may be only a part of other programs: they import it, or add a feature to it. It counts if it runs as a node.
+    Fallback,
 }
 
 /// What is below a directory.
@@ -39,20 +58,15 @@ pub(super) struct Discovery {
     pub project_files: Vec<PathBuf>,
     /// A node in a language for which no command can be guessed.
     pub unknown: Option<foreign::Project>,
+    /// The programs that were left out. If nothing was found, it lists all source code.
+    pub omissions: Vec<Omission>,
 }
 
 impl Candidate {
     /// A solution of which only the path is known.
     pub fn of(solution: Solution) -> Candidate {
         let hint = solution.path().map(hint_of).unwrap_or_default();
-        Candidate { solution, hint, mentions: Vec::new(), foreign: None }
-    }
-
-    /// The program at `path`, whose own code is in `sources`.
-    fn program(path: &Path, sources: &[&Source]) -> Candidate {
-        let is_mentioned = |reply: &str| sources.iter().any(|source| source.mentions(reply));
-        let mentions = REPLIES.iter().filter(|(_, reply)| is_mentioned(reply)).map(|(number, _)| *number);
-        Candidate { mentions: mentions.collect(), ..Candidate::of(Solution::program(from_here(path))) }
+        Candidate { solution, hint, mentions: Vec::new(), foreign: None, standing: Standing::Node }
     }
 }
 
@@ -60,20 +74,51 @@ impl Discovery {
     /// Searches `root`.
     pub fn of(root: &Path) -> Result<Discovery> {
         let tree = Tree::read(root)?;
+        let (go, mut omissions) = go::programs(&tree);
         let mut programs =
-            [go(&tree), rust(&tree), scripts::entry_points(&tree), foreign::scripts(&tree)].concat();
+            [go, rust::programs(&tree), scripts::entry_points(&tree), foreign::scripts(&tree)].concat();
+        programs.sort_by(|a, b| (&a.path, &a.features).cmp(&(&b.path, &b.features)));
         // A program that is too broken to mention the protocol still has its name.
         let has_nodes = programs.iter().any(|program| program.speaks_protocol);
-        let is_named = |program: &Program<'_>| {
-            let hint = hint_of(&program.path);
-            hint.has_word || !hint.parts.is_empty()
-        };
-        programs.retain(|program| if has_nodes { program.speaks_protocol } else { is_named(program) });
-        programs.sort_by(|a, b| a.path.cmp(&b.path));
+        let (programs, others): (Vec<_>, Vec<_>) = programs.into_iter().partition(|program| {
+            if has_nodes { program.speaks_protocol } else { program.hint.is_definite() }
+        });
         let plugins = tree.plugins.iter().map(|directory| Candidate::of(Solution::plugin_in(directory)));
         let candidates: Vec<_> = programs.iter().map(Program::candidate).chain(plugins).collect();
         let unknown = foreign::project(&tree, &programs);
-        Ok(Discovery { candidates, unknown, project_files: tree.project_files })
+        let is_empty = candidates.is_empty() && unknown.is_none();
+
+        // A tool such as `plot_broadcast.py` is worth a note only if it may be the missing solution.
+        let is_missed = |other: &&Program<'_>| {
+            let is_taken = candidates.iter().any(|candidate| {
+                candidate.hint.number == other.hint.number
+                    || other.hint.number.is_some_and(|number| candidate.mentions.contains(&number))
+            });
+            is_empty || other.hint.is_definite() && other.standing != Standing::Fallback && !is_taken
+        };
+        let silent =
+            |other: &Program<'_>| Omission::new(&other.path, "it does not mention Maelstrom's protocol");
+        omissions.extend(others.iter().filter(is_missed).map(silent));
+        let demos = tree.skipped.iter().filter(|(_, skip)| *skip == Skip::Demos);
+        omissions.extend(demos.map(|(directory, _)| Omission::of_demos(directory)));
+        if is_empty {
+            omissions = omissions::complete(omissions, &tree);
+        }
+        Ok(Discovery { candidates, unknown, omissions, project_files: tree.project_files })
+    }
+
+    /// Like [`Discovery::of`], for a directory that the user has not chosen. It finds nothing in Maelstrom's `demo` directory, or in
+    /// that of one language there.
+    pub fn of_own(root: &Path) -> Result<Discovery> {
+        let found = Discovery::of(root)?;
+        Ok(match root.ancestors().take(2).find(|directory| maelstrom::is_demos(directory)) {
+            Some(_) => Discovery {
+                omissions: vec![Omission::of_demos(root)],
+                project_files: found.project_files,
+                ..Discovery::default()
+            },
+            None => found,
+        })
     }
 
     pub fn is_empty(&self) -> bool {
@@ -81,27 +126,82 @@ impl Discovery {
     }
 }
 
+/// The variants of the program at `path`, if Cargo features or Go build tags select its challenges.
+pub(super) fn variants_of(path: &Path) -> Option<Vec<Candidate>> {
+    let path = dunce::canonicalize(path).ok()?;
+    let text_of = |file: &Path| std::fs::read_to_string(file).unwrap_or_default();
+    let package = path.ancestors().find(|directory| directory.join("Cargo.toml").is_file());
+    let has_tags = || {
+        let mut files = std::fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path());
+        files.any(|file| file.extension() == Some("go".as_ref()) && text_of(&file).contains("//go:build"))
+    };
+    let has_features = |package: &&Path| text_of(&package.join("Cargo.toml")).contains("[features]");
+    let root = has_tags().then_some(&*path).or(package.filter(has_features))?;
+    let variant = |candidate: &Candidate| Variant::find(candidate.solution.path()?).ok();
+    let mut found = Discovery::of(root).ok()?.candidates;
+    let scope = if path.ends_with("Cargo.toml") { root } else { &path };
+    found.retain(|candidate| variant(candidate).is_some_and(|variant| variant.source.starts_with(scope)));
+    let variants: Vec<_> = found.iter().filter_map(variant).collect();
+    let is_one_program = variants.windows(2).all(|pair| pair[0].source == pair[1].source);
+    (is_one_program && variants.iter().any(|variant| variant.features.is_some())).then_some(found)
+}
+
 /// An entry point.
 #[derive(Clone)]
 struct Program<'t> {
-    /// The path for `--program`.
+    /// The file or directory for `--program`.
     path: PathBuf,
+    /// The Cargo features or Go build tags that select it.
+    features: Option<Vec<String>>,
+    /// The workloads that its code serves only with further features.
+    disabled_workloads: Vec<u8>,
+    hint: Hint,
     /// The code that no other program shares.
     sources: Vec<&'t Source>,
     speaks_protocol: bool,
+    standing: Standing,
     /// Its language and the command that runs it, if the simulator cannot.
     native: Option<(&'static str, String)>,
 }
 
-impl Program<'_> {
+impl<'t> Program<'t> {
+    /// A node for the simulator.
+    fn new(path: PathBuf, sources: Vec<&'t Source>) -> Program<'t> {
+        Program {
+            hint: hint_of(&path),
+            path,
+            features: None,
+            disabled_workloads: Vec::new(),
+            sources,
+            speaks_protocol: true,
+            standing: Standing::Node,
+            native: None,
+        }
+    }
+
     fn candidate(&self) -> Candidate {
-        let candidate = Candidate::program(&self.path, &self.sources);
-        let Some((language, line)) = self.native.clone() else { return candidate };
-        let directory = dunce::canonicalize(".").unwrap_or_default();
+        // The text of a variant also has the replies of the others.
+        let is_mentioned = |(number, reply): &&(u8, &str)| {
+            self.features.is_none()
+                && !self.disabled_workloads.contains(number)
+                && self.sources.iter().any(|source| source.mentions(reply))
+        };
+        let solution = match self.native.clone() {
+            Some((_, line)) => Solution::Command {
+                line,
+                build: None,
+                directory: dunce::canonicalize(".").unwrap_or_default(),
+            },
+            None => Solution::program(
+                Variant { source: from_here(&self.path).into(), features: self.features.clone() }.path(),
+            ),
+        };
         Candidate {
-            solution: Solution::Command { line, build: None, directory },
-            foreign: Some(language),
-            ..candidate
+            solution,
+            hint: self.hint.clone(),
+            mentions: REPLIES.iter().filter(is_mentioned).map(|(number, _)| *number).collect(),
+            foreign: self.native.as_ref().map(|(language, _)| *language),
+            standing: self.standing,
         }
     }
 }
@@ -114,12 +214,16 @@ pub(super) fn repository_of(path: &Path) -> Option<&Path> {
 /// What the path says. Directories above the project say nothing about it, and the project's own name counts last.
 fn hint_of(path: &Path) -> Hint {
     let here = dunce::canonicalize(".").unwrap_or_default();
-    let Ok(path) = dunce::canonicalize(path) else { return Hint::of(path) };
+    let Ok(Variant { source: path, features }) = Variant::find(path) else { return Hint::of(path) };
+    let mut selected = features.iter().flatten().map(|feature| Hint::of_feature(feature));
+    if let Some(hint) = selected.rfind(|hint| hint.number.is_some()) {
+        return hint;
+    }
     let inside = Some(&*here).filter(|here| path.starts_with(here));
     let project = repository_of(&path).or(inside).or(path.parent()).unwrap_or(&path);
     let below = |base: &Path| Hint::of(path.strip_prefix(base).unwrap_or(&path));
     let (own, with_project) = (below(project), below(project.parent().unwrap_or(project)));
-    let is_better = own == Hint::default() && (with_project.has_word || !with_project.parts.is_empty());
+    let is_better = own == Hint::default() && with_project.is_definite();
     if is_better { with_project } else { own }
 }
 
@@ -132,58 +236,9 @@ fn has_protocol(tree: &Tree, file: &Path, extensions: &[&str]) -> bool {
     tree.sources.iter().filter(is_relevant).any(Source::speaks_protocol)
 }
 
-/// Go's `main` packages. Some repositories keep several single-file programs in one directory.
-fn go(tree: &Tree) -> Vec<Program<'_>> {
-    let files: Vec<_> =
-        tree.with_extension(&["go"]).filter(|file| !file.name().ends_with("_test.go")).collect();
-    let has_main = |file: &Source| file.has_line(&["package main"]) && file.has_line(&["func main()"]);
-    let mut programs = Vec::new();
-    for main in files.iter().copied().filter(|file| has_main(file)) {
-        let package: Vec<_> =
-            files.iter().copied().filter(|file| file.directory() == main.directory()).collect();
-        let (path, sources) = match package.iter().filter(|file| has_main(file)).count() {
-            1 => (main.directory().to_owned(), package),
-            _ => (main.path.clone(), vec![main]),
-        };
-        let speaks_protocol = has_protocol(tree, &path, &["go", "mod"]) || mentions_reply(&sources);
-        programs.push(Program { path, sources, speaks_protocol, native: None });
-    }
-    programs
-}
-
-/// Cargo's binaries and examples, and lone Rust files.
-fn rust(tree: &Tree) -> Vec<Program<'_>> {
-    let is_target = |file: &Source| {
-        let manifests = tree.sources.iter().filter(|source| source.name() == "Cargo.toml");
-        let enclosing = manifests.filter(|manifest| file.path.starts_with(manifest.directory()));
-        let Some(manifest) = enclosing.max_by_key(|manifest| manifest.path.as_os_str().len()) else {
-            return file.name() != "build.rs";
-        };
-        let inner = file.path.strip_prefix(manifest.directory()).unwrap_or(&file.path);
-        let inner: Vec<_> = inner.iter().filter_map(|part| part.to_str()).collect();
-        matches!(
-            inner[..],
-            ["src", "main.rs"]
-                | ["src", "bin", _]
-                | ["src", "bin", _, "main.rs"]
-                | ["examples", _]
-                | ["examples", _, "main.rs"]
-        ) || file.name() != "build.rs" && manifest.text.contains(&format!("{}\"", inner.join("/")))
-    };
-    let mains = tree.with_extension(&["rs"]).filter(|file| file.text.contains("fn main(") && is_target(file));
-    mains
-        .map(|main| {
-            // The modules beside a `main.rs` are its own, unless other targets share them.
-            let is_shared = ["lib.rs", "bin"].iter().any(|name| main.directory().join(name).exists());
-            let has_modules = main.name() == "main.rs" && !is_shared;
-            let is_own = |file: &&Source| {
-                file.path == main.path || has_modules && file.path.starts_with(main.directory())
-            };
-            let sources: Vec<_> = tree.with_extension(&["rs"]).filter(is_own).collect();
-            let speaks_protocol = has_protocol(tree, &main.path, &["rs", "toml"]) || mentions_reply(&sources);
-            Program { path: main.path.clone(), sources, speaks_protocol, native: None }
-        })
-        .collect()
+/// Whether these files speak the protocol.
+fn is_node(sources: &[&Source]) -> bool {
+    sources.iter().any(|source| source.speaks_protocol()) || mentions_reply(sources)
 }
 
 fn mentions_reply(sources: &[&Source]) -> bool {

@@ -6,51 +6,117 @@ use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_toolchains::from_here;
 
 use super::tree::{Source, Tree};
-use super::{Program, mentions_reply};
+use super::{Program, Standing, hint_of, mentions_reply};
 
 pub(super) const EXTENSIONS: &[&str] = &["py", "js", "mjs", "cjs", "ts", "mts", "cts"];
+
+/// The first words of statements that only declare something.
+const DECLARATIONS: &str = "import from export const let var function class def type interface enum declare abstract namespace \
+    async if else elif try except finally catch";
 
 /// A script, and the places of the scripts that it imports.
 struct Script<'t> {
     source: &'t Source,
     imports: Vec<usize>,
+    /// Those among them of which it needs more than types.
+    loads: Vec<usize>,
+}
+
+pub(super) fn is_script(source: &Source) -> bool {
+    match source.extension() {
+        "" => ["python", "node", "deno", "bun"].iter().any(|interpreter| source.is_run_by(interpreter)),
+        extension => EXTENSIONS.contains(&extension),
+    }
 }
 
 pub(super) fn entry_points(tree: &Tree) -> Vec<Program<'_>> {
-    let is_script = |source: &&Source| match source.extension() {
-        "" => ["python", "node", "deno", "bun"].iter().any(|interpreter| source.is_run_by(interpreter)),
-        extension => EXTENSIONS.contains(&extension),
-    };
     let sources: Vec<_> =
-        tree.sources.iter().filter(is_script).filter(|source| !is_auxiliary(source, &tree.root)).collect();
-    let scripts: Vec<_> =
-        sources.iter().map(|source| Script { source, imports: imports(source, &sources) }).collect();
+        tree.sources.iter().filter(|source| is_script(source) && !is_auxiliary(source, &tree.root)).collect();
+    let script = |source| Script {
+        source,
+        imports: imports(source, import_lines(source), &sources),
+        loads: imports(source, import_lines(source).filter(|line| !is_type_import(line)), &sources),
+    };
+    let scripts: Vec<_> = sources.iter().copied().map(script).collect();
     let importers = |at: usize| scripts.iter().filter(move |script| script.imports.contains(&at));
+    let reach: Vec<_> = (0..scripts.len()).map(|at| reachable(&scripts, at)).collect();
     let mut programs = Vec::new();
     for (at, Script { source, .. }) in scripts.iter().enumerate() {
-        // A solution may extend an earlier one, which is then both a module and a program.
-        let is_runnable = !source.shebang().is_empty()
-            || source.text.contains("__main__")
-            || source.text.contains("require.main");
-        let is_entry = importers(at).next().is_none() || is_runnable && mentions_reply(&[source]);
-        if !is_entry || source.name() == "__init__.py" {
-            continue;
-        }
-        let reached = reachable(&scripts, at);
+        let Some(standing) = standing(at, &scripts, &reach) else { continue };
+        let reached = &reach[at];
         let is_own = |other: &&usize| **other == at || importers(**other).count() == 1;
         let own: Vec<_> = reached.iter().filter(is_own).map(|other| scripts[*other].source).collect();
         let all: Vec<_> = reached.iter().map(|other| scripts[*other].source).collect();
         if !source.mentions("subprocess") && !source.mentions("childprocess") || mentions_reply(&own) {
             let speaks_protocol = mentions_reply(&all) || all.iter().any(|source| is_node(source));
+            let native = runtime(source, &all);
             programs.push(Program {
-                path: source.path.clone(),
-                sources: own,
                 speaks_protocol,
-                native: runtime(source, &all),
+                standing,
+                native,
+                ..Program::new(source.path.clone(), own)
             });
         }
     }
     programs
+}
+
+/// Whether a script is a program, or may be one. `reach` has the scripts that each one imports, directly or not.
+fn standing(at: usize, scripts: &[Script<'_>], reach: &[Vec<usize>]) -> Option<Standing> {
+    let source = scripts[at].source;
+    if source.name() == "__init__.py" {
+        return None;
+    }
+    let importers: Vec<_> =
+        (0..scripts.len()).filter(|other| *other != at && reach[*other].contains(&at)).collect();
+    // Some of the files that import each other, and that nothing else imports, must be programs.
+    if importers.iter().all(|other| reach[at].contains(other)) {
+        let rank = |at: usize| {
+            let source = scripts[at].source;
+            let is_main = source
+                .path
+                .file_stem()
+                .is_some_and(|stem| ["main", "__main__"].iter().any(|name| stem == *name));
+            (is_main || has_main_guard(source), has_top_level_call(source))
+        };
+        if importers.iter().all(|other| rank(*other) <= rank(at)) {
+            return Some(Standing::Node);
+        }
+    }
+    // A solution may extend an earlier one, which is then both a module and a program.
+    let is_runnable = !source.shebang().is_empty() || has_main_guard(source);
+    let is_loaded = scripts.iter().any(|script| script.loads.contains(&at));
+    if is_runnable && mentions_reply(&[source]) {
+        return Some(Standing::Node);
+    }
+    let is_solution = mentions_reply(&[source]) || hint_of(&source.path).is_definite();
+    let starts = has_main_guard(source) || has_top_level_call(source);
+    (is_solution && starts).then_some(if is_loaded { Standing::Fallback } else { Standing::Node })
+}
+
+fn has_main_guard(source: &Source) -> bool {
+    ["__main__", "require.main", "import.meta.main"].iter().any(|text| source.text.contains(text))
+}
+
+/// Whether a statement at the top level does more than declare or assign.
+fn has_top_level_call(source: &Source) -> bool {
+    source
+        .text
+        .lines()
+        .filter(|line| line.starts_with(|first: char| first.is_alphabetic() || "_(".contains(first)))
+        .any(|line| {
+            let word = line
+                .split(|letter: char| !letter.is_alphanumeric() && letter != '_')
+                .next()
+                .unwrap_or_default();
+            let is_call = line.find(['(', '=']).is_some_and(|at| line[at..].starts_with('('));
+            ["for", "while"].contains(&word)
+                || is_call && !DECLARATIONS.split_whitespace().any(|known| known == word)
+        })
+}
+
+fn is_type_import(line: &str) -> bool {
+    line.starts_with("import type ") || line.starts_with("export type ")
 }
 
 /// Whether a script handles messages itself, or imports a library for that. A plotting script may mention Maelstrom too.
@@ -61,7 +127,7 @@ fn is_node(source: &Source) -> bool {
 }
 
 /// Whether a file is a test, a configuration, a declaration, or compiled from the TypeScript file beside it.
-fn is_auxiliary(source: &Source, root: &Path) -> bool {
+pub(super) fn is_auxiliary(source: &Source, root: &Path) -> bool {
     let stem = source.path.file_stem().unwrap_or_default().to_string_lossy();
     let is_test_directory =
         |name: &std::ffi::OsStr| ["test", "tests", "__tests__"].iter().any(|known| name == *known);
@@ -85,14 +151,13 @@ fn import_lines(source: &Source) -> impl Iterator<Item = &str> {
     source.text.lines().map(str::trim_start).filter(is_import)
 }
 
-/// The places in `all` of the scripts that `source` imports.
-fn imports(source: &Source, all: &[&Source]) -> Vec<usize> {
+/// The places in `all` of the scripts that these lines of `source` import.
+fn imports<'s>(source: &Source, lines: impl Iterator<Item = &'s str>, all: &[&Source]) -> Vec<usize> {
     let modules: Vec<PathBuf> = match is_python(source) {
-        true => import_lines(source).flat_map(python_modules).collect(),
+        true => lines.flat_map(python_modules).collect(),
         false => {
-            let relative = import_lines(source)
-                .flat_map(|line| line.split(['\'', '"']))
-                .filter(|text| text.starts_with('.'));
+            let relative =
+                lines.flat_map(|line| line.split(['\'', '"'])).filter(|text| text.starts_with('.'));
             relative.map(|text| normalized(&source.directory().join(text))).collect()
         }
     };

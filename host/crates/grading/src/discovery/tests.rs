@@ -6,18 +6,31 @@ const GO_MOD: &str = "module glomers\n\nrequire github.com/jepsen-io/maelstrom/d
 const GO_MAIN: &str = "package main\n\nfunc main() {}\n";
 const RUST_MAIN: &str = "#[tokio::main]\nasync fn main() {}\n";
 
-/// What is found among these files, relative to their directory.
-fn found(files: &[(&str, &str)]) -> Vec<String> {
+/// Searches these files, and returns the texts that `describe` gives, with paths relative to their directory.
+fn search(files: &[(&str, &str)], describe: fn(Discovery) -> Vec<String>) -> Vec<String> {
     let directory = tempfile::tempdir().unwrap();
     let root = dunce::canonicalize(directory.path()).unwrap();
     for (path, text) in files {
         fs::create_dir_all(root.join(path).parent().unwrap()).unwrap();
         fs::write(root.join(path), text).unwrap();
     }
-    let Discovery { candidates, unknown, .. } = Discovery::of(&root).unwrap();
-    let names = candidates.iter().map(|candidate| candidate.solution.to_string());
-    let names = names.chain(unknown.map(|project| project.language.to_owned()));
-    names.map(|name| name.replace(&format!("{}/", root.display()), "")).collect()
+    let texts = describe(Discovery::of(&root).unwrap());
+    texts.iter().map(|text| text.replace(&format!("{}/", root.display()), "")).collect()
+}
+
+/// The candidates. A `?` follows those that count only if they run as nodes.
+fn found(files: &[(&str, &str)]) -> Vec<String> {
+    search(files, |Discovery { candidates, unknown, .. }| {
+        let mark = |candidate: &Candidate| if candidate.standing == Standing::Fallback { "?" } else { "" };
+        let names = candidates.iter().map(|candidate| format!("{}{}", candidate.solution, mark(candidate)));
+        names.chain(unknown.map(|project| project.language.to_owned())).collect()
+    })
+}
+
+/// The paths that the search reports as skipped.
+fn omitted(files: &[(&str, &str)]) -> Vec<String> {
+    let texts = search(files, |found| found.omissions.iter().map(ToString::to_string).collect());
+    texts.iter().map(|text| text.split_once(": ").unwrap().0.to_owned()).collect()
 }
 
 #[test]
@@ -117,4 +130,138 @@ fn a_plugin_is_found_without_its_sdk_and_a_workload_is_not() {
         ("mine/plugin.go", GO_MAIN),
     ];
     assert_eq!(found(&files), ["gossip", "mine"]);
+}
+
+#[test]
+fn solutions_inside_maelstrom_are_found_and_its_demos_are_not() {
+    let launcher = "#!/bin/sh\nexec java -jar \"$here/lib/maelstrom.jar\"";
+    for (marker, text) in
+        [("lib/maelstrom.jar", ""), ("src/maelstrom/core.clj", "init_ok"), ("maelstrom", launcher)]
+    {
+        for top in ["", "tools/v0.2/"] {
+            let paths = [marker, "demo/js/gossip.js", "mine/echo.js"].map(|path| format!("{top}{path}"));
+            let files = [(&*paths[0], text), (&*paths[1], "'init_ok'"), (&*paths[2], "'init_ok'")];
+            assert_eq!(found(&files), [&*paths[2]], "{marker}");
+            assert_eq!(omitted(&files), [format!("{top}demo")], "{marker}");
+        }
+    }
+    assert_eq!(found(&[("demo/echo.js", "'init_ok'")]), ["demo/echo.js"]);
+    let library = "module github.com/jepsen-io/maelstrom/demo/go\n";
+    let files = [
+        ("lib/go.mod", library),
+        ("lib/cmd/maelstrom-echo/main.go", GO_MAIN),
+        ("lib/cmd/kafka/main.go", GO_MAIN),
+    ];
+    assert_eq!(found(&files), ["lib/cmd/kafka"]);
+}
+
+#[test]
+fn source_code_without_a_solution_is_reported_and_other_files_are_not() {
+    for (path, text, expected) in [
+        ("hello.py", "print(1)", "hello.py"),
+        ("tests/echo.py", "'init_ok'", "tests/echo.py"),
+        ("node/node.go", "package node", "node/node.go"),
+        ("src/lib.rs", "", "src/lib.rs"),
+        ("Main.java", "class Main {}", "Main.java"),
+        ("node.rkt", "", "node.rkt"),
+        ("node.sh", "jq '.type = \"init_ok\"'", "node.sh"),
+        ("dist/echo.js", "", "dist"),
+        (".mine/echo.js", "'init_ok'", ".mine"),
+        ("big.js", &" ".repeat(1 << 20), "big.js"),
+    ] {
+        assert_eq!((found(&[(path, text)]), omitted(&[(path, text)])), (vec![], vec![expected.to_owned()]));
+    }
+    let files = [
+        ("README.md", "init_ok"),
+        ("go.mod", GO_MOD),
+        ("install.sh", "#!/bin/sh"),
+        (".git/hooks/check.py", ""),
+        (".vscode/task.js", ""),
+        ("node_modules/glomers/index.js", "'init_ok'"),
+        ("env/pyvenv.cfg", ""),
+        ("env/lib/glomers.py", "'init_ok'"),
+        ("store/latest", ""),
+    ];
+    assert_eq!(omitted(&files), [""; 0]);
+    assert_eq!(omitted(&[("echo.py", "'init_ok'"), ("kafka.py", "# To do."), ("plot.py", "")]), ["kafka.py"]);
+}
+
+#[test]
+fn go_build_constraints_select_the_programs() {
+    let node = "package main\nfunc main() { println(\"echo_ok\") }\n";
+    let ignored = format!("//go:build ignore\n\n{node}");
+    let files = [
+        ("echo/main.go", node),
+        ("echo/main_windows.go", node),
+        ("echo/_old.go", node),
+        ("echo/old.go", &ignored),
+        ("echo/notes.go", "package main\n/*\nfunc main() {}\n*/"),
+        ("kafka/draft.go", &ignored),
+    ];
+    assert_eq!(found(&files), ["echo"]);
+    assert_eq!(omitted(&files), ["echo/old.go", "kafka/draft.go"]);
+    assert_eq!(found(&[("a.go", &ignored), ("b.go", &ignored)]), ["a.go", "b.go"]);
+
+    let twice = "package main\ntype body int\n";
+    assert_eq!(
+        found(&[("echo/main.go", node), ("echo/a.go", twice), ("echo/b.go", twice)]),
+        ["echo/main.go"]
+    );
+    let tagged = ["echo", "ch3b", "debug_kafka"].map(|tag| format!("//go:build {tag}\n\npackage main\n"));
+    let files = [("n/main.go", node), ("n/a.go", &tagged[0]), ("n/b.go", &tagged[1]), ("n/c.go", &tagged[2])];
+    assert_eq!(found(&files), ["n?", "n@ch3b", "n@echo"]);
+}
+
+#[test]
+fn cargo_features_that_name_a_challenge_are_programs() {
+    let main =
+        r#"#[cfg(any(feature = "echo", feature = "kafka", feature = "log"))] fn main() { "init_ok"; }"#;
+    let found_with = |defaults: &str| {
+        let features =
+            "echo = []\nkafka = []\nlog = []\ncounter = []\nuuid = ['dep:uuid']\nall = ['echo', 'kafka']";
+        found(&[
+            ("Cargo.toml", &format!("[features]\ndefault = [{defaults}]\n{features}")),
+            ("src/main.rs", main),
+        ])
+    };
+    assert_eq!(found_with("'echo', 'log'"), ["src/main.rs", "src/main.rs@log,kafka"]);
+    assert_eq!(found_with(""), ["src/main.rs?", "src/main.rs@echo", "src/main.rs@kafka"]);
+    assert_eq!(found_with("'all'"), ["src/main.rs"]);
+}
+
+#[test]
+fn an_imported_script_may_be_a_program() {
+    let wire = "import type { Body } from './echo'\nimport type { Id } from './types'\n'init_ok'";
+    let files = [
+        ("echo.ts", "import { serve } from './wire'\nserve('echo_ok')"),
+        ("ids.ts", "import { serve } from './wire'\nserve('generate_ok')"),
+        ("types.ts", "export type Id = { type: 'send_ok' }"),
+        ("wire.ts", wire),
+    ];
+    assert_eq!(found(&files), ["echo.ts", "ids.ts"]);
+    let files =
+        [("echo.py", "import node\nnode.run('echo_ok')"), ("node.py", "import echo\nreply = 'init_ok'")];
+    assert_eq!(found(&files), ["echo.py"]);
+    assert_eq!(found(&[files[0], files[1], ("ids.py", "import node")]), ["echo.py?", "ids.py"]);
+}
+
+#[test]
+fn the_advice_for_another_language_follows_its_build_file() {
+    for (source, others, expected) in [
+        ("a/src/N.java", &[("a/build.gradle", "")][..], "cd a && gradle -q jar"),
+        (
+            "a/src/N.kt",
+            &[("a/build.gradle.kts", "application"), ("gradlew", "")],
+            "cd a && ../gradlew -q installDist",
+        ),
+        ("a/src/N.kt", &[("a/pom.xml", ""), ("a/mvnw", ""), ("b/gradlew", "")], "cd a && ./mvnw -q package"),
+        ("a/src/N.java", &[("a/build.sbt", ""), ("pom.xml", "")], "cd a && sbt assembly"),
+        ("a/n.cpp", &[("a/CMakeLists.txt", ""), ("a/Makefile", "")], "cmake --build"),
+        ("a/N.cs", &[("a/Echo.csproj", "")], "dotnet out/Echo.dll"),
+        ("a/N.java", &[("b/pom.xml", "")], "{ command = \"java a/N.java\" }"),
+    ] {
+        let files = [&[(source, "init_ok")], others].concat();
+        let advice = search(&files, |found| vec![found.unknown.unwrap().example]).concat();
+        assert!(advice.contains(expected), "{advice}");
+    }
 }

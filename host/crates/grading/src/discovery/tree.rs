@@ -1,4 +1,4 @@
-//! Reads the source files below a directory, and leaves out dependencies, build products and copies of Maelstrom.
+//! Reads the source files below a directory, and leaves out dependencies, build products and Maelstrom's own files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -7,31 +7,36 @@ use anyhow::{Context, Result, ensure};
 use glomers_campaign::project_file;
 use glomers_toolchains::{Language, program};
 
-use super::{PROTOCOL, foreign, scripts};
+use super::{PROTOCOL, foreign, maelstrom, scripts};
 
 /// A solutions repository has hundreds of entries. A home directory has far more, and is refused.
 const MAX_ENTRIES: usize = 50_000;
 
 /// Larger files are generated.
-const MAX_FILE_BYTES: u64 = 512 << 10;
+pub(super) const MAX_FILE_BYTES: u64 = 512 << 10;
 
 /// Directories of other people's code, and of generated code.
-const SKIPPED: [&str; 10] = [
-    "node_modules",
-    "vendor",
-    "testdata",
-    "__pycache__",
-    "site-packages",
-    "target",
-    "dist",
-    "_build",
-    "deps",
-    "obj",
-];
+const SKIPPED: [&str; 7] = ["vendor", "testdata", "target", "dist", "_build", "deps", "obj"];
 
-/// Files that mark a directory to skip: a cache, a virtual environment, a store of runs, and Maelstrom's release and source.
-const MARKERS: [&str; 6] =
-    ["CACHEDIR.TAG", "pyvenv.cfg", "latest", "lib/maelstrom.jar", "src/maelstrom/core.clj", "demo/ruby"];
+/// Directories that never hold a user's source, and files that mark such a directory.
+const TOOLS: [&str; 9] =
+    ["node_modules", "__pycache__", "site-packages", ".git", ".hg", ".jj", ".cache", ".local", ".cargo"];
+const TOOL_MARKERS: [&str; 2] = ["CACHEDIR.TAG", "pyvenv.cfg"];
+
+/// Why a directory is not searched.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Skip {
+    /// A cache, installed packages, the plugin SDK, or version control.
+    Tool,
+    Demos,
+    Maelstrom,
+    Store,
+    Hidden,
+    Name,
+    /// Links can form cycles.
+    Link,
+    Unreadable,
+}
 
 /// A source file or a manifest.
 pub(super) struct Source {
@@ -48,18 +53,23 @@ pub(super) struct Tree {
     /// The source directories of plugins. Their files are not among `sources`.
     pub plugins: Vec<PathBuf>,
     pub project_files: Vec<PathBuf>,
+    /// The files that are not among `sources`.
+    pub other_files: Vec<PathBuf>,
+    pub skipped: Vec<(PathBuf, Skip)>,
 }
 
 impl Source {
-    fn read(path: PathBuf) -> Option<Source> {
+    pub fn read(path: &Path) -> Option<Source> {
         let extension = path.extension().unwrap_or_default().to_str()?;
-        let is_wanted = ["", "go", "mod", "rs", "toml"].contains(&extension)
-            || scripts::EXTENSIONS.contains(&extension)
-            || foreign::extensions().any(|known| known == extension);
+        let is_wanted = ["", "mod", "toml"].contains(&extension) || is_source_extension(extension);
         path.metadata().ok().filter(|file| is_wanted && file.is_file() && file.len() <= MAX_FILE_BYTES)?;
-        let text = String::from_utf8_lossy(&fs::read(&path).ok()?).trim_start_matches('\u{feff}').to_owned();
+        let text = String::from_utf8_lossy(&fs::read(path).ok()?).trim_start_matches('\u{feff}').to_owned();
         let folded = text.replace('_', "").to_ascii_lowercase();
-        (!extension.is_empty() || text.starts_with("#!")).then_some(Source { path, text, folded })
+        (!extension.is_empty() || text.starts_with("#!")).then(|| Source {
+            path: path.to_owned(),
+            text,
+            folded,
+        })
     }
 
     pub fn name(&self) -> &str {
@@ -103,7 +113,7 @@ impl Source {
 impl Tree {
     pub fn read(root: &Path) -> Result<Tree> {
         let root = dunce::canonicalize(root).with_context(|| format!("cannot find {}", root.display()))?;
-        let (mut files, mut plugins, mut count) = (Vec::new(), Vec::new(), 0);
+        let (mut files, mut plugins, mut skipped, mut count) = (Vec::new(), Vec::new(), Vec::new(), 0);
         let mut pending = vec![root.clone()];
         while let Some(directory) = pending.pop() {
             let is_plugin = is_plugin(&directory);
@@ -111,19 +121,23 @@ impl Tree {
                 files.push(directory.join(project_file::NAME));
                 plugins.push(directory.clone());
             }
-            // An unreadable directory has nothing that could be built.
-            for entry in fs::read_dir(&directory).into_iter().flatten().flatten() {
+            let Ok(entries) = fs::read_dir(&directory) else {
+                skipped.push((directory, Skip::Unreadable));
+                continue;
+            };
+            for entry in entries.flatten() {
                 count += 1;
                 ensure!(
                     count <= MAX_ENTRIES,
                     "{} has more than {MAX_ENTRIES} files; run this in the repository of your solutions, or pass --program PATH",
                     root.display()
                 );
-                // Links to directories are not followed, because they can form cycles.
-                match (entry.path(), entry.file_type().is_ok_and(|kind| kind.is_dir())) {
-                    (path, true) if !is_skipped(&path) => pending.push(path),
-                    (path, false) => files.push(path),
-                    _ => {}
+                let path = entry.path();
+                match path.is_dir().then(|| skip_of(&path)) {
+                    Some(Some(skip)) => skipped.push((path, skip)),
+                    Some(None) => pending.push(path),
+                    None if maelstrom::is_internal(&path) => {}
+                    None => files.push(path),
                 }
             }
         }
@@ -136,12 +150,15 @@ impl Tree {
             .cloned()
             .collect();
         files.retain(|file| !plugins.iter().any(|plugin| file.starts_with(plugin)));
-        Ok(Tree {
-            root,
-            sources: files.into_iter().filter_map(Source::read).collect(),
-            plugins,
-            project_files,
-        })
+        skipped.sort_by(|a, b| a.0.cmp(&b.0));
+        let (mut sources, mut other_files) = (Vec::new(), Vec::new());
+        for file in files {
+            match Source::read(&file) {
+                Some(source) => sources.push(source),
+                None => other_files.push(file),
+            }
+        }
+        Ok(Tree { root, sources, plugins, project_files, other_files, skipped })
     }
 
     pub fn with_extension(&self, extensions: &'static [&str]) -> impl Iterator<Item = &Source> {
@@ -149,15 +166,34 @@ impl Tree {
     }
 }
 
-fn is_skipped(directory: &Path) -> bool {
-    let name = directory.file_name().unwrap_or_default().to_string_lossy();
-    let is_sdk = name == "glomers"
+/// Whether the search reads code with this extension.
+pub(super) fn is_source_extension(extension: &str) -> bool {
+    ["go", "rs"].contains(&extension)
+        || scripts::EXTENSIONS.contains(&extension)
+        || foreign::language_of(extension).is_some()
+}
+
+pub(super) fn belongs_to_tool(directory: &Path) -> bool {
+    let is_sdk = directory.ends_with("glomers")
         && directory.parent().is_some_and(glomers_toolchains::is_plugin)
         && !program::is_program(directory);
-    name.starts_with('.')
-        || SKIPPED.contains(&&*name)
-        || is_sdk
-        || MARKERS.iter().any(|marker| directory.join(marker).symlink_metadata().is_ok())
+    is_sdk
+        || TOOLS.iter().any(|name| directory.ends_with(name))
+        || TOOL_MARKERS.iter().any(|marker| directory.join(marker).exists())
+}
+
+fn skip_of(directory: &Path) -> Option<Skip> {
+    let name = directory.file_name().unwrap_or_default().to_string_lossy();
+    let skips = [
+        (Skip::Tool, belongs_to_tool(directory)),
+        (Skip::Demos, maelstrom::is_demos(directory)),
+        (Skip::Maelstrom, maelstrom::is_internal(directory)),
+        (Skip::Store, directory.join("latest").symlink_metadata().is_ok()),
+        (Skip::Hidden, name.starts_with('.')),
+        (Skip::Name, SKIPPED.contains(&&*name)),
+        (Skip::Link, directory.is_symlink()),
+    ];
+    skips.into_iter().find_map(|(skip, applies)| applies.then_some(skip))
 }
 
 /// Whether a directory holds the source of a node plugin. Ordinary projects have `go.mod` and `Cargo.toml` too, and a workload
