@@ -1,15 +1,20 @@
-//! A WASI preview 1 command: checks the compiled module, and gives each thread its own store and instance.
+//! A WASI preview 1 command: compiles and checks the module, and gives each thread its own store and instance.
 
 use std::sync::{Arc, OnceLock};
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, bail, ensure};
 use wasmtime::{AsContextMut, Extern, ExternType, Linker, MemoryType, Module, SharedMemory, Store};
 
+use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::{Guest, LinearMemory, PAGE};
+use super::tiers::{Policy, Source, Tiers};
 use super::{rewrite, threads, wasi};
-use crate::sandbox::{Sandbox, exception, heap};
+use crate::sandbox::{Cache, Sandbox, Tier, exception, heap, proposals, shortage};
+
+/// The number of events was measured on Go programs.
+const POLICY: Policy = Policy { break_even_events: 80_000, is_cumulative: false };
 
 #[derive(Clone)]
 pub(super) struct Command {
@@ -20,7 +25,32 @@ pub(super) struct Command {
 }
 
 impl Command {
-    pub fn link(sandbox: &'static Sandbox, module: Module) -> Result<Command> {
+    /// Compiles a module, or takes it from the cache.
+    pub fn load(cache: &Cache, wasm: &[u8]) -> Result<Tiers<Command>> {
+        match wasm {
+            [0, b'a', b's', b'm', 1, 0, 0, 0, ..] => {}
+            [0, b'a', b's', b'm', _, _, 1, 0, ..] => bail!(
+                "this is a WebAssembly component. If it is a plugin, pass it to --plugin; otherwise build it for WASI \
+                 preview 1 (wasm32-wasip1)"
+            ),
+            _ => bail!("this is not a WebAssembly module"),
+        }
+        let rewrite::Prepared { wasm, has_threads } = rewrite::prepare(wasm).map_err(invalid)?;
+        Tiers::load(cache, &Source { wasm: &wasm, has_threads }, POLICY, Command::compile)
+    }
+
+    fn compile(cache: &Cache, &Source { wasm, has_threads }: &Source<'_>, tier: Tier) -> Result<Command> {
+        let sandbox = sandbox(tier, has_threads)?;
+        let explain = |error| {
+            // A failure of the baseline tier is never shown.
+            let features = (tier == Tier::Optimized).then(|| sandbox.engine().get_wasm_features());
+            let unsupported = || Some(format!("this module {}", proposals::unsupported(wasm, features?)?));
+            shortage::explain(&error).or_else(unsupported).map_or_else(|| invalid(&error), anyhow::Error::msg)
+        };
+        Command::link(sandbox, cache.module(sandbox.engine(), wasm).map_err(explain)?)
+    }
+
+    fn link(sandbox: &'static Sandbox, module: Module) -> Result<Command> {
         ensure!(
             matches!(module.get_export("_start"), Some(ExternType::Func(_))),
             "this module is a library, not a command: it does not export `_start`"
@@ -63,6 +93,10 @@ impl Command {
     pub fn launcher(&self) -> Launcher {
         Launcher { command: self.clone(), shared_memory: Arc::default() }
     }
+}
+
+fn invalid(error: impl std::fmt::Display) -> anyhow::Error {
+    anyhow!("this module is invalid: {error:#}")
 }
 
 /// Adds the [`Stop`] for an uncaught exception or an exhausted garbage-collected heap.

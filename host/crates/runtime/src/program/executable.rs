@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use anyhow::Result;
 
-use super::command;
+use super::command::{self, Command};
 use super::kernel::Thread;
 use super::model::ProcessModel;
-use super::script::Script;
+use super::script::{Interpreter, Script};
 use super::tiers::Tiers;
 use crate::sandbox::{Cache, Sandbox};
 
@@ -23,8 +23,8 @@ pub struct Executable {
 
 #[derive(Clone)]
 enum Format {
-    Command(Arc<Tiers>),
-    Script(Script),
+    Command(Arc<Tiers<Command>>),
+    Script { interpreter: Arc<Tiers<Interpreter>>, source: Arc<str> },
 }
 
 /// A thread's stack and store. Dropping it ends the thread.
@@ -39,7 +39,7 @@ pub(super) enum Launcher {
 impl Executable {
     /// Compiles a WASI preview 1 command, or takes it from the cache. The error says why the file cannot be run.
     pub fn command(cache: &Cache, wasm: &[u8]) -> Result<Executable> {
-        Tiers::load(cache, wasm)
+        Command::load(cache, wasm)
             .map(|tiers| Executable::new(Format::Command(Arc::new(tiers)), blake3::hash(wasm)))
     }
 
@@ -47,8 +47,8 @@ impl Executable {
     /// process passes `source` to it.
     pub fn script(cache: &Cache, interpreter: &[u8], source: &str) -> Result<Executable> {
         let code_hash = blake3::keyed_hash(blake3::hash(source.as_bytes()).as_bytes(), interpreter);
-        Script::load(cache, interpreter, source)
-            .map(|script| Executable::new(Format::Script(script), code_hash))
+        let interpreter = Interpreter::load(cache, interpreter)?;
+        Ok(Executable::new(Format::Script { interpreter, source: source.into() }, code_hash))
     }
 
     fn new(format: Format, code_hash: blake3::Hash) -> Executable {
@@ -71,7 +71,7 @@ impl Executable {
     pub fn has_shared_memory(&self) -> bool {
         match &self.format {
             Format::Command(tiers) => tiers.current().has_threads(),
-            Format::Script(_) => false,
+            Format::Script { .. } => false,
         }
     }
 
@@ -84,16 +84,18 @@ impl Executable {
     /// Announces about how many events the next processes will handle. If that justifies faster code, it is compiled now.
     #[doc(hidden)]
     pub fn prepare_for(&self, expected_events: u64) {
-        if let Format::Command(tiers) = &self.format {
-            tiers.prepare_for(expected_events);
+        match &self.format {
+            Format::Command(tiers) => tiers.prepare_for(expected_events),
+            Format::Script { interpreter, .. } => interpreter.prepare_for(expected_events),
         }
     }
 
     /// Reports how many events some processes have handled, which counts towards [`Executable::prepare_for`].
     #[doc(hidden)]
     pub fn count_events(&self, events: u64) {
-        if let Format::Command(tiers) = &self.format {
-            tiers.count(events);
+        match &self.format {
+            Format::Command(tiers) => tiers.count(events),
+            Format::Script { interpreter, .. } => interpreter.count(events),
         }
     }
 
@@ -107,7 +109,10 @@ impl Executable {
     pub(super) fn launcher(&self) -> Launcher {
         match &self.format {
             Format::Command(tiers) => Launcher::Command(tiers.current().launcher()),
-            Format::Script(script) => Launcher::Script(script.clone()),
+            Format::Script { interpreter, source } => Launcher::Script(Script {
+                interpreter: interpreter.current().clone(),
+                source: source.clone(),
+            }),
         }
     }
 }
@@ -121,7 +126,7 @@ impl Launcher {
     pub(super) fn sandbox(&self) -> &'static Sandbox {
         match self {
             Launcher::Command(launcher) => launcher.command.sandbox,
-            Launcher::Script(script) => script.sandbox,
+            Launcher::Script(script) => script.interpreter.sandbox,
         }
     }
 

@@ -11,6 +11,7 @@
 //! name; its `.cwasm` holds the component as it is.
 
 mod artefact;
+mod counter;
 mod eviction;
 mod lease;
 pub mod record;
@@ -29,6 +30,7 @@ use wasmtime::component::Component;
 use wasmtime::{Engine, Module, Strategy};
 
 use self::artefact::Artefact;
+pub(crate) use self::counter::Counter;
 pub use self::eviction::{Deferral, build_directory, size_and_limit, tree_bytes, trim};
 use self::eviction::{is_artefact, is_key};
 pub use self::lease::{hold, release};

@@ -5,7 +5,9 @@ mod files;
 mod system;
 mod wasi;
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use wasmtime::component::{InstancePre, Linker};
 use wasmtime::{Result, Store, StoreContextMut, Trap};
@@ -14,6 +16,7 @@ use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::Guest;
+use super::tiers::{Policy, Source, Tiers};
 use crate::sandbox::{Cache, Sandbox, Tier};
 
 /// The WIT text of the world `script`, which interpreters implement.
@@ -21,25 +24,54 @@ pub const SCRIPT_WORLD: &str = include_str!("script.wit");
 
 type Context<'a> = StoreContextMut<'a, Guest>;
 
+/// The time to optimize an interpreter grows with its size, and so does the number of events that repay it.
+const BYTES_PER_BREAK_EVEN_EVENT: u64 = 64;
+
+/// A compiled interpreter.
 #[derive(Clone)]
-pub(super) struct Script {
+pub(super) struct Interpreter {
     pub sandbox: &'static Sandbox,
-    interpreter: InstancePre<Guest>,
-    source: Arc<str>,
+    instance: InstancePre<Guest>,
 }
 
-impl Script {
-    pub fn load(cache: &Cache, interpreter: &[u8], source: &str) -> anyhow::Result<Script> {
-        let sandbox = sandbox(Tier::Optimized, false)?;
+impl Interpreter {
+    /// Compiles an interpreter, or takes it from the cache. The programs of one host process share it.
+    pub fn load(cache: &Cache, wasm: &[u8]) -> anyhow::Result<Arc<Tiers<Interpreter>>> {
+        type Key = (Option<PathBuf>, [u8; 32]);
+        static LOADED: Mutex<BTreeMap<Key, Weak<Tiers<Interpreter>>>> = Mutex::new(BTreeMap::new());
+        let loaded = || LOADED.lock().unwrap_or_else(PoisonError::into_inner);
+        let key = (cache.directory().map(Path::to_owned), blake3::hash(wasm).into());
+        if let Some(tiers) = loaded().get(&key).and_then(Weak::upgrade) {
+            return Ok(tiers);
+        }
+        let break_even_events = wasm.len() as u64 / BYTES_PER_BREAK_EVEN_EVENT;
+        let policy = Policy { break_even_events, is_cumulative: true };
+        let source = Source { wasm, has_threads: false };
+        let tiers = Arc::new(Tiers::load(cache, &source, policy, Interpreter::compile)?);
+        loaded().insert(key, Arc::downgrade(&tiers));
+        Ok(tiers)
+    }
+
+    fn compile(cache: &Cache, source: &Source<'_>, tier: Tier) -> anyhow::Result<Interpreter> {
+        let sandbox = sandbox(tier, source.has_threads)?;
         let engine = sandbox.engine();
-        let component = cache.component(engine, interpreter)?;
+        let component = cache.component(engine, source.wasm)?;
         let mut linker = Linker::new(engine);
         system::link(&mut linker.instance("glomers:script/system")?)?;
         files::link(&mut linker.instance("glomers:script/files")?)?;
         wasi::link(&mut linker, &component)?;
-        Ok(Script { sandbox, interpreter: linker.instantiate_pre(&component)?, source: source.into() })
+        Ok(Interpreter { sandbox, instance: linker.instantiate_pre(&component)? })
     }
+}
 
+/// A program's source, and the interpreter that one of its processes runs on.
+#[derive(Clone)]
+pub(super) struct Script {
+    pub interpreter: Interpreter,
+    pub source: Arc<str>,
+}
+
+impl Script {
     /// Runs the program. The error has no backtrace, because its frames would be the interpreter's.
     pub async fn run(self, thread: Thread) -> Result<()> {
         let Err(error) = self.interpret(thread).await else { return Ok(()) };
@@ -59,11 +91,11 @@ impl Script {
             let kernel = thread.kernel();
             (kernel.arguments.clone(), kernel.environment.clone(), kernel.pid)
         };
-        let mut store = Store::new(self.interpreter.engine(), Guest::new(thread));
+        let mut store = Store::new(self.interpreter.sandbox.engine(), Guest::new(thread));
         store.limiter(|guest| guest);
         store.epoch_deadline_callback(|store| store.data().thread().kernel().check_deadline());
         store.set_epoch_deadline(1);
-        let instance = self.interpreter.instantiate_async(&mut store).await?;
+        let instance = self.interpreter.instance.instantiate_async(&mut store).await?;
         let run = instance.get_typed_func::<(&str, Vec<String>, Vec<String>, u32), ()>(&mut store, "run")?;
         run.call_async(&mut store, (&*self.source, words, variables, pid)).await
     }
