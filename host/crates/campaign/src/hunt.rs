@@ -129,6 +129,7 @@ impl Campaign<'_> {
             emit(Event::RunFinished(test, outcome));
         };
         let mut hunt = Hunt::new(&self.plan.trial, tally).sharded(options.shard);
+        hunt.postpone(&self.plan.trial.expensive_seeds(first), first);
         hunt.observe(&observer);
         hunt.cancelled = deadline.cancelled.clone();
         let (mut findings, mut search_time) = (Vec::new(), Duration::ZERO);

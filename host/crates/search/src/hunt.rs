@@ -2,6 +2,7 @@
 //! rare situation. Runs are planned in batches and counted in order, so the same seeds find the same on any number of cores.
 
 mod frontier;
+mod order;
 mod shard;
 mod volume;
 
@@ -14,6 +15,7 @@ use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
 use self::frontier::Frontier;
+use self::order::Order;
 pub use self::shard::Shard;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Problem, Valid};
@@ -50,6 +52,7 @@ pub struct Hunt<'a> {
     pub tally: Tally,
     /// Of what a smaller run would be welcome.
     pub wanted: Vec<Wanted>,
+    order: Order,
     frontier: Frontier,
     volume: Volume,
 }
@@ -156,14 +159,30 @@ impl<'a> Hunt<'a> {
     /// A hunt that goes on from there.
     pub fn new(runner: &'a dyn Runner, tally: Tally) -> Hunt<'a> {
         let cancelled = runner.test().given_up.clone();
-        let (wanted, frontier, volume) = Default::default();
-        Hunt { runner, observer: &|_, _| {}, shard: Shard::WHOLE, cancelled, tally, wanted, frontier, volume }
+        let (wanted, order, frontier, volume) = Default::default();
+        Hunt {
+            runner,
+            observer: &|_, _| {},
+            shard: Shard::WHOLE,
+            cancelled,
+            tally,
+            wanted,
+            order,
+            frontier,
+            volume,
+        }
     }
 
     /// The same hunt on the seeds of one shard.
     pub fn sharded(mut self, shard: Shard) -> Hunt<'a> {
         self.tally.next = shard.first_from(self.tally.next);
         Hunt { shard, ..self }
+    }
+
+    /// Moves these seeds behind the first batches, in the given order. `first` is the seed at which the hunt began, even if it has been
+    /// resumed since. The seeds must lie within those batches, and the shard must already be set.
+    pub fn postpone(&mut self, expensive: &[Seed], first: u64) {
+        self.order = Order::postponing(expensive, first, self.shard);
     }
 
     /// Shows all further runs to `observer`.
@@ -217,8 +236,12 @@ impl<'a> Hunt<'a> {
 
     /// Chooses the run at this place of the next batch. Every kind of run uses up one seed.
     fn plan(&mut self, place: u64) -> Attempt {
-        let seed = Seed(self.tally.next.wrapping_add(place * self.shard.count()));
+        let position = self.tally.next.wrapping_add(place * self.shard.count());
+        let seed = self.order.seed_at(position);
         let fresh = |seed| Attempt { seed, branches: Vec::new() };
+        if self.order.is_postponed(position) {
+            return fresh(seed);
+        }
         if place == 0 && self.volume.is_due() {
             return fresh(self.runner.high_volume_seed(seed).unwrap_or(seed));
         }
@@ -233,7 +256,8 @@ impl<'a> Hunt<'a> {
         let tally = &mut self.tally;
         let is_fresh = attempt.branches.is_empty();
         let seed = is_fresh.then_some(attempt.seed.0);
-        self.volume.add(is_fresh && attempt.seed.0 != tally.next, &lesson.assertions, lesson.events);
+        let has_high_volume = is_fresh && attempt.seed != self.order.seed_at(tally.next);
+        self.volume.add(has_high_volume, &lesson.assertions, lesson.events);
         if lesson.wrong.is_empty() && lesson.is_judged && lesson.events < MAX_EVENTS {
             self.frontier.add(attempt, &lesson.visits);
         }

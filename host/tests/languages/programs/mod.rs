@@ -9,6 +9,7 @@ mod go_races;
 mod javascript;
 mod loops;
 mod python;
+mod quick_start;
 mod rebuilds;
 mod refusals;
 mod rust;

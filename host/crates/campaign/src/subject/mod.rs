@@ -110,6 +110,11 @@ pub trait Subject: Send + Sync + 'static {
         1
     }
 
+    /// Whether a run's cost comes mostly from its operations, and a thousand of them take long enough to delay a hunt.
+    fn has_expensive_operations(&self) -> bool {
+        false
+    }
+
     /// Whether nodes store data that is meant to survive a crash, as a run of `test` shows.
     fn uses_disk(&self, _test: &Test) -> bool {
         false

@@ -145,6 +145,11 @@ impl Subject for ProgramSubject {
         if self.server.is_some() { SERVER_TIME_FACTOR } else { 1 }
     }
 
+    fn has_expensive_operations(&self) -> bool {
+        // A server is also expensive while it is idle.
+        self.server.is_none()
+    }
+
     fn uses_disk(&self, test: &Test) -> bool {
         cluster_keeps_state(|| ProgramCluster::with_server(&self.program, self.server.as_ref(), test), test)
     }

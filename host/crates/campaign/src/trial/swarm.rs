@@ -1,6 +1,7 @@
 //! Swarm testing: each run has a configuration of its own (Groce et al., "Swarm Testing", 2012). With everything at once one
 //! fault hides what another would show; and what shows in three nodes on a fast network may never show in five on a slow one.
 
+mod expensive;
 mod fixed;
 mod strategies;
 mod volume;
@@ -89,7 +90,7 @@ impl Swarm {
         let rng = &mut seed.stream("swarm", 0);
         if self.has_high_volume(base, seed) {
             self.choose_high_volume(&mut test, rng);
-        } else if self.has_rounds(&test) {
+        } else if self.has_rounds(base, seed) {
             self.choose_rounds(&mut test, rng);
         } else {
             self.choose_steady_load(&mut test, base, rng);

@@ -4,7 +4,7 @@ use glomers_simulator::Test;
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::network::{Distribution, LinkMode};
 use glomers_simulator::operator::{ADD_NODE, REMOVE_NODE};
-use glomers_simulator::random::{Stream, heavy_tail};
+use glomers_simulator::random::{Seed, Stream, heavy_tail};
 use glomers_simulator::strategies::{Branch, Strategy};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -16,16 +16,21 @@ use super::{NS_PER_MS, Swarm, one_of, seldom, stretch};
 const SCALES_MS: [u64; 16] =
     [300, 300, 700, 700, 700, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 1_000, 2_000, 2_000, 5_000];
 
+/// The seeds up to this one have more steady load, so that a short hunt tries it too.
+pub(super) const LAST_EARLY_SEED: u64 = 64;
+
 impl Swarm {
-    /// Whether a run consists of rounds. Most do, because they cost a fraction of a run under steady load. Rounds have no
-    /// rate and no nemesis interval, so they cannot honour those flags.
-    pub(super) fn has_rounds(&self, test: &Test) -> bool {
-        // The first seeds have more steady load, so that a short hunt tries it too.
-        let steady_one_in = if test.seed.0 <= 64 { 4 } else { 32 };
+    /// Whether any run may consist of rounds. Rounds have no rate and no nemesis interval, so they cannot honour those flags.
+    pub(super) fn allows_rounds(&self, test: &Test) -> bool {
         test.strategies.contain(Strategy::Rounds)
             && self.is_free(Dimension::Rate)
             && self.is_free(Dimension::NemesisInterval)
-            && test.seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) > 0
+    }
+
+    /// Whether a seed's run consists of rounds. Most do, because they cost a fraction of a run under steady load.
+    pub(super) fn has_rounds(&self, test: &Test, seed: Seed) -> bool {
+        let steady_one_in = if seed.0 <= LAST_EARLY_SEED { 4 } else { 32 };
+        self.allows_rounds(test) && seed.stream("swarm-rounds", 0).random_range(0..steady_one_in) > 0
     }
 
     /// A small cluster with enough clients for bursts, few keys, and values that are all but unique.
