@@ -17,6 +17,18 @@ pub struct Ports {
     pub missing_for_client: Vec<u16>,
 }
 
+/// How the nodes of a cluster are started.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Startup {
+    /// All start together, and every exit is a crash.
+    #[default]
+    Unsupervised,
+    /// All start together, and a server that gives up before the load is restarted.
+    Together,
+    /// Each starts once the one before it serves. All but the first are also restarted if they fail to rejoin after a fault.
+    InTurn,
+}
+
 /// The machines of a cluster, named by the index of their node.
 pub trait Machines {
     /// Whether the nodes' program can open sockets.
@@ -24,6 +36,12 @@ pub trait Machines {
 
     /// Whether the nodes are servers. Each then has a client program, which receives the node's Maelstrom messages.
     fn has_clients(&self) -> bool;
+
+    /// How the nodes are started.
+    fn startup(&self) -> Startup;
+
+    /// Whether a node's last process chose to exit, as `log.Fatal` does. A panic or a limitation of the simulator is no choice.
+    fn has_given_up(&self, node: usize) -> bool;
 
     /// Hands over the segments that leave now, and each time at which a machine newly wants [`Machines::wake`].
     fn flush(

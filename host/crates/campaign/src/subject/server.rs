@@ -1,18 +1,26 @@
 //! A server with its client program, as the `[server]` table of a TOML file describes them.
 
+mod client;
+
 use std::collections::BTreeMap;
+use std::fmt;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
+use glomers_protocol::HOST;
 use glomers_runtime::program::{ProcessModel, properties};
 use glomers_simulator::Test;
-use glomers_simulator::programs::{Placeholders, Server, SimulatedProgram};
+use glomers_simulator::programs::{FirstNode, Placeholders, Server, SimulatedProgram, Startup};
+use glomers_simulator::workload::Definition;
 use glomers_toolchains::program::Native;
-use serde::Deserialize;
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
 
-use super::program::{CAPABILITIES, ProgramSubject, process_options};
+use self::client::ClientTable;
+use super::program::{CAPABILITIES, ProgramSubject, command_line, process_options};
 use super::{Capabilities, Source, Subject};
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::{TestSpec, toml_file};
@@ -30,7 +38,7 @@ const FALLBACK: &str = "See the limits in the manual's chapter on servers";
 pub struct ServerTable {
     /// The import path of a Go package, or a path that begins with `.` or `/`.
     package: String,
-    client: PathBuf,
+    client: Client,
     #[serde(default)]
     args: Vec<String>,
     #[serde(default)]
@@ -41,6 +49,72 @@ pub struct ServerTable {
     /// Flags of `host test`, which the command line can override.
     #[serde(default)]
     flags: String,
+    first: Option<FirstTable>,
+    start: Option<Start>,
+}
+
+/// What differs on the first node.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FirstTable {
+    args: Option<Vec<String>>,
+    #[serde(default)]
+    env: BTreeMap<String, String>,
+    #[serde(default)]
+    files: BTreeMap<String, PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Start {
+    Together,
+    InTurn,
+}
+
+#[derive(Debug)]
+enum Client {
+    /// The path of the user's Go package.
+    Program(PathBuf),
+    BuiltIn(Box<ClientTable>),
+}
+
+// An untagged enum would hide which key is wrong.
+impl<'de> Deserialize<'de> for Client {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Client, D::Error> {
+        deserializer.deserialize_any(ClientVisitor)
+    }
+}
+
+struct ClientVisitor;
+
+impl<'de> Visitor<'de> for ClientVisitor {
+    type Value = Client;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the path of a client program, or a table with `protocol` and `port`")
+    }
+
+    fn visit_str<E: de::Error>(self, path: &str) -> Result<Client, E> {
+        Ok(Client::Program(path.into()))
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<Client, A::Error> {
+        Deserialize::deserialize(MapAccessDeserializer::new(table)).map(Client::BuiltIn)
+    }
+}
+
+impl ServerTable {
+    fn startup(&self, model: ProcessModel) -> Startup {
+        match (self.start, &self.client) {
+            (Some(Start::Together), _) => Startup::Together,
+            (Some(Start::InTurn), _) => Startup::InTurn,
+            (None, Client::BuiltIn(client)) if client.join.is_some() => Startup::InTurn,
+            _ if self.first.is_some() => Startup::InTurn,
+            // Such a table may have stored schedules from a release that restarted no server.
+            (None, Client::Program(_)) if model <= ProcessModel::V2 => Startup::Unsupervised,
+            _ => Startup::Together,
+        }
+    }
 }
 
 /// A TOML file with a `[server]` table.
@@ -49,6 +123,8 @@ pub struct ServerSource {
     file: PathBuf,
     table: ServerTable,
     defaults: TestSpec,
+    /// The arguments of the built-in client. There are none for a client program.
+    client_arguments: Vec<String>,
 }
 
 impl ServerSource {
@@ -60,10 +136,44 @@ impl ServerSource {
         }
         let Some(table) = toml_file::read::<File>(file)?.server else { return Ok(None) };
         let place = |key: &str| format!("{}, `{key}` of [server]", file.display());
-        let defaults = table.flags.parse().with_context(|| place("flags"))?;
-        table.args.iter().try_for_each(|text| check_placeholders(text)).with_context(|| place("args"))?;
-        table.env.values().try_for_each(|text| check_placeholders(text)).with_context(|| place("env"))?;
-        Ok(Some(ServerSource { file: file.to_owned(), table, defaults }))
+        let mut defaults: TestSpec = table.flags.parse().with_context(|| place("flags"))?;
+        let none = FirstTable::default();
+        let first = table.first.as_ref().unwrap_or(&none);
+        for (key, args) in
+            [("args", &table.args[..]), ("first.args", first.args.as_deref().unwrap_or_default())]
+        {
+            args.iter().try_for_each(|text| check_argument(text)).with_context(|| place(key))?;
+        }
+        for (key, env) in [("env", &table.env), ("first.env", &first.env)] {
+            env.values().try_for_each(|text| check_placeholders(text)).with_context(|| place(key))?;
+        }
+        let mut client_arguments = Vec::new();
+        if let Client::BuiltIn(client) = &table.client {
+            client_arguments =
+                client.arguments().with_context(|| format!("{}, [server.client]", file.display()))?;
+            // Maelstrom's checker would accept a missing key after an acknowledged write.
+            defaults = "--strict=answers".parse::<TestSpec>()?.overlay(&defaults)?;
+        }
+        Ok(Some(ServerSource { file: file.to_owned(), table, defaults, client_arguments }))
+    }
+
+    /// Rejects a path that leads to something other than Go, before a toolchain gives advice for Maelstrom programs.
+    fn check_language(&self) -> Result<()> {
+        let path = self.beside(&self.table.package);
+        let is_go = |file: &Path| {
+            file.extension().is_some_and(|extension| extension == "go" || extension == "wasm")
+                || file.ends_with("go.mod")
+                || file.ends_with("go.work")
+        };
+        let mut entries = fs::read_dir(&path).into_iter().flatten().flatten();
+        let is_path = self.table.package.starts_with(['.', '/']) || path.is_file();
+        ensure!(
+            !is_path || !path.exists() || is_go(&path) || entries.any(|entry| is_go(&entry.path())),
+            "{} is not the source of a Go package, and only Go servers can be simulated. To check a server in another language, \
+             record the history of its clients, and pass that to `{HOST} check`",
+            path.display()
+        );
+        Ok(())
     }
 
     fn beside(&self, path: impl AsRef<Path>) -> PathBuf {
@@ -71,7 +181,7 @@ impl ServerSource {
         if path.as_os_str().is_empty() { ".".into() } else { path }
     }
 
-    fn read_files(&self) -> Result<Vec<(String, Vec<u8>)>> {
+    fn read_files(&self, key: &str, files: &BTreeMap<String, PathBuf>) -> Result<Vec<(String, Vec<u8>)>> {
         let read = |(target, source): (&String, &PathBuf)| {
             let is_plain = |path: &str| path.split('/').all(|name| !matches!(name, "" | "." | ".."));
             ensure!(
@@ -89,21 +199,30 @@ impl ServerSource {
             );
             Ok((target.clone(), fs::read(&source).with_context(cannot)?))
         };
-        let files = self.table.files.iter().map(read).collect::<Result<_>>();
-        files.with_context(|| format!("{}, `files` of [server]", self.file.display()))
+        let files = files.iter().map(read).collect::<Result<_>>();
+        files.with_context(|| format!("{}, `{key}` of [server]", self.file.display()))
     }
 }
 
 /// Rejects a word in braces that is no placeholder. In an argument, that is almost certainly a mistake.
 fn check_placeholders(text: &str) -> Result<()> {
-    let expanded = Placeholders { nodes: &[String::new()], node: 0 }.expand(text);
+    check_expansion(text, &Placeholders { nodes: &[String::new(), String::new()], node: 0 }.expand(text))
+}
+
+/// The same for an argument, which may stand for several.
+fn check_argument(text: &str) -> Result<()> {
+    let words = Placeholders { nodes: &[String::new(), String::new()], node: 0 }.expand_argument(text);
+    words.iter().try_for_each(|word| check_expansion(text, word))
+}
+
+fn check_expansion(text: &str, expanded: &str) -> Result<()> {
     for (before, after) in expanded.split('{').zip(expanded.split('{').skip(1)) {
         let word = &after[..after.bytes().take_while(u8::is_ascii_lowercase).count()];
         let is_list = matches!(word, "nodes" | "peers");
         if !word.is_empty() && !before.ends_with('$') && (is_list || after[word.len()..].starts_with('}')) {
             bail!(
-                "{text:?} has an invalid placeholder `{word}`; use {{node}}, {{ip}}, {{number}}, or a list such as \
-                 {{nodes:FORMAT}} or {{peers:FORMAT}}"
+                "{text:?} has an invalid placeholder `{word}`; use {{node}}, {{ip}}, {{index}}, {{number}}, {{count}}, {{first}}, \
+                 or a list such as {{nodes:FORMAT}} or {{peers(;):FORMAT}}. {{nodes...:FORMAT}} must be a whole argument"
             );
         }
     }
@@ -136,13 +255,42 @@ impl Source for ServerSource {
         _: &mut Test,
         loader: &dyn Loader,
     ) -> Result<Arc<dyn Subject>> {
-        let ServerTable { package, client, args, env, .. } = &self.table;
+        let ServerTable { package, client, args, env, files, first, .. } = &self.table;
         let model = spec.process_model.and_then(ProcessModel::numbered).unwrap_or(ProcessModel::LATEST);
         ensure!(properties(model).has_sockets, "a server needs sockets; remove --process-model 1");
-        let (files, advice) = (self.read_files()?, |_: &Native| FALLBACK.to_owned());
+        let command_line = |args: &[String]| {
+            let mut arguments = command_line(&request.arguments);
+            arguments.splice(1..1, args.iter().cloned());
+            arguments
+        };
+        let (files, advice) = (self.read_files("files", files)?, |_: &Native| FALLBACK.to_owned());
+        let first = match first {
+            Some(FirstTable { args, env, files }) => FirstNode {
+                arguments: args.as_ref().map(|args| command_line(args)),
+                // `--env` overrides the table.
+                environment: env
+                    .clone()
+                    .into_iter()
+                    .filter(|(name, _)| spec.env.iter().all(|(given, _)| given != name))
+                    .collect(),
+                files: self.read_files("first.files", files)?,
+            },
+            None => FirstNode::default(),
+        };
         let place = |key: &str| format!("{}, `{key}` of [server]", self.file.display());
-        let client =
-            loader.build_program(&self.beside(client), model, &advice).with_context(|| place("client"))?;
+        self.check_language().with_context(|| place("package"))?;
+        let has_built_in_client = matches!(client, Client::BuiltIn(_));
+        ensure!(
+            !has_built_in_client || Definition::named(&spec.workload).is_err() || spec.workload == "lin-kv",
+            "{}: the built-in client serves lin-kv, not {}; remove --workload, or write a client program",
+            self.file.display(),
+            spec.workload
+        );
+        let client = match client {
+            Client::Program(path) => self.beside(path),
+            Client::BuiltIn(_) => client::unpack()?,
+        };
+        let client = loader.build_program(&client, model, &advice).with_context(|| place("client"))?;
         let built = match package.starts_with(['.', '/']) {
             true => loader.build_program(&self.beside(package), model, &advice),
             false => loader.build_go_package(&self.beside("."), package, model, &advice),
@@ -155,17 +303,30 @@ impl Source for ServerSource {
                 place(key)
             );
         }
-        let mut options = process_options(spec, &request.arguments);
-        options.arguments.splice(1..1, args.iter().cloned());
+        let mut options = process_options(spec, &[]);
+        let mut client_options = options.clone();
+        client_options.arguments.extend_from_slice(&self.client_arguments);
+        options.arguments = command_line(args);
         options.environment.splice(..0, env.clone());
-        let identity = format!("{:?}", (&built.hash, &client.hash, args, env, &files));
+        let mut identity = format!("{:?}", (&built.hash, &client.hash, args, env, &files));
+        // A table without these keys keeps the hash that its stored schedules have.
+        if has_built_in_client || self.table.first.is_some() || self.table.start.is_some() {
+            let ServerTable { first: table, start, .. } = &self.table;
+            identity += &format!("{:?}", (&self.client_arguments, table, &first.files, start));
+        }
         let name = PluginName {
             name: self.file.display().to_string(),
             hash: Some(blake3::hash(identity.as_bytes()).to_string()),
         };
         let program =
             |executable, options| SimulatedProgram { executable, options, fallback: FALLBACK.to_owned() };
-        let server = Server { client: program(client.executable, process_options(spec, &[])), files };
+        let server = Server {
+            client: program(client.executable, client_options),
+            has_built_in_client,
+            files,
+            first,
+            startup: self.table.startup(model),
+        };
         Ok(Arc::new(ProgramSubject {
             name,
             program: program(built.executable, options),

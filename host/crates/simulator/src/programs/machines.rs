@@ -7,8 +7,11 @@ use glomers_runtime::program::{Damage, Process, SharedStack};
 use super::{ProgramCluster, Slot};
 use crate::cluster::Delivery;
 use crate::compat;
-use crate::machines::{Machines, Ports};
+use crate::machines::{Machines, Ports, Startup};
 use crate::nemesis::{Fault, FileDamage};
+
+const LOCALHOST_ADVICE: &str = "Each node has a machine of its own, so a cluster that hard-codes localhost ports cannot be \
+    simulated. Give the server its peers' addresses in host.toml, as in {peers:{node}:7000}";
 
 impl ProgramCluster<'_> {
     /// Gives a segment to a stack. Returns false if the message is none.
@@ -44,6 +47,14 @@ impl Machines for ProgramCluster<'_> {
 
     fn has_clients(&self) -> bool {
         self.server.is_some()
+    }
+
+    fn startup(&self) -> Startup {
+        self.server.map(|server| server.startup).unwrap_or_default()
+    }
+
+    fn has_given_up(&self, node: usize) -> bool {
+        self.nodes[node].has_given_up && self.nodes[node].trap_cause.is_none()
     }
 
     fn flush(
@@ -125,7 +136,7 @@ impl Machines for ProgramCluster<'_> {
             FileDamage::Truncation => Damage::Truncation,
         };
         let is_provided = |path: &str| {
-            self.server.is_some_and(|server| server.files.iter().any(|(given, _)| given == path))
+            self.server.is_some_and(|server| server.files_of(node).any(|(given, _)| given == path))
         };
         let disk = &mut self.nodes[node].disk;
         let (changes, text) =
@@ -153,11 +164,12 @@ impl Machines for ProgramCluster<'_> {
                 let clause = client.limitation().or_else(|| missing(&client.stack))?;
                 Some(format!("has a client program, {}, that {clause}", client_of(&slot.name)))
             };
-            let clause = own.or_else(|| missing(slot.stack.as_ref()?)).or_else(of_client)?;
-            Some((
-                node,
-                format!("{clause}. The run then failed, which that may explain. {}", self.program.fallback),
-            ))
+            let loopback = slot.stack.as_ref().and_then(missing).filter(|_| own.is_none());
+            let is_cluster = self.server.is_some() && self.nodes.len() > 1;
+            let advice =
+                if is_cluster && loopback.is_some() { LOCALHOST_ADVICE } else { &self.program.fallback };
+            let clause = own.or(loopback).or_else(of_client)?;
+            Some((node, format!("{clause}. The run then failed, which that may explain. {advice}")))
         })
     }
 }

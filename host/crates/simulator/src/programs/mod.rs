@@ -5,6 +5,7 @@ mod client;
 mod clock;
 mod machines;
 mod pipe;
+mod placeholders;
 mod ports;
 mod server;
 mod streams;
@@ -17,13 +18,15 @@ use smol_str::SmolStr;
 use self::client::Client;
 use self::clock::Clock;
 use self::pipe::Pipe;
-pub use self::server::{Placeholders, Server};
+pub use self::placeholders::Placeholders;
+pub use self::server::{FirstNode, Server};
+pub use crate::machines::Startup;
 use glomers_protocol::interface::Origin;
 use glomers_protocol::segment::client_of;
 use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Disk;
 use glomers_runtime::program::{
-    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, properties,
+    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop, properties,
 };
 
 use self::streams::Streams;
@@ -45,6 +48,9 @@ const BUSY_ONE_IN: u32 = 4;
 /// The bound on the error of a wall clock that is not skewed.
 const MAX_CLOCK_OFFSET_NS: u64 = 1_000;
 
+/// The exit status of a Go program that has panicked.
+const GO_PANIC_STATUS: u32 = 2;
+
 /// A program to simulate.
 #[derive(Clone)]
 pub struct SimulatedProgram {
@@ -61,6 +67,8 @@ pub struct ProgramCluster<'p> {
     program: &'p SimulatedProgram,
     server: Option<&'p Server>,
     options: Options,
+    /// The mean latency between nodes.
+    latency_ms: u64,
     seed: Seed,
     names: Vec<String>,
     has_sockets: bool,
@@ -88,6 +96,8 @@ struct Slot {
     output: program::Output,
     streams: Streams,
     trap_cause: Option<TrapCause>,
+    /// Whether its last process exited without a panic.
+    has_given_up: bool,
     /// Present once it has started, if the program has sockets.
     stack: Option<SharedStack>,
     client: Option<Client>,
@@ -131,6 +141,7 @@ impl<'p> ProgramCluster<'p> {
             output: program::Output::default(),
             streams: Streams::default(),
             trap_cause: None,
+            has_given_up: false,
             stack: None,
             client: None,
             wake_ns: None,
@@ -143,6 +154,7 @@ impl<'p> ProgramCluster<'p> {
             program,
             server,
             options,
+            latency_ms: test.options.latency_ms,
             seed: test.seed,
             names: if server.is_some() { names.clone() } else { Vec::new() },
             has_sockets,
@@ -201,7 +213,7 @@ impl<'p> ProgramCluster<'p> {
     fn create_process(&mut self, node: usize, seed: u64) -> Process {
         let (slot, executable) = (&mut self.nodes[node], &self.program.executable);
         let placeholders = Placeholders { nodes: &self.names, node };
-        let expanded = self.server.map(|_| placeholders.expand_options(&self.options));
+        let expanded = self.server.map(|server| server.options_of(placeholders, &self.options));
         let mut process =
             Process::new(executable, expanded.as_ref().unwrap_or(&self.options), seed, slot.disk.contents());
         if self.has_sockets {
@@ -214,13 +226,13 @@ impl<'p> ProgramCluster<'p> {
         if let Some(server) = self.server {
             process.close_input();
             server
-                .files
-                .iter()
+                .files_of(node)
                 .for_each(|(path, bytes)| process.provide_file(path, &placeholders.expand_file(bytes)));
             slot.client.get_or_insert_with(|| {
                 let stack = SharedStack::new(Arc::clone(&self.hosts), Hosts::client_address(node));
                 let seed = self.seed.stream("client program", node as u64).next_u64();
-                Client::new(client_of(&slot.name).into(), &server.client, &server.client.options, seed, stack)
+                let options = server.client_options(placeholders, self.latency_ms);
+                Client::new(client_of(&slot.name).into(), &server.client, &options, seed, stack)
             });
         }
         process
@@ -327,6 +339,7 @@ impl Cluster for ProgramCluster<'_> {
             slot.disk.asked.drain(..).for_each(|call| take(node, Output::Sync(call)));
             if let Some(exit) = exit {
                 let (death, cause) = slot.streams.death(exit, self.program);
+                slot.has_given_up = matches!(exit.stop, Stop::Status(status) if status != GO_PANIC_STATUS);
                 slot.limitation = slot.limitation.take().or_else(|| slot.process.as_ref()?.limitation());
                 (slot.process, slot.trap_cause) = (None, cause);
                 take(node, Output::Death(death));

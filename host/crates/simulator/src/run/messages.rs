@@ -77,7 +77,7 @@ impl Loop<'_> {
             self.plan_sync(node, call, cause);
         }
         for (node, death) in deaths {
-            self.bury(node, death);
+            self.restart_or_bury(node, death);
         }
     }
 

@@ -19,6 +19,7 @@ mod recovery;
 mod requests;
 mod rounds;
 mod steps;
+mod supervisor;
 #[cfg(test)]
 pub mod tests;
 mod world;
@@ -32,6 +33,7 @@ use self::inside::Inside;
 use self::loops::Watch;
 use self::nodes::{Life, Nodes};
 use self::operations::Operations;
+use self::supervisor::Supervisor;
 use self::world::World;
 use crate::clients::{self, Clients, Owner};
 use crate::cluster::Cluster;
@@ -75,6 +77,8 @@ const PROGRESS_NS: u64 = 250_000_000;
 enum Event {
     /// A node is started.
     Start { node: usize },
+    /// A server that exited at this time is started again.
+    Restart { node: usize, exited_ns: u64 },
     /// A message is due.
     Arrive { message: MessageId, incarnation: u32 },
     /// A node may want to be woken.
@@ -140,6 +144,7 @@ pub(super) struct Loop<'t> {
     has_slow_timers: bool,
     world: World,
     nodes: Nodes<'t>,
+    supervisor: Supervisor,
     clients: Clients,
     operations: Operations<'t>,
     /// The workload that generates liveness probes, until they begin.
@@ -164,6 +169,7 @@ impl<'t> Loop<'t> {
         if let Some(machines) = cluster.machines() {
             (world.has_sockets, world.has_clients) = (machines.has_sockets(), machines.has_clients());
         }
+        let startup = cluster.machines().map(|machines| machines.startup()).unwrap_or_default();
         Loop {
             test,
             progress,
@@ -171,6 +177,7 @@ impl<'t> Loop<'t> {
             has_slow_timers: !test.variation.slow_timers.is_empty(),
             world,
             nodes: Nodes::new(&test.options.nodes, cluster),
+            supervisor: Supervisor::new(startup, test.options.nodes.len()),
             clients: Clients::default(),
             operations: Operations::new(workload, test.options.concurrency),
             prober: None,
@@ -200,6 +207,7 @@ impl<'t> Loop<'t> {
                 self.finish();
             }
             recovery = self.check_recovery(&lasting);
+            self.await_joins();
         }
         self.sample_states();
         (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
@@ -279,7 +287,7 @@ impl<'t> Loop<'t> {
     /// Starts and initialises all nodes, and sets them up.
     fn prepare(&mut self) {
         let mut latest_ns = 0;
-        for node in 0..self.nodes.len() {
+        for node in self.start_in_turn()..self.nodes.len() {
             let after_ns = self.world.decisions.start_after_ns(node, self.test.start_spread_ns / 2);
             self.world.plan_after(after_ns, Event::Start { node });
             latest_ns = after_ns.max(latest_ns);
@@ -291,6 +299,7 @@ impl<'t> Loop<'t> {
             if self.world.has_clients { SERVER_INIT_TIMEOUT_NS } else { INIT_TIMEOUT_NS },
             Request::Init,
         );
+        self.await_joins();
         if self.incidents.aborted.is_some() {
             return;
         }
@@ -448,6 +457,7 @@ impl<'t> Loop<'t> {
     fn happen(&mut self, event: Event) {
         match event {
             Event::Start { node } => self.start_node(node),
+            Event::Restart { node, exited_ns } => self.restart_server(node, exited_ns),
             Event::Arrive { message, incarnation } => self.arrive(message, incarnation),
             Event::Alarm { node } => self.wake(node),
             Event::Machine { node } => self.wake_machine(node),

@@ -1,0 +1,3 @@
+module glomers/client
+
+go 1.21
