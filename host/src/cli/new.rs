@@ -1,4 +1,6 @@
-//! `host new`: a plugin, a workload or a solution to a challenge to start from.
+//! `host new`: a plugin, a workload, a solution to a challenge or the description of a server to start from.
+
+mod server;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -16,7 +18,7 @@ use glomers_toolchains::{LANGUAGES, Language, project};
 use super::default_language;
 use super::terminal::{note, say};
 
-/// Create a plugin, a workload or a starter for a challenge
+/// Create a plugin, a workload, a challenge starter or a server table
 ///
 /// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run. Existing files are
 /// never overwritten.
@@ -25,8 +27,8 @@ pub(super) struct Arguments {
     /// Name of the new directory, or a path that ends with it
     ///
     /// A plugin's name consists of lower-case letters, digits and hyphens, and starts with a letter. With --challenge, the default
-    /// is a name such as `challenge-3c`.
-    #[arg(value_name = "NAME", required_unless_present = "challenge")]
+    /// is a name such as `challenge-3c`. With --server, it is the server's existing directory, by default the current one.
+    #[arg(value_name = "NAME", required_unless_present_any = ["challenge", "server"])]
     path: Option<PathBuf>,
 
     /// Language of the template
@@ -55,6 +57,12 @@ pub(super) struct Arguments {
     /// and Python.
     #[arg(long)]
     workload: bool,
+
+    /// Describe an existing Go server that speaks this protocol
+    ///
+    /// Writes a commented `host.toml`. For gRPC and net/rpc, it also writes a client program to fill in.
+    #[arg(long, value_name = "PROTOCOL", conflicts_with_all = ["lang", "challenge", "workload"])]
+    server: Option<server::Protocol>,
 }
 
 /// Only names of languages.
@@ -68,9 +76,10 @@ fn challenges() -> impl TypedValueParser<Value = &'static Challenge> {
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
-    match arguments.challenge {
-        Some(challenge) => create_starter(arguments, challenge)?,
-        None => create_project(arguments)?,
+    match (arguments.challenge, arguments.server) {
+        (Some(challenge), _) => create_starter(arguments, challenge)?,
+        (_, Some(protocol)) => server::create(arguments.path.as_deref().unwrap_or(Path::new(".")), protocol)?,
+        _ => create_project(arguments)?,
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -55,6 +55,7 @@ pub(super) const PAGES: &[Page] = &[
         ("Create a plugin, in Rust if it is installed", "host new my-node"),
         ("Create a Go plugin", "host new my-node --lang go"),
         ("Create a workload", "host new my-workload --workload"),
+        ("Describe the Go server in this directory", "host new --server http"),
     ]),
     Page::new("build", &[
         ("Build the plugin in the working directory", "host build"),
