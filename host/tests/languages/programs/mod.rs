@@ -1,6 +1,7 @@
 //! `--program`: ordinary stdio programs in the simulator. The programs are in `tests/programs`.
 
 mod builds;
+mod built_in_client;
 mod declarations;
 mod differential;
 mod go;

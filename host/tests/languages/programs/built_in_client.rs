@@ -1,0 +1,221 @@
+//! Servers without client code: the built-in client, the ways to start a cluster, and `host new --server`.
+
+use super::{Session, source};
+use crate::support::when_installed;
+
+const HTTP: &str = "
+protocol = 'http'
+port = 8080
+write = 'PUT /kv/{key}?id={id} {value}'
+read = 'GET /kv/{key}'
+";
+
+const JSON: &str = r#"
+protocol = 'http'
+port = 8080
+write = 'POST /json {"Op": "set", "ID": "{id}", "Key": "{key:base64}", "Value": "{value}"}'
+write_ok = '200 {"Status": "ok"}'
+read = 'POST /json {"Op": "get", "Key": "{key:base64}"}'
+read_ok = '200 {"Value": {value}, "Status": "ok"}'
+missing = '200 {"Status": "missing"}'
+refused = '200 {"Status": "ref*"}'
+cas = 'POST /json {"Op": "cas", "ID": "{id}", "Key": "{key:base64}", "From": "{from}", "Value": "{to}"}'
+cas_ok = '200 {"Value": "{from}"}'
+cas_failed = '200 {"Status": "mismatch"}'
+"#;
+
+const RESP: &str = "
+protocol = 'resp'
+port = 6379
+refused = '-MOVED *'
+cas = 'CAS {key} {from} {to}'
+cas_ok = '1'
+cas_failed = '0'
+";
+
+const LINES: &str = r#"
+protocol = 'line'
+port = 7000
+greeting = 'OK store *'
+write = "set {key} {length}\r\n{value}\r\n"
+write_ok = 'STORED'
+read = 'get {key}'
+read_ok = "VALUE {key} *\n{value}\nEND"
+missing = 'END'
+refused = 'ERROR refused'
+"#;
+
+const JOINERS: &str = "env = { JOIN = '{first}:8080' }\nfirst.env = { JOIN = '' }";
+
+/// A directory whose `host.toml` describes the store, with these lines in `[server]` and in `[server.client]`.
+fn store(server: &str, client: &str) -> Session {
+    let session = Session::new();
+    let package = toml::Value::from(source("store").to_str().unwrap());
+    let common =
+        "args = ['{index}', '{nodes...:{node}:8080}']\nflags = '--node-count 3 --rate 20 --time-limit 3'";
+    session.write(
+        "host.toml",
+        &format!("[server]\npackage = {package}\n{common}\n{server}\n[server.client]{client}"),
+    );
+    session
+}
+
+fn test(session: &Session, status: i32, design: &str, flags: &str) -> String {
+    session.expect(status, format!("test --seed 1 --env DESIGN={design} {flags}").trim_end(), session.path())
+}
+
+/// How many operations of the latest run have this name and ended like this.
+fn count(session: &Session, f: &str, kind: &str) -> u64 {
+    let results: serde_json::Value = serde_json::from_str(&session.latest("results.json")).unwrap();
+    results["stats"]["by-f"][f][format!("{kind}-count")].as_u64().unwrap_or_else(|| panic!("{results}"))
+}
+
+#[test]
+fn each_protocol_finds_the_leader_and_carries_any_value() {
+    when_installed("go", |_| {
+        for client in [JSON, RESP, LINES] {
+            let session = store("", client);
+            test(&session, 0, "refuses", "--awkward-values");
+            assert!(count(&session, "write", "ok") > 0 && count(&session, "read", "ok") > 0, "{client}");
+            assert_eq!(count(&session, "write", "info") + count(&session, "read", "info"), 0, "{client}");
+            assert!(!session.latest("node-logs/n1.log").contains("unrecognized"), "{client}");
+        }
+    });
+}
+
+#[test]
+fn lost_writes_are_violations_even_if_a_missing_key_looks_like_an_error() {
+    when_installed("go", |_| {
+        test(&store("", RESP), 1, "loses-writes", "--time-limit 10");
+        test(&store("", HTTP), 1, "forgets", "--time-limit 10");
+        let session = store("", &format!("{HTTP}missing = []"));
+        test(&session, 0, "one-error", "--liveness");
+        assert_eq!(count(&session, "read", "info"), 0);
+    });
+}
+
+#[test]
+fn a_write_that_may_have_happened_is_never_repeated() {
+    when_installed("go", |_| {
+        // The store panics if a request's ID arrives twice.
+        for (design, logged) in [
+            ("redirects-late", "unrecognized reply to `write` from n1:8080: `307`"),
+            ("hangs-up", "no complete reply"),
+        ] {
+            let session = store("", HTTP);
+            test(&session, 0, design, "--time-limit 10");
+            assert!(count(&session, "write", "info") > 0, "{design}");
+            assert!(count(&session, "write", "ok") > count(&session, "write", "info"), "{design}");
+            assert_eq!(session.latest("node-logs/n1.log").matches(logged).count(), 1, "{design}");
+        }
+    });
+}
+
+#[test]
+fn a_table_that_does_not_fit_the_server_gives_no_verdict() {
+    when_installed("go", |_| {
+        for (design, line, expected) in [
+            ("", "write_ok = '201'", "no reply matches `write_ok`: n0:8080 replied `200`"),
+            ("", "read_ok = '200 v={value}'", "no read returns it"),
+            ("one-error", "", "`missing` does not match"),
+            ("standalone", "", "have not formed one cluster"),
+        ] {
+            let text = test(&store("", &format!("{HTTP}{line}")), 255, design, "");
+            assert!(text.contains(expected) && !text.contains("INVALID"), "{text}");
+        }
+    });
+}
+
+#[test]
+fn joiners_wait_for_the_first_node_and_are_restarted_until_they_have_joined() {
+    when_installed("go", |_| {
+        let session = store(JOINERS, HTTP);
+        test(
+            &session,
+            0,
+            "slow-founder",
+            "--time-limit 20 --rate 5 --nemesis kill,partition --nemesis-interval 2 --liveness",
+        );
+        assert!(session.latest("node-logs/n2.log").contains("cannot join: refused"));
+        session.expect(0, "test --schedule store/latest/schedule.json", session.path());
+        test(&store("", &format!("{HTTP}join = 'POST /admit node={{node}}'")), 0, "needs-join-request", "");
+    });
+}
+
+#[test]
+fn restarts_hide_no_crash() {
+    when_installed("go", |_| {
+        let session = store(JOINERS, HTTP);
+        let text = test(&session, 1, "gives-up-later", "--time-limit 10");
+        assert!(text.contains("lost a peer") && !text.contains("restarts"), "{text}");
+        // The load ends while the node is still being restarted.
+        let schedule = r#"{"test": "--node-count 3 --time-limit 2 --env DESIGN=cannot-restart", "schedule": [
+            {"at": 0.5, "node": "n0", "f": "write", "value": [0, 1]},
+            {"at": 1.0, "until": 1.5, "fault": "kill", "nodes": ["n1"]}]}"#;
+        session.write("kill.json", schedule);
+        let text = session.expect(1, "test --schedule kill.json", session.path());
+        assert!(text.contains("after 10 restarts") && text.contains("n1 fails to rejoin"), "{text}");
+    });
+}
+
+#[test]
+fn a_mistake_in_the_client_table_is_named_before_anything_is_built() {
+    let resp = |line: &str| format!("\nprotocol = 'resp'\nport = 1\n{line}");
+    for (server, client, expected) in [
+        ("", "\nprotocol = 'grpc'".to_owned(), "expected one of `http`, `resp`, `line`"),
+        ("", "\nprotocol = 'resp'\nport = 'x'".to_owned(), "`port`: x is no port"),
+        ("", "\nprotocol = 'http'\nport = 1".to_owned(), "`write` is missing"),
+        ("", resp("reed = 'x'"), "unknown field `reed`"),
+        ("", resp("write = 'SET {key}'"), "lacks {value}"),
+        ("", resp("read = 'GET {kye}'"), "invalid placeholder; use {key}"),
+        ("", resp("cas = 'CAS {key} {from} {to}'"), "need each other"),
+        ("", HTTP.replace("GET /", "GET http://n0/"), "must be a method, a path"),
+        ("", format!("{HTTP}refused = 'not leader'"), "must begin with a status"),
+        ("first.args = ['-peers={nodes...}']", resp(""), "must be a whole argument"),
+    ] {
+        let session = store(server, &client);
+        let text = session.expect(254, "test", session.path());
+        assert!(text.contains(expected), "{client}: {text}");
+    }
+    let session = store("", RESP);
+    assert!(session.expect(254, "test -w echo", session.path()).contains("serves lin-kv, not echo"));
+}
+
+#[test]
+fn a_server_in_another_language_is_refused() {
+    let session = Session::new();
+    session.write("server.py", "");
+    assert!(
+        session.expect(1, "new --server http", session.path()).contains("only Go servers can be simulated")
+    );
+    session.write("host.toml", &format!("[server]\npackage = '.'\n[server.client]{RESP}"));
+    assert!(session.expect(254, "test", session.path()).contains("only Go servers can be simulated"));
+}
+
+#[test]
+fn new_writes_a_valid_table_and_never_replaces_one() {
+    for protocol in ["http", "resp", "line", "grpc"] {
+        let session = Session::new();
+        for command in ["cli", "kvd"] {
+            session.write(&format!("cmd/{command}/main.go"), "package main\n\nfunc main() {}\n");
+        }
+        assert!(session.expect(0, &format!("new --server {protocol}"), session.path()).contains("./cmd/kvd"));
+        assert!(glomers_campaign::subject::program::source_of(session.path().join("host.toml")).is_ok());
+        assert_eq!(session.path().join("host-client/calls.go").exists(), protocol == "grpc");
+        assert!(session.expect(1, "new --server rpc", session.path()).contains("already exists"));
+    }
+}
+
+#[test]
+fn the_client_for_net_rpc_tests_a_server_and_a_cluster_on_localhost_is_explained() {
+    when_installed("go", |_| {
+        let session = Session::new();
+        session.write("go.mod", "module kv\n\ngo 1.22\n");
+        session.write("main.go", include_str!("../../programs/store/rpc/main.go"));
+        session.expect(0, "new --server rpc", session.path());
+        test(&session, 0, "", "--time-limit 3");
+        assert!(count(&session, "write", "ok") > 0 && count(&session, "read", "ok") > 0);
+        let text = test(&session, 255, "localhost", "");
+        assert!(text.contains("hard-codes localhost ports"), "{text}");
+    });
+}
