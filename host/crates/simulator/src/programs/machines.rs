@@ -10,8 +10,9 @@ use crate::compat;
 use crate::machines::{Machines, Ports, Startup};
 use crate::nemesis::{Fault, FileDamage};
 
+/// For a port on which no other node listens either, perhaps because all have given up.
 const LOCALHOST_ADVICE: &str = "Each node has a machine of its own, so a cluster that hard-codes localhost ports cannot be \
-    simulated. Give the server its peers' addresses in host.toml, as in {peers:{node}:7000}";
+    simulated. If that port is a peer's, pass the peers' addresses in host.toml, as in {peers:{node}:7000}";
 
 impl ProgramCluster<'_> {
     /// Gives a segment to a stack. Returns false if the message is none.

@@ -158,6 +158,9 @@ impl Loop<'_> {
     }
 
     fn has_failed(&self) -> bool {
-        self.is_ended() || self.incidents.aborted.is_some() || !self.incidents.crashes.is_empty()
+        self.is_ended()
+            || self.is_start_over_budget()
+            || self.incidents.aborted.is_some()
+            || !self.incidents.crashes.is_empty()
     }
 }
