@@ -336,7 +336,7 @@ pub struct Swap {
     pub node: String,
     /// When it was done or refused, on the run's clock.
     pub time_ns: u64,
-    /// What is to be said about it, or why it was refused.
+    /// A description of the swap, or the reason why it was refused.
     pub outcome: Result<String, String>,
 }
 

@@ -4,6 +4,7 @@ use glomers_campaign::targets::Figure;
 use glomers_campaign::trial::spec::{Concurrency, TestSpec};
 use glomers_checker::checker::availability::Availability;
 use glomers_protocol::HOST;
+use glomers_report::findings::counted;
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::network::Distribution;
 
@@ -87,10 +88,6 @@ fn test(challenge: &Challenge) -> String {
     );
     let lines = [Some(load), latency(&spec), Some(faults(challenge).to_owned())];
     lines.iter().flatten().map(|line| item("-", line)).collect::<Vec<_>>().join("\n")
-}
-
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn latency(spec: &TestSpec) -> Option<String> {
