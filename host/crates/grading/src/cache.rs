@@ -1,10 +1,9 @@
 //! Keeps the results of simulated runs in the user's cache, as `go test` does. The same host, code, flags and seed always give the
-//! same run, so a result under a key that covers these stands for a new run. A failure is never kept, because its cause needs the run.
+//! same run, so a result under a key that covers these stands for a new run. A row that fails is never kept, because its cause needs the run.
 
 use std::fs::File;
 use std::sync::LazyLock;
 
-use glomers_campaign::Plan;
 use glomers_runtime::sandbox::Cache;
 use glomers_runtime::sandbox::cache::record;
 use serde::Serialize;
@@ -25,8 +24,8 @@ pub(super) struct Key(blake3::Hash);
 
 impl Key {
     /// The key of what `purpose` names, among the results that follow from `test`. `None` if its runs are not reproducible.
-    pub fn of(purpose: &str, test: &Invocation, plan: &Plan, frontend: &dyn Frontend) -> Option<Key> {
-        let code = plan.trial.subject.fingerprint()?;
+    pub fn of(purpose: &str, test: &Invocation, frontend: &dyn Frontend) -> Option<Key> {
+        let code = test.plan(frontend).ok()?.trial.subject.fingerprint()?;
         // The texts of a result have paths that start from here.
         let directory = std::env::current_dir().ok()?;
         let host = (*HOST_HASH)?.to_string();

@@ -84,7 +84,7 @@ impl Grader<'_> {
         }
         let test = solution.test(challenge.spec(), self.frontend)?;
         let purpose = format!("challenge {} with {} seeds", challenge.id, self.seeds);
-        let key_now = || Key::of(&purpose, &test, &test.plan(self.frontend).ok()?, self.frontend);
+        let key_now = || Key::of(&purpose, &test, self.frontend);
         // A row that is not shown is no failure, so the cache keeps that outcome too.
         let unclaimed = |key: &Key| key.with(&format!("unclaimed: {claim:?}, {has_passed}"));
         let key = key_now();

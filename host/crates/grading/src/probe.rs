@@ -6,8 +6,10 @@ use glomers_protocol::ErrorCode;
 use glomers_simulator::random::Seed;
 use glomers_simulator::readiness::Failure;
 use glomers_simulator::results::Results;
+use serde::{Deserialize, Serialize};
 
-use super::list::{self, Challenge};
+use super::cache::Key;
+use super::list::{self, CHALLENGES, Challenge};
 use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
 use crate::Frontend;
@@ -22,7 +24,7 @@ const FLAGS: &str = "--time-limit 1 --rate 50";
 const MAX_EVENTS: u64 = 20_000;
 
 /// How a solution responds to a workload.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 enum Response {
     /// Its own operation succeeds.
     Handles,
@@ -34,6 +36,7 @@ enum Response {
 }
 
 /// What the probes of a solution show.
+#[derive(Serialize, Deserialize)]
 pub(super) struct Probes {
     responses: Vec<(u8, Response)>,
     /// Why the first probe did not succeed.
@@ -58,8 +61,21 @@ impl Response {
 }
 
 impl Probes {
-    /// Probes a solution that is built.
+    /// Probes a solution that is built, unless the cache has the result. It keeps only that of a solution that handles a workload.
     pub fn of(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<Probes> {
+        let test = solution.test(CHALLENGES[0].spec(), frontend)?;
+        let key = Key::of("probes", &test, frontend);
+        if let Some(probes) = key.as_ref().filter(|_| frontend.reads_cache()).and_then(Key::load) {
+            return Ok(probes);
+        }
+        let probes = Probes::run(solution, slots, frontend)?;
+        if let Some(key) = key.filter(|key| Key::of("probes", &test, frontend).as_ref() == Some(key)) {
+            key.store(Some(&probes).filter(|probes| !probes.handled().is_empty()));
+        }
+        Ok(probes)
+    }
+
+    fn run(solution: &Solution, slots: &Slots, frontend: &dyn Frontend) -> Result<Probes> {
         let probe = |(id, operation): &(&str, &str)| -> Result<(u8, Response, String)> {
             let challenge: &Challenge = list::named(id).next().expect("it is a challenge");
             let spec = challenge.exact_spec().overlay(&FLAGS.parse()?)?;
