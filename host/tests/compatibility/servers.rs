@@ -38,7 +38,10 @@ fn the_schedule_and_the_table_of_a_server_reproduce_its_run() {
                 writeln!(std::io::stderr(), "skipped: comparing the server's journal needs Go {version}")
                     .unwrap();
             }
-            for source in ["--schedule runs/server/schedule.json", "--program server/host.toml --seed 7"] {
+            // A seed gives the same run only under the same process model.
+            let model = &fixtures.json(&format!("{RUN}/test.json"))["options"]["process-model"];
+            let table = format!("--program server/host.toml --seed 7 --process-model {model}");
+            for source in ["--schedule runs/server/schedule.json", &table] {
                 fixtures.run(&format!("test --no-report {source}"), 0);
                 assert!(fixtures.read("store/latest/history.jsonl").contains(CONFIGURATION), "{source}");
                 if is_exact {

@@ -24,6 +24,11 @@ pub fn node_of_client(name: &str) -> Option<&str> {
     name.strip_prefix(CLIENT_PREFIX)
 }
 
+/// Whether a body that a stack has written is a keepalive probe, which is data without a payload.
+pub fn is_probe(body: &str) -> bool {
+    body.starts_with(r#"{"type":"tcp/data""#) && !body.ends_with(r#""}"#)
+}
+
 /// What a segment says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Kind {
@@ -162,6 +167,7 @@ mod tests {
         for bytes in [&b""[..], b"PING\r\n", "\"\\ \u{e4}\u{2028}".as_bytes(), b"\xff\0binary", b"\x1b[2J"] {
             let body = data(bytes).to_body();
             assert_eq!((Segment::parse(&body), kind(&body)), (Some(data(bytes)), Some("tcp/data".into())));
+            assert_eq!(is_probe(&body), bytes.is_empty());
         }
         assert!(data(b"PING\r\n").to_body().ends_with(r#""data":"PING\r\n"}"#));
         assert_eq!(data(b"PUB a 2\r\n\0\0\r\n").first_line(), Some("PUB a 2"));

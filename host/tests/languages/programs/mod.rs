@@ -18,6 +18,7 @@ mod servers;
 mod sockets;
 mod startup;
 mod system;
+mod tcp;
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, bail};
 use glomers_protocol::HOST;
-use glomers_runtime::program::{Executable, Options, ProcessModel, code_hash};
+use glomers_runtime::program::{Executable, Options, ProcessModel, code_hash, properties};
 use glomers_runtime::sandbox::Cache;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
@@ -113,7 +113,11 @@ impl Subject for ProgramSubject {
     }
 
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
-        let cluster = ProgramCluster::with_server(&self.program, self.server.as_ref(), test);
+        let mut cluster = ProgramCluster::with_server(&self.program, self.server.as_ref(), test);
+        let can_calm = self.has_sockets() && properties(self.program.executable.model()).has_calm_disks;
+        for node in 0..test.options.nodes.len() {
+            cluster.disk(node).into_iter().for_each(|disk| disk.can_calm = can_calm);
+        }
         Box::new(WithSourcePaths::new(cluster, Path::new(&self.name.name)))
     }
 

@@ -18,6 +18,7 @@ use super::model::ProcessModel;
 use super::properties;
 use super::scheduler::{BUSY_SLEEP_NS, Preemption, Scheduler, ThreadId, Wait};
 use super::sockets::{Hosts, SharedStack, SocketId, Stack};
+use super::wasi::stubs::StubErrors;
 use crate::node::disk::{Contents, DiskLimits};
 use crate::sandbox::Limits;
 use crate::sandbox::deadline::Deadline;
@@ -106,6 +107,7 @@ pub(super) struct Kernel {
     pub sockets: Option<SharedStack>,
     /// The first thing that the program was refused and that may work natively, as a clause after "it".
     pub limitation: Option<String>,
+    pub stub_errors: StubErrors,
     pub input: VecDeque<u8>,
     pub is_input_closed: bool,
     pub output: Output,
@@ -154,6 +156,7 @@ impl Kernel {
             descriptors: Descriptors::default(),
             sockets: None,
             limitation: None,
+            stub_errors: StubErrors::default(),
             input: VecDeque::new(),
             is_input_closed: false,
             output: Output::default(),
@@ -181,12 +184,24 @@ impl Kernel {
         let factor = (1 + self.backlog.0 / BACKLOG_BYTES).min(MAX_BACKLOG_FACTOR);
         self.deadline.restart(self.limits.event_timeout.saturating_mul(factor as u32));
         self.scheduler.advance(time.monotonic_ns);
-        self.advance_loopback();
+        self.advance_sockets();
     }
 
-    /// Starts and delivers the segments that the process sends to itself.
-    pub fn advance_loopback(&mut self) {
-        if self.sockets.as_ref().is_some_and(|stack| stack.lock().advance_loopback(self.time.monotonic_ns)) {
+    /// The driver's time for the current run, on the monotonic clock.
+    pub fn run_ns(&self) -> u64 {
+        self.time.monotonic_ns
+    }
+
+    /// Gives the process its machine's network stack.
+    pub fn attach(&mut self, stack: SharedStack) {
+        // The process ID comes from the seed. Another draw would change the program's random numbers.
+        stack.lock().configure(self.model, self.pid.into());
+        self.sockets = Some(stack);
+    }
+
+    /// Runs the timers of the sockets, and carries the segments that the process sends to itself.
+    pub fn advance_sockets(&mut self) {
+        if self.sockets.as_ref().is_some_and(|stack| stack.lock().advance(self.time.monotonic_ns)) {
             self.scheduler.input_arrived();
         }
     }
@@ -201,6 +216,14 @@ impl Kernel {
 
     pub fn note_limitation(&mut self, clause: String) {
         self.limitation.get_or_insert(clause);
+    }
+
+    /// Records that the program has ended, which a node never should. After a restart, a stub that did no harm before is not the cause.
+    pub fn note_exit(&mut self) {
+        if let Some(clause) = self.stub_errors.explain_failure(self.run_ns()).filter(|_| self.is_first_start)
+        {
+            self.note_limitation(clause.to_owned());
+        }
     }
 
     /// The time, without the cost of a reading.
@@ -284,6 +307,9 @@ impl Kernel {
     }
 
     pub fn write(&mut self, stream: Stream, bytes: &[u8]) -> Result<(), Stop> {
+        if let Some(clause) = self.stub_errors.explain_output(self.run_ns(), bytes) {
+            self.note_limitation(clause.to_owned());
+        }
         let written = match stream {
             Stream::Stdout => &mut self.output.stdout,
             Stream::Stderr => &mut self.output.stderr,

@@ -9,15 +9,19 @@ pub enum ProcessModel {
     V1 = 1,
     /// Adds pipe reads, Go's data races and a sync for each file.
     V2 = 2,
+    /// Adds short reads, timeouts and half-open connections to TCP, and a fast disk while a server starts and recovers.
+    V3 = 3,
 }
 
 impl ProcessModel {
     /// The model of new runs.
-    pub const LATEST: ProcessModel = ProcessModel::V2;
+    pub const LATEST: ProcessModel = ProcessModel::V3;
 
     /// The model with this number.
     pub fn numbered(number: u8) -> Option<ProcessModel> {
-        [ProcessModel::V1, ProcessModel::V2].into_iter().find(|model| model.number() == number)
+        [ProcessModel::V1, ProcessModel::V2, ProcessModel::V3]
+            .into_iter()
+            .find(|model| model.number() == number)
     }
 
     /// The number that a schedule records.

@@ -42,7 +42,8 @@ impl Process {
     #[doc(hidden)]
     pub fn attach(&mut self, stack: SharedStack) {
         let mut kernel = self.main.kernel();
-        (kernel.sockets, kernel.files.syncs_paths) = (Some(stack), true);
+        kernel.attach(stack);
+        kernel.files.syncs_paths = true;
     }
 
     /// Reports that the driver has changed the state of its sockets.
@@ -103,7 +104,7 @@ impl Process {
         drop(kernel);
         while self.exit.is_none() && self.step() {}
         let mut kernel = self.main.kernel();
-        kernel.advance_loopback();
+        kernel.advance_sockets();
         std::mem::swap(&mut kernel.output, output);
         std::mem::take(&mut kernel.files.commands)
     }
@@ -117,8 +118,8 @@ impl Process {
     /// When the process must run again, on its monotonic clock, if no input arrives.
     pub fn next_alarm_ns(&self) -> Option<u64> {
         let kernel = self.main.kernel();
-        let loopback_ns = kernel.sockets.as_ref().and_then(|stack| stack.lock().next_loopback_ns());
-        kernel.scheduler.next_alarm_ns().into_iter().chain(loopback_ns).min().filter(|_| self.exit.is_none())
+        let sockets_ns = kernel.sockets.as_ref().and_then(|stack| stack.lock().next_alarm_ns());
+        kernel.scheduler.next_alarm_ns().into_iter().chain(sockets_ns).min().filter(|_| self.exit.is_none())
     }
 
     /// How the program ended, if it has.
@@ -148,6 +149,7 @@ impl Process {
     }
 
     fn end(&mut self, mut exit: Exit) {
+        self.main.kernel().note_exit();
         if let (Stop::Status(1..) | Stop::Abort, Some(path)) =
             (&exit.stop, self.main.kernel().missing_file.take())
         {

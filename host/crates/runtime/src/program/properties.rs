@@ -50,6 +50,16 @@ pub struct Properties {
     pub has_revised_javascript_shim: bool,
     /// A Deno or Bun shebang, or any use of their globals, is rejected. Otherwise only their standard input is.
     pub rejects_other_javascript_runtimes: bool,
+    /// The seed decides which writes to a connection arrive in parts, and which segments share a read.
+    pub has_short_reads: bool,
+    /// Connection attempts, unacknowledged data and keepalive probes time out, and Go passes on the options for that.
+    pub has_tcp_timeouts: bool,
+    /// A machine that restarts resets an old connection only when its peer uses it, instead of at once.
+    pub has_half_open_connections: bool,
+    /// The disk of a program with sockets is fast before the load and after the faults, like its network.
+    pub has_calm_disks: bool,
+    /// Go reports the errors with which packages stub calls out for WASI.
+    pub reports_go_stub_errors: bool,
 }
 
 const V1: Properties = Properties {
@@ -75,6 +85,11 @@ const V1: Properties = Properties {
     has_revised_go_locks: false,
     has_revised_javascript_shim: false,
     rejects_other_javascript_runtimes: false,
+    has_short_reads: false,
+    has_tcp_timeouts: false,
+    has_half_open_connections: false,
+    has_calm_disks: false,
+    reports_go_stub_errors: false,
 };
 
 const V2: Properties = Properties {
@@ -100,6 +115,20 @@ const V2: Properties = Properties {
     has_revised_go_locks: true,
     has_revised_javascript_shim: true,
     rejects_other_javascript_runtimes: true,
+    has_short_reads: false,
+    has_tcp_timeouts: false,
+    has_half_open_connections: false,
+    has_calm_disks: false,
+    reports_go_stub_errors: false,
+};
+
+const V3: Properties = Properties {
+    has_short_reads: true,
+    has_tcp_timeouts: true,
+    has_half_open_connections: true,
+    has_calm_disks: true,
+    reports_go_stub_errors: true,
+    ..V2
 };
 
 /// The behaviours of a model. It is not a method, which would become part of the released API.
@@ -108,5 +137,6 @@ pub const fn properties(model: ProcessModel) -> &'static Properties {
     match model {
         ProcessModel::V1 => &V1,
         ProcessModel::V2 => &V2,
+        ProcessModel::V3 => &V3,
     }
 }

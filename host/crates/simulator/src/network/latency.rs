@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::random::{Stream, exponential, uniform};
 
+/// The latency of segments and syncs before the load and after the faults. It is below the timeouts of any server.
+const CALM_MS: u64 = 1;
+
 /// The shape of latencies around their mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -62,6 +65,11 @@ pub struct Latency {
 }
 
 impl Latency {
+    /// What it becomes before the load and after the faults.
+    pub(crate) fn calmed(self) -> Latency {
+        Latency { mean_ms: self.mean_ms.min(CALM_MS), distribution: Distribution::Constant }
+    }
+
     /// One latency, in whole milliseconds as in Maelstrom.
     pub fn draw_ms(self, rng: &mut Stream) -> u64 {
         match self.distribution {

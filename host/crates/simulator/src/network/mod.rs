@@ -30,9 +30,6 @@ const NS_PER_MS: u64 = 1_000_000;
 /// A segment takes this long besides its latency, as on the fastest network. A program that redials without a pause thus lets time pass.
 const SEGMENT_NS: u64 = 50_000;
 
-/// The latency of segments while the network is calm. It is below the timeouts of any server.
-const CALM_MS: u64 = 1;
-
 /// The part of a node that a message is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Receiver {
@@ -329,8 +326,7 @@ impl Network {
         }
         let mut odds = self.odds(link);
         if receiver == Receiver::Machine && self.is_calm {
-            odds.latency =
-                Latency { mean_ms: odds.latency.mean_ms.min(CALM_MS), distribution: Distribution::Constant };
+            odds.latency = odds.latency.calmed();
         }
         match chance.passage(now_ns, ends, odds) {
             Passage::Lost => {

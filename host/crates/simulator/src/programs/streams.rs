@@ -24,6 +24,9 @@ const RUST_UNSUPPORTED: [&str; 8] = [
     "(os error 52)",
 ];
 
+/// How Go describes `ENOSYS`, which the stubs of a package for WASI return.
+const GO_UNSUPPORTED: &str = "Not implemented on wasip1";
+
 /// How Rust and serde describe a number that is too large for its type, which may be `usize`.
 const RUST_OVERFLOW: [&str; 5] =
     [" with overflow", "capacity overflow", "PosOverflow", "TryFromIntError", "`, expected usize"];
@@ -120,7 +123,7 @@ impl Streams {
         let mentions = |phrases: &[&str]| {
             words.reason.as_ref().is_some_and(|reason| phrases.iter().any(|phrase| reason.contains(phrase)))
         };
-        let is_unported = mentions(&RUST_UNSUPPORTED);
+        let (is_unported, is_stubbed) = (mentions(&RUST_UNSUPPORTED), mentions(&[GO_UNSUPPORTED]));
         // A negative number fits no `usize`.
         let has_overflowed = properties(program.executable.model()).checks_integer_overflow
             && mentions(&RUST_OVERFLOW)
@@ -137,6 +140,7 @@ impl Streams {
             _ if is_unported => {
                 format!("uses a feature that WASI lacks, such as sockets or subprocesses{last_words}")
             }
+            _ if is_stubbed => format!("uses a feature that WASI lacks, such as memory mappings{last_words}"),
             _ if has_overflowed => format!(
                 "overflowed an integer. A native build may not, because `usize` has only 32 bits on WebAssembly{last_words}"
             ),

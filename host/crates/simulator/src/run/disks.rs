@@ -15,9 +15,12 @@ impl Loop<'_> {
     pub(super) fn plan_sync(&mut self, node: usize, call: u64, cause: Cause) {
         let state = &self.nodes.all[node];
         let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
-        let after_ms = self.world.decisions.sync_after_ms(node, self.test.sync_latency, slowness);
+        let is_calm =
+            self.world.network.is_calm && self.nodes.cluster.disk(node).is_some_and(|disk| disk.can_calm);
+        let latency = if is_calm { self.test.sync_latency.calmed() } else { self.test.sync_latency };
+        let after_ms = self.world.decisions.sync_after_ms(node, latency, slowness);
         self.world.journal.syncs.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
-        let usual_ms = self.test.sync_latency.mean_ms * slowness;
+        let usual_ms = latency.mean_ms * slowness;
         if after_ms != usual_ms {
             self.note(node, |name| {
                 format!("a disk sync of {name} takes {after_ms} ms instead of {usual_ms} ms")

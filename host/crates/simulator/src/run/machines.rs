@@ -1,6 +1,6 @@
 //! The part of the event loop that serves [`Machines`]: segments, client programs, and the faults of both.
 
-use glomers_protocol::segment::node_of_client;
+use glomers_protocol::segment::{is_probe, node_of_client};
 use rand::Rng;
 
 use super::{Event, Life, Loop, World};
@@ -10,6 +10,14 @@ use crate::journal::{MessageId, Note};
 use crate::machines::Machines;
 use crate::nemesis::FileDamage;
 use crate::network::{DropReason, Receiver};
+
+/// A keepalive probe. It is not a message of the run, because idle connections would fill the journal with them.
+#[derive(Debug)]
+pub(super) struct Probe {
+    src: String,
+    dest: String,
+    body: String,
+}
 
 impl Loop<'_> {
     pub(super) fn on_machines<T>(&mut self, act: impl FnOnce(&mut dyn Machines) -> T) -> Option<T> {
@@ -28,7 +36,7 @@ impl Loop<'_> {
                 }
             }
             let (now_ns, plan) = (world.now_ns, &mut |node, at_ns| alarms.push((node, at_ns)));
-            machines.flush(now_ns, &mut |src, dest, body| _ = world.post(src, dest, body), plan);
+            machines.flush(now_ns, &mut |src, dest, body| world.send_segment(src, dest, body), plan);
             if world.lost_segments.is_empty() {
                 break;
             }
@@ -36,6 +44,25 @@ impl Loop<'_> {
         alarms
             .into_iter()
             .for_each(|(node, at_ns)| world.plan(at_ns.max(world.now_ns), Event::Machine { node }));
+    }
+
+    /// Hands a probe to its receiver at once, which resets the connection if it does not know it. If no answer could come back,
+    /// the sender learns that instead.
+    pub(super) fn answer_probe(&mut self, Probe { src, dest, body }: &Probe) {
+        let machines = self.world.machine_of(src).zip(self.world.machine_of(dest));
+        let (sender, node) = machines.expect("a stack sends only to machines");
+        let (network, now_ns) = (&self.world.network, self.world.now_ns);
+        let is_for_client = self.world.receiver(dest, body) == Receiver::Client;
+        let is_running = network.has_power(node) && !matches!(self.nodes.all[node].life, Life::Paused { .. });
+        let probe = Delivery { id: 0, src, dest, body };
+        if !((is_for_client || is_running) && network.may_pass(src, dest) && network.may_pass(dest, src)) {
+            self.on_machines(|machines| machines.note_loss(sender, now_ns, probe));
+            return self.exchange_segments();
+        }
+        self.turn(node, Cause::Timer, |cluster, _| match cluster.machines() {
+            Some(machines) if is_for_client => machines.deliver_to_client(node, now_ns, probe),
+            _ => cluster.deliver(node, now_ns, probe),
+        });
     }
 
     pub(super) fn wake_machine(&mut self, node: usize) {
@@ -101,6 +128,14 @@ impl Loop<'_> {
 }
 
 impl World {
+    fn send_segment(&mut self, src: &str, dest: &str, body: &str) {
+        if is_probe(body) {
+            let probe = Probe { src: src.to_owned(), dest: dest.to_owned(), body: body.to_owned() };
+            return self.plan_after(0, Event::Probe(Box::new(probe)));
+        }
+        self.post(src, dest, body);
+    }
+
     /// The node whose machine, or whose client program's machine, has this name.
     pub(super) fn machine_of(&self, name: &str) -> Option<usize> {
         self.network.node(name).or_else(|| self.network.node(node_of_client(name)?))

@@ -85,6 +85,8 @@ enum Event {
     Alarm { node: usize },
     /// A node's client program or network stack may want to be woken.
     Machine { node: usize },
+    /// A machine probes a connection.
+    Probe(Box<machines::Probe>),
     /// A node's disk is done with a sync that it asked for in the life that began then.
     Synced { node: usize, life_ns: u64, sync: Sync },
     /// It is a node's turn to run.
@@ -461,6 +463,7 @@ impl<'t> Loop<'t> {
             Event::Arrive { message, incarnation } => self.arrive(message, incarnation),
             Event::Alarm { node } => self.wake(node),
             Event::Machine { node } => self.wake_machine(node),
+            Event::Probe(probe) => self.answer_probe(&probe),
             Event::Synced { node, life_ns, sync } => self.sync(node, life_ns, sync),
             Event::Turn { node } => self.take_turn(node),
             Event::Timeout { client, msg_id, since_ns } => self.time_out(client, msg_id, since_ns),

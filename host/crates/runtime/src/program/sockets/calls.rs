@@ -30,6 +30,7 @@ pub(in crate::program) enum SocketError {
     InProgress,
     Refused,
     Reset,
+    TimedOut,
     BrokenPipe,
     AddressInUse,
     ForeignAddress,
@@ -87,6 +88,7 @@ impl Stack {
     }
 
     pub(in crate::program) fn close(&mut self, id: SocketId) {
+        self.options.remove(&id);
         match self.sockets.remove(&id) {
             Some(Socket::Stream(connection)) => {
                 self.flows.remove(&connection.flow);
@@ -183,6 +185,7 @@ impl Stack {
     pub(in crate::program) fn connect(&mut self, id: SocketId, peer: SocketAddrV4) -> Result<()> {
         let flow = Flow { number: id, ..self.route(id, peer)? };
         let reach = self.check_reach(flow.peer);
+        let options = self.options.get(&id).copied().unwrap_or_default();
         match self.socket(id)? {
             // Programs connect a UDP socket to any public address to learn their own, and send nothing.
             Socket::Datagram(socket) => {
@@ -191,7 +194,7 @@ impl Stack {
             }
             socket @ Socket::Idle(_) => {
                 reach?;
-                *socket = Socket::Stream(Connection::new(flow, State::Connecting));
+                *socket = Socket::Stream(Box::new(Connection::new(flow, State::Connecting, options)));
                 self.flows.insert(flow, id);
                 self.outbox.open(flow, Kind::Connect);
                 Err(SocketError::InProgress)
@@ -271,6 +274,20 @@ impl Stack {
     pub(in crate::program) fn reset_on_close(&mut self, id: SocketId, resets: bool) {
         if let Some(Socket::Stream(connection)) = self.sockets.get_mut(&id) {
             connection.resets_on_close = resets;
+        }
+    }
+
+    /// Sets a socket option, which Linux's numbers name.
+    pub(in crate::program) fn set_option(
+        &mut self,
+        id: SocketId,
+        level: i32,
+        name: i32,
+        value: i32,
+    ) -> Result<()> {
+        match self.sockets.get_mut(&id) {
+            Some(Socket::Stream(connection)) => connection.timers.options.set(level, name, value),
+            _ => self.options.entry(id).or_default().set(level, name, value),
         }
     }
 

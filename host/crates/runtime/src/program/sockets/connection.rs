@@ -9,6 +9,7 @@ use glomers_protocol::segment::{Kind, Segment};
 
 use super::SocketError;
 use super::outbox::Outbox;
+use super::timers::{Action, Options, Timers, Waiting};
 
 /// The most bytes in one direction that are written but not read. Linux's buffers grow to about this size.
 pub(super) const WINDOW_BYTES: u64 = 4 << 20;
@@ -36,6 +37,15 @@ pub(super) enum State {
     Aborted(Option<SocketError>),
 }
 
+/// When a reader that waits for data notices it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reader {
+    Awake,
+    /// This long after the process next runs.
+    BusyFor(u64),
+    BusyUntil(u64),
+}
+
 #[derive(Debug)]
 pub(super) struct Connection {
     pub flow: Flow,
@@ -43,6 +53,8 @@ pub(super) struct Connection {
     /// Whether closing it resets the peer, as with `SO_LINGER` set to 0.
     pub resets_on_close: bool,
     pub is_peer_closed: bool,
+    pub timers: Timers,
+    pub reader: Reader,
     written: u64,
     /// How many of those bytes the peer is known to have read.
     read_by_peer: u64,
@@ -59,12 +71,14 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub fn new(flow: Flow, state: State) -> Connection {
+    pub fn new(flow: Flow, state: State, options: Options) -> Connection {
         Connection {
             flow,
             state,
             resets_on_close: false,
             is_peer_closed: false,
+            timers: Timers::new(options),
+            reader: Reader::Awake,
             written: 0,
             read_by_peer: 0,
             can_write: true,
@@ -83,7 +97,7 @@ impl Connection {
             return self.abort();
         }
         // Whatever the peer sends shows that it has accepted.
-        self.state = State::Open;
+        (self.state, self.timers.has_received) = (State::Open, true);
         match kind {
             Kind::Data => self.add_data(offset, bytes),
             Kind::Window => self.read_by_peer = self.read_by_peer.max(offset.min(self.written)),
@@ -115,6 +129,52 @@ impl Connection {
         });
     }
 
+    /// Lets a busy reader wake up, if its time has come. Returns whether it has.
+    pub fn advance_reader(&mut self, now_ns: u64) -> bool {
+        match self.reader {
+            Reader::BusyFor(delay_ns) => self.reader = Reader::BusyUntil(now_ns + delay_ns),
+            Reader::BusyUntil(until_ns) if until_ns <= now_ns => {
+                self.reader = Reader::Awake;
+                return true;
+            }
+            _ => {}
+        }
+        false
+    }
+
+    /// Runs the timers. Returns whether the connection has timed out.
+    pub fn advance_timers(&mut self, now_ns: u64, outbox: &mut Outbox) -> bool {
+        let lost = outbox.first_lost(self.flow);
+        let waiting = match (self.state, lost) {
+            (State::Aborted(_), _) => return false,
+            (State::Connecting, _) => Waiting::Accept,
+            (State::Open, Some(offset)) => Waiting::Retransmission(offset),
+            (State::Open, None) if self.is_peer_closed => Waiting::Nothing,
+            (State::Open, None) if self.room() == 0 => Waiting::Window,
+            (State::Open, None) => Waiting::Data,
+        };
+        match self.timers.advance(now_ns, waiting) {
+            // The request has arrived, but the peer may have lost power before its answer left.
+            Some(Action::RepeatRequest) if lost.is_none() => outbox.send(self.flow, Kind::Connect, 0, &[]),
+            Some(Action::Probe) => outbox.probe(self.flow),
+            Some(Action::TimeOut) => {
+                self.state =
+                    State::Aborted((self.end != Some(self.received)).then_some(SocketError::TimedOut));
+                outbox.time_out(self.flow);
+                return true;
+            }
+            Some(Action::RepeatRequest) | None => {}
+        }
+        false
+    }
+
+    /// When its reader or its timers need the process to run.
+    pub fn due_ns(&self) -> Option<u64> {
+        let reader_ns = if let Reader::BusyUntil(until_ns) = self.reader { Some(until_ns) } else { None };
+        let timers_ns = self.timers.due_ns.filter(|_| !matches!(self.state, State::Aborted(_)));
+        reader_ns.into_iter().chain(timers_ns).min()
+    }
+
     pub fn take_error(&mut self) -> Option<SocketError> {
         if let State::Aborted(error) = &mut self.state { error.take() } else { None }
     }
@@ -124,7 +184,7 @@ impl Connection {
     }
 
     pub fn is_readable(&self) -> bool {
-        !self.unread.is_empty() || self.has_ended()
+        self.reader == Reader::Awake && (!self.unread.is_empty() || self.has_ended())
     }
 
     fn room(&self) -> usize {
@@ -164,6 +224,7 @@ impl Connection {
         let length = bytes.len().min(self.room());
         outbox.send_data(self.flow, self.written, &bytes[..length]);
         self.written += length as u64;
+        self.timers.has_sent |= length > 0;
         Ok(length)
     }
 
@@ -179,6 +240,7 @@ impl Connection {
         self.can_read &= !reading;
         if writing && std::mem::take(&mut self.can_write) {
             outbox.send(self.flow, Kind::Shutdown, self.written, &[]);
+            self.timers.has_sent = true;
         }
         Ok(())
     }

@@ -38,6 +38,11 @@ impl Hosts {
         Ipv4Addr::from_bits(CLIENTS.to_bits() + 1 + index as u32)
     }
 
+    /// Whether a machine with this address runs a client program.
+    pub(super) fn is_client(address: Ipv4Addr) -> bool {
+        address.octets()[..2] == CLIENTS.octets()[..2]
+    }
+
     /// The name of the machine with this address.
     pub fn name(&self, address: Ipv4Addr) -> Option<&str> {
         self.names.get(&address).map(String::as_str)

@@ -2,6 +2,7 @@
 //!
 //! This file has the driver's side: it carries [`Segment`]s between machines, and applies faults. [`calls`] has the program's.
 
+mod boundaries;
 mod calls;
 mod connection;
 mod hosts;
@@ -9,17 +10,21 @@ mod outbox;
 mod ports;
 #[cfg(test)]
 mod tests;
+mod timers;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use self::boundaries::Boundaries;
 pub(super) use self::calls::{Protocol, SocketError};
-use self::connection::{Connection, Flow, State};
+use self::connection::{Connection, Flow, Reader, State};
 pub use self::hosts::Hosts;
 use glomers_protocol::segment::{Kind, Segment};
 
 use self::outbox::Outbox;
+use self::timers::Options;
+use super::{ProcessModel, properties};
 
 /// The time that a segment takes over loopback.
 const LOOPBACK_NS: u64 = 20_000;
@@ -46,7 +51,7 @@ enum Socket {
         local: SocketAddrV4,
         queue: VecDeque<SocketId>,
     },
-    Stream(Connection),
+    Stream(Box<Connection>),
     Datagram(Datagrams),
 }
 
@@ -63,7 +68,11 @@ struct Datagrams {
 pub struct Stack {
     hosts: Arc<Hosts>,
     address: Ipv4Addr,
+    /// The model of the process that last used it.
+    model: ProcessModel,
     sockets: BTreeMap<SocketId, Socket>,
+    /// The options of sockets that are no connections. A connection inherits those of its socket or its listener.
+    options: BTreeMap<SocketId, Options>,
     /// The sockets of the connections that have not been aborted.
     flows: BTreeMap<Flow, SocketId>,
     outbox: Outbox,
@@ -71,10 +80,12 @@ pub struct Stack {
     loopback: VecDeque<(u64, Flow, Segment)>,
     /// Window updates for other machines, each with the time at which it leaves.
     updates: VecDeque<(u64, Flow, Segment)>,
-    /// The connections that a power failure has ended, until the machine is back.
+    /// The connections that a power failure has ended, and that the machine has not reset at its restart.
     severed: BTreeSet<Flow>,
     /// The connections that were ever requested, by their machine and number, so that a duplicate opens no second one.
     requested: BTreeSet<(Ipv4Addr, u32)>,
+    /// When a connection needs the process to run, on its clock.
+    due_ns: Option<u64>,
     /// These counters survive a restart, so that an old segment never fits a new connection.
     last_socket: SocketId,
     assigned_ports: u32,
@@ -92,13 +103,16 @@ impl SharedStack {
         SharedStack(Arc::new(Mutex::new(Stack {
             hosts,
             address,
+            model: ProcessModel::V2,
             sockets: BTreeMap::new(),
+            options: BTreeMap::new(),
             flows: BTreeMap::new(),
             outbox: Outbox::default(),
             loopback: VecDeque::new(),
             updates: VecDeque::new(),
             severed: BTreeSet::new(),
             requested: BTreeSet::new(),
+            due_ns: None,
             last_socket: 0,
             assigned_ports: 0,
             local_services: BTreeMap::new(),
@@ -120,7 +134,18 @@ fn is_loopback(flow: &Flow) -> bool {
     flow.peer.ip().is_loopback() || flow.peer.ip() == flow.local.ip()
 }
 
+/// Whether a segment is a keepalive probe.
+fn is_probe(segment: &Segment) -> bool {
+    segment.kind == Kind::Data && segment.bytes.is_empty()
+}
+
 impl Stack {
+    /// Prepares for a new process. The seed decides where its reads, and those of its peers, end.
+    pub(super) fn configure(&mut self, model: ProcessModel, seed: u64) {
+        self.model = model;
+        self.outbox.boundaries = properties(model).has_short_reads.then_some(Boundaries { seed });
+    }
+
     /// Handles a segment from another machine.
     pub fn receive(&mut self, sender: Ipv4Addr, segment: Segment) {
         let (local, peer) =
@@ -132,7 +157,14 @@ impl Stack {
     pub fn note_loss(&mut self, receiver: Ipv4Addr, segment: Segment, now_ns: u64) {
         let (local, peer) =
             (SocketAddrV4::new(self.address, segment.from), SocketAddrV4::new(receiver, segment.to));
-        self.outbox.resend(Flow { local, peer, number: segment.connection }, segment, now_ns);
+        let flow = Flow { local, peer, number: segment.connection };
+        if !is_probe(&segment) {
+            self.outbox.resend(flow, segment, now_ns);
+        } else if let Some(Socket::Stream(connection)) =
+            self.flows.get(&flow).and_then(|id| self.sockets.get_mut(id))
+        {
+            connection.timers.note_lost_probe();
+        }
     }
 
     /// When [`Stack::take_segments`] will have a window update, or a lost segment to send again.
@@ -174,13 +206,15 @@ impl Stack {
     /// Forgets all sockets without a word to their peers.
     pub fn power_off(&mut self) {
         self.severed.extend(self.outbox.clear().into_iter().filter(|flow| !is_loopback(flow)));
-        (self.sockets, self.flows, self.loopback, self.updates) = Default::default();
+        (self.sockets, self.options, self.flows, self.loopback, self.updates) = Default::default();
     }
 
-    /// Resets the connections that the machine had before it lost power. A real peer would find out with its next segment or
-    /// keepalive probe.
+    /// Starts the machine. The peers of its old connections find out with their next segment or probe. In a model without
+    /// half-open connections, it resets them now.
     pub fn power_on(&mut self) {
-        std::mem::take(&mut self.severed).into_iter().for_each(|flow| self.outbox.reset(flow));
+        if !properties(self.model).has_half_open_connections {
+            std::mem::take(&mut self.severed).into_iter().for_each(|flow| self.outbox.reset(flow));
+        }
     }
 
     /// A loopback port that was dialled, and on which nothing has ever listened. On a real machine, another program may.
@@ -188,8 +222,18 @@ impl Stack {
         self.local_services.iter().find(|(_, has_listened)| !**has_listened).map(|(port, _)| *port)
     }
 
+    /// Does what is due at this time on the process's clock. Returns whether a socket may have become ready.
+    pub(super) fn advance(&mut self, now_ns: u64) -> bool {
+        self.advance_loopback(now_ns) | self.advance_connections(now_ns)
+    }
+
+    /// When [`Stack::advance`] has something to do.
+    pub(super) fn next_alarm_ns(&self) -> Option<u64> {
+        self.loopback.front().map(|(due_ns, ..)| *due_ns).into_iter().chain(self.due_ns).min()
+    }
+
     /// Starts the segments that a process has sent over loopback, and delivers those that are due. Returns whether any was.
-    pub(super) fn advance_loopback(&mut self, now_ns: u64) -> bool {
+    fn advance_loopback(&mut self, now_ns: u64) -> bool {
         let count = self.loopback.iter().take_while(|(due_ns, ..)| *due_ns <= now_ns).count();
         for (_, Flow { local, peer, number }, segment) in self.loopback.drain(..count).collect::<Vec<_>>() {
             self.deliver(Flow { local: peer, peer: local, number }, segment);
@@ -202,8 +246,23 @@ impl Stack {
         count > 0
     }
 
-    pub(super) fn next_loopback_ns(&self) -> Option<u64> {
-        self.loopback.front().map(|(due_ns, ..)| *due_ns)
+    /// Runs the timers of the connections with other machines. Returns whether one has timed out, or its reader has woken up.
+    fn advance_connections(&mut self, now_ns: u64) -> bool {
+        let (has_timeouts, mut has_changed) = (properties(self.model).has_tcp_timeouts, false);
+        self.due_ns = None;
+        for socket in self.sockets.values_mut() {
+            let Socket::Stream(connection) = socket else { continue };
+            has_changed |= connection.advance_reader(now_ns);
+            if has_timeouts
+                && !is_loopback(&connection.flow)
+                && connection.advance_timers(now_ns, &mut self.outbox)
+            {
+                self.flows.remove(&connection.flow);
+                has_changed = true;
+            }
+            self.due_ns = self.due_ns.into_iter().chain(connection.due_ns()).min();
+        }
+        has_changed
     }
 
     fn add(&mut self, socket: Socket) -> SocketId {
@@ -215,10 +274,22 @@ impl Stack {
     fn deliver(&mut self, flow: Flow, segment: Segment) {
         let (kind, socket) = (segment.kind, self.flows.get(&flow).and_then(|id| self.sockets.get_mut(id)));
         match (kind, socket) {
+            _ if is_probe(&segment) => self.reset_if_unknown(flow),
             (Kind::Datagram, _) => self.deliver_datagram(flow, segment.bytes),
             (Kind::Connect, _) => self.answer_request(flow),
-            (_, Some(Socket::Stream(connection))) => connection.receive(segment),
+            (_, Some(Socket::Stream(connection))) => {
+                if kind == Kind::Data && connection.reader == Reader::Awake && !connection.is_readable() {
+                    let boundaries = self.outbox.boundaries;
+                    let delay_ns =
+                        boundaries.and_then(|choices| choices.reader_delay_ns(&flow, &segment.bytes));
+                    connection.reader = delay_ns.map_or(Reader::Awake, Reader::BusyFor);
+                }
+                connection.receive(segment);
+            }
             (Kind::Data | Kind::Accept, _) => self.outbox.reset(flow),
+            (Kind::Shutdown | Kind::Window, _) if properties(self.model).has_half_open_connections => {
+                self.reset_if_unknown(flow)
+            }
             (Kind::Close, _) => self.outbox.forget(flow),
             _ => {}
         }
@@ -228,23 +299,34 @@ impl Stack {
         }
     }
 
+    fn reset_if_unknown(&mut self, flow: Flow) {
+        if !self.outbox.is_live(flow) {
+            self.outbox.reset(flow);
+        }
+    }
+
     fn answer_request(&mut self, flow: Flow) {
+        // The answer to the first request may have been lost with the power.
+        if properties(self.model).has_half_open_connections && self.severed.remove(&flow) {
+            return self.outbox.send(flow, Kind::Refuse, 0, &[]);
+        }
         if !self.requested.insert((*flow.peer.ip(), flow.number)) {
             return;
         }
         let id = self.last_socket + 1;
-        let queue = self.sockets.values_mut().find_map(|socket| match socket {
-            Socket::Listener { local, queue } if covers(*local, flow.local) => Some(queue),
+        let listener = self.sockets.iter_mut().find_map(|(listener, socket)| match socket {
+            Socket::Listener { local, queue } if covers(*local, flow.local) => Some((listener, queue)),
             _ => None,
         });
-        let Some(queue) = queue.filter(|queue| queue.len() < BACKLOG) else {
+        let Some((listener, queue)) = listener.filter(|(_, queue)| queue.len() < BACKLOG) else {
             if flow.local.ip().is_loopback() {
                 self.local_services.entry(flow.local.port()).or_default();
             }
             return self.outbox.send(flow, Kind::Refuse, 0, &[]);
         };
         queue.push_back(id);
-        self.add(Socket::Stream(Connection::new(flow, State::Open)));
+        let options = self.options.get(listener).copied().unwrap_or_default();
+        self.add(Socket::Stream(Box::new(Connection::new(flow, State::Open, options))));
         self.flows.insert(flow, id);
         self.outbox.open(flow, Kind::Accept);
     }

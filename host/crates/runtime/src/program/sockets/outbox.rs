@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use glomers_protocol::segment::{Kind, Segment};
 
+use super::boundaries::Boundaries;
 use super::connection::Flow;
 
 /// The most bytes in one segment, as with segmentation offload.
@@ -16,6 +17,9 @@ const LONGEST_WAIT_NS: u64 = 1_600_000_000;
 
 /// After a wait, one segment goes first. The others follow this much later, unless it is lost at once.
 const PROBE_NS: u64 = 1_000;
+
+/// The payload of the reset after a timeout. It shows the reason in a trace, and marks the reset as one that is sent only once.
+const TIMED_OUT: &[u8] = b"timed out";
 
 /// A connection that has lost a segment.
 #[derive(Debug)]
@@ -32,16 +36,8 @@ pub(super) struct Outbox {
     stalls: BTreeMap<Flow, Stall>,
     /// The connections whose segments must arrive. That includes a closed one, until its peer has closed too.
     live: BTreeSet<Flow>,
-}
-
-/// Appends data to the segment before it, if it fits. Returns whether it did.
-fn merge(last: Option<&mut Segment>, offset: u64, bytes: &[u8]) -> bool {
-    let fits = |last: &&mut Segment| {
-        last.kind == Kind::Data
-            && last.offset + last.bytes.len() as u64 == offset
-            && last.bytes.len() + bytes.len() <= SEGMENT_BYTES
-    };
-    last.filter(fits).map(|last| last.bytes.extend_from_slice(bytes)).is_some()
+    /// Present if reads can be short.
+    pub boundaries: Option<Boundaries>,
 }
 
 impl Outbox {
@@ -59,18 +55,64 @@ impl Outbox {
         }
     }
 
-    /// Writes that leave together share a segment.
+    /// Writes that leave together share a segment, unless they are cut.
     pub fn send_data(&mut self, flow: Flow, mut offset: u64, bytes: &[u8]) {
         for part in bytes.chunks(SEGMENT_BYTES) {
-            let last = match self.stalls.get_mut(&flow) {
-                Some(stall) => stall.segments.back_mut(),
-                None => self.ready.iter_mut().rfind(|(other, _)| *other == flow).map(|(_, last)| last),
-            };
-            if !merge(last, offset, part) {
-                self.send(flow, Kind::Data, offset, part);
+            let (head, tail) = part.split_at(self.cut(flow, offset, part).unwrap_or(part.len()));
+            match self.joinable(flow, offset, part.len()) {
+                Some(last) => last.bytes.extend_from_slice(head),
+                None => self.send(flow, Kind::Data, offset, head),
+            }
+            if !tail.is_empty() {
+                self.send(flow, Kind::Data, offset + head.len() as u64, tail);
             }
             offset += part.len() as u64;
         }
+    }
+
+    /// The last segment of a connection, if this many bytes at this offset can be appended to it.
+    fn joinable(&mut self, flow: Flow, offset: u64, length: usize) -> Option<&mut Segment> {
+        let last = match self.stalls.get_mut(&flow) {
+            Some(stall) => stall.segments.back_mut(),
+            None => self.ready.iter_mut().rfind(|(other, _)| *other == flow).map(|(_, last)| last),
+        };
+        last.filter(|last| {
+            last.kind == Kind::Data
+                && last.offset + last.bytes.len() as u64 == offset
+                && last.bytes.len() + length <= SEGMENT_BYTES
+        })
+    }
+
+    /// Where a new segment begins within a write. Many small writes become at most two segments, unless they fill packets.
+    fn cut(&mut self, flow: Flow, offset: u64, bytes: &[u8]) -> Option<usize> {
+        let boundaries = self.boundaries?;
+        let queued = self.joinable(flow, offset, bytes.len()).map_or(0, |last| last.bytes.len());
+        let is_data = |(other, segment): &&(Flow, Segment)| *other == flow && segment.kind == Kind::Data;
+        let may_leave =
+            queued > 0 && !self.stalls.contains_key(&flow) && self.ready.iter().filter(is_data).count() == 1;
+        boundaries.cut(&flow, queued, may_leave, bytes)
+    }
+
+    /// Sends a keepalive probe, which is data without bytes.
+    pub fn probe(&mut self, flow: Flow) {
+        self.ready.push((flow, flow.segment(Kind::Data, 0, &[])));
+    }
+
+    /// Gives a connection up after a timeout.
+    pub fn time_out(&mut self, flow: Flow) {
+        self.forget(flow);
+        self.send(flow, Kind::Reset, 0, TIMED_OUT);
+    }
+
+    /// Whether the machine still answers for a connection, which it may have closed.
+    pub fn is_live(&self, flow: Flow) -> bool {
+        self.live.contains(&flow)
+    }
+
+    /// The offset of the first lost segment of a connection that TCP would want acknowledged.
+    pub fn first_lost(&self, flow: Flow) -> Option<u64> {
+        let lost = self.stalls.get(&flow)?.segments.iter().find(|segment| segment.kind != Kind::Window)?;
+        Some(lost.offset)
     }
 
     /// Gives up the segments of a connection that were lost, or will be.
@@ -96,7 +138,8 @@ impl Outbox {
     }
 
     pub fn resend(&mut self, flow: Flow, segment: Segment, now_ns: u64) {
-        if !self.live.contains(&flow) && !matches!(segment.kind, Kind::Reset | Kind::Refuse) {
+        let is_answer = matches!(segment.kind, Kind::Reset | Kind::Refuse) && segment.bytes != TIMED_OUT;
+        if !self.live.contains(&flow) && !is_answer {
             return;
         }
         let (due_ns, wait_ns) = (now_ns + FIRST_WAIT_NS, FIRST_WAIT_NS);

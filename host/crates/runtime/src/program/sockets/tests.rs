@@ -1,5 +1,8 @@
 //! Two stacks on a network that the test controls. The expected errors are those of Linux.
 
+mod reads;
+mod timeouts;
+
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -15,9 +18,10 @@ struct Pair {
 }
 
 impl Pair {
-    fn new() -> Pair {
+    fn new(model: ProcessModel) -> Pair {
         let hosts = Arc::new(Hosts::new(&["a".to_owned(), "b".to_owned()], false));
         let stacks = [0, 1].map(|node| SharedStack::new(Arc::clone(&hosts), Hosts::node_address(node)));
+        stacks.iter().for_each(|stack| stack.lock().configure(model, 1));
         Pair { stacks, now_ns: 0 }
     }
 
@@ -29,6 +33,7 @@ impl Pair {
     fn step(&mut self, shuffle: &mut ChaCha8Rng, mut copies: impl FnMut() -> usize) {
         self.now_ns += 100_000_000;
         for (node, other) in [(0, 1), (1, 0)] {
+            self.at(node).advance(self.now_ns);
             let mut segments: Vec<_> = self.at(node).take_segments(self.now_ns).collect();
             segments.shuffle(shuffle);
             for (receiver, segment) in segments {
@@ -63,7 +68,11 @@ impl Pair {
 
     /// A pair with the two ends of a connection. Every segment has arrived twice.
     fn connected() -> (Pair, SocketId, SocketId) {
-        let mut pair = Pair::new();
+        Pair::connected_in(ProcessModel::LATEST)
+    }
+
+    fn connected_in(model: ProcessModel) -> (Pair, SocketId, SocketId) {
+        let mut pair = Pair::new(model);
         let (listener, client) = (pair.listen(), pair.dial());
         pair.run(2);
         let server = pair.at(1).accept(listener).unwrap();
@@ -126,8 +135,8 @@ fn a_writer_waits_for_a_slow_reader() {
 }
 
 #[test]
-fn a_power_failure_is_silent_until_the_restart_resets_the_peer() {
-    let (mut pair, client, server) = Pair::connected();
+fn in_the_second_model_a_power_failure_is_silent_until_the_restart_resets_the_peer() {
+    let (mut pair, client, server) = Pair::connected_in(ProcessModel::V2);
     pair.at(1).send(server, b"never sent", None).unwrap();
     pair.run(0);
     pair.at(1).power_off();
@@ -183,7 +192,7 @@ fn a_half_closed_connection_still_gets_its_reply() {
 
 #[test]
 fn datagrams_keep_their_bounds_and_are_not_sent_again() {
-    let mut pair = Pair::new();
+    let mut pair = Pair::new(ProcessModel::LATEST);
     let [sender, receiver] = [0, 1].map(|node| pair.at(node).open(Protocol::Udp));
     let to = SocketAddrV4::new(Hosts::node_address(1), PORT);
     pair.at(1).bind(receiver, to).unwrap();

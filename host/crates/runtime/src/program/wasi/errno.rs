@@ -32,6 +32,7 @@ impl Errno {
     pub const NOTSOCK: Errno = Errno(57);
     pub const PIPE: Errno = Errno(64);
     pub const SPIPE: Errno = Errno(70);
+    pub const TIMEDOUT: Errno = Errno(73);
 }
 
 #[derive(Debug)]

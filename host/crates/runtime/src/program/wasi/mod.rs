@@ -5,6 +5,7 @@ mod io;
 pub(super) mod paths;
 mod poll;
 pub(super) mod sockets;
+pub(super) mod stubs;
 
 use wasmtime::{Caller, FuncType, Linker, Result, ValType};
 
@@ -60,6 +61,7 @@ pub(super) fn link(linker: &mut Linker<Guest>) -> Result<()> {
     paths::link(linker)?;
     poll::link(linker)?;
     sockets::link(linker)?;
+    stubs::link(linker)?;
     link_unsupported(linker)
 }
 

@@ -72,6 +72,9 @@ pub(super) fn link(linker: &mut Linker<Guest>) -> Result<()> {
         kernel.stack().reset_on_close(id, seconds == 0);
         Ok(0)
     });
+    define!(linker, "socket_option", |kernel, _, fd: u32, level: i32, name: i32, value: i32| {
+        call(kernel, fd, |stack, id| stack.set_option(id, level, name, value)).map(|()| 0)
+    });
     link_names(linker)
 }
 
@@ -120,6 +123,7 @@ pub(super) fn call<T>(
             SocketError::InProgress => Errno::INPROGRESS,
             SocketError::Refused => Errno::CONNREFUSED,
             SocketError::Reset => Errno::CONNRESET,
+            SocketError::TimedOut => Errno::TIMEDOUT,
             SocketError::BrokenPipe => Errno::PIPE,
             SocketError::AddressInUse => Errno::ADDRINUSE,
             SocketError::NotConnected => Errno::NOTCONN,

@@ -2,6 +2,7 @@
 //! part that does not fit the user's version of Go is left out, and the others still apply.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
@@ -24,14 +25,14 @@ pub(super) struct Overlay {
 
 impl Overlay {
     pub fn new(goroot: &Path, model: ProcessModel) -> Overlay {
-        let parts = parts::optional(model).iter().map(|part| (part, Vec::new())).collect();
+        let parts = parts::optional(model).map(|part| (part, Vec::new())).collect();
         Overlay { library: goroot.join("src"), model, parts, losses: Vec::new() }
     }
 
     /// Writes the overlay, with the entries for any ported packages, and returns its index file. Returns `None` if the required
     /// part does not fit.
     pub fn write(&mut self, cache: &Path, ported: &BTreeMap<PathBuf, PathBuf>) -> Result<Option<PathBuf>> {
-        let Some(files) = self.assemble(!ported.is_empty()) else { return Ok(None) };
+        let Some(files) = self.assemble(ported) else { return Ok(None) };
         let mut replacements = ported.clone();
         for (file, text) in files {
             let copy = cache.join("overlay").join(&file);
@@ -56,10 +57,14 @@ impl Overlay {
     }
 
     /// The changed and the added files, by their paths in the library.
-    fn assemble(&mut self, has_ported_packages: bool) -> Option<BTreeMap<String, String>> {
+    fn assemble(&mut self, ported: &BTreeMap<PathBuf, PathBuf>) -> Option<BTreeMap<String, String>> {
         let mut patch = Patch::new(&self.library);
-        if has_ported_packages {
+        if !ported.is_empty() {
             port::add_hooks(&mut patch)?;
+        }
+        // A port is the same for every model, so the parts may change its system calls.
+        if let Some(copy) = ported.get(&self.library.join(port::FACADE_CALLS)) {
+            patch.add(port::FACADE_CALLS, &fs::read_to_string(copy).ok()?);
         }
         parts::required(&mut patch, self.model)?;
         self.parts.retain_mut(|(part, files)| {

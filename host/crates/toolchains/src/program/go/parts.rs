@@ -17,31 +17,34 @@ pub(super) struct Part {
 }
 
 /// The parts without which the program still runs.
-pub(super) fn optional(model: ProcessModel) -> &'static [Part] {
-    if !properties(model).has_optional_go_patches {
-        return &[];
-    }
-    &[
-        Part {
-            loss: "goroutines do not switch at atomics, and spinning on one stops the run",
-            apply: atomics,
-        },
-        Part { loss: "goroutines do not switch at sync.Map", apply: sync_map },
-        Part { loss: "goroutines do not switch at channel operations that can proceed", apply: channels },
-        Part { loss: "goroutines do not switch at File.Write", apply: writes },
-        Part { loss: "concurrent map access is not detected", apply: maps },
-        Part { loss: "spinning on ctx.Err() stops the run", apply: contexts },
-        Part { loss: "no goroutine runs during File.Sync", apply: syncs },
-        Part { loss: "runtime.NumCPU is 1", apply: processors },
-        Part { loss: "time.LoadLocation needs an import of time/tzdata", apply: time_zones },
-        Part {
-            loss: "os/exec, os.Pipe, os.Executable and user.Current return errors",
-            apply: operating_system,
-        },
-        Part { loss: "errors of system calls have other texts than on Linux", apply: error_texts },
-        Part { loss: "a connection to a socket stops the run", apply: sockets::apply },
-    ]
+pub(super) fn optional(model: ProcessModel) -> impl Iterator<Item = &'static Part> {
+    let has = properties(model);
+    let groups = [
+        (has.has_optional_go_patches, COMMON),
+        (has.has_tcp_timeouts, &[Part { loss: "keepalive has no effect", apply: sockets::apply_options }]),
+        (
+            has.reports_go_stub_errors,
+            &[Part { loss: "a package's stub may look like a crash", apply: stub_errors }],
+        ),
+    ];
+    groups.into_iter().filter(|(is_used, _)| *is_used).flat_map(|(_, parts)| parts)
 }
+
+/// The optional parts of every model that has any.
+const COMMON: &[Part] = &[
+    Part { loss: "goroutines do not switch at atomics, and spinning on one stops the run", apply: atomics },
+    Part { loss: "goroutines do not switch at sync.Map", apply: sync_map },
+    Part { loss: "goroutines do not switch at channel operations that can proceed", apply: channels },
+    Part { loss: "goroutines do not switch at File.Write", apply: writes },
+    Part { loss: "concurrent map access is not detected", apply: maps },
+    Part { loss: "spinning on ctx.Err() stops the run", apply: contexts },
+    Part { loss: "no goroutine runs during File.Sync", apply: syncs },
+    Part { loss: "runtime.NumCPU is 1", apply: processors },
+    Part { loss: "time.LoadLocation needs an import of time/tzdata", apply: time_zones },
+    Part { loss: "os/exec, os.Pipe, os.Executable and user.Current return errors", apply: operating_system },
+    Part { loss: "errors of system calls have other texts than on Linux", apply: error_texts },
+    Part { loss: "a connection to a socket stops the run", apply: sockets::apply },
+];
 
 /// The part without which the stock runtime is used.
 pub(super) fn required(patch: &mut Patch<'_>, model: ProcessModel) -> Option<()> {
@@ -246,6 +249,12 @@ fn operating_system(patch: &mut Patch<'_>) -> Option<()> {
         "current",
         &format!(r#"if os.Getenv("USER") == "" {{ return {user}, nil }}"#),
     )
+}
+
+/// Reports each description of an error that a package returns in place of a call which WASI lacks.
+fn stub_errors(patch: &mut Patch<'_>) -> Option<()> {
+    patch.add("syscall/simulator_stubs.go", include_str!("stubs.go.txt"));
+    patch.prepend("syscall/syscall_wasip1.go", "(e Errno) Error", "simulatorNoteError(e)")
 }
 
 /// Gives error numbers their texts on Linux, because programs search errors for texts such as "connection refused".

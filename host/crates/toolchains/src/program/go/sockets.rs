@@ -2,6 +2,7 @@
 //! deadlines and errors are Go's. Only the system calls below them are ours.
 
 use super::patch::Patch;
+use super::port::FACADE_CALLS;
 
 /// The files of `net` for Unix that are compiled too.
 const UNIX_FILES: [&str; 3] = ["net/fd_posix.go", "net/fd_unix.go", "net/sock_posix.go"];
@@ -45,4 +46,27 @@ pub(super) fn apply(patch: &mut Patch<'_>) -> Option<()> {
     )?;
     let host_name = r#"if name := SimulatorHostName(SimulatorOwnAddress()); name != "" { return name, nil }; return "wasip1""#;
     patch.replace("syscall/syscall_wasip1.go", r#"return "wasip1""#, host_name)
+}
+
+/// Passes socket options to the simulator. The files above ignore them, and must not change for the sake of stored schedules.
+pub(super) fn apply_options(patch: &mut Patch<'_>) -> Option<()> {
+    patch.add("net/simulator_options.go", include_str!("sockets/net_options.go.txt"));
+    patch.add("syscall/simulator_options.go", include_str!("sockets/syscall_options.go.txt"));
+    for (function, call) in [
+        ("setKeepAlive", "simulatorSetKeepAlive(fd, keepalive)"),
+        ("setKeepAlivePeriod", "simulatorSetPeriod(fd, d)"),
+        ("setKeepAliveIdle", "simulatorSetDuration(fd, simulatorKeepIdle, d)"),
+        ("setKeepAliveInterval", "simulatorSetDuration(fd, simulatorKeepInterval, d)"),
+        ("setKeepAliveCount", "simulatorSetNumber(fd, simulatorKeepCount, n, simulatorDefaultCount)"),
+    ] {
+        patch.prepend("net/simulator_sockets.go", function, &format!("return {call}"))?;
+    }
+    let set = "return simulatorError(hostOption(int32(fd), int32(level), int32(opt), int32(value)))";
+    patch.prepend("syscall/net_wasip1.go", "SetsockoptInt", set)?;
+    if patch.read(FACADE_CALLS).is_none() {
+        return Some(());
+    }
+    let forward = "if trap == SYS_SETSOCKOPT && a[4] >= 4 { \
+        return 0, wasi.SetsockoptInt(a.number(0), a.number(1), a.number(2), int(*(*int32)(a.pointer(3)))) }";
+    patch.prepend(FACADE_CALLS, "simulatorSocketCall", forward)
 }

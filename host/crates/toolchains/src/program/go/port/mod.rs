@@ -27,6 +27,9 @@ use crate::subprocess::run;
 /// for WASI.
 const FACADE: &str = "src/syscall/js";
 
+/// The facade's file of system calls, by its path in the library.
+pub(super) const FACADE_CALLS: &str = "syscall/js/simulator_calls.go";
+
 /// Go's name for a package that is given as a list of files.
 const LISTED_FILES: &str = "command-line-arguments";
 
