@@ -9,6 +9,7 @@ use clap_complete::aot::{Shell, generate};
 use glomers_checker::checker::cycles::model::Model;
 use glomers_protocol::HOST;
 use glomers_simulator::nemesis::Fault;
+use glomers_simulator::workload::RegisterLevel;
 
 use super::terminal::say;
 use super::{command_name, plugin};
@@ -44,7 +45,9 @@ fn with_names(command: Command, shell: Shell) -> Command {
     let named = command.mut_args(|arg| {
         let names: Vec<&'static str> = match arg.get_id().as_str() {
             "nemesis" => Fault::names(),
-            "consistency_models" => Model::ALL.iter().map(|model| model.name()).collect(),
+            "consistency_models" => {
+                Model::ALL.iter().map(|model| model.name()).chain([RegisterLevel::DURABLE_WRITES]).collect()
+            }
             // Other shells would no longer complete files.
             "plugin" if shell == Shell::Bash => {
                 plugin::known().into_iter().map(|name| &*name.leak()).collect()

@@ -27,6 +27,7 @@ pub mod results;
 mod run;
 pub mod schedule;
 mod scheduler;
+pub mod server_profile;
 #[cfg(feature = "wasm")]
 pub mod simulated;
 pub mod stdio;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::inspection::{Breach, Invariant};
 use super::journal::MessageId;
+use super::server_profile::Baselines;
 
 /// Which faults end before the cluster has to make progress.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +31,8 @@ pub struct Liveness {
     pub recovery_time_ns: u64,
     /// Conditions over the states of all nodes that must become true.
     pub invariants: Arc<[Invariant]>,
+    /// Which nodes of a server serve requests without faults.
+    pub(crate) baselines: Baselines,
 }
 
 impl Liveness {

@@ -7,12 +7,13 @@ mod fault_coverage;
 mod inside;
 mod nodes;
 mod replication;
+mod server;
 mod swaps;
 mod watched;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use glomers_checker::checker::availability::{self, AvailabilityResult};
+use glomers_checker::checker::availability::AvailabilityResult;
 use glomers_checker::checker::quantiles::{USUAL, quantile};
 use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::{Explain, Finding, NO_CLIENTS, seconds};
@@ -148,8 +149,9 @@ impl Results {
 
     fn judged(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
         let history = &run.history;
-        let stats = workload::stats(workload, history);
-        let availability = availability::check(history, test.availability);
+        let left_out = server::left_out(test, run);
+        let stats = workload::stats_without(workload, history, &left_out);
+        let availability = workload::availability_without(history, test.availability, &left_out);
         let is_all_strict = test.strict == Some(Strict::All);
         let nodes = Nodes::of(run, is_all_strict);
         let mut checked = workload.check(history);
@@ -162,6 +164,14 @@ impl Results {
         if checked.valid == Valid::True && run.aborted.is_none() && history.requests().next().is_none() {
             checked.warnings.push(Finding::nothing_judged(NO_CLIENTS));
         }
+        if run.journal.are_final_reads_unfinished {
+            let may_be_late =
+                |finding: &Finding| matches!(finding.kind, Anomaly::LostWrite | Anomaly::NotConverged);
+            checked.withdraw(|finding| {
+                may_be_late(finding).then(|| "the reads could not be repeated".to_owned())
+            });
+        }
+        server::qualify(&mut checked, test, run);
         if test.strict.is_some() {
             checked.hold_strictly();
         }
@@ -198,10 +208,12 @@ impl Results {
             incidental.iter().filter(|f| errors.unexpected(f, &stats.by_f[*f]) == 0).collect();
         errors.findings.retain(|finding| {
             let op = finding.op_index.and_then(|op| history.outline(op));
-            op.is_none_or(|op| only_expected.iter().all(|f| *f != op.f))
+            op.is_none_or(|op| only_expected.iter().all(|f| *f != op.f) && !left_out.contains(&op.f))
         });
+        let mut required = stats.clone();
+        required.by_f.retain(|f, _| !left_out.contains(&f.as_str()));
         let doubt =
-            (valid == Valid::True).then(|| doubt::of(test, run, workload, &stats, &errors, &warnings));
+            (valid == Valid::True).then(|| doubt::of(test, run, workload, &required, &errors, &warnings));
         let unjudged = checked.unjudged.iter().cloned().chain(invariants.findings(run, true)).chain(no_swap);
         let unjudged =
             unjudged.chain(liveness.iter().flat_map(|liveness| liveness.unjudged.clone())).collect();

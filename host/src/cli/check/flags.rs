@@ -30,10 +30,10 @@ pub(in crate::cli) struct CheckOptions {
     #[arg(long = "option", value_name = "NAME=VALUE", value_parser = setting)]
     options: Vec<(String, String)>,
 
-    /// Consistency models that transactions must satisfy.
+    /// Consistency models that transactions or registers must satisfy.
     ///
     /// Takes a comma-separated list. The default is `strict-serializable`, or no model if you pass
-    /// --anomalies.
+    /// --anomalies. lin-kv takes `linearizable` or `durable-writes`.
     #[arg(long, value_name = "M,M")]
     consistency_models: Option<String>,
 

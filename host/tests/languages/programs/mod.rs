@@ -9,6 +9,7 @@ mod go_ports;
 mod go_races;
 mod javascript;
 mod loops;
+mod promises;
 mod python;
 mod quick_start;
 mod rebuilds;

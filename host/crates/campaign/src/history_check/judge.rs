@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
-use glomers_checker::checker::availability::{self, Availability, AvailabilityResult};
+use glomers_checker::checker::availability::{Availability, AvailabilityResult};
 use glomers_checker::checker::catalog::{self, Checker};
 use glomers_checker::checker::skipped::Vocabulary;
 use glomers_checker::checker::stats::{self, StatsResult};
@@ -14,7 +14,7 @@ use glomers_checker::history::{self, Contacts, History};
 use glomers_report::recording::About;
 use glomers_report::store;
 use glomers_runtime::sandbox::Limits;
-use glomers_simulator::workload::{self, Workload};
+use glomers_simulator::workload::{self, RegisterLevel, Workload};
 
 use super::Options;
 use super::maelstrom::MaelstromRun;
@@ -36,6 +36,8 @@ struct Run {
     is_strict: bool,
     /// What was wrong with nodes, which no history shows.
     wrong: Vec<Finding>,
+    /// The operations that its server lacked.
+    left_out: Vec<String>,
 }
 
 enum Kind {
@@ -80,11 +82,13 @@ impl Judge {
 
     /// How many operations succeeded, by kind and overall.
     pub(super) fn success(&self, history: &History) -> (StatsResult, AvailabilityResult) {
+        let left_out: Vec<&str> = self.run.iter().flat_map(|run| &run.left_out).map(String::as_str).collect();
         let stats = match &self.kind {
-            Kind::Workload(workload) => workload::stats(&**workload, history),
+            Kind::Workload(workload) => workload::stats_without(&**workload, history, &left_out),
             Kind::Checker(..) => stats::check(history, &[]),
         };
-        (stats, availability::check(history, self.run.as_ref().and_then(|run| run.availability)))
+        let wanted = self.run.as_ref().and_then(|run| run.availability);
+        (stats, workload::availability_without(history, wanted, &left_out))
     }
 
     /// Why a history with the right operations may still say nothing.
@@ -147,6 +151,7 @@ pub(super) struct Tested {
     about: About,
     flags: TestSpec,
     wrong: Vec<Finding>,
+    left_out: Vec<String>,
     /// How many operations were completed.
     completed: Option<usize>,
 }
@@ -170,7 +175,7 @@ impl Tested {
             let results: serde_json::Value = serde_json::from_str(&results).unwrap_or_default();
             let completed = results["stats"]["count"].as_u64().map(|count| count as usize);
             let wrong = wrong_with_nodes(&results);
-            anyhow::Ok(Tested { flags: spec, about, wrong, completed })
+            anyhow::Ok(Tested { flags: spec, about, wrong, left_out: left_out(&results), completed })
         };
         read().map(Some).with_context(|| format!("cannot read {}", path.display()))
     }
@@ -202,6 +207,13 @@ fn wrong_with_nodes(results: &serde_json::Value) -> Vec<Finding> {
     results["violations"].as_array().into_iter().flatten().filter_map(finding).collect()
 }
 
+/// The operations that the warnings of `results.json` name as left out.
+fn left_out(results: &serde_json::Value) -> Vec<String> {
+    let warnings = results["warnings"].as_array().into_iter().flatten();
+    let warnings = warnings.filter(|warning| warning["kind"] == Anomaly::NoSuccess.name());
+    warnings.filter_map(|warning| Some(warning["which"].as_str()?.to_owned())).collect()
+}
+
 impl Options {
     /// The judge that `-w` names, if it is given.
     pub fn named_judge(&self, loader: &dyn Loader) -> Result<Option<Judge>> {
@@ -215,8 +227,13 @@ impl Options {
         let registers = &["cas-register", "multi-register", "register"][..];
         let modelled =
             &["closed-predicate", "list-append", "rw-register", "txn-list-append", "txn-rw-register"][..];
+        let is_level = |models: &str| name == "lin-kv" && RegisterLevel::named(models).is_some();
         let known_by = [
-            ("--consistency-models", self.consistency_models.is_some(), modelled),
+            (
+                "--consistency-models",
+                self.consistency_models.as_deref().is_some_and(|it| !is_level(it)),
+                modelled,
+            ),
             ("--anomalies", flags.anomalies.is_some(), transactions),
             ("--wfr-keys", flags.wfr_keys, &["rw-register"]),
             ("--sequential-keys", flags.sequential_keys, &["rw-register"]),
@@ -254,7 +271,7 @@ impl Options {
 
     /// The judge that a run had, with its options.
     pub(super) fn judge_of(&self, run: &Tested, loader: &dyn Loader) -> Result<Judge> {
-        let Tested { about, flags, wrong, .. } = run;
+        let Tested { about, flags, wrong, left_out, .. } = run;
         self.require(&about.workload, None)?;
         let options = workload::Options {
             nodes: about.nodes.clone(),
@@ -269,6 +286,7 @@ impl Options {
                 availability: flags.availability,
                 is_strict: flags.strict.is_some(),
                 wrong: wrong.clone(),
+                left_out: left_out.clone(),
             }),
         })
     }
@@ -283,7 +301,12 @@ impl Options {
         Ok(Judge {
             name: run.workload.clone(),
             kind: self.begun(&run.workload, options, loader)?,
-            run: Some(Run { availability: run.availability(), is_strict: false, wrong: Vec::new() }),
+            run: Some(Run {
+                availability: run.availability(),
+                is_strict: false,
+                wrong: Vec::new(),
+                left_out: Vec::new(),
+            }),
         })
     }
 

@@ -47,6 +47,7 @@ fn needs_order(Finding { kind, .. }: &Finding, judge: &Judge) -> bool {
         || kind.needs_all_writes()
         || *kind == Anomaly::PrematureRead
         || *kind == Anomaly::LostWrite && judge.name == "total-queue"
+        || matches!(kind, Anomaly::LostWrite | Anomaly::NotConverged) && judge.name == "lin-kv"
 }
 
 /// Jepsen's times may be a little out of order, because each client reads the clock for itself.

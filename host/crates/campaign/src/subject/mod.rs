@@ -23,7 +23,8 @@ use glomers_checker::checker::Valid;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::readiness::{Aborted, Failure};
 use glomers_simulator::results::Results;
-use glomers_simulator::{Progress, Test};
+use glomers_simulator::server_profile::measure_refusals;
+use glomers_simulator::{Progress, Run, Test};
 use glomers_toolchains::coverage::Probes;
 
 use crate::trial::scenario::PluginName;
@@ -137,6 +138,9 @@ impl dyn Subject {
         let began = Instant::now();
         let mut simulate = || {
             let shortage = Watch::start();
+            if self.has_clients() {
+                measure_refusals(test, |plain| self.run_unchecked(plain));
+            }
             let mut workload = test.workload.begin(&test.options)?;
             let mut run = glomers_simulator::run(test, &mut *workload, &mut *self.cluster(test), progress);
             // The run has continued without an instance of the workload, such as that of the liveness probes.
@@ -156,5 +160,11 @@ impl dyn Subject {
             results = Results::of(test, &*workload, &run);
         }
         Outcome { run, results, wall: began.elapsed() }
+    }
+
+    /// Runs a test without checking it, unless its workload cannot begin.
+    fn run_unchecked(&self, test: &Test) -> Option<Run> {
+        let mut workload = test.workload.begin(&test.options).ok()?;
+        Some(glomers_simulator::run(test, &mut *workload, &mut *self.cluster(test), &mut |_| {}))
     }
 }

@@ -31,6 +31,7 @@ const WORKLOAD_PROPERTIES = new Map([
 function workloadProperty() {
   const { workload, options } = run.about;
   if (workload.startsWith('txn')) return `transactions are ${options['consistency-models'] ?? 'strict-serializable'}`;
+  if (workload === 'lin-kv' && options['consistency-models'] === 'durable-writes') return 'every acknowledged write lasts';
   return WORKLOAD_PROPERTIES.get(workload) ?? `the history passes the ${workload} checker`;
 }
 

@@ -48,6 +48,10 @@ pub struct Journal {
     pub(super) crash_causes: Vec<Option<TrapCause>>,
     /// The node, the time and the warning of each swap whose state was not verified.
     pub(super) swap_warnings: Vec<(String, u64, String)>,
+    /// What the nodes do not promise, if they are servers.
+    pub(super) server: Option<crate::server_profile::ServerProfile>,
+    /// Whether the run ended while wrong final reads were still to be repeated.
+    pub(super) are_final_reads_unfinished: bool,
     /// The situations that the run reached during its load, if it measured coverage.
     #[doc(hidden)]
     pub visits: Vec<Visit>,

@@ -7,6 +7,7 @@ mod disks;
 mod faults;
 mod incidents;
 mod inside;
+mod lacking;
 mod lives;
 mod loops;
 mod machines;
@@ -30,6 +31,7 @@ use glomers_checker::history::{Contacts, History};
 
 use self::incidents::Incidents;
 use self::inside::Inside;
+use self::lacking::Support;
 use self::loops::Watch;
 use self::nodes::{Life, Nodes};
 use self::operations::Operations;
@@ -47,6 +49,7 @@ use crate::random::Seed;
 use crate::readiness::server::{START_EVENTS_PER_NODE, Start};
 use crate::readiness::{self, Asked, Failure, Request};
 use crate::schedule::Entry;
+use crate::server_profile::{Refusals, ServerProfile};
 use crate::strategies::Branch;
 use crate::workload::Workload;
 use crate::{Aborted, Progress, Run, Test};
@@ -153,6 +156,7 @@ pub(super) struct Loop<'t> {
     prober: Option<&'t mut dyn Workload>,
     /// The operations that are checked, once probes have taken their place in `operations`.
     checked: Option<Operations<'t>>,
+    support: Support,
     incidents: Incidents,
     inside: Inside<'t>,
     /// When it was last said how far the run has come.
@@ -184,6 +188,7 @@ impl<'t> Loop<'t> {
             operations: Operations::new(workload, test.options.concurrency),
             prober: None,
             checked: None,
+            support: Support::default(),
             incidents: Incidents::default(),
             inside: Inside::new(test),
             told_ns: 0,
@@ -199,9 +204,11 @@ impl<'t> Loop<'t> {
     pub fn run(mut self) -> Run {
         self.prepare();
         let start = self.outcome_of_start();
-        let mut recovery = None;
+        let (mut recovery, mut refusals) = (None, Refusals::of(self.test));
         if self.incidents.aborted.is_none() && self.test.variation.measures_failover {
             self.world.journal.failover_ns = self.measure_failover();
+        } else if self.incidents.aborted.is_none() && self.test.liveness.baselines.is_measuring {
+            refusals = self.measure_refusals();
         } else if self.incidents.aborted.is_none() {
             self.load();
             let lasting = self.incidents.faults.lasting();
@@ -211,6 +218,8 @@ impl<'t> Loop<'t> {
             recovery = self.check_recovery(&lasting);
             self.await_joins();
         }
+        self.world.journal.server =
+            self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
         self.sample_states();
         (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
         self.name_mute_nodes();

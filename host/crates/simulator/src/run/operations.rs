@@ -215,7 +215,8 @@ impl Loop<'_> {
         }
     }
 
-    pub(super) fn begin(&mut self, worker: usize, mut invocation: Invocation, is_final: bool) {
+    pub(super) fn begin(&mut self, worker: usize, invocation: Invocation, is_final: bool) {
+        let mut invocation = self.supported(self.node_of(worker), invocation);
         invocation.value = self.operations.sharing.share(invocation.value);
         if self.operations.workers[worker].client.is_none() {
             self.operations.workers[worker].client = Some(self.clients.open(Owner::Worker(worker)));
@@ -280,6 +281,8 @@ impl Loop<'_> {
         let (is_final, is_planned) = (in_hand.is_final, matches!(outcome, Outcome::Crash));
         let invocation = in_hand.index;
         let op = self.operations.complete(worker, self.world.since_load_ns(), in_hand, outcome);
+        // A probe that the server lacks says nothing about its progress.
+        let is_served = !self.note_support(self.node_of(worker), &op, is_served) && is_served;
         if self.test.inspection.covers {
             self.inside.coverage.add_outcome(&op);
         }

@@ -5,6 +5,8 @@
 //! come from a second instance of the workload and no checker sees them.
 
 mod failover;
+mod final_reads;
+mod refusals;
 
 use std::mem;
 
@@ -20,6 +22,7 @@ use crate::liveness::{Failure, Recovery, Scope, StuckProbe};
 use crate::nemesis::{FaultAction, Storage, Targets, describe};
 use crate::network::{Links, majority};
 use crate::random::Stream;
+use crate::server_profile::Refusals;
 use crate::workload::probes::{Data, latest, touch};
 use crate::workload::{Definition, Invocation};
 
@@ -94,6 +97,29 @@ struct Check {
     keys: Vec<Value>,
     /// The first and the last attempt of each write.
     writes: Vec<Note>,
+    /// Whether every node must serve reads. Otherwise one is enough.
+    needs_all_readers: bool,
+    /// The same for writes.
+    needs_all_writers: bool,
+    /// Whether requests go on after a damaged node has refused to run.
+    tolerates_dead_nodes: bool,
+}
+
+impl Check {
+    /// A check that draws from the random stream of this name.
+    fn new(run: &Loop<'_>, stream: &str) -> Check {
+        let refusals = Refusals::of(run.test);
+        Check {
+            data: Data::of(run.test),
+            rng: run.test.seed.stream(stream, 0),
+            healed_ns: 0,
+            keys: Vec::new(),
+            writes: Vec::new(),
+            needs_all_readers: refusals.reads.is_empty(),
+            needs_all_writers: refusals.writes.is_empty(),
+            tolerates_dead_nodes: false,
+        }
+    }
 }
 
 /// When a stage gives up.
@@ -110,15 +136,16 @@ fn pause_ns(attempts: u32) -> u64 {
 }
 
 impl Loop<'_> {
-    /// Checks liveness, if the test asks for it. `lasting` are the faults that were active when the load ended. Returns `None`
-    /// if the run was cut short, or if a node has died or broken an assertion, which is a finding of its own.
+    /// Makes the final reads that need retries, and checks liveness if the test asks for it. `lasting` are the faults that were
+    /// active when the load ended. Returns `None` if the run was cut short, or if a node has died or broken an assertion, which is
+    /// a finding of its own.
     pub(super) fn check_recovery(&mut self, lasting: &[FaultAction]) -> Option<Recovery> {
+        let (data, load_ended_ns) = (Data::of(self.test), self.world.since_load_ns());
+        let stuck = (data.has_final_reads() && !self.is_interrupted()).then(|| self.read_finally().err());
         if !self.test.liveness.is_checked() || self.is_cut_short() {
             return None;
         }
-        let data = Data::of(&self.test.workload);
-        let rng = self.test.seed.stream("liveness", 0);
-        let mut check = Check { data, rng, healed_ns: 0, keys: Vec::new(), writes: Vec::new() };
+        let mut check = Check { healed_ns: load_ended_ns, ..Check::new(self, "liveness") };
         if data.has_keys() {
             let records = &self.operations.records;
             for op in
@@ -128,7 +155,8 @@ impl Loop<'_> {
             }
         }
         let breaches = self.inside.breaches.len();
-        let failure = self.recover(&mut check, lasting).err();
+        let stuck = stuck.flatten().filter(|_| self.test.liveness.scope.is_some());
+        let failure = stuck.or_else(|| self.recover(&mut check, lasting).err());
         if failure.is_some() || self.is_cut_short() || self.inside.breaches.len() > breaches {
             self.world.journal.notes.append(&mut check.writes);
         }
@@ -154,26 +182,33 @@ impl Loop<'_> {
     }
 
     fn is_cut_short(&self) -> bool {
+        self.is_interrupted() || self.has_dead_node()
+    }
+
+    fn has_dead_node(&self) -> bool {
+        self.nodes.all.iter().any(|node| node.life == Life::Dead)
+    }
+
+    fn is_interrupted(&self) -> bool {
         self.is_ended()
             || self.incidents.aborted.is_some()
-            || self.nodes.all.iter().any(|node| node.life == Life::Dead)
             || !self.incidents.crashes.is_empty()
             || !self.incidents.assertions.broken.is_empty()
     }
 
     fn recover(&mut self, check: &mut Check, lasting: &[FaultAction]) -> Result<(), Failure> {
         let scope = self.test.liveness.scope;
-        self.end_slow_timers();
-        self.world.network.clear_permanent_faults();
-        self.world.network.is_calm = true;
-        self.update_connections();
+        self.calm_network();
         // After a removal, a majority of all nodes need not be a quorum.
         if scope == Some(Scope::Majority) && self.removed_nodes().is_empty() {
             self.probe_majority(check, lasting)?;
         }
         self.end_faults();
         check.healed_ns = self.world.since_load_ns();
-        if scope == Some(Scope::All) && !self.operations.workload.has_final_phase() {
+        if scope == Some(Scope::All)
+            && !self.operations.workload.has_final_phase()
+            && !check.data.has_final_reads()
+        {
             if self.test.availability.is_some() {
                 // These reads count towards availability.
                 self.stay_quiet();
@@ -185,9 +220,7 @@ impl Loop<'_> {
             self.leave_history();
             // Before the probes too, because a new write often carries the missing ones along.
             self.await_convergence(check)?;
-            let mut probes: Vec<Probe> =
-                self.served_nodes().map(|node| self.draw_probe(check, node)).collect();
-            self.complete_all(check, &mut probes)?;
+            self.probe_nodes(check)?;
             self.await_convergence(check)?;
         }
         self.await_invariants()
@@ -196,6 +229,14 @@ impl Loop<'_> {
     /// The nodes that a worker talks to.
     fn served_nodes(&self) -> std::ops::Range<usize> {
         0..self.nodes.len().min(self.test.options.concurrency)
+    }
+
+    /// Ends the faults that last for the whole load.
+    fn calm_network(&mut self) {
+        self.end_slow_timers();
+        self.world.network.clear_permanent_faults();
+        self.world.network.is_calm = true;
+        self.update_connections();
     }
 
     fn end_faults(&mut self) {
@@ -240,9 +281,7 @@ impl Loop<'_> {
         self.leave_history();
         core.retain(|node| self.served_nodes().contains(node));
         let mut probes: Vec<Probe> = core.into_iter().map(|node| self.draw_probe(check, node)).collect();
-        let is_enough = |probes: &[Probe]| probes.is_empty() || probes.iter().any(Probe::is_done);
-        self.retry(check, &mut probes, is_enough);
-        if is_enough(&probes) { Ok(()) } else { Err(Failure::StuckMajority(self.stuck(&probes))) }
+        self.complete_any(check, &mut probes).map_err(|_| Failure::StuckMajority(self.stuck(&probes)))
     }
 
     /// A read and a write for a node, as far as the workload has both.
@@ -273,12 +312,28 @@ impl Loop<'_> {
         workload.next(worker, 0, &mut check.rng).filter(|invocation| check.data.can_complete(invocation))
     }
 
-    /// Completes these reads at every node.
+    /// Completes these reads at every node. If one reader is enough, each read goes to all nodes until one serves it, and the
+    /// result has the probes of the last read.
     fn read_everywhere(&mut self, check: &mut Check, reads: &[Invocation]) -> Result<Vec<Probe>, Failure> {
-        let probe =
-            |node| Probe::new(node, reads.iter().rev().map(|read| (node, Some(read.clone()))).collect());
-        let mut probes: Vec<Probe> = self.served_nodes().map(probe).collect();
-        self.complete_all(check, &mut probes).map(|()| probes)
+        let nodes = self.served_nodes();
+        let probes_of = |reads: &[Invocation]| -> Vec<Probe> {
+            let requests = |node| reads.iter().rev().map(|read| (node, Some(read.clone()))).collect();
+            nodes.clone().map(|node| Probe::new(node, requests(node))).collect()
+        };
+        if check.needs_all_readers {
+            let mut probes = probes_of(reads);
+            return self.complete_all(check, &mut probes).map(|()| probes);
+        }
+        reads.chunks(1).try_fold(Vec::new(), |_, read| {
+            let mut probes = probes_of(read);
+            self.complete_any(check, &mut probes).map(|()| probes)
+        })
+    }
+
+    fn complete_any(&mut self, check: &mut Check, probes: &mut [Probe]) -> Result<(), Failure> {
+        let is_enough = |probes: &[Probe]| probes.is_empty() || probes.iter().any(Probe::is_done);
+        self.retry(check, probes, is_enough);
+        if is_enough(probes) { Ok(()) } else { Err(Failure::Stuck(self.stuck(probes))) }
     }
 
     fn complete_all(&mut self, check: &mut Check, probes: &mut [Probe]) -> Result<(), Failure> {
@@ -291,7 +346,8 @@ impl Loop<'_> {
     fn retry(&mut self, check: &mut Check, probes: &mut [Probe], is_enough: impl Fn(&[Probe]) -> bool) {
         let deadline = self.deadline();
         self.operations.probed = Some(Vec::new());
-        while !is_enough(probes) && !self.is_cut_short() {
+        let must_stop = if check.tolerates_dead_nodes { Self::is_interrupted } else { Self::is_cut_short };
+        while !is_enough(probes) && !must_stop(self) {
             let now_ns = self.world.now_ns;
             for probe in probes.iter_mut().filter(|probe| probe.due_ns.is_some_and(|due_ns| due_ns <= now_ns))
             {

@@ -117,13 +117,13 @@ impl Loop<'_> {
         let mut workers: Vec<usize> = free.filter(|worker| self.node_of(*worker) == node).collect();
         let Some(Director { load, draws, .. }) = &mut self.world.director else { return };
         workers.shuffle(draws);
-        let workload = (Data::of(&self.test.workload), &mut *self.operations.workload as _);
+        let workload = (Data::of(self.test), &mut *self.operations.workload as _);
         if let Some((worker, invocation)) = load.next(workload, is_write, &workers, elapsed_ms, draws) {
             self.begin(worker, invocation, false);
         }
     }
 
     pub(super) fn is_write(&self, op: &Op) -> bool {
-        Data::of(&self.test.workload).is_write(&op.f, &op.value)
+        Data::of(self.test).is_write(&op.f, &op.value)
     }
 }

@@ -8,6 +8,7 @@ use super::awkward::AwkwardWorkload;
 use super::monitor::Watched;
 use super::probes::{Data, Opaque};
 use super::{Descriptor, Options, Workload};
+use crate::Test;
 
 /// A workload that has not begun. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -83,8 +84,9 @@ impl Definition {
 }
 
 impl Data {
-    pub fn of(workload: &Definition) -> Data {
-        Data(workload.descriptor().map_or(&Opaque, |descriptor| descriptor.probes))
+    pub fn of(test: &Test) -> Data {
+        let probes = test.workload.descriptor().map_or(&Opaque as _, |descriptor| descriptor.probes);
+        Data(probes.variant(&test.options.flags).unwrap_or(probes))
     }
 }
 

@@ -1,5 +1,9 @@
 //! lin-kv: a key-value store that must be linearizable (spec §9.7). Groups of workers work on one key each, so that
-//! every key's history can be judged by itself.
+//! every key's history can be judged by itself. The weaker [level](RegisterLevel) has its own load and checker.
+
+mod durable;
+mod fresh_keys;
+mod level;
 
 use clap::Args;
 use glomers_checker::checker::linear::{self, Budget};
@@ -7,6 +11,7 @@ use glomers_checker::history::{History, Kind, Op, Value};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
+use self::fresh_keys::FreshKeys;
 use super::awkward::{Layout, Slot};
 use super::probes::Probes;
 use super::reply::Type;
@@ -15,8 +20,10 @@ use super::{
     Workload,
 };
 
+pub use self::level::RegisterLevel;
+
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
-    flags: &["values"],
+    flags: &["values", "consistency-models"],
     awkward_values: Some(Layout {
         depth: 1,
         visit_field: |name, field, visit| match name {
@@ -25,7 +32,9 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor {
             _ => {}
         },
     }),
-    ..Descriptor::new("lin-kv", &RegisterProbes, |options| Ok(Box::new(LinKv::new(options)?)))
+    ..Descriptor::new("lin-kv", &RegisterProbes(RegisterLevel::Linearizable), |options| {
+        Ok(Box::new(LinKv::new(options)?))
+    })
 };
 
 /// A client waits for ten mean latencies, but not less than this.
@@ -57,7 +66,7 @@ static READ_OK: Schema = Schema::with("read_ok", "value", Type::Any);
 static WRITE_OK: Schema = Schema::acknowledgement("write_ok");
 static CAS_OK: Schema = Schema::acknowledgement("cas_ok");
 
-struct RegisterProbes;
+struct RegisterProbes(RegisterLevel);
 
 impl Probes for RegisterProbes {
     fn has_keys(&self) -> bool {
@@ -72,13 +81,16 @@ impl Probes for RegisterProbes {
         keys.iter().map(|key| Invocation::new("read", vec![key.clone(), Value::Null])).collect()
     }
 
-    /// Linearizable registers need no convergence check.
+    /// Linearizable registers need no convergence check, and the final reads of the weaker level are one.
     fn convergent_read(&self, _: &[Value]) -> Option<Invocation> {
         None
     }
 
     /// Few writes only conflict if they share a key, and a `cas` only succeeds if it expects the last value.
     fn sparse_write(&self, write: Invocation, last: &mut Option<Value>) -> Option<Invocation> {
+        if self.0 == RegisterLevel::DurableWrites {
+            return Some(write);
+        }
         let argument = write.value.as_list()?.get(1)?;
         let (value, swapped) = match argument.as_list() {
             // Half of the generator's `cas` operations become writes, which depend on no earlier outcome.
@@ -91,6 +103,34 @@ impl Probes for RegisterProbes {
             None => Invocation::new("write", vec![Value::Int(0), value.clone()]),
         })
     }
+
+    fn variant(&self, flags: &super::Flags) -> Option<&'static dyn Probes> {
+        let is_weaker = RegisterLevel::named(&flags.txn.consistency_models)? == RegisterLevel::DurableWrites;
+        is_weaker.then_some(&RegisterProbes(RegisterLevel::DurableWrites))
+    }
+
+    fn is_optional(&self, f: &str) -> bool {
+        f == "cas"
+    }
+
+    fn substitute(&self, invocation: &Invocation) -> Option<Invocation> {
+        let [key, argument] = invocation.value.as_list().filter(|_| invocation.f == "cas")? else {
+            return None;
+        };
+        Some(Invocation::new("write", vec![key.clone(), argument.as_list()?.last()?.clone()]))
+    }
+
+    fn may_allow_stale_reads(&self) -> bool {
+        self.0 == RegisterLevel::Linearizable
+    }
+
+    fn has_final_reads(&self) -> bool {
+        self.0 == RegisterLevel::DurableWrites
+    }
+
+    fn unsettled_keys(&self, history: &History) -> Vec<Value> {
+        durable::unsettled_keys(history)
+    }
 }
 
 pub(super) struct LinKv {
@@ -101,6 +141,8 @@ pub(super) struct LinKv {
     readers: usize,
     groups: Vec<Group>,
     next_key: i64,
+    /// The load of the level `durable-writes`, which replaces the groups' keys.
+    fresh_keys: Option<FreshKeys>,
 }
 
 /// Workers that share a key.
@@ -122,8 +164,11 @@ impl LinKv {
             ));
         }
         let keys = (concurrency / group_size) as i64;
+        let (level, values) =
+            (RegisterLevel::of(&options.flags.txn.consistency_models)?, options.flags.lin_kv.values);
         Ok(LinKv {
-            values: options.flags.lin_kv.values,
+            values,
+            fresh_keys: (level == RegisterLevel::DurableWrites).then(|| FreshKeys::new(values)),
             timeout_ms: options.latency_ms.saturating_mul(10).max(LEAST_TIMEOUT_MS),
             readers: nodes,
             groups: (0..keys).map(|key| Group { key, processes: group_size }).collect(),
@@ -162,8 +207,11 @@ impl Workload for LinKv {
     }
 
     fn next(&mut self, worker: usize, _elapsed_ms: u64, rng: &mut Draws) -> Option<Invocation> {
-        let key = self.key_for(worker);
         let is_reader = worker % self.group_size() < self.readers;
+        if let Some(keys) = &mut self.fresh_keys {
+            return Some(if is_reader { keys.read(rng) } else { keys.write(rng) });
+        }
+        let key = self.key_for(worker);
         if is_reader {
             return Some(Invocation::new("read", keyed(key, Value::Null)));
         }
@@ -200,13 +248,18 @@ impl Workload for LinKv {
 
     /// Counts the process that takes the place of one whose outcome is unknown.
     fn observe(&mut self, worker: usize, completion: &Op) {
-        if completion.kind == Kind::Info {
+        if let Some(keys) = &mut self.fresh_keys {
+            keys.observe(completion);
+        } else if completion.kind == Kind::Info {
             let group_size = self.group_size();
             self.groups[worker / group_size].processes += 1;
         }
     }
 
     fn check(&self, history: &History) -> Checked {
+        if self.fresh_keys.is_some() {
+            return durable::check(history);
+        }
         let result = linear::check(history, &Budget::default());
         Checked::new(result.valid, &result)
     }

@@ -30,8 +30,9 @@ mod txn_list_append;
 mod txn_rw_register;
 mod unique_ids;
 
+use glomers_checker::checker::availability::{self, Availability, AvailabilityResult};
 use glomers_checker::checker::stats::{self, StatsResult};
-use glomers_checker::history::{History, Op, Value};
+use glomers_checker::history::{History, Op, Process, Value};
 use glomers_protocol::interface::Trap;
 use glomers_protocol::quote;
 use monitor::{Watched, Watcher};
@@ -41,6 +42,7 @@ pub use awkward::ValueKind;
 pub use definition::Definition;
 pub use descriptor::Descriptor;
 pub use errors::Errors;
+pub use lin_kv::RegisterLevel;
 pub use operation::{Clients, Draws, Final, Invocation, OperationKind, Step};
 pub use options::{Flags, KafkaStart, Options};
 pub use reply::{Malformed, Schema, Type, said, told_error};
@@ -66,8 +68,26 @@ pub(crate) const BUILT_IN: &[&Descriptor] = &[
 
 /// How many operations succeeded: each kind must once, unless the workload says that it may always fail.
 pub fn stats(workload: &dyn Workload, history: &History) -> StatsResult {
-    let exempt = workload.operations().iter().filter(|kind| kind.may_always_fail);
-    stats::check(history, &exempt.map(|kind| &*kind.name).collect::<Vec<_>>())
+    stats_without(workload, history, &[])
+}
+
+/// The same for a server that lacks the operations in `left_out`.
+pub fn stats_without(workload: &dyn Workload, history: &History, left_out: &[&str]) -> StatsResult {
+    let exempt = workload.operations().iter().filter(|kind| kind.may_always_fail).map(|kind| &*kind.name);
+    stats::check(history, &exempt.chain(left_out.iter().copied()).collect::<Vec<_>>())
+}
+
+/// The share of the operations that succeeded, apart from those in `left_out`.
+pub fn availability_without(
+    history: &History,
+    wanted: Option<Availability>,
+    left_out: &[&str],
+) -> AvailabilityResult {
+    // Only clients' operations count. Removing the others would change the indices in findings.
+    let process = |op: &Op| if left_out.contains(&&*op.f) { Process::Nemesis } else { op.process };
+    let others = || history.ops().iter().map(|op| Op { process: process(op), ..op.clone() }).collect();
+    let others = (!left_out.is_empty()).then(|| history.derive(others()).ok()).flatten();
+    availability::check(others.as_ref().unwrap_or(history), wanted)
 }
 
 #[cfg(test)]

@@ -4,9 +4,9 @@
 
 use std::ops::Deref;
 
-use glomers_checker::history::Value;
+use glomers_checker::history::{History, Value};
 
-use super::{Draws, Invocation, Workload};
+use super::{Draws, Flags, Invocation, Workload};
 
 /// Operations drawn in search of a write or a read before any will do.
 const MAX_DRAWS: usize = 16;
@@ -62,6 +62,36 @@ pub(crate) trait Probes: Sync {
     /// Adapts a generated write to a sparse load. `last` keeps a value from one call to the next.
     fn sparse_write(&self, write: Invocation, _last: &mut Option<Value>) -> Option<Invocation> {
         Some(write)
+    }
+
+    /// The probes that replace these under some flags.
+    fn variant(&self, _flags: &Flags) -> Option<&'static dyn Probes> {
+        None
+    }
+
+    /// Whether a server may lack an operation.
+    fn is_optional(&self, _f: &str) -> bool {
+        false
+    }
+
+    /// The operation that replaces an optional one if the server lacks it.
+    fn substitute(&self, _invocation: &Invocation) -> Option<Invocation> {
+        None
+    }
+
+    /// Whether the workload has a weaker level, at which reads may be stale.
+    fn may_allow_stale_reads(&self) -> bool {
+        false
+    }
+
+    /// Whether every run ends with reads of the [unsettled keys](Probes::unsettled_keys).
+    fn has_final_reads(&self) -> bool {
+        false
+    }
+
+    /// The keys that need a final read, or another one.
+    fn unsettled_keys(&self, _history: &History) -> Vec<Value> {
+        Vec::new()
     }
 }
 

@@ -32,9 +32,10 @@ pub struct Flags {
     #[arg(long, value_name = "N", default_value_t = 16, help_heading = "Load")]
     pub max_writes_per_key: u64,
 
-    /// Consistency models that transactions must satisfy.
+    /// Consistency models that transactions or registers must satisfy.
     ///
-    /// Takes a comma-separated list.
+    /// Takes a comma-separated list. lin-kv takes `linearizable`, or `durable-writes` for a store whose reads
+    /// may be stale.
     #[arg(long, value_name = "M,M", default_value = "strict-serializable", help_heading = "Verdict")]
     pub consistency_models: String,
 }

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use glomers_simulator::network::LinkMode;
-use glomers_simulator::workload::{Descriptor, Flags};
+use glomers_simulator::workload::{Descriptor, Flags, RegisterLevel};
 
 use super::{LivenessMode, OptionSet, Options, TestSpec};
 
@@ -47,7 +47,7 @@ impl TestSpec {
         if self.successor().is_none() {
             ignored.extend(self.ignoring("without --nemesis swap=FILE", |spec, _| spec.swap_fresh = false));
         }
-        if self.liveness.is_none_or(|mode| mode == LivenessMode::Off) && self.final_invariant.is_empty() {
+        if self.liveness.is_none_or(|mode| mode == LivenessMode::Off) && !self.waits_without_liveness() {
             ignored.extend(self.ignoring("without --liveness or --final-invariant", |spec, default| {
                 spec.recovery_time = default.recovery_time
             }));
@@ -63,6 +63,15 @@ impl TestSpec {
         ignored
     }
 
+    /// Whether --recovery-time applies even without --liveness.
+    pub(super) fn waits_without_liveness(&self) -> bool {
+        !self.final_invariant.is_empty() || self.register_level() == Some(RegisterLevel::DurableWrites)
+    }
+
+    fn register_level(&self) -> Option<RegisterLevel> {
+        RegisterLevel::named(&self.workload_flags.txn.consistency_models)
+    }
+
     fn ignored_by_workload(&self) -> Vec<Ignored> {
         // A workload component can read any of these options.
         let Some(Descriptor { name, flags, .. }) = Descriptor::named(&self.workload) else {
@@ -74,6 +83,10 @@ impl TestSpec {
             spec.workload_flags = Flags { awkward_values, options, ..default.workload_flags };
         });
         ignored.retain(|ignored| !flags.contains(&&*ignored.option));
+        if *name == "lin-kv" && self.register_level().is_none() {
+            let context = format!("by the {name} workload, unless it is {}", RegisterLevel::DURABLE_WRITES);
+            ignored.push(Ignored { option: "consistency-models".to_owned(), context });
+        }
         ignored
     }
 }

@@ -65,9 +65,7 @@ impl TestSpec {
         if test.liveness.scope.is_some() {
             // Probes are generated with these.
             options.workload_flags = test.options.flags.clone();
-        } else if test.script.is_some()
-            && options.liveness.take().is_some()
-            && options.final_invariant.is_empty()
+        } else if test.script.is_some() && options.liveness.take().is_some() && !self.waits_without_liveness()
         {
             options.recovery_time = default.recovery_time;
         }

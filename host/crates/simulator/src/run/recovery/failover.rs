@@ -4,7 +4,6 @@ use super::{Check, Loop, Probe};
 use crate::nemesis::FaultAction;
 use crate::network::Links;
 use crate::run::Phase;
-use crate::workload::probes::Data;
 
 impl Loop<'_> {
     /// Cuts off one node after another, and returns the longest time until another node has completed a read and a write. One of
@@ -12,13 +11,10 @@ impl Loop<'_> {
     pub(in crate::run) fn measure_failover(&mut self) -> u64 {
         self.phase = Phase::Quiet;
         self.world.begin_load(self.test);
-        let (data, rng) = (Data::of(&self.test.workload), self.test.seed.stream("failover", 0));
-        let mut check = Check { data, rng, healed_ns: 0, keys: Vec::new(), writes: Vec::new() };
+        let mut check = Check::new(self, "failover");
         let (mut longest_ns, count) = (0, self.nodes.len());
         for victim in 0..count {
-            let mut probes: Vec<Probe> =
-                self.served_nodes().map(|node| self.draw_probe(&mut check, node)).collect();
-            if self.complete_all(&mut check, &mut probes).is_err() {
+            if self.probe_nodes(&mut check).is_err() {
                 break;
             }
             self.act(FaultAction::StartPartition(

@@ -1,0 +1,68 @@
+//! What a server's profile changes in the results: operations are left out or missed, and the warnings say so.
+
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Checked, Valid};
+
+use crate::server_profile::Refusals;
+use crate::workload::RegisterLevel;
+use crate::workload::probes::Data;
+use crate::{Run, Test};
+
+fn lacking(run: &Run) -> impl Iterator<Item = &str> {
+    run.journal.server.iter().flat_map(|server| &server.lacking).map(String::as_str)
+}
+
+/// The optional operations that the server lacks.
+pub(super) fn left_out<'r>(test: &Test, run: &'r Run) -> Vec<&'r str> {
+    lacking(run).filter(|f| Data::of(test).is_optional(f)).collect()
+}
+
+/// Adds to a checker's result what the server does not promise.
+pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
+    let Some(server) = &run.journal.server else { return };
+    for f in lacking(run) {
+        let answer = "the server answers it only with error 10 (not-supported)";
+        if Data::of(test).is_optional(f) {
+            // `host check` recognizes the operation by this warning.
+            let warning =
+                Finding::overall(Anomaly::NoSuccess, format!("`{f}` was left out, because {answer}"));
+            checked.warnings.push(Finding { which: Some(f.to_owned()), ..warning });
+        } else {
+            let text = format!("the {} workload needs `{f}`, but {answer}", test.workload);
+            checked.unjudged.insert(0, Finding::nothing_judged(&text));
+            checked.valid = checked.valid.max(Valid::Unknown);
+        }
+    }
+    checked.warnings.extend(run.recovery.as_ref().and_then(|_| refusal_warning(&server.refusals)));
+    if Data::of(test).may_allow_stale_reads() {
+        suggest_stale_reads(checked, run);
+    }
+}
+
+fn refusal_warning(Refusals { reads, writes }: &Refusals) -> Option<Finding> {
+    let kinds =
+        if reads == writes { vec![("requests", reads)] } else { vec![("writes", writes), ("reads", reads)] };
+    let refused = kinds.into_iter().filter(|(_, nodes)| !nodes.is_empty());
+    let refused: Vec<String> =
+        refused.map(|(kind, nodes)| format!("{kind} to {}", nodes.join(", "))).collect();
+    let text = format!(
+        "{} are not served even without faults, so the liveness check requires that of only one node",
+        refused.join(" and ")
+    );
+    (!refused.is_empty()).then(|| Finding::overall(Anomaly::NoProgress, text))
+}
+
+/// Names the weaker level below the first read that is not linearizable.
+fn suggest_stale_reads(checked: &mut Checked, run: &Run) {
+    let is_stale_read = |finding: &&mut Finding| {
+        let op = finding.op_index.and_then(|index| run.history.outline(index));
+        finding.kind == Anomaly::NotLinearizable && op.is_some_and(|op| op.f == "read")
+    };
+    if let Some(finding) = checked.violations.iter_mut().chain(&mut checked.warnings).find(is_stale_read) {
+        finding.details.push(format!(
+            "the read was stale, or a write was lost; if the server allows stale reads, check it with \
+             --consistency-models {}",
+            RegisterLevel::DURABLE_WRITES
+        ));
+    }
+}

@@ -1,0 +1,89 @@
+//! A server is checked for what it promises: it may lack `cas`, its reads may be stale, and its followers may refuse requests.
+
+use super::{Session, source};
+use crate::support::when_installed;
+
+const DURABLE: &str = "test --consistency-models durable-writes";
+
+/// Runs a command on the store of `tests/programs/primary`, and checks its exit status and a part of its output.
+fn expect(session: &Session, status: i32, words: &str, expected: &str) -> String {
+    let text =
+        session.expect(status, &format!("{words} --seed 1 --program {{}}"), &source("primary/host.toml"));
+    assert!(text.contains(expected), "{words}: {text}");
+    text
+}
+
+#[test]
+fn only_cas_may_be_left_out() {
+    when_installed("go", |_| {
+        let session = Session::new();
+        let text = expect(&session, 0, "test --env LACKS=cas --check-determinism", "`cas` was left out");
+        assert!(text.contains("Everything looks good"), "{text}");
+        session.expect(0, "check store/latest", session.path());
+        expect(&session, 1, "test --env LACKS=cas --env CACHE=1s", "Not linearizable");
+        expect(&session, 1, "test --env LACKS=write", "needs `write`");
+        expect(&session, 1, "test --env LACKS=read", "needs `read`");
+        expect(&session, 2, "hunt --runs 2 --rate 20 --time-limit 2 --env LACKS=read", "needs `read`");
+    });
+}
+
+#[test]
+fn stale_reads_pass_at_the_suggested_level_and_lost_writes_do_not() {
+    when_installed("go", |_| {
+        let session = Session::new();
+        expect(&session, 1, "test --env CACHE=1s", "--consistency-models durable-writes");
+        // These caches outlast the wait before the first final reads.
+        expect(&session, 0, &format!("{DURABLE} --env CACHE=2m"), "Everything looks good");
+        session.expect(0, "check store/latest", session.path());
+        expect(&session, 1, &format!("{DURABLE} --env CACHE=2m --recovery-time 10s"), "final reads of key");
+        let text = expect(&session, 1, &format!("{DURABLE} --env CACHE=1s --env FORGETS=1"), "Lost write: ");
+        assert!(!text.contains("Not linearizable"), "{text}");
+        assert!(
+            session
+                .expect(1, "test --schedule store/latest/schedule.json", session.path())
+                .contains("Lost write")
+        );
+        expect(
+            &session,
+            2,
+            &format!("{DURABLE} --env FOLLOWERS=refuse --env STOPS=n0 --env LACKS=cas"),
+            "no final read",
+        );
+        expect(&session, 254, "test --consistency-models durable", "expected linearizable or durable-writes");
+    });
+}
+
+#[test]
+fn liveness_is_required_as_the_cluster_shows_it_without_faults() {
+    when_installed("go", |_| {
+        for (status, design, expected) in [
+            (0, "FOLLOWERS=refuse", "requests to n1, n2 are not served even without faults"),
+            (
+                0,
+                "FOLLOWERS=refuse-writes --consistency-models durable-writes",
+                "writes to n1, n2 are not served",
+            ),
+            (1, "FOLLOWERS=refuse --env STOPS=n0", "n0, n1, n2 still cannot complete a request"),
+            (1, "FOLLOWERS=refuse-writes --env STOPS=n2", "No progress: n2 still"),
+            (1, "STOPS=n1 --env LACKS=cas", "No progress: n1 still"),
+        ] {
+            expect(
+                &Session::new(),
+                status,
+                &format!("test --liveness --recovery-time 20s --env {design}"),
+                expected,
+            );
+        }
+    });
+}
+
+#[test]
+fn a_plugin_loses_writes_only_without_its_disk() {
+    let session = Session::new();
+    let words =
+        format!("{DURABLE} -w lin-kv --plugin lin-kv --node-count 3 --rate 20 --time-limit 10 --seed 1");
+    let words = format!("{words} --nemesis kill --nemesis-interval 1");
+    session.expect(0, &words, session.path());
+    let text = session.expect(1, &format!("{words} --set storage=memory"), session.path());
+    assert!(text.contains("Lost write: "), "{text}");
+}
