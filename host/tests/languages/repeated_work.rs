@@ -48,7 +48,7 @@ func main() {
 }
 "#;
 
-/// A broadcast node that needs a peer: it answers `broadcast` only when a peer has the value.
+/// A broadcast node that needs a peer: alone, it throws an exception.
 const NEEDS_A_PEER: &str = r#"
 const values = new Set(); let peers = [];
 require('readline').createInterface({ input: process.stdin }).on('line', line => {
@@ -181,7 +181,7 @@ fn a_file_that_go_embeds_is_part_of_the_program() {
 }
 
 #[test]
-fn the_first_cause_precedes_the_table_and_a_larger_cluster_gets_its_chance() {
+fn the_first_cause_precedes_the_table_and_a_node_that_needs_a_peer_gets_one() {
     when_installed("js", |_| {
         let place = tempfile::tempdir().unwrap();
         write(place.path(), &[("broadcast.js", NEEDS_A_PEER), (".git/HEAD", "")]);

@@ -28,7 +28,7 @@ const NEAR_MISS_SEEDS: u64 = 4;
 /// Further runs may start on idle cores once the main run has survived one in this many parts of its load.
 const HEAD_START: u64 = 4;
 
-/// A short run, which shows whether a program that has failed in a smaller cluster works at all in this one.
+/// A short run, which shows whether a program that has failed on a single node works at all in a cluster.
 const SCREENING: Series = Series { flags: "--time-limit 1 --rate 20", has_targets: false, ..MAIN };
 
 /// Grades solutions.
@@ -70,12 +70,11 @@ impl Grader<'_> {
         challenge: &'static Challenge,
         solution: &Solution,
         claim: Claim,
-        earlier: &[(&Challenge, Grade)],
+        earlier: &[Grade],
     ) -> Result<Row> {
         let skipped = || Ok(Row::without_run(challenge, Some(solution), Grade::Skipped));
         let not_started = || Ok(Row::without_run(challenge, None, Grade::NotStarted));
-        let mut since_pass =
-            earlier.iter().map(|(_, verdict)| *verdict).skip_while(|verdict| *verdict != Grade::Pass);
+        let mut since_pass = earlier.iter().copied().skip_while(|verdict| *verdict != Grade::Pass);
         let has_passed = since_pass.next().is_some();
         match since_pass.find(|verdict| ![Grade::Pass, Grade::Missed].contains(verdict)) {
             Some(Grade::NotStarted) => return not_started(),
@@ -95,9 +94,9 @@ impl Grader<'_> {
                 return not_started();
             }
         }
-        // The first part has shown the bug already, unless the program only works in a larger cluster.
+        // The first part has shown the bug already, unless the program needs a peer. It has one in the second part.
         let has_only_failed = !has_passed && !earlier.is_empty();
-        if has_only_failed && !self.may_work(challenge, solution, earlier)? {
+        if has_only_failed && (earlier.len() > 1 || !self.passes_screening(challenge, solution)?) {
             return skipped();
         }
         let row = self.run_challenge(challenge, solution)?;
@@ -120,21 +119,9 @@ impl Grader<'_> {
         }
     }
 
-    /// Whether a solution that has passed no part is worth the runs of this one.
-    fn may_work(
-        &self,
-        challenge: &Challenge,
-        solution: &Solution,
-        earlier: &[(&Challenge, Grade)],
-    ) -> Result<bool> {
-        let spec = challenge.spec();
-        let has_failed_at_this_size = |(part, verdict): &(&Challenge, Grade)| {
-            *verdict != Grade::Missed && part.spec().node_count == spec.node_count
-        };
-        if earlier.iter().any(has_failed_at_this_size) {
-            return Ok(false);
-        }
-        let jobs = jobs(&[SCREENING], solution, &spec, self.frontend)?;
+    /// Whether a solution survives a short run of a challenge.
+    fn passes_screening(&self, challenge: &Challenge, solution: &Solution) -> Result<bool> {
+        let jobs = jobs(&[SCREENING], solution, &challenge.spec(), self.frontend)?;
         let mut runs = jobs.iter().filter_map(|job| self.run(challenge, job, solution, Role::Main(&|| {})));
         // So short a run may prove too little for a correct program.
         Ok(runs.all(|run| run.verdict <= Grade::Unproven))

@@ -94,8 +94,7 @@ impl Pipeline<'_> {
                 let Some(solution) = entry.runnable().cloned() else { return };
                 let mut started = started.borrow_mut();
                 let earlier = started.iter().filter(|(other, ..)| depends_on(entry, other));
-                let earlier: Vec<_> =
-                    earlier.map(|(other, verdict, _)| (other.challenge, verdict.clone())).collect();
+                let earlier: Vec<_> = earlier.map(|(_, verdict, _)| verdict.clone()).collect();
                 let ((promise, verdict), own, are_built) = (Promise::new(), entry.clone(), are_built.clone());
                 frontend.on_queued();
                 let thread = scope.spawn(move || -> Result<Row> {
@@ -129,15 +128,14 @@ impl Pipeline<'_> {
         grader: &Grader<'_>,
         entry: &Entry,
         solution: &Solution,
-        earlier: &[(&Challenge, Awaited<Grade>)],
+        earlier: &[Awaited<Grade>],
         are_built: &Awaited<()>,
     ) -> Result<Row> {
         if solution.is_native() {
             // A build would take the processor from a real-time run, and might replace its files.
             are_built.wait().context("the selection failed")?;
         }
-        let earlier: Option<Vec<_>> =
-            earlier.iter().map(|(part, verdict)| Some((*part, (*verdict.wait())?))).collect();
+        let earlier: Option<Vec<_>> = earlier.iter().map(|verdict| *verdict.wait()).collect();
         let row = grader.grade(
             entry.challenge,
             solution,
