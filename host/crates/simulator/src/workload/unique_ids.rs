@@ -1,6 +1,9 @@
 //! unique-ids: the nodes make up identifiers that no other ever made up (spec §9.2).
 
-use glomers_checker::checker::unique_ids;
+use std::collections::BTreeSet;
+
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Valid, unique_ids};
 use glomers_checker::history::{History, Value};
 
 use super::probes::Opaque;
@@ -15,6 +18,12 @@ pub(super) const DESCRIPTOR: Descriptor = Descriptor::new("unique-ids", &Opaque,
 static OPERATIONS: [OperationKind; 1] = [OperationKind::writing("generate", Type::Null)];
 
 static GENERATE_OK: Schema = Schema::with("generate_ok", "id", Type::Any);
+
+/// How many IDs of one client show how they are made.
+const SAMPLE: usize = 200;
+
+/// Random IDs with more bits than this rarely collide among 100,000.
+const MAX_RISKY_BITS: f64 = 38.0;
 
 pub(super) struct UniqueIds;
 
@@ -41,8 +50,28 @@ impl Workload for UniqueIds {
 
     fn check(&self, history: &History) -> Checked {
         let result = unique_ids::check(history);
-        Checked::new(result.valid, &result)
+        let mut checked = Checked::new(result.valid, &result);
+        checked.warnings.extend(collision_risk(history).filter(|_| result.valid == Valid::True));
+        checked
     }
+}
+
+/// A warning if the IDs look like short random numbers. It is no proof, because a shuffled counter looks the same.
+fn collision_risk(history: &History) -> Option<Finding> {
+    let process = history.oks("generate").next()?.process;
+    let ids = history.oks("generate").filter(|op| op.process == process).take(SAMPLE);
+    let ids: Vec<Vec<u8>> = ids.map(|op| op.value.to_string().into_bytes()).collect();
+    // Counters and clocks mostly grow, and half of all random numbers are below the previous one.
+    let descents =
+        ids.windows(2).filter(|pair| (pair[1].len(), &pair[1]) < (pair[0].len(), &pair[0])).count();
+    (ids.len() == SAMPLE && descents > SAMPLE / 4).then_some(())?;
+    let symbols = |at: usize| ids.iter().filter_map(|id| id.get(at)).collect::<BTreeSet<_>>().len();
+    let bits: f64 = (0..ids.iter().map(Vec::len).max()?).map(|at| (symbols(at) as f64).log2()).sum();
+    let text = format!(
+        "the IDs look random and have only about {bits:.0} bits, so a longer run may repeat one; join the node's ID and a counter, or use \
+         128 random bits"
+    );
+    (bits <= MAX_RISKY_BITS).then(|| Finding::overall(Anomaly::DuplicateId, text))
 }
 
 #[cfg(test)]
@@ -71,6 +100,23 @@ mod tests {
         let checked = generating(&[r#""a""#, r#""b""#, r#""a""#]).check();
         assert_eq!(checked.valid, Valid::False);
         assert!(checked.violations[0].text.contains(r#""a""#), "{}", checked.violations[0].text);
+    }
+
+    #[test]
+    fn only_short_random_ids_get_a_warning() {
+        let is_risky = |id: fn(u64, u64) -> String| {
+            let scrambled = |count: u64| {
+                count.wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(23).wrapping_mul(0x9e37_79b9_7f4a_7c15)
+            };
+            let ids: Vec<String> = (1..=2_000).map(|count| id(count, scrambled(count))).collect();
+            let checked = generating(&ids.iter().map(String::as_str).collect::<Vec<_>>()).check();
+            assert_eq!(checked.valid, Valid::True);
+            !checked.warnings.is_empty()
+        };
+        assert!(is_risky(|_, random| (random % 1_000_000_000).to_string()));
+        assert!(is_risky(|_, random| format!(r#""n1-{:08x}""#, random >> 32)));
+        assert!(!is_risky(|_, random| random.to_string()));
+        assert!(!is_risky(|count, _| format!(r#""n1-{count}""#)));
     }
 
     #[test]
