@@ -248,10 +248,10 @@ impl Results {
             return grave.headline();
         }
         let answered = self.errors.findings.iter().chain(self.misunderstood_replies()).next();
+        let first = first.map(|finding| finding.text.as_str()).or(self.doubt.as_deref());
         let reasons: Vec<_> =
-            first.into_iter().chain(answered).map(|finding| finding.text.as_str()).collect();
-        let fallback = || self.doubt.as_deref().unwrap_or("no reason is known").to_owned();
-        if reasons.is_empty() { fallback() } else { reasons.join("; ") }
+            first.into_iter().chain(answered.map(|finding| finding.text.as_str())).collect();
+        if reasons.is_empty() { "no reason is known".to_owned() } else { reasons.join("; ") }
     }
 
     /// The lines that explain [`Results::reason`]: the details of its finding, which include the causes.

@@ -3,6 +3,7 @@
 const readline = require('node:readline');
 
 const logs = {};
+const committed = {};
 const waiting = new Map();
 let self;
 let nextId = 0;
@@ -23,7 +24,10 @@ async function poll(offsets) {
 }
 
 async function handle(body) {
-  if (body.type === 'list_committed_offsets') return { offsets: {} };
+  if (body.type === 'list_committed_offsets') {
+    return { offsets: Object.fromEntries(body.keys.map((key) => [key, committed[key]])) };
+  }
+  if (body.type === 'commit_offsets') Object.assign(committed, body.offsets);
   if (body.type !== 'send' && body.type !== 'poll') return {};
   if (self !== 'n0') return call('n0', body);
   if (body.type === 'poll') return { msgs: await poll(body.offsets) };

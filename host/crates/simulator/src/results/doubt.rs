@@ -1,13 +1,26 @@
-//! Why a valid verdict may say little: there was nothing to check, the nodes refused most requests, or they do not replicate.
+//! Why a valid verdict may say little: there was nothing to check, the nodes refused most requests, one of them served none, or their
+//! replies do not depend on the writes.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use glomers_checker::checker::Anomaly;
 use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::Finding;
-use glomers_checker::history::Kind;
+use glomers_checker::history::{Kind, Outline};
 
 use super::replication;
 use crate::nemesis::Span;
-use crate::workload::{Errors, Workload};
+use crate::workload::{Errors, RPC_TIMEOUT_MS, Workload};
 use crate::{Run, Test};
+
+/// A node is named once this many operations of a kind have failed at it, and none has succeeded.
+const MIN_FAILURES: usize = 10;
+
+/// Fewer timeouts suffice, because a client that waits sends few requests.
+const MIN_TIMEOUTS: usize = 3;
+
+/// Equal reads are suspicious if this many values were added after the first.
+const MIN_ADDITIONS: usize = 10;
 
 /// The reason, to follow "no anomalies found, but"; none if there is no doubt.
 pub(super) fn of(
@@ -21,28 +34,105 @@ pub(super) fn of(
     if warnings.iter().any(Finding::says_that_nothing_was_judged) {
         return Some("nothing was checked".to_owned());
     }
+    let must_succeed = |f: &str| !workload.operation(f).is_some_and(|kind| kind.may_always_fail);
     let is_refused = |f: &str| {
         let counts = &stats.by_f[f];
-        let may_fail = workload.operation(f).is_some_and(|kind| kind.may_always_fail);
-        !may_fail && errors.unexpected(f, counts) * 2 > counts.count
+        must_succeed(f) && errors.unexpected(f, counts) * 2 > counts.count
     };
     if let Some(refused) = stats.by_f.keys().find(|f| is_refused(f) && !is_excused(run, f)) {
         return Some(format!("most `{refused}` operations did not succeed"));
     }
-    test.workload.descriptor()?.expects_replication.then(|| replication::doubt(run))?
+    let descriptor = test.workload.descriptor()?;
+    let has_idle_node = || idle_nodes(run, must_succeed).or_else(|| unanswered_final_reads(run));
+    let forgets_commits =
+        |warning: &&Finding| warning.kind == Anomaly::ImpossibleCommit && warning.which.is_some();
+    (descriptor.is_served_by_every_node.then(has_idle_node).flatten())
+        .or_else(|| constant_reads(run, descriptor.spread_request?.0))
+        .or_else(|| warnings.iter().find(forgets_commits).map(|warning| warning.text.clone()))
+        .or_else(|| descriptor.expects_replication.then(|| replication::doubt(run))?)
+}
+
+/// Whether a fault was in effect at some time of this period.
+pub(super) fn is_disturbed(run: &Run, from_ns: u64, to_ns: u64) -> bool {
+    let overlaps =
+        |fault: &Span| fault.from_ns <= to_ns && fault.to_ns.is_none_or(|end_ns| from_ns <= end_ns);
+    run.faults.iter().any(|fault| overlaps(fault) && !fault.hits_nobody())
+}
+
+/// The first node and the number of the others, if there is any.
+pub(super) fn and_others<'n>(mut nodes: impl Iterator<Item = &'n str>) -> Option<String> {
+    let first = nodes.next()?;
+    Some(match nodes.count() {
+        0 => first.to_owned(),
+        1 => format!("{first} and 1 other node"),
+        count => format!("{first} and {count} other nodes"),
+    })
 }
 
 /// Whether faults explain that operations failed: of those that had nothing to do with any, half or more succeeded.
 fn is_excused(run: &Run, f: &str) -> bool {
-    let faults: Vec<&Span> = run.faults.iter().filter(|fault| !fault.hits_nobody()).collect();
-    let is_disturbed = |began_ns: u64, ended_ns: u64| {
-        faults
-            .iter()
-            .any(|fault| fault.from_ns <= ended_ns && fault.to_ns.is_none_or(|to_ns| began_ns <= to_ns))
-    };
     let of_kind = run.history.completed().filter(|(_, end)| end.f == f);
-    let calm = of_kind.filter(|(begin, end)| !is_disturbed(begin.time_ns, end.time_ns));
+    let calm = of_kind.filter(|(begin, end)| !is_disturbed(run, begin.time_ns, end.time_ns));
     let (all, ok) =
         calm.fold((0, 0), |(all, ok), (_, end)| (all + 1, ok + usize::from(end.kind == Kind::Ok)));
     ok * 2 >= all
+}
+
+fn has_timed_out(begin: &Outline<'_>, end: &Outline<'_>) -> bool {
+    end.kind != Kind::Ok && end.time_ns.saturating_sub(begin.time_ns) >= RPC_TIMEOUT_MS * 1_000_000
+}
+
+/// The outcomes of one kind of operation at one node.
+#[derive(Default)]
+struct Outcomes {
+    has_succeeded: bool,
+    has_failed_outside_faults: bool,
+    failures: usize,
+    timeouts: usize,
+}
+
+/// Names the nodes at which a kind of operation never succeeded. The other nodes take over the load, so the totals hide them.
+fn idle_nodes(run: &Run, must_succeed: impl Fn(&str) -> bool) -> Option<String> {
+    let mut all: BTreeMap<(&str, &str), Outcomes> = BTreeMap::new();
+    for (begin, end) in run.history.completed() {
+        let Some(node) = run.history.node_of(end.process) else { continue };
+        let outcomes = all.entry((end.f, node)).or_default();
+        outcomes.has_succeeded |= end.kind == Kind::Ok;
+        if !outcomes.has_succeeded {
+            outcomes.has_failed_outside_faults |= !is_disturbed(run, begin.time_ns, end.time_ns);
+            outcomes.failures += 1;
+            outcomes.timeouts += usize::from(has_timed_out(&begin, &end));
+        }
+    }
+    all.retain(|(f, _), outcomes| {
+        let is_tried = outcomes.failures >= MIN_FAILURES || outcomes.timeouts >= MIN_TIMEOUTS;
+        must_succeed(f) && is_tried && !outcomes.has_succeeded && outcomes.has_failed_outside_faults
+    });
+    let (f, _) = all.keys().next()?;
+    let nodes = and_others(all.keys().filter(|(other, _)| other == f).map(|(_, node)| *node))?;
+    Some(format!("no `{f}` succeeded at {nodes}"))
+}
+
+/// Names the nodes that hang at the end. Checkers skip a read without a result.
+fn unanswered_final_reads(run: &Run) -> Option<String> {
+    let reads = run.history.completed().filter(|(begin, _)| begin.is_final && begin.f == "read");
+    let unanswered = reads
+        .filter(|(begin, end)| has_timed_out(begin, end) && !is_disturbed(run, begin.time_ns, end.time_ns));
+    let nodes: BTreeSet<&str> = unanswered.filter_map(|(_, end)| run.history.node_of(end.process)).collect();
+    Some(format!(
+        "{} did not answer the final read, which is the one that is checked",
+        and_others(nodes.into_iter())?
+    ))
+}
+
+/// Notices a set that contains every value from the start, and so never lacks one.
+fn constant_reads(run: &Run, add: &str) -> Option<String> {
+    let succeeded = || run.history.completed().filter(|(_, end)| end.kind == Kind::Ok);
+    let mut reads =
+        succeeded().filter(|(_, end)| end.f == "read").filter_map(|(_, end)| run.history.op(end.index));
+    let first = reads.next()?;
+    reads.all(|read| read.value == first.value).then_some(())?;
+    let added = succeeded().filter(|(begin, _)| begin.f == add && begin.index > first.index).count();
+    (added >= MIN_ADDITIONS)
+        .then(|| format!("every read returned the same values, although {added} were added after the first"))
 }

@@ -1,69 +1,177 @@
-//! Notices txn-rw-register nodes that do not replicate. Weak consistency models such as read committed allow a node to ignore
-//! all others, so no checker objects, but the run then says nothing about replication.
+//! Notices txn-rw-register nodes that do not store or replicate writes. Weak consistency models such as read committed allow a node to
+//! ignore every other transaction, so no checker objects, but the run then says nothing about the store.
 
 use std::collections::BTreeMap;
 
-use glomers_checker::history::{Kind, Op};
+use glomers_checker::history::{Kind, Op, Process};
 use rustc_hash::FxHashMap;
 
+use super::doubt::{and_others, is_disturbed};
 use crate::Run;
-use crate::nemesis::Span;
 
-/// A node is named only after this many reads that could have returned another node's write.
+/// A conclusion needs this many reads.
 const MIN_READS: usize = 50;
+
+/// A kind of write that some read of each node must return. The more basic ones come first.
+#[derive(Clone, Copy)]
+enum Evidence {
+    OtherTransaction,
+    Overwrite,
+    OtherClient,
+    OtherNode,
+}
+
+/// The transaction that wrote a value, or that reads.
+#[derive(Clone, Copy)]
+struct Origin<'h> {
+    /// The index of its invocation.
+    invocation: usize,
+    process: Process,
+    node: &'h str,
+}
+
+#[derive(Clone, Copy)]
+struct Write<'h> {
+    origin: Origin<'h>,
+    /// Whether its node had acknowledged a write of the key before.
+    is_overwrite: bool,
+}
 
 /// What clients wrote to one key.
 #[derive(Default)]
-struct Writes<'h> {
-    /// The node that received each value. Values are unique per key.
-    nodes: FxHashMap<i64, &'h str>,
-    /// The nodes that acknowledged a write.
-    acknowledged_by: Vec<&'h str>,
+struct Register<'h> {
+    /// Values are unique per key.
+    writes: FxHashMap<i64, Write<'h>>,
+    /// The acknowledged writes: one for each process, with and without `is_overwrite`.
+    acknowledged: Vec<Write<'h>>,
 }
+
+/// For each kind of [`Evidence`], a number of reads.
+type Counts = [usize; Evidence::ALL.len()];
 
 /// The reads of one node.
 #[derive(Default)]
 struct Reads {
-    /// Reads outside faults of a key that had been written through another node.
-    chances: usize,
-    has_foreign_value: bool,
+    /// Those outside faults that began after such a write was acknowledged.
+    chances: Counts,
+    /// Those that returned such a write.
+    hits: Counts,
 }
 
-/// Names the nodes that never read a value written through another node, to follow "no anomalies found, but".
+#[derive(Default)]
+struct Scan<'h> {
+    registers: FxHashMap<i64, Register<'h>>,
+    /// The chances of each open transaction. They come from its request, because a reply may leave out the reads.
+    open: FxHashMap<usize, Counts>,
+    reads: BTreeMap<&'h str, Reads>,
+    /// The number of reads that returned a value which a client had written to that key.
+    written: usize,
+    /// The number of reads that returned another value.
+    unwritten: usize,
+}
+
+/// What the reads fail to show, to follow "no anomalies found, but".
 pub(super) fn doubt(run: &Run) -> Option<String> {
-    let mut keys: FxHashMap<i64, Writes<'_>> = FxHashMap::default();
-    let mut reads: BTreeMap<&str, Reads> = BTreeMap::new();
+    let mut scan = Scan::default();
     for op in run.history.each() {
         let Some(node) = run.history.node_of(op.process) else { continue };
-        for (f, key, value) in steps(&op) {
-            let writes = keys.entry(key).or_default();
-            match (f, op.kind) {
-                ("w", Kind::Invoke) => writes.nodes.extend(value.map(|value| (value, node))),
-                ("w", Kind::Ok) if !writes.acknowledged_by.contains(&node) => {
-                    writes.acknowledged_by.push(node)
-                }
-                ("r", Kind::Ok) => {
-                    let reads = reads.entry(node).or_default();
-                    let writer = value.and_then(|value| writes.nodes.get(&value));
-                    reads.has_foreign_value |= writer.is_some_and(|writer| *writer != node);
-                    let is_open = !reads.has_foreign_value && reads.chances < MIN_READS;
-                    let is_shared = || writes.acknowledged_by.iter().any(|writer| *writer != node);
-                    reads.chances += usize::from(is_open && is_shared() && !is_during_fault(run, op.time_ns));
-                }
-                _ => {}
+        let origin = |invocation| Origin { invocation, process: op.process, node };
+        match (op.kind, run.history.partner(op.index)) {
+            (Kind::Invoke, _) => {
+                scan.begin(&op, origin(op.index), !is_disturbed(run, op.time_ns, op.time_ns))
             }
+            (Kind::Ok, Some(invocation)) => {
+                let request = run.history.op(invocation)?;
+                scan.complete(&request, &op, origin(invocation));
+            }
+            _ => {}
         }
     }
-    reads.retain(|_, reads| !reads.has_foreign_value && reads.chances >= MIN_READS);
-    let first = reads.keys().next()?;
-    let others = match reads.len() - 1 {
-        0 => String::new(),
-        1 => " and 1 other node".to_owned(),
-        count => format!(" and {count} other nodes"),
-    };
-    Some(format!(
-        "writes are not replicated: {first}{others} never read a value written through another node"
-    ))
+    if scan.unwritten >= MIN_READS && scan.unwritten > scan.written {
+        return Some("most reads returned a value that no client had written to that key".to_owned());
+    }
+    Evidence::ALL.into_iter().find_map(|evidence| {
+        let at = evidence as usize;
+        let lacking =
+            scan.reads.iter().filter(|(_, reads)| reads.hits[at] == 0 && reads.chances[at] >= MIN_READS);
+        Some(evidence.describe_lack(&and_others(lacking.map(|(node, _)| *node))?))
+    })
+}
+
+impl Evidence {
+    const ALL: [Evidence; 4] =
+        [Evidence::OtherTransaction, Evidence::Overwrite, Evidence::OtherClient, Evidence::OtherNode];
+
+    /// Whether `reader` provides this evidence if it returns `write`.
+    fn is_in(self, write: &Write<'_>, reader: Origin<'_>) -> bool {
+        write.origin.invocation != reader.invocation
+            && match self {
+                Evidence::OtherTransaction => true,
+                Evidence::Overwrite => write.is_overwrite,
+                Evidence::OtherClient => write.origin.process != reader.process,
+                Evidence::OtherNode => write.origin.node != reader.node,
+            }
+    }
+
+    /// Whether `reader` could provide it. Only the evidence of replication is expected from another node's write.
+    fn is_possible(self, write: &Write<'_>, reader: Origin<'_>) -> bool {
+        self.is_in(write, reader) && (matches!(self, Evidence::OtherNode) || write.origin.node == reader.node)
+    }
+
+    fn describe_lack(self, nodes: &str) -> String {
+        let (problem, value) = match self {
+            Evidence::OtherTransaction => ("writes are not stored", "written by another transaction"),
+            Evidence::Overwrite => {
+                ("only the first write of a key is stored", "that replaced an earlier one")
+            }
+            Evidence::OtherClient => ("writes are not shared between clients", "written by another client"),
+            Evidence::OtherNode => ("writes are not replicated", "written through another node"),
+        };
+        format!("{problem}: {nodes} never read a value {value}")
+    }
+}
+
+impl<'h> Scan<'h> {
+    fn begin(&mut self, request: &Op, origin: Origin<'h>, is_calm: bool) {
+        let mut chances = Counts::default();
+        for (f, key, value) in steps(request) {
+            let Register { writes, acknowledged } = self.registers.entry(key).or_default();
+            if let ("w", Some(value)) = (f, value) {
+                let is_overwrite = acknowledged.iter().any(|write| write.origin.node == origin.node);
+                writes.insert(value, Write { origin, is_overwrite });
+            } else if f == "r" && is_calm {
+                for (count, evidence) in chances.iter_mut().zip(Evidence::ALL) {
+                    *count +=
+                        usize::from(acknowledged.iter().any(|write| evidence.is_possible(write, origin)));
+                }
+            }
+        }
+        self.open.insert(origin.invocation, chances);
+    }
+
+    fn complete(&mut self, request: &Op, reply: &Op, origin: Origin<'h>) {
+        let reads = self.reads.entry(origin.node).or_default();
+        let chances = self.open.remove(&origin.invocation).unwrap_or_default();
+        reads.chances.iter_mut().zip(chances).for_each(|(count, more)| *count += more);
+        for (key, value) in values(reply, "r") {
+            let Some(write) = self.registers.get(&key).and_then(|register| register.writes.get(&value))
+            else {
+                self.unwritten += 1;
+                continue;
+            };
+            self.written += 1;
+            for (count, evidence) in reads.hits.iter_mut().zip(Evidence::ALL) {
+                *count += usize::from(evidence.is_in(write, origin));
+            }
+        }
+        for (key, value) in values(request, "w") {
+            let Register { writes, acknowledged } = self.registers.entry(key).or_default();
+            let kind = |write: &Write<'_>| (write.origin.process, write.is_overwrite);
+            let is_new = |write: &Write<'_>| acknowledged.iter().all(|known| kind(known) != kind(write));
+            let new = writes.get(&value).copied().filter(is_new);
+            acknowledged.extend(new);
+        }
+    }
 }
 
 /// The function, key and value of each step of a transaction.
@@ -74,7 +182,7 @@ fn steps(op: &Op) -> impl Iterator<Item = (&str, i64, Option<i64>)> {
     })
 }
 
-fn is_during_fault(run: &Run, time_ns: u64) -> bool {
-    let lasts = |fault: &Span| fault.from_ns <= time_ns && fault.to_ns.is_none_or(|to_ns| time_ns <= to_ns);
-    run.faults.iter().any(|fault| lasts(fault) && !fault.hits_nobody())
+/// The key and value of each step with this function that has a value.
+fn values(op: &Op, function: &str) -> impl Iterator<Item = (i64, i64)> {
+    steps(op).filter_map(move |(f, key, value)| value.filter(|_| f == function).map(|value| (key, value)))
 }

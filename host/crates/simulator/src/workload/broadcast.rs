@@ -19,6 +19,7 @@ use super::{
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: &["topology"],
     recorded_flags: &["topology"],
+    is_served_by_every_node: true,
     spread_request: Some(("broadcast", "message")),
     awkward_values: Some(Layout {
         depth: 2,

@@ -13,8 +13,10 @@ use super::{
     RPC_TIMEOUT_MS, Schema, Step, Workload,
 };
 
-pub(super) const GROW_ONLY: Descriptor =
-    Descriptor::new("g-counter", &CounterProbes, |options| Ok(Box::new(Counter::grow_only(options))));
+pub(super) const GROW_ONLY: Descriptor = Descriptor {
+    is_served_by_every_node: true,
+    ..Descriptor::new("g-counter", &CounterProbes, |options| Ok(Box::new(Counter::grow_only(options))))
+};
 
 pub(super) const POSITIVE_NEGATIVE: Descriptor = Descriptor::new("pn-counter", &CounterProbes, |options| {
     Ok(Box::new(Counter::positive_negative(options)))

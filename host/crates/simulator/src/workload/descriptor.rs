@@ -17,7 +17,9 @@ pub struct Descriptor {
     pub recorded_flags: &'static [&'static str],
     /// If every value must reach every node: the type of the request that adds one, and the field that holds it.
     pub spread_request: Option<(&'static str, &'static str)>,
-    /// Whether a valid verdict is qualified if a node never reads a register that was written through another node.
+    /// Whether a valid verdict is qualified if one node never completes a kind of operation, or leaves its final read unanswered.
+    pub(crate) is_served_by_every_node: bool,
+    /// Whether a valid verdict is qualified if a node's reads of registers never return the writes of other transactions or nodes.
     pub(crate) expects_replication: bool,
     pub(super) create: Constructor,
     pub(super) probes: &'static dyn Probes,
@@ -37,6 +39,7 @@ impl Descriptor {
             flags: &[],
             recorded_flags: &[],
             spread_request: None,
+            is_served_by_every_node: false,
             expects_replication: false,
             create,
             probes,

@@ -23,6 +23,7 @@ use super::{
 
 pub(super) const DESCRIPTOR: Descriptor = Descriptor {
     flags: &["kafka-start", "key-count", "max-writes-per-key"],
+    is_served_by_every_node: true,
     awkward_values: Some(Layout { depth: 4, visit_field }),
     ..Descriptor::new("kafka", &LogProbes, |options| Ok(Box::new(Kafka::new(options))))
 };

@@ -94,7 +94,7 @@ pub fn availability_without(
 use simulation::named;
 
 /// How long a client waits for a reply, unless the workload says otherwise (spec §18).
-const RPC_TIMEOUT_MS: u64 = 5_000;
+pub(crate) const RPC_TIMEOUT_MS: u64 = 5_000;
 
 /// A workload. Workers are numbered below [`Options::concurrency`]; each has at most one operation in hand.
 pub trait Workload {

@@ -12,6 +12,9 @@ const TOLD: usize = 8;
 /// How long a commit may take to reach the other nodes. No challenge requires a replica to be current, and many gossip once a second.
 const LAG_NS: u64 = 2_000_000_000;
 
+/// This many answers that lack a committed offset, without one that has it, show that commits are not stored.
+const MIN_QUESTIONS: usize = 5;
+
 /// All commits of a run, each key for itself, and the questions that are open.
 pub(super) struct Commits {
     /// Counts requests and acknowledgements, as a clock.
@@ -32,6 +35,10 @@ pub(super) struct Commits {
     unplaced: Vec<Vec<String>>,
     warnings: Vec<Finding>,
     more: usize,
+    /// How often a node was asked about a key of which it had to know a committed offset above 0.
+    questions: usize,
+    /// Whether one of these answers had such an offset.
+    has_recalled: bool,
 }
 
 /// One commit of one key.
@@ -72,6 +79,8 @@ impl Commits {
             unplaced: vec![Vec::new(); workers],
             warnings: Vec::new(),
             more: 0,
+            questions: 0,
+            has_recalled: false,
         }
     }
 
@@ -128,6 +137,12 @@ impl Commits {
         for (key, floor) in self.asked[worker].take().unwrap_or_default() {
             let offset = listed.get(&key).and_then(Value::as_i64);
             let highest = self.highest.get(&key).copied();
+            if let Some((floor, highest)) = floor.zip(highest).filter(|(floor, _)| *floor > 0) {
+                self.questions += 1;
+                // Some nodes store the offset of the next message, as Kafka does.
+                self.has_recalled |=
+                    offset.is_some_and(|offset| (floor..=highest.saturating_add(1)).contains(&offset));
+            }
             let told = Value::from(key.as_str());
             let told = told.told();
             let text = match (offset, floor) {
@@ -178,7 +193,15 @@ impl Commits {
             let text = format!("{} more replies contain impossible committed offsets", self.more);
             Finding::overall(Anomaly::ImpossibleCommit, text)
         });
-        self.warnings.iter().cloned().chain(more)
+        let forgotten = (self.questions >= MIN_QUESTIONS && !self.has_recalled).then(|| {
+            let text = format!(
+                "commits are not stored: `list_committed_offsets` was asked for {} committed offsets, and returned none of them",
+                self.questions
+            );
+            // Only this warning is about the request as a whole, and `which` marks it as such.
+            Finding { which: Some("list_committed_offsets".to_owned()), ..Finding::overall(Anomaly::ImpossibleCommit, text) }
+        });
+        forgotten.into_iter().chain(self.warnings.iter().cloned()).chain(more)
     }
 }
 
