@@ -190,13 +190,34 @@ impl Grader<'_> {
         // In a program, the jitter delays each lock. That limits the throughput of a hub, which a busy machine does not.
         let busy = (challenge.is_timed() && matches!(solution, Solution::Plugin { .. }))
             .then_some(Series { seeds: self.seeds, ..BUSY });
-        let series: Vec<_> = challenge.further.iter().copied().chain(busy).collect();
-        let jobs: Vec<_> = jobs(&series, solution, spec, self.frontend)?.into_iter().enumerate().collect();
+        let fitted = |series: &Series| if solution.is_native() { series.in_real_time() } else { *series };
+        let (usual, mut conditional): (Vec<_>, Vec<_>) =
+            challenge.further.iter().map(fitted).chain(busy).partition(|series| series.suspicion.is_none());
+        let mut runs = self.run_series(challenge, &usual, solution, spec, has_failed)?;
+        let warnings = || runs.iter().flat_map(|run| &run.results.warnings);
+        conditional.retain(|series| warnings().any(|warning| Some(warning.kind) == series.suspicion));
+        if runs.iter().all(|run| run.verdict <= Grade::Missed) {
+            runs.extend(self.run_series(challenge, &conditional, solution, spec, has_failed)?);
+        }
+        Ok(runs)
+    }
+
+    /// The runs of these series that count, up to the first failure.
+    fn run_series(
+        &self,
+        challenge: &Challenge,
+        series: &[Series],
+        solution: &Solution,
+        spec: &TestSpec,
+        has_failed: &AtomicBool,
+    ) -> Result<Vec<Arc<Run>>> {
+        let jobs: Vec<_> = jobs(series, solution, spec, self.frontend)?.into_iter().enumerate().collect();
         // Only later jobs are dropped, so the failure that is shown does not depend on timing.
         let first_failure = AtomicUsize::new(usize::MAX);
         let runs = self.slots.map(&jobs, |(at, job)| {
             let is_needed = || *at < first_failure.load(Relaxed) && !has_failed.load(Relaxed);
             let run = self.run(challenge, job, solution, Role::Further(&is_needed));
+            let run = run.filter(|run| run.verdict <= Grade::Missed || job.series.is_failed_by(&run.results));
             if run.as_ref().is_some_and(|run| run.verdict > Grade::Missed) {
                 first_failure.fetch_min(*at, Relaxed);
             }

@@ -2,6 +2,8 @@
 
 use glomers_campaign::targets::{Figure, Target};
 use glomers_campaign::trial::spec::TestSpec;
+use glomers_checker::checker::Anomaly;
+use glomers_simulator::results::Results;
 
 use super::partitions::Pattern;
 
@@ -41,11 +43,59 @@ pub(super) struct Series {
     pub seeds: u64,
     /// Whether the challenge's targets are measured.
     pub has_targets: bool,
+    /// The failures that count.
+    pub demand: Demand,
+    /// If it is set, the series runs only after another one has warned about this anomaly.
+    pub suspicion: Option<Anomaly>,
+}
+
+/// What the runs of a series must show.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Demand {
+    /// A valid verdict without a doubt.
+    Proof,
+    /// No wrong result. Such a search is too short or too hard for every correct design to complete its operations.
+    NoAnomaly,
+    /// The same, but messages may remain unread, because a poll may return as few as it likes.
+    NoAnomalyInPolls,
+}
+
+/// A search in real time has one seed for this many in the simulator.
+const SEEDS_PER_REAL_TIME_RUN: u64 = 4;
+
+impl Series {
+    /// Whether a run that did not pass fails the challenge.
+    pub fn is_failed_by(&self, results: &Results) -> bool {
+        use Anomaly::{
+            EmptyTransactionGraph, ErrorReply, NetTimeout, NoSuccess, NothingJudged, TooLate, Unseen,
+        };
+        let is_wrong = |kind| match kind {
+            NoSuccess | NothingJudged | EmptyTransactionGraph | ErrorReply | NetTimeout | TooLate => false,
+            Unseen => self.demand != Demand::NoAnomalyInPolls,
+            _ => true,
+        };
+        self.demand == Demand::Proof
+            || results.aborted.is_some()
+            || results.violations.iter().any(|finding| is_wrong(finding.kind))
+    }
+
+    /// The series for native processes, whose final reads alone take ten seconds.
+    pub fn in_real_time(self) -> Series {
+        let divisor = if self.demand == Demand::Proof { 1 } else { SEEDS_PER_REAL_TIME_RUN };
+        Series { seeds: self.seeds / divisor, ..self }
+    }
 }
 
 /// A run with the challenge's own flags.
-pub(super) const MAIN: Series =
-    Series { circumstances: "", flags: "", pattern: Pattern::None, seeds: 1, has_targets: true };
+pub(super) const MAIN: Series = Series {
+    circumstances: "",
+    flags: "",
+    pattern: Pattern::None,
+    seeds: 1,
+    has_targets: true,
+    demand: Demand::Proof,
+    suspicion: None,
+};
 
 /// Delays nodes as a busy machine does (spec §19.7).
 pub(super) const BUSY: Series =
@@ -76,6 +126,80 @@ const LOST_REPLIES: Series = Series { flags: "--time-limit 8", pattern: Pattern:
 
 /// Only final reads are checked, and a stale one is a matter of chance. Many short runs give many final reads.
 const FINAL_READS: Series = Series { flags: "--time-limit 0.5", seeds: 24, ..MAIN };
+
+/// The base of the series that look for bugs which only some seeds show. A bug that fails a quarter of the seeds needs 16 times the
+/// chances of one run to be missed less than once in 100 gradings. Each search concentrates one kind of chance in a few operations.
+const SEARCH: Series = Series { has_targets: false, demand: Demand::NoAnomaly, ..MAIN };
+
+/// A run has one start and one end, however long it is. Exposes races with `init`, and values that are never flushed.
+const SHORT: Series = Series { circumstances: " in a short run", seeds: 16, ..SEARCH };
+
+/// Requests overlap only if they are close in time.
+const DENSE: Series = Series { circumstances: " under a dense load", ..SEARCH };
+
+/// Widens the window between an RPC and its reply. A round trip takes at most 40 ms, which is below the usual timeouts. The load is
+/// long enough for a slow timer, and small enough for a node that stores one value at a time.
+const SLOW_NETWORK: Series = Series {
+    circumstances: " with 10 ms of latency",
+    flags: "--latency 10 --latency-dist uniform --time-limit 5",
+    ..SEARCH
+};
+
+/// Exposes mistakes at the start and end of a partition. A back-off that doubles for 8 s still retries before the final reads.
+const FLAPPING: Series = Series {
+    circumstances: " under frequent partitions",
+    flags: "--latency 10 --latency-dist uniform --time-limit 8 --rate 20 --nemesis-interval 1",
+    pattern: Pattern::Any,
+    seeds: 6,
+    ..SEARCH
+};
+
+/// Exposes a limit on retries, and a node that needs its peers in order to start.
+const ISOLATED_START: Series = Series { demand: Demand::NoAnomaly, ..LONGEST_PARTITION };
+
+const SHORT_BROADCAST: Series = Series { flags: "--time-limit 1", ..SHORT };
+
+const SLOW_BROADCAST: Series = Series {
+    flags: "--latency 10 --latency-dist uniform --time-limit 5 --rate 60",
+    seeds: 4,
+    ..SLOW_NETWORK
+};
+
+/// The further runs of 3d and 3e. A cluster of 25 nodes is expensive to start, so every run counts as one of the short ones.
+const EFFICIENT_BROADCAST: &[Series] = &[
+    LATE_PARTITION,
+    // It has more values than any run with the challenge's own flags, which exposes a buffer that only some of them fill.
+    Series { flags: "--rate 108", ..PARTITIONED },
+    LONGEST_PARTITION,
+    Series { flags: "--time-limit 0.3", seeds: 8, ..SHORT },
+];
+
+/// With the default flags, most polls are for keys that no client writes any more.
+const BUSY_LOG: Series = Series {
+    circumstances: " when all clients use one key",
+    flags: "--key-count 1 --max-writes-per-key 200 --time-limit 2.5",
+    seeds: 3,
+    demand: Demand::NoAnomalyInPolls,
+    ..SEARCH
+};
+
+const SHARED_LOG: &[Series] = &[Series { flags: "--time-limit 0.03", ..SHORT }, BUSY_LOG];
+
+/// Long transactions on few keys conflict in many ways.
+const CONFLICTS: Series =
+    Series { flags: "--key-count 2 --max-txn-length 8 --rate 20000 --time-limit 0.06", ..DENSE };
+
+const REPLICATED_TRANSACTIONS: &[Series] = &[
+    Series { flags: "--time-limit 0.01", ..SHORT },
+    CONFLICTS,
+    // The keys stay in use, so that writes which arrive late are still read.
+    Series {
+        flags: "--latency 10 --latency-dist uniform --time-limit 8 --rate 60 --nemesis-interval 1 --max-txn-length 8 --max-writes-per-key 10000",
+        seeds: 2,
+        ..FLAPPING
+    },
+    ISOLATED_START,
+];
 
 impl Challenge {
     /// The flags of `host test` that run it in the simulator. Where fly.io sets no latency, messages take about a millisecond:
@@ -153,6 +277,7 @@ pub const CHALLENGES: &[Challenge] = &[
         flags: "-w echo --node-count 1 --time-limit 10",
         // Maelstrom accepts a node that leaves requests unanswered.
         is_strict: true,
+        further: &[Series { flags: "--rate 1000 --time-limit 1", ..DENSE }],
         ..PLAIN
     },
     Challenge {
@@ -161,6 +286,18 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "unique-ids",
         flags: "-w unique-ids --time-limit 30 --rate 1000 --node-count 3 --availability total --nemesis partition",
         pattern: Pattern::Middle,
+        further: &[
+            Series { flags: "--time-limit 0.01", ..SHORT },
+            Series { flags: "--rate 100000 --time-limit 0.03", ..DENSE },
+            ISOLATED_START,
+            // Four times as many random IDs have 16 times as many pairs.
+            Series {
+                circumstances: " with 120,000 IDs",
+                flags: "--rate 10000 --time-limit 12",
+                suspicion: Some(Anomaly::DuplicateId),
+                ..SEARCH
+            },
+        ],
         ..PLAIN
     },
     Challenge {
@@ -168,6 +305,7 @@ pub const CHALLENGES: &[Challenge] = &[
         title: "Single-Node Broadcast",
         plugin: "broadcast",
         flags: "-w broadcast --node-count 1 --time-limit 20 --rate 10",
+        further: &[SHORT_BROADCAST, Series { flags: "--rate 1000 --time-limit 0.3", seeds: 2, ..DENSE }],
         ..PLAIN
     },
     Challenge {
@@ -176,6 +314,7 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "broadcast",
         flags: "-w broadcast --node-count 5 --time-limit 20 --rate 10",
         metrics: &[Figure::MsgsPerOp],
+        further: &[SHORT_BROADCAST, SLOW_BROADCAST],
         ..PLAIN
     },
     Challenge {
@@ -185,7 +324,13 @@ pub const CHALLENGES: &[Challenge] = &[
         flags: "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition",
         metrics: &[Figure::MsgsPerOp],
         pattern: Pattern::Long,
-        further: &[Series { seeds: 12, ..LATE_PARTITION }, LONGEST_PARTITION],
+        further: &[
+            Series { seeds: 12, ..LATE_PARTITION },
+            LONGEST_PARTITION,
+            FLAPPING,
+            SHORT_BROADCAST,
+            SLOW_BROADCAST,
+        ],
         ..PLAIN
     },
     Challenge {
@@ -199,7 +344,7 @@ pub const CHALLENGES: &[Challenge] = &[
             target(Figure::StableMaxMs, 600.0),
         ],
         metrics: &[Figure::LatencyMaxMs("broadcast")],
-        further: &[LATE_PARTITION, PARTITIONED, LONGEST_PARTITION],
+        further: EFFICIENT_BROADCAST,
         ..PLAIN
     },
     Challenge {
@@ -214,7 +359,7 @@ pub const CHALLENGES: &[Challenge] = &[
             target(Figure::StableMaxMs, 2000.0),
         ],
         metrics: &[Figure::LatencyMaxMs("broadcast")],
-        further: &[LATE_PARTITION, PARTITIONED, LONGEST_PARTITION],
+        further: EFFICIENT_BROADCAST,
         ..PLAIN
     },
     Challenge {
@@ -224,7 +369,14 @@ pub const CHALLENGES: &[Challenge] = &[
         flags: "-w g-counter --node-count 3 --rate 100 --time-limit 20 --nemesis partition",
         metrics: &[Figure::MsgsPerOp],
         pattern: Pattern::Long,
-        further: &[FINAL_READS, LATE_PARTITION, LOST_REPLIES],
+        further: &[
+            FINAL_READS,
+            LATE_PARTITION,
+            LOST_REPLIES,
+            Series { seeds: 6, ..SLOW_NETWORK },
+            FLAPPING,
+            ISOLATED_START,
+        ],
         ..PLAIN
     },
     Challenge {
@@ -232,6 +384,14 @@ pub const CHALLENGES: &[Challenge] = &[
         title: "Single-Node Kafka-Style Log",
         plugin: "kafka",
         flags: "-w kafka --node-count 1 --concurrency 2n --time-limit 20 --rate 1000",
+        further: &[
+            Series { flags: "--time-limit 0.03", ..SHORT },
+            Series {
+                flags: "--key-count 1 --max-writes-per-key 200 --rate 20000 --time-limit 0.1",
+                seeds: 1,
+                ..BUSY_LOG
+            },
+        ],
         ..PLAIN
     },
     Challenge {
@@ -240,6 +400,7 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "kafka-lin-kv",
         flags: "-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000",
         metrics: &[Figure::MsgsPerOp, Figure::LatencyMaxMs("send")],
+        further: SHARED_LOG,
         ..PLAIN
     },
     Challenge {
@@ -248,6 +409,7 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "kafka",
         flags: "-w kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000",
         metrics: &[Figure::MsgsPerOp, Figure::LatencyMaxMs("send")],
+        further: SHARED_LOG,
         ..PLAIN
     },
     Challenge {
@@ -255,6 +417,7 @@ pub const CHALLENGES: &[Challenge] = &[
         title: "Single-Node, Totally-Available Transactions",
         plugin: "txn-rw-register",
         flags: "-w txn-rw-register --node-count 1 --time-limit 20 --rate 1000 --concurrency 2n --consistency-models read-uncommitted --availability total",
+        further: &[Series { flags: "--time-limit 0.01", ..SHORT }, CONFLICTS],
         ..PLAIN
     },
     Challenge {
@@ -263,6 +426,7 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "txn-rw-register",
         flags: "-w txn-rw-register --node-count 2 --time-limit 20 --rate 1000 --concurrency 2n --consistency-models read-uncommitted --availability total --nemesis partition",
         pattern: Pattern::Middle,
+        further: REPLICATED_TRANSACTIONS,
         ..PLAIN
     },
     Challenge {
@@ -271,6 +435,7 @@ pub const CHALLENGES: &[Challenge] = &[
         plugin: "txn-rw-register",
         flags: "-w txn-rw-register --node-count 2 --time-limit 20 --rate 1000 --concurrency 2n --consistency-models read-committed --availability total --nemesis partition",
         pattern: Pattern::Middle,
+        further: REPLICATED_TRANSACTIONS,
         ..PLAIN
     },
 ];
