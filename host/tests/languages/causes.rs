@@ -84,7 +84,10 @@ fn harmless_drops_and_log_lines_are_not_blamed() {
     when_installed("js", |_| {
         for (mode, status) in [("retries", 0), ("forgets", 1), ("silent", 1)] {
             let (output, _) = partitioned(mode, status);
-            assert!(!output.contains("dropped") && !output.contains("logged"), "{mode}: {output}");
+            assert!(
+                ["dropped", "delivered", "logged"].iter().all(|word| !output.contains(word)),
+                "{mode}: {output}"
+            );
         }
     });
 }
@@ -123,5 +126,85 @@ fn a_stale_read_is_blamed_only_if_it_fits_the_wrong_sum() {
             let output = run(&place, words, ("counter.js", mode), status);
             assert!(!output.contains("stale"), "{mode}: {output}");
         }
+    });
+}
+
+#[test]
+fn a_delivered_and_ignored_message_is_named() {
+    when_installed("js", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let words = "test -w broadcast --node-count 2 --time-limit 1 --rate 20 --seed 1";
+        for (mode, evidence) in
+            [("ignores", ""), ("complains", "it logged: no handler"), ("refuses", "it replied {")]
+        {
+            let output = run(&place, words, ("broadcast.js", mode), 1);
+            assert!(
+                output.contains("the `rumour` that carried ") && output.contains(" was delivered at "),
+                "{output}"
+            );
+            assert!(output.contains(evidence), "{output}");
+            assert_eq!(output.contains("did not handle the `rumour` from n"), mode != "ignores", "{output}");
+        }
+    });
+}
+
+/// Grades the program at `path` on 3a, from the directory above its project. `files` are in that project.
+fn graded(path: &str, files: &[(&str, &str)]) -> String {
+    let place = tempfile::tempdir().unwrap();
+    for (name, text) in files {
+        let file = place.path().join("my project").join(name);
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        fs::write(file, text).unwrap();
+    }
+    let output = host(place.path(), &["challenges", "3a", "--program", &format!("my project/{path}")]);
+    String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn a_python_traceback_names_the_program_s_own_file() {
+    when_installed("python", |_| {
+        let source = "import json, sys\nsys.stdin.readline()\njson.dumps({1})\n";
+        let output = graded("python/main.py", &[("pyproject.toml", ""), ("python/main.py", source)]);
+        assert!(
+            output.contains("(my project/python/main.py:3)") && !output.contains("encoder.py"),
+            "{output}"
+        );
+    });
+}
+
+#[test]
+fn a_typescript_stack_names_a_path_from_the_working_directory() {
+    when_installed("js", |_| {
+        let source = "const count: number = 1;\nthrow new Error('no ' + count);\n";
+        let output = graded("src/main.ts", &[("package.json", "{}"), ("src/main.ts", source)]);
+        assert!(output.contains("my project/src/main.ts:2"), "{output}");
+    });
+}
+
+#[test]
+fn a_rust_panic_names_a_path_from_the_working_directory() {
+    when_installed("rust", |_| {
+        let files = [
+            ("Cargo.toml", "[workspace]\nmembers = [\"node\"]\nresolver = \"2\""),
+            ("node/Cargo.toml", "[package]\nname = \"node\"\nedition = \"2021\""),
+            ("node/src/main.rs", "fn main() {\n    panic!();\n}"),
+        ];
+        let output = graded("node", &files);
+        assert!(output.contains("panicked at my project/node/src/main.rs:2:"), "{output}");
+    });
+}
+
+#[test]
+fn a_failed_row_shows_the_warning_that_explains_it() {
+    when_installed("js", |_| {
+        let source = "require('readline').createInterface({ input: process.stdin }).on('line', line => {
+            const { src, dest, body } = JSON.parse(line), txn = body.txn?.filter(([f]) => f === 'r');
+            console.log(JSON.stringify({ src: dest, dest: src, body: { type: body.type + '_ok', in_reply_to: body.msg_id, txn } }));
+        });";
+        let place = tempfile::tempdir().unwrap();
+        fs::write(place.path().join("node.js"), source).unwrap();
+        let output = host(place.path(), &["challenges", "6a", "--program", "node.js"]);
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(!output.status.success() && text.contains("replies do not match their requests"), "{text}");
     });
 }

@@ -34,6 +34,7 @@ mod patient;
 mod process;
 mod programs;
 mod projects;
+mod protocol;
 mod python;
 mod releases;
 mod remembering;

@@ -1,5 +1,5 @@
 //! What Maelstrom stops listening to a node for, and replies that answer nothing: each is told, with the node and the
-//! message, and `--strict` makes the former invalid.
+//! message, and `--strict` makes the former invalid. `languages/protocol.rs` tests the default verdict and the grade.
 
 use super::native::{INIT_OK, script};
 use super::support::{Finished, test, test_with};
@@ -81,6 +81,9 @@ fn answering(line: &str, more: &[&str]) -> Finished {
     script(&format!("{init} while true; do {answer} done"), more)
 }
 
+/// Leaves the verdict to the checkers.
+const WARN: &[&str] = &["--protocol-violations", "warn"];
+
 const GOOD: &str =
     r#"{"src":"n1","dest":"CLIENT","body":{"type":"echo_ok","in_reply_to":NUMBER,"echo":"TEXT"}}"#;
 
@@ -93,10 +96,10 @@ fn an_honest_script_is_valid_and_warned_of_nothing() {
 #[test]
 fn the_wrong_source_is_told() {
     let stranger = GOOD.replace("n1", "n7");
-    let run = answering(&stranger, &[]);
+    let run = answering(&stranger, WARN);
     assert_eq!(run.status(), 0, "{}", run.stdout());
     assert!(run.stdout().contains("with the sender n7, which does not exist; Maelstrom would stop reading"));
-    assert_eq!(answering(&stranger, &["--strict"]).status(), 1);
+    assert_eq!(answering(&stranger, &[]).status(), 1);
     // Maelstrom only looks whether there is somebody of that name.
     let service = GOOD.replace("n1", "lin-kv");
     assert!(answering(&service, &[]).stdout().contains("with the sender lin-kv; Maelstrom would accept it"));
@@ -158,10 +161,10 @@ fn a_message_to_nobody_and_a_line_that_is_none_are_invalid_if_strict() {
         ),
         (format!("\n{GOOD}"), "not-a-message", "the line is empty"),
     ] {
-        let run = answering(&line, &[]);
+        let run = answering(&line, WARN);
         assert_eq!((run.status(), kinds(&run)), (0, vec![(kind.to_owned(), true)]), "{}", run.stdout());
         assert!(unwrapped(&run).contains(told) && unwrapped(&run).contains(MUTED), "{}", run.stdout());
-        assert_eq!(answering(&line, &["--strict"]).status(), 1, "{line}");
+        assert_eq!(answering(&line, &[WARN, &["--strict"]].concat()).status(), 1, "{line}");
     }
 }
 

@@ -337,6 +337,9 @@ impl Row {
                 findings::line("", &format!("{subject} {what}: {reason}")) + &evidence.collect::<String>()
             }
         };
+        if self.verdict == Grade::Missed {
+            text.extend(self.warnings.iter().map(|warning| findings::line("  ", warning)));
+        }
         text.extend(self.shown.as_ref().map(|_| format!("  replay: {}", self.replay)));
         Some(text.trim_end().to_owned())
     }
@@ -367,14 +370,18 @@ fn indented<'t>(lines: impl Iterator<Item = &'t str>) -> Vec<String> {
     lines.map(|line| findings::line("      ", line).trim_end().to_owned()).collect()
 }
 
-/// What nodes of valid runs did that no correct one does, or what a client did not understand. `host test` tells more.
+/// What nodes of valid runs did that no correct one does, or that may fail under Maelstrom. `host test` tells more.
 fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
     let mut coverage = Coverage::default();
     for results in runs.iter().filter(|run| run.verdict == Grade::Pass).map(|run| &run.results) {
         coverage.runs += 1;
         let is_grave = |warning: &&Finding| {
+            use Anomaly::{ImpossibleCommit, NotAMessage, TooEarly, TooLate, UnhandledException};
             warning.is_strict
-                || [Anomaly::UnhandledException, Anomaly::ImpossibleCommit].contains(&warning.kind)
+                || matches!(
+                    warning.kind,
+                    UnhandledException | ImpossibleCommit | NotAMessage | TooEarly | TooLate
+                )
         };
         let warnings = results.warnings.iter().filter(is_grave);
         coverage.warn(Seed(results.seed), results.errors.findings.iter().chain(warnings));

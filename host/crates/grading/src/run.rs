@@ -9,6 +9,7 @@ use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_report::findings;
 use glomers_simulator::readiness::Failure;
+use glomers_simulator::rejection::{ProtocolViolations, is_protocol_violation};
 use glomers_simulator::results::Results;
 use glomers_simulator::strategies::Budget;
 use glomers_simulator::{Progress, Strict, Test, log};
@@ -37,7 +38,7 @@ pub(super) struct Run {
     pub evidence: Vec<String>,
     /// Why it misses the targets of a challenge, by the challenge's ID.
     pub misses: BTreeMap<&'static str, Vec<String>>,
-    /// Whether it has several nodes, which never sent a message to each other or to a service, and did not fail either.
+    /// Whether it has several nodes, which never tried to send a message to each other or to a service, and did not fail either.
     pub is_solitary: bool,
 }
 
@@ -57,6 +58,11 @@ impl Run {
             (outcome.results, arguments.spec.strict) = (strict, Some(Strict::Answers));
         }
         let Outcome { run, results, .. } = &outcome;
+        let breaks_protocol = results.violations.iter().any(is_protocol_violation);
+        if breaks_protocol {
+            arguments.spec.protocol_violations = Some(ProtocolViolations::Fail);
+        }
+        let is_cut_short = is_cut_short && !breaks_protocol;
         let verdict = if is_cut_short { Grade::Missed } else { Grade::of(results) };
         let explain = |challenge: &&Challenge| {
             let targets: Vec<_> =
@@ -72,6 +78,8 @@ impl Run {
         let is_solitary = test.options.nodes.len() > 1
             && results.net.servers.msg_count == 0
             && results.aborted.is_none()
+            && !breaks_protocol
+            && results.nodes.offences.iter().all(|offence| offence.kind != Anomaly::NotAMessage)
             && run.crashes.is_empty()
             && !log::has_exception(&run.logs);
         Run {
@@ -100,7 +108,7 @@ impl Run {
     pub fn has_only_slow_polls(&self) -> bool {
         let results = &self.results;
         let has_timeouts = |f: &str| results.stats.by_f.get(f).is_some_and(|counts| counts.info_count > 0);
-        let is_unseen = |finding: &Finding| finding.kind == Anomaly::Unseen;
+        let is_unseen = |finding: &Finding| matches!(finding.kind, Anomaly::Unseen | Anomaly::TooLate);
         results.valid == Valid::False
             && results.violations.iter().all(is_unseen)
             && has_timeouts("poll")
@@ -122,8 +130,10 @@ impl Run {
     /// Whether it failed only in ways that a lack of processor time can cause: replies came late, or not at all.
     pub fn may_be_overloaded(&self) -> bool {
         let results = &self.results;
-        let is_late =
-            |finding: &Finding| finding.kind.is_mere_unavailability() || finding.kind == Anomaly::Unseen;
+        let is_late = |finding: &Finding| {
+            finding.kind.is_mere_unavailability()
+                || matches!(finding.kind, Anomaly::Unseen | Anomaly::TooLate)
+        };
         match &results.aborted {
             Some(aborted) => matches!(aborted.failure, Failure::Unanswered { .. }),
             None => results.valid == Valid::False && results.violations.iter().all(is_late),
@@ -151,6 +161,7 @@ fn run_within_budget(
         per_op.map(|per_op| Budget { events: PATIENCE_EVENTS, messages: (per_op * operations) as usize });
     let mut test = test.clone();
     test.variation.budget = budget;
+    test.variation.protocol_violations = Some(ProtocolViolations::Fail);
     let outcome = Campaign::new(plan).run(&test, progress).outcome;
     let is_cut_short = budget
         .is_some_and(|budget| budget.is_spent(outcome.run.events, outcome.results.net.servers.msg_count));
@@ -177,5 +188,5 @@ fn evidence(Outcome { run, results, .. }: &Outcome) -> Vec<String> {
         .flat_map(|aborted| &aborted.details)
         .map(|line| findings::line("      ", line));
     let text = text.strip_prefix(&headline).unwrap_or(&text).to_owned() + &details.collect::<String>();
-    text.lines().map(str::to_owned).collect()
+    (text + &findings::leads(results)).lines().map(str::to_owned).collect()
 }

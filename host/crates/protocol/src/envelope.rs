@@ -127,12 +127,13 @@ impl<'a> Envelope<'a> {
         }
     }
 
-    /// Reads a line that a node has written, as Maelstrom does (spec §3.1): a body that is missing is empty, and a key
-    /// that does not belong in an envelope, or an `id` that is not an integer, makes the message malformed and comes
-    /// back beside it.
+    /// Reads a line that a node has written, as Maelstrom does (spec §3.1): a body that is missing, `null`, `[]` or `""`
+    /// is empty, and a key that does not belong in an envelope, or an `id` that is not an integer, makes the message
+    /// malformed and comes back beside it.
     pub fn parse_output(line: &'a str) -> Result<(Envelope<'a>, Option<String>), Malformed> {
+        let is_empty = || json::field(line, "body").is_none_or(|body| matches!(body, "null" | "[]" | "\"\""));
         let envelope = match Envelope::parse(line.as_bytes()) {
-            Err(Malformed::Missing("body")) => {
+            Err(Malformed::Missing("body") | Malformed::Mistyped("body", _)) if is_empty() => {
                 let name = |field| {
                     let text = json::field(line, field).unwrap_or_default();
                     serde_json::from_str(text).map_err(|_| Malformed::Mistyped(field, "a string"))

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use glomers_checker::checker::verdict::{Finding, Involved, plain_seconds};
 use glomers_checker::history::{History, Kind, Op, notation};
 use glomers_protocol::excerpt;
+use glomers_simulator::rejection::is_protocol_violation;
 use glomers_simulator::results::Results;
 
 /// How many findings of each group are printed; `results.json` has the rest.
@@ -89,6 +90,33 @@ pub fn reason(prefix: &str, results: &Results, history: &History) -> String {
     let mut text = line("", &format!("{prefix}{}", results.reason()));
     text.extend(results.gravest().map(|finding| operations(&finding.involved, history)));
     text.extend(results.explanation().into_iter().map(|detail| line(EVIDENCE, detail)));
+    text
+}
+
+/// The findings that may lead to the mistake behind a failed run, and that [`reason`] does not mention: other kinds of violation
+/// if the reason is a protocol violation, errors, and warnings.
+pub fn leads(results: &Results) -> String {
+    if results.aborted.is_some() {
+        return String::new();
+    }
+    let (reason, explanation, gravest) = (results.reason(), results.explanation(), results.gravest());
+    let is_hidden = |other: &&Finding| {
+        gravest.is_some_and(|first| is_protocol_violation(first) && first.kind != other.kind)
+    };
+    let others = results.violations.iter().filter(is_hidden).map(|finding| ("also", finding));
+    let errors = results.errors.findings.iter().map(|finding| ("errors", finding));
+    let warnings = results.warnings.iter().map(|finding| ("warning", finding));
+    let (mut text, mut kinds) = (String::new(), BTreeSet::new());
+    for (label, finding) in warnings.chain(others).chain(errors) {
+        if explanation.contains(&&*finding.text) || kinds.len() == MAX_FINDINGS || !kinds.insert(finding.kind)
+        {
+            continue;
+        }
+        if !reason.contains(&finding.text) {
+            text += &line("  ", &format!("{label}: {}", finding.text));
+            text.extend((label == "warning").then(|| evidence(finding, None)));
+        }
+    }
     text
 }
 

@@ -3,6 +3,7 @@
 use glomers_checker::history::Value;
 use glomers_protocol::{ErrorCode, quote};
 
+use crate::journal::MessageId;
 use crate::workload::{Clients as ClientPolicy, Invocation, said};
 
 /// Whom a client serves. Ids are given out once and never again.
@@ -28,6 +29,8 @@ pub(super) struct Client {
     operation: Option<usize>,
     /// Requests that it has given up and that have not been answered since.
     given_up: Vec<(i64, GivenUp)>,
+    /// The offence of a reply that came during its last request and did not match it, by that offence's first message.
+    pub unmatched: Option<MessageId>,
     /// When it was closed, on the run's clock: a closed client receives nothing further.
     pub closed_ns: Option<u64>,
 }
@@ -59,7 +62,7 @@ pub(super) enum Stray {
 impl Client {
     /// Sends a request, which may belong to an operation: its number.
     pub fn ask(&mut self, operation: Option<usize>) -> i64 {
-        self.operation = operation;
+        (self.operation, self.unmatched) = (operation, None);
         self.last_msg_id += 1;
         self.waiting_for = Some(self.last_msg_id);
         self.last_msg_id
@@ -130,6 +133,7 @@ impl Clients {
             waiting_for: None,
             operation: None,
             given_up,
+            unmatched: None,
             closed_ns: None,
         });
         self.0.len() - 1

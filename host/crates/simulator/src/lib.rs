@@ -23,6 +23,7 @@ pub mod payload;
 pub mod programs;
 pub mod random;
 pub mod readiness;
+pub mod rejection;
 pub mod results;
 mod run;
 pub mod schedule;

@@ -76,6 +76,11 @@ impl Kind {
         matches!(self, Kind::BadRequest | Kind::AnswersNothing | Kind::TooLate)
     }
 
+    /// Whether Maelstrom would read nothing further from the node, whatever the timing.
+    pub(crate) fn always_mutes(self) -> bool {
+        matches!(self, Kind::NotAMessage | Kind::UnknownSource | Kind::UnknownDestination)
+    }
+
     /// Whether it makes a run invalid under `--strict`.
     pub fn is_invalid_if_strict(self) -> bool {
         self.is_fatal_under_maelstrom() || matches!(self, Kind::FalseSource | Kind::MoreThanAMessage)
@@ -83,14 +88,7 @@ impl Kind {
 
     /// Whether Maelstrom would read nothing further from the node.
     pub fn is_fatal_under_maelstrom(self) -> bool {
-        matches!(
-            self,
-            Kind::NotAMessage
-                | Kind::UnknownSource
-                | Kind::UnknownDestination
-                | Kind::TooEarly
-                | Kind::TooLate
-        )
+        self.always_mutes() || matches!(self, Kind::TooEarly | Kind::TooLate)
     }
 }
 

@@ -6,6 +6,7 @@ mod doubt;
 mod fault_coverage;
 mod inside;
 mod nodes;
+mod protocol;
 mod replication;
 mod server;
 mod swaps;
@@ -19,13 +20,13 @@ use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::{Explain, Finding, NO_CLIENTS, seconds};
 use glomers_checker::checker::{Anomaly, Checked, Problem, Valid};
 use glomers_checker::history::{History, Kind};
-use glomers_protocol::{ErrorCode, without_numbers};
+use glomers_protocol::{ErrorCode, is_client, quote, without_numbers};
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 
 use super::journal::NetStats;
 use super::liveness::LivenessResult;
-use super::{Aborted, Run, Strict, Test};
+use super::{Aborted, Run, Test};
 use crate::workload::monitor::Watched;
 use crate::workload::{self, Errors, Workload};
 
@@ -152,8 +153,12 @@ impl Results {
         let left_out = server::left_out(test, run);
         let stats = workload::stats_without(workload, history, &left_out);
         let availability = workload::availability_without(history, test.availability, &left_out);
-        let is_all_strict = test.strict == Some(Strict::All);
-        let nodes = Nodes::of(run, is_all_strict);
+        let rules = protocol::Rules::of(test, workload, run);
+        let mut nodes = Nodes::of(run, &rules);
+        let exceptions = Exceptions::of(history);
+        let (rejected, malformed): (Vec<_>, Vec<_>) =
+            exceptions.findings(run).into_iter().partition(|_| rules.forbid_malformed_replies());
+        nodes.valid = Valid::worst([nodes.valid, Valid::from(rejected.is_empty())]);
         let mut checked = workload.check(history);
         let wanted = workload.watches();
         if wanted != Watched::default() {
@@ -183,10 +188,13 @@ impl Results {
         let inside = Valid::worst([assertions.valid, invariants.valid, recovered, swapped]);
         let valid = Valid::worst([stats.total.valid, availability.valid, nodes.valid, checked.valid, inside]);
         let (misdeeds, oddities): (Vec<_>, Vec<_>) =
-            nodes.offences.iter().partition(|offence| is_all_strict && offence.is_invalid_if_strict);
+            nodes.offences.iter().partition(|offence| offence.is_violation);
+        // A late reply is more often the effect of another violation than its cause.
+        let (late, misdeeds): (Vec<_>, Vec<_>) =
+            offence_findings(&misdeeds).partition(|finding| finding.kind == Anomaly::TooLate);
         let mut violations = nodes.deaths();
-        violations.extend(offence_findings(&misdeeds));
-        violations.extend(checked.violations.iter().cloned());
+        violations.extend(misdeeds.into_iter().chain(rejected));
+        violations.extend(checked.violations.iter().cloned().chain(late));
         violations.extend(assertions.findings(run).into_iter().chain(invariants.findings(run, false)));
         violations.extend(liveness.iter().flat_map(|liveness| liveness.violations.clone()));
         violations.extend_from_slice(availability.violations());
@@ -198,9 +206,8 @@ impl Results {
             .chain(nodes.refusals())
             .chain(swaps::unverified(run))
             .chain(fault_coverage::warning(test, run));
-        let exceptions = Exceptions::of(history);
         let mut warnings: Vec<Finding> =
-            offences.chain(exceptions.findings(history)).chain(checked.warnings.iter().cloned()).collect();
+            offences.chain(malformed).chain(checked.warnings.iter().cloned()).collect();
         // That a verdict says nothing is what must not be overlooked.
         warnings.sort_by_key(|warning| !warning.says_that_nothing_was_judged());
         let mut errors = Errors::of(history, valid, &nodes.reasons());
@@ -232,7 +239,7 @@ impl Results {
             aborted: None,
             seed: test.seed.0,
             valid,
-            doubt: doubt.flatten(),
+            doubt: doubt.and_then(|doubt| doubt.or_else(|| rules.doubt())),
             violations,
             unjudged,
             warnings,
@@ -385,14 +392,20 @@ impl Exceptions {
         Exceptions { exceptions, valid: true }
     }
 
-    fn findings(&self, history: &History) -> Vec<Finding> {
+    /// One finding for each kind, which quotes the first such reply.
+    fn findings(&self, run: &Run) -> Vec<Finding> {
         let finding = |exception: &Exception| {
-            let op = history.op(exception.example)?;
+            let op = run.history.op(exception.example)?;
+            let invocation = run.history.partner(op.index)?;
+            let last = run.exchanges.iter().rfind(|(_, operation)| *operation as usize == invocation);
+            let reply = last.map(|(message, _)| *message).filter(|last| is_client(run.journal.dest(*last)));
+            let details =
+                Vec::from_iter(reply.map(|reply| format!("the reply: {}", quote(&run.journal.body(reply)))));
             let Exception { count, class, .. } = exception;
             let times = if *count == 1 { String::new() } else { format!(" ({count} times)") };
             let time = seconds(op.time_ns);
             let text = format!("`{}` of process {} at {time}: {class}{times}", op.f, op.process);
-            Some(Finding::at(Anomaly::UnhandledException, &op, text))
+            Some(Finding { details, ..Finding::at(Anomaly::UnhandledException, &op, text) })
         };
         self.exceptions.iter().filter_map(finding).collect()
     }

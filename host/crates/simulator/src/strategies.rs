@@ -6,6 +6,7 @@ use std::str::FromStr;
 
 use super::network::LinkMode;
 use super::random::Seed;
+use super::rejection::ProtocolViolations;
 #[cfg(feature = "wasm")]
 use super::versions::Versions;
 
@@ -164,6 +165,9 @@ pub struct Variation {
     pub links: LinkMode,
     /// What happens at the first evidence of a message loop, unless the default applies.
     pub message_loops: Option<MessageLoops>,
+    /// When output that Maelstrom rejects makes the run invalid, unless the default applies.
+    #[doc(hidden)]
+    pub protocol_violations: Option<ProtocolViolations>,
     /// Ends a long run that has sent too many messages.
     #[doc(hidden)]
     pub budget: Option<Budget>,

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_campaign::trial::spec::shell::{self, quoted};
 use glomers_protocol::HOST;
+use glomers_simulator::rejection::ProtocolViolations;
 
 use crate::cli::{host_test, plugin};
 
@@ -67,6 +68,9 @@ impl Wanted {
             !flags.is_real_time(),
             "{words}: `{HOST} dev` runs only simulated tests; use `{HOST} test` for real processes"
         );
+        if flags.schedule.is_empty() {
+            flags.spec.protocol_violations.get_or_insert(ProtocolViolations::Fail);
+        }
         // Scenarios belong to the plugin, wherever one is.
         for pattern in &mut flags.schedule {
             *pattern = plugin::from_here(&dir.join(&*pattern));

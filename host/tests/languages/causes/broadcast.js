@@ -23,6 +23,11 @@ const modes = {
   // Nobody awaits the gossip, which throws.
   rejects: { add: async value => peers.each(peer => send(peer, batch([value]))) },
 };
+// These send a type that they have no handler for.
+const spread = value => sendAll({ type: 'rumour', value });
+modes.ignores = { add: spread };
+modes.complains = { add: spread, rumour: () => console.error('no handler for rumour') };
+modes.refuses = { add: spread, rumour: (src, body) => send(src, { type: 'error', code: 10, in_reply_to: body.msg_id }) };
 // Retries too, but forgets 11 shortly before the load ends.
 modes.forgets = { tick: () => { if (ticks >= 18) seen.delete(11); modes.retries.tick(); } };
 
@@ -36,6 +41,7 @@ require('node:readline').createInterface({ input: process.stdin }).on('line', li
   me = dest;
   if (body.type === 'init') peers = body.node_ids.filter(node => node !== me);
   if (body.type === 'batch') for (const { value } of body.inner.entries) seen.add(value);
+  if (body.type === 'rumour') modes[mode].rumour?.(src, body);
   if (body.type === 'broadcast') {
     seen.add(body.message);
     modes[mode].add?.(body.message);

@@ -57,7 +57,7 @@ fn tokio_loses_no_wake_up_in_any_interleaving() {
 #[test]
 fn differences_from_a_native_build_give_no_verdict() {
     for (file, flags, cause) in [
-        ("threads", "-- panic", "panicked at src/bin/threads.rs:"),
+        ("threads", "-- panic", "rust/src/bin/threads.rs:"),
         ("threads", "--max-memory 9MiB", "(--max-memory)"),
         ("plain", "-- socket", "uses sockets"),
     ] {

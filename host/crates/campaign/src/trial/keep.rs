@@ -9,6 +9,7 @@ use glomers_report::targets::{Measurement, results_json};
 use glomers_report::{page, store};
 use glomers_simulator::random::Seed;
 use glomers_simulator::readiness::Failure;
+use glomers_simulator::rejection::has_muted_node;
 use glomers_simulator::schedule::Names;
 use glomers_simulator::{Run, Test};
 
@@ -186,6 +187,9 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
         run.aborted.as_ref().is_some_and(|aborted| matches!(aborted.failure, Failure::Storm { .. }));
     if is_loop && test.stops_loops() && test.variation.message_loops.is_none() {
         header.test.push_str(" --message-loops stop");
+    }
+    if test.variation.protocol_violations.is_none() && has_muted_node(run) {
+        header.test.push_str(" --protocol-violations auto");
     }
     scenario::write(&mut out, &header, names, run.decisions(&test.options, &*workload))?;
     Ok(out.finish()?)

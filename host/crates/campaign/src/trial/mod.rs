@@ -14,6 +14,7 @@ use std::sync::Arc;
 use anyhow::{Result, anyhow};
 use glomers_search::Runner;
 use glomers_simulator::random::Seed;
+use glomers_simulator::rejection::ProtocolViolations;
 use glomers_simulator::schedule::Scripted;
 use glomers_simulator::strategies::{Branch, MessageLoops};
 use glomers_simulator::{Progress, Test};
@@ -50,6 +51,8 @@ impl Trial {
     /// Makes this trial follow the schedule of a scenario instead of making random choices.
     pub fn replaying(self, scenario: &Scenario) -> Result<Trial> {
         let mut test = self.test_of(self.test.seed);
+        // A schedule names the flag if its verdict depends on it.
+        test.variation.protocol_violations.get_or_insert(ProtocolViolations::Warn);
         test.script = Some(Arc::new(Scripted { schedule: scenario.schedule(&test)?, fork: None }));
         Ok(Trial { test, subject: self.subject, swarm: None })
     }

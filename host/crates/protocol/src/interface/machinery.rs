@@ -121,12 +121,21 @@ pub(super) fn is_of_c(name: &str) -> bool {
 
 // Python
 
-/// Parts of paths of Python files: the SDK, what binds it, the library.
-const PYTHON: &str = "/glomers/ wit_world componentize_py /python3. /lib/python <frozen";
+/// Parts of paths of Python files: what binds the SDK, the standard library, installed packages.
+const PYTHON: &str = "wit_world componentize_py /python3. /lib/python /site-packages/ <frozen";
+
+/// The packages of the SDK and of the shim for programs.
+const PYTHON_PACKAGES: &str = "glomers/ _simulator/";
 
 /// Whether a Python file is not one of the author's.
 pub(super) fn is_file_of_python(path: &str) -> bool {
-    PYTHON.split_whitespace().any(|part| path.contains(part))
+    // componentize-py mounts the standard library at `/python`, and the directories of its search path at `/0`, `/1` and so on.
+    match path.strip_prefix('/').and_then(|path| path.split_once('/')) {
+        Some(("program", _)) => false,
+        Some(("python", _)) => true,
+        Some((mount, inner)) if mount.parse::<u8>().is_ok() && begins(inner, PYTHON_PACKAGES) => true,
+        _ => PYTHON.split_whitespace().any(|part| path.contains(part)),
+    }
 }
 
 // JavaScript
@@ -139,6 +148,22 @@ pub(super) fn is_line_of_quickjs(line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_python_file_is_the_author_s_whatever_its_directories_are_called() {
+        for path in [
+            "/python/json/encoder.py",
+            "/site-packages/a.py",
+            "/1/glomers/node.py",
+            "/usr/lib/python3.12/a.py",
+        ] {
+            assert!(is_file_of_python(path), "{path}");
+        }
+        for path in ["/program/lib/python/a.py", "/home/me/glomers/python/main.py", "/0/plugin.py", "main.py"]
+        {
+            assert!(!is_file_of_python(path), "{path}");
+        }
+    }
 
     #[test]
     fn an_implementation_is_the_library_s_if_both_its_sides_are() {

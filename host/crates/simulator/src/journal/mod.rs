@@ -17,6 +17,7 @@ use smol_str::SmolStr;
 
 use crate::inspection::visits::Visit;
 use crate::network::DropReason;
+use crate::rejection::Rejections;
 
 pub use counts::{Counts, NetStats};
 pub use note::Note;
@@ -52,6 +53,8 @@ pub struct Journal {
     pub(super) server: Option<crate::server_profile::ServerProfile>,
     /// Whether the run ended while wrong final reads were still to be repeated.
     pub(super) are_final_reads_unfinished: bool,
+    /// What Maelstrom would have missed because of output that it rejects.
+    pub(super) rejections: Rejections,
     /// The situations that the run reached during its load, if it measured coverage.
     #[doc(hidden)]
     pub visits: Vec<Visit>,

@@ -293,7 +293,9 @@ fn stack(lines: &Lines<'_>, at: usize) -> Option<Parsed> {
     let inner = lines[at + 1..first].iter().rfind(|line| is_inner(line)).or(cause.map(|cause| &rest[cause]));
     let reason = inner.and_then(|line| from_class(line)).unwrap_or(reason).to_owned();
     let is_library = |frame: &&str| {
-        ["java.base/", "node:", "(native)", "<anonymous>)"].iter().any(|part| frame.contains(part))
+        ["java.base/", "node:", "node_modules/", "(native)", "<anonymous>)"]
+            .iter()
+            .any(|part| frame.contains(part))
     };
     let frames = rest[cause.map_or(0, |cause| cause + 1)..].iter().map_while(|line| frame(line));
     let frames = frames.filter(|frame| !is_library(frame)).map(str::to_owned).collect();

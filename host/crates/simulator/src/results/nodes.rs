@@ -4,6 +4,7 @@ use glomers_checker::checker::verdict::{Finding, InvolvedNode, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
 use serde::Serialize;
 
+use super::protocol::Rules;
 use crate::journal::MessageId;
 use crate::offence::{MUTED, Offence};
 use crate::{Crash, Run, Swap};
@@ -63,9 +64,9 @@ pub struct OffenceReport {
     /// Whether Maelstrom would read nothing further from the node.
     #[serde(rename = "fatal-under-maelstrom")]
     pub is_fatal: bool,
-    /// Whether it makes the run invalid under `--strict`.
+    /// Whether it makes the run invalid.
     #[serde(skip)]
-    pub(super) is_invalid_if_strict: bool,
+    pub(super) is_violation: bool,
     /// What tells it from other offences of its kind.
     #[serde(skip)]
     cause: Option<String>,
@@ -82,8 +83,7 @@ pub struct OffenceReport {
 }
 
 impl Nodes {
-    /// `is_strict`: whether an offence for which Maelstrom would stop reading a node makes the run invalid.
-    pub(super) fn of(run: &Run, is_strict: bool) -> Nodes {
+    pub(super) fn of(run: &Run, rules: &Rules<'_>) -> Nodes {
         let time = |time_ns: u64| time_ns as i64 - run.load_began_ns as i64;
         let crash = |crash: &Crash| CrashReport {
             node: crash.node.clone(),
@@ -96,7 +96,7 @@ impl Nodes {
             time: time(offence.time_ns),
             kind: offence.kind.anomaly(),
             is_fatal: offence.kind.is_fatal_under_maelstrom(),
-            is_invalid_if_strict: offence.kind.is_invalid_if_strict(),
+            is_violation: rules.forbid(offence),
             cause: offence.cause(),
             message: offence.message,
             text: offence.text.clone(),
@@ -109,13 +109,14 @@ impl Nodes {
             done: swap.outcome.is_ok(),
             text: swap.outcome.clone().unwrap_or_else(|reason| reason),
         };
-        let is_strictly_invalid =
-            is_strict && run.offences.iter().any(|offence| offence.kind.is_invalid_if_strict());
+        let offences: Vec<_> = run.offences.iter().map(offence).collect();
         Nodes {
             crashes: run.crashes.iter().map(crash).collect(),
-            offences: run.offences.iter().map(offence).collect(),
             swaps: run.swaps.iter().map(swap).collect(),
-            valid: Valid::from(run.crashes.is_empty() && !is_strictly_invalid),
+            valid: Valid::from(
+                run.crashes.is_empty() && !offences.iter().any(|offence| offence.is_violation),
+            ),
+            offences,
         }
     }
 

@@ -3,7 +3,7 @@
 use glomers_checker::checker::verdict::seconds;
 use glomers_checker::history::Value;
 use glomers_protocol::interface::{Claim, is_declaration};
-use glomers_protocol::{Body, services};
+use glomers_protocol::{Body, is_client, quote, services};
 
 use super::nodes::{Life, Node, Nodes};
 use super::world::World;
@@ -41,6 +41,7 @@ impl Loop<'_> {
             }
             Output::Death(death) => deaths.push((node, death)),
             Output::Offence { kind, text, quote } => {
+                all[node].is_muted |= kind.always_mutes();
                 let said = || (text, quote);
                 incidents.offences.note_quoting(&names[node], world.now_ns, kind, said);
             }
@@ -174,12 +175,17 @@ impl Outgoing<'_> {
             }
         {
             let text = || format!("it sent a message to {dest} with the sender {src}{note}");
+            self.nodes[self.node].is_muted |= kind.always_mutes();
             self.incidents.offences.note(name, self.world.now_ns, kind, text).shown_by(message);
         }
         let Err(kind) = self.find(dest) else {
+            if self.nodes[self.node].is_muted && is_client(dest) {
+                self.world.journal.rejections.unread.push(message);
+            }
             self.world.post(src, dest, body);
             return;
         };
+        self.nodes[self.node].is_muted |= kind.always_mutes();
         let closed_ns = self.clients.ever_named(dest).and_then(|client| self.clients.closed_ns(client));
         let is_answer =
             kind == Offending::TooLate && Body::scan(body).is_ok_and(|fields| fields.in_reply_to.is_some());
@@ -206,7 +212,8 @@ impl Outgoing<'_> {
                 Offending::TooLate => format!("it sent a message to {dest}, a client that had closed"),
                 _ => format!("it sent a message to {dest}, which does not exist"),
             };
-            self.incidents.offences.note(name, self.world.now_ns, kind, text).shown_by(message);
+            let said = || (text(), (kind == Offending::UnknownDestination).then(|| quote(body)));
+            self.incidents.offences.note_quoting(name, self.world.now_ns, kind, said).shown_by(message);
         }
         self.world.post_to_nobody(src, dest, body);
     }

@@ -77,6 +77,8 @@ pub(super) struct Node {
     /// When the system lets it run again, if it waits for that (`--scheduling-jitter`).
     pub turn_ns: Option<u64>,
     pub answers: Answers,
+    /// Whether Maelstrom would have stopped reading its output, in this life.
+    pub is_muted: bool,
     /// How often the workload's set-up has been repeated.
     pub repeated_setups: u32,
     /// How often a fault has silently damaged one of its files.

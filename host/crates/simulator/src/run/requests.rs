@@ -47,13 +47,18 @@ impl Loop<'_> {
         let body = match self.operations.sharing.read(&self.world.journal.body(message)) {
             Ok(body) => body,
             Err(error) => {
-                return self.answers_nothing(message, &format!("its body cannot be parsed: {error}"));
+                self.answers_nothing(message, &format!("its body cannot be parsed: {error}"));
+                return;
             }
         };
         let state = self.clients.get(client);
-        let waiting_for = state.waiting_for;
-        match state.take(&body) {
-            Ok(()) => match state.owner {
+        let (waiting_for, owner) = (state.waiting_for, state.owner);
+        let taken = state.take(&body);
+        if taken.is_ok() {
+            self.note_if_unread(message, owner);
+        }
+        match taken {
+            Ok(()) => match owner {
                 Owner::Init(node) => self.initialised(client, node, &body),
                 Owner::Setup(node) => self.set_up(client, node, &body),
                 Owner::Worker(worker) => {
@@ -66,7 +71,26 @@ impl Loop<'_> {
                 self.operations.exchange(message, request.operation);
                 self.answers_late(message, request.since_ns);
             }
-            Err(stray) => self.answers_nothing(message, &stray.reason(waiting_for)),
+            Err(stray) => {
+                let offence = self.answers_nothing(message, &stray.reason(waiting_for));
+                if is_meant_as_reply(&body) {
+                    self.clients.get(client).unmatched = offence;
+                }
+            }
+        }
+    }
+
+    /// Records what a client would lack, if Maelstrom would not have read this reply to it.
+    fn note_if_unread(&mut self, reply: MessageId, owner: Owner) {
+        let rejections = &mut self.world.journal.rejections;
+        if rejections.unread.binary_search(&reply).is_err() {
+            return;
+        }
+        match owner {
+            Owner::Worker(worker) => rejections.unread_operations.extend(self.operations.of(worker)),
+            Owner::Init(_) | Owner::Setup(_) => {
+                rejections.has_unread_setup |= self.phase == Phase::Preparation
+            }
         }
     }
 
@@ -87,7 +111,8 @@ impl Loop<'_> {
         self.incidents.offences.note(src, self.world.now_ns, Offending::Late, text).shown_by(message);
     }
 
-    fn answers_nothing(&mut self, message: MessageId, reason: &str) {
+    /// Notes a message that no client waits for. Returns the first message of the same offence.
+    fn answers_nothing(&mut self, message: MessageId, reason: &str) -> Option<MessageId> {
         let (src, dest) = (self.world.journal.src(message), self.world.journal.dest(message));
         let body = self.world.journal.body(message);
         let text = || {
@@ -97,6 +122,7 @@ impl Loop<'_> {
         let offence =
             self.incidents.offences.note_quoting(src, self.world.now_ns, Offending::AnswersNothing, text);
         offence.shown_by(message);
+        offence.message
     }
 
     fn initialised(&mut self, client: usize, node: usize, body: &Value) {
@@ -143,6 +169,7 @@ impl Loop<'_> {
         match owner {
             Owner::Worker(worker) => {
                 let node = self.node_of(worker);
+                self.world.journal.rejections.unmatched.extend(self.clients.get(client).unmatched);
                 // A node that was down or stopped meanwhile cannot be blamed.
                 if self.nodes.all[node].has_run_since(since_ns) {
                     self.nodes.all[node].answers.missed(client);
@@ -171,4 +198,10 @@ impl Loop<'_> {
             Vec::new(),
         );
     }
+}
+
+/// Whether a message to a client is an attempt at a reply, and not gossip that has gone astray.
+fn is_meant_as_reply(body: &Value) -> bool {
+    let kind = body.get("type").and_then(Value::as_str).unwrap_or_default();
+    body.get("in_reply_to").is_some() || kind.ends_with("_ok") || kind == "error"
 }

@@ -190,6 +190,7 @@ impl TestSpec {
         }
         (variation.links, variation.starts_timers) = (self.links, self.start_timers);
         variation.message_loops = self.message_loops;
+        variation.protocol_violations = self.protocol_violations;
         ensure!(self.failover_time.as_secs() <= 600, "--failover-time must be at most 10m");
         if self.is_set("failover-time") {
             variation.failover_ns = self.failover_time.as_nanos() as u64;

@@ -13,6 +13,7 @@ use glomers_runtime::program::ProcessModel;
 use glomers_simulator::nemesis::{Fault, Faults};
 use glomers_simulator::network::{Distribution, LinkMode};
 use glomers_simulator::random::Probability;
+use glomers_simulator::rejection::ProtocolViolations;
 use glomers_simulator::strategies::{MessageLoops, Strategies};
 use glomers_simulator::{Strict, workload};
 use serde::{Deserialize, Serialize};
@@ -327,6 +328,14 @@ pub struct TestOptions {
     #[arg(long, value_parser = strict(), value_name = "WHAT", num_args = 0..=1, require_equals = true, default_missing_value = "all",
         help_heading = "Verdict")]
     pub strict: Option<Strict>,
+
+    /// When output that Maelstrom rejects makes a run invalid.
+    ///
+    /// Maelstrom stops reading a node after a line that is not a message, or that has an unknown `src` or `dest`. It discards a
+    /// reply with wrong fields or a wrong `in_reply_to`. The default is `auto`, and `warn` for a schedule that does not record
+    /// this flag. `host challenges` and `host dev` use `fail`.
+    #[arg(long, value_name = "WHAT", help_heading = "Verdict")]
+    pub protocol_violations: Option<ProtocolViolations>,
 
     /// What to do when nodes seem to send messages in an endless loop.
     ///

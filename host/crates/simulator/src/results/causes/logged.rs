@@ -9,7 +9,7 @@ use crate::Run;
 use crate::log::exceptions::{self, Exception, Severity};
 use crate::results::nodes::involved;
 
-/// How many stack frames are quoted.
+/// How many of the innermost stack frames are quoted.
 const MAX_FRAMES: usize = 3;
 
 /// Logs have whole milliseconds.
@@ -43,8 +43,18 @@ pub(super) fn first_exception(nodes: &[String], run: &Run) -> Option<Finding> {
     };
     let text = format!("{node} logged {what}{when}{also}: {}", first.reason);
     let place = Vec::from_iter(first.time_ns.map(|time_ns| involved(node, time_ns)));
-    let details = first.frames.iter().take(MAX_FRAMES).map(|frame| format!("  at {frame}")).collect();
+    let details = quoted_frames(&first.frames).map(|frame| format!("  at {frame}")).collect();
     Some(Finding { details, ..Finding::of_nodes(Anomaly::UnhandledException, place, text) })
+}
+
+/// The innermost frames. If they are all in one file, which is often a protocol library, the first caller in another file follows.
+fn quoted_frames(frames: &[String]) -> impl Iterator<Item = &String> {
+    fn file(frame: &str) -> Option<&str> {
+        Some(frame.rsplit('(').next()?.split_once(':')?.0)
+    }
+    let innermost = frames.first().and_then(|frame| file(frame));
+    let caller = frames.iter().position(|frame| file(frame).is_some_and(|file| Some(file) != innermost));
+    frames.iter().take(MAX_FRAMES).chain(caller.filter(|at| *at >= MAX_FRAMES).map(|at| &frames[at]))
 }
 
 /// Whether the node may have died of it. The finding about the crash quotes it then.

@@ -1,10 +1,11 @@
 //! Looks for the causes of a failure in what checkers do not see: the messages between servers and the nodes' logs. Causes are added
 //! to the details of findings, so every output shows the same ones. They never change a verdict.
 
-mod dropped;
+mod carriers;
 mod logged;
 mod scalars;
 mod stale_reads;
+mod unhandled;
 
 use std::borrow::Cow;
 
@@ -15,8 +16,11 @@ use glomers_checker::history::{History, Op};
 use super::Results;
 use crate::Run;
 
-/// [`Finding::which`] of the warning about an exception in a node's log.
+/// [`Finding::which`] of a warning about an exception in a node's log, or about a message that a node did not handle.
 const LOGGED: &str = "logged";
+
+/// Characters of a message type that are quoted.
+const MAX_TYPE: usize = 60;
 
 /// Adds the causes to the findings of a run. A run that passes is not examined.
 pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Results {
@@ -24,18 +28,19 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
         return results;
     }
     stale_reads::explain(&mut results.violations, nodes, run);
-    dropped::explain(&mut results.violations, run);
-    let Some(exception) = logged::first_exception(nodes, run) else { return results };
-    // An exception concerns the whole run, so it goes to the finding that short outputs print.
+    carriers::explain(&mut results.violations, run);
+    // These concern the whole run, so they go to the finding that short outputs print.
     let gravest = results.place_of_gravest();
-    match results.violations.get_mut(gravest).or(results.unjudged.first_mut()) {
-        Some(finding) => finding.details.extend([exception.text].into_iter().chain(exception.details)),
-        None => results.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..exception }),
+    for cause in unhandled::first_message(nodes, run).into_iter().chain(logged::first_exception(nodes, run)) {
+        match results.violations.get_mut(gravest).or(results.unjudged.first_mut()) {
+            Some(finding) => finding.details.extend([cause.text].into_iter().chain(cause.details)),
+            None => results.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..cause }),
+        }
     }
     results
 }
 
-/// Whether a warning quotes an exception in a node's log. Such a warning exists only if the run has no finding to explain.
+/// Whether a warning is a cause that a node has reported itself. Such a warning exists only if the run has no finding to explain.
 pub(super) fn is_logged_exception(warning: &Finding) -> bool {
     warning.kind == Anomaly::UnhandledException && warning.which.as_deref() == Some(LOGGED)
 }
@@ -44,6 +49,12 @@ pub(super) fn is_logged_exception(warning: &Finding) -> bool {
 fn add_of<'h>(finding: &Finding, history: &'h History) -> Option<Cow<'h, Op>> {
     let first = finding.involved.first().filter(|_| finding.kind == Anomaly::LostElement)?;
     history.op(first.op_index).filter(|op| op.f != "read")
+}
+
+/// A remark in parentheses that names other nodes, if there are any.
+fn likewise<'n>(nodes: impl Iterator<Item = &'n str>) -> String {
+    let nodes: Vec<&str> = nodes.collect();
+    if nodes.is_empty() { String::new() } else { format!(" (likewise {})", listed(&nodes)) }
 }
 
 /// The first few names, and how many more there are.

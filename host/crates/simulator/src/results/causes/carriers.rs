@@ -1,4 +1,4 @@
-//! Finds the dropped message that carried a lost element to a node that never received it otherwise.
+//! Follows the messages that carried a lost element to a node that lacks it: they were all dropped, or the node ignored one.
 //!
 //! Elements are small integers, and so are terms, sequence numbers and hop counts. A field therefore counts as carrying elements
 //! only if, throughout the run, it held nothing but elements that its sender had received before.
@@ -11,15 +11,12 @@ use glomers_protocol::{excerpt, is_client, kind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::scalars::{self, Field};
-use super::{add_of, listed};
+use super::{MAX_TYPE, add_of, likewise};
 use crate::Run;
-use crate::journal::{Happening, Journal, MessageId, describe_drop};
+use crate::journal::{Happening, Journal, MessageId, Moment, describe_drop};
 
-/// How many dropped messages a finding names, each to another receiver.
+/// How many dropped or ignored messages a finding names, each to another receiver.
 const MAX_MESSAGES: usize = 4;
-
-/// Characters of a message type that are quoted.
-const MAX_TYPE: usize = 60;
 
 /// The number of a scalar that a client added.
 type Element = usize;
@@ -43,8 +40,8 @@ struct Drops {
 #[derive(Default)]
 struct Attempts {
     dropped: FxHashMap<Field, Drops>,
-    /// The fields in which it arrived.
-    received: FxHashSet<Field>,
+    /// The fields in which it arrived, each with the first such delivery.
+    received: FxHashMap<Field, Moment>,
     is_from_client: bool,
 }
 
@@ -52,18 +49,15 @@ struct Attempts {
 struct Trace<'r> {
     journal: &'r Journal,
     elements: FxHashMap<String, Element>,
-    /// For each element, by receiver. It has only lost elements, and only receivers that missed a message with the element.
+    /// For each element, by receiver. It has only lost elements, and only receivers that missed a message with the element or lack it.
     attempts: Vec<BTreeMap<Participant, Attempts>>,
     /// The fields that do not carry elements.
     unrelated: FxHashSet<Field>,
 }
 
-/// Adds to each lost element the messages whose loss kept it from a node.
+/// Adds to each lost element the messages that should have brought it to a node.
 pub(super) fn explain(findings: &mut [Finding], run: &Run) {
     let (history, journal) = (&run.history, &run.journal);
-    if journal.reasons().is_empty() {
-        return;
-    }
     let lost = findings.iter_mut().filter_map(|finding| {
         let add = add_of(finding, history)?;
         Some((scalars::only(&add.value.to_string())?, add, finding))
@@ -71,12 +65,18 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
     let lost: Vec<_> = lost.collect();
     let Some((_, add, _)) = lost.first() else { return };
     let mut trace = Trace::new(journal, history, &add.f);
-    trace.find_drops(lost.iter().map(|(scalar, ..)| scalar));
+    if !journal.reasons().is_empty() {
+        trace.find_drops(lost.iter().map(|(scalar, ..)| scalar));
+    }
+    let reads = reads_by_node(history);
+    let held = last_reads(&reads);
+    for (scalar, add, _) in &lost {
+        trace.watch(scalar, |node| held.get(node).is_some_and(|held| !held.contains(&add.value)));
+    }
     if trace.attempts.iter().all(BTreeMap::is_empty) {
         return;
     }
     trace.follow_deliveries();
-    let held = last_reads(history);
     for (scalar, add, finding) in lost {
         let mut drops = trace.decisive_drops(&scalar);
         // An element may also arrive in a form that cannot be recognised, such as a range.
@@ -87,6 +87,12 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
         drops.sort_by_key(|drops| (Some(journal.dest(drops.first)) != reader, drops.first));
         finding.details.extend(describe(&drops, &add.value, run));
         finding.messages.extend(drops.iter().take(MAX_MESSAGES).map(|drops| drops.first));
+
+        let mut ignored = trace.deliveries(&scalar);
+        ignored.retain(|delivery| is_ignored(delivery, &add.value, &reads, run));
+        ignored.sort_by_key(|delivery| (Some(journal.dest(delivery.message)) != reader, delivery.message));
+        finding.details.extend(describe_ignored(&ignored, &add.value, run));
+        finding.messages.extend(ignored.iter().take(MAX_MESSAGES).map(|delivery| delivery.message));
     }
 }
 
@@ -124,6 +130,14 @@ impl<'r> Trace<'r> {
         }
     }
 
+    /// Follows the deliveries of an element to the nodes that lack it.
+    fn watch(&mut self, scalar: &str, lacks: impl Fn(&str) -> bool) {
+        let Some(&element) = self.elements.get(scalar) else { return };
+        for (node, _) in (0..).zip(self.journal.names()).filter(|(_, name)| lacks(name)) {
+            self.attempts[element].entry(node).or_default();
+        }
+    }
+
     /// Notes which lost elements arrived after all, and which fields hold something other than elements.
     fn follow_deliveries(&mut self) {
         let Trace { journal, elements, attempts, unrelated } = self;
@@ -148,7 +162,7 @@ impl<'r> Trace<'r> {
                     known[dest][element] = true;
                     if let Some(attempts) = attempts[element].get_mut(&message.dest) {
                         attempts.is_from_client |= clients[src];
-                        attempts.received.insert(field);
+                        attempts.received.entry(field).or_insert(moment);
                     }
                 }),
                 Happening::Sent | Happening::Lost(_) => {}
@@ -162,14 +176,27 @@ impl<'r> Trace<'r> {
         let decisive = |attempts: &Attempts| {
             let drops =
                 || attempts.dropped.iter().filter(|(field, _)| carries(field)).map(|(_, drops)| *drops);
-            let is_received = attempts.is_from_client || attempts.received.iter().any(carries);
+            let is_received = attempts.is_from_client || attempts.received.keys().any(carries);
             let first = drops().min_by_key(|drops| drops.first).filter(|_| !is_received)?;
             let is_repeated = drops().any(|other| other.is_repeated || other.first != first.first);
             Some(Drops { is_repeated, ..first })
         };
-        let attempts =
-            self.elements.get(scalar).into_iter().flat_map(|element| self.attempts[*element].values());
-        attempts.filter_map(decisive).collect()
+        self.attempts_of(scalar).filter_map(decisive).collect()
+    }
+
+    /// For each server that received an element only from other servers, the first message that carried it there.
+    fn deliveries(&self, scalar: &str) -> Vec<Moment> {
+        let first = |attempts: &Attempts| {
+            let carriers = attempts.received.iter().filter(|(field, _)| !self.unrelated.contains(field));
+            carriers
+                .map(|(_, delivery)| *delivery)
+                .min_by_key(|delivery| (delivery.time_ns, delivery.message))
+        };
+        self.attempts_of(scalar).filter(|attempts| !attempts.is_from_client).filter_map(first).collect()
+    }
+
+    fn attempts_of(&self, scalar: &str) -> impl Iterator<Item = &Attempts> {
+        self.elements.get(scalar).into_iter().flat_map(|element| self.attempts[*element].values())
     }
 }
 
@@ -178,13 +205,51 @@ fn scan(journal: &Journal, message: MessageId, mut visit: impl FnMut(Field, &str
     scalars::each(&body, scalars::root(&kind(&body).unwrap_or_default()), &mut visit);
 }
 
+/// The successful reads of each node, in order.
+type Reads<'h> = FxHashMap<&'h str, Vec<&'h Op>>;
+
+fn reads_by_node(history: &History) -> Reads<'_> {
+    let mut reads = Reads::default();
+    for (node, read) in history.oks("read").filter_map(|read| Some((history.node_of(read.process)?, read))) {
+        reads.entry(node).or_default().push(read);
+    }
+    reads
+}
+
 /// The elements in the last read of each node.
-fn last_reads(history: &History) -> FxHashMap<&str, FxHashSet<&Value>> {
-    let reads = history.oks("read").filter_map(|read| Some((history.node_of(read.process)?, read)));
-    let last: FxHashMap<&str, &Op> = reads.collect();
-    last.into_iter()
-        .map(|(node, read)| (node, read.value.elements().into_iter().flatten().collect()))
-        .collect()
+fn last_reads<'h>(reads: &Reads<'h>) -> FxHashMap<&'h str, FxHashSet<&'h Value>> {
+    let last = reads.iter().filter_map(|(node, reads)| Some((*node, elements_of(reads.last()?).collect())));
+    last.collect()
+}
+
+fn elements_of(read: &Op) -> impl Iterator<Item = &Value> {
+    read.value.elements().into_iter().flatten()
+}
+
+/// Whether the receiver was read after a delivery, and never returned the element. A node that has restarted since may have
+/// handled the message and then lost its memory.
+fn is_ignored(delivery: &Moment, element: &Value, reads: &Reads<'_>, run: &Run) -> bool {
+    let (journal, node) = (&run.journal, run.journal.dest(delivery.message));
+    let Some(reads) = reads.get(node) else { return false };
+    let last = reads.last().and_then(|read| run.history.invocation_of(read.index));
+    let is_restart = |later: MessageId| {
+        journal.dest(later) == node && is_client(journal.src(later)) && journal.kind(later) == "init"
+    };
+    last.is_some_and(|read| read.time_ns + run.load_began_ns > delivery.time_ns)
+        && !reads.iter().any(|read| elements_of(read).any(|other| other == element))
+        && (run.faults.is_empty() || !(delivery.message..journal.messages().end).any(is_restart))
+}
+
+/// Describes the first ignored delivery, and names the receivers of the others.
+fn describe_ignored(deliveries: &[Moment], element: &Value, run: &Run) -> Option<String> {
+    let (first, others) = deliveries.split_first()?;
+    let (journal, element) = (&run.journal, element.told());
+    let (kind, (src, dest)) = (excerpt(&journal.kind(first.message), MAX_TYPE), journal.ends(first.message));
+    let when = seconds(first.time_ns.saturating_sub(run.load_began_ns));
+    let also = likewise(others.iter().map(|other| journal.dest(other.message)));
+    Some(format!(
+        "the `{kind}` that carried {element} from {src} to {dest} was delivered at {when}, but no read of {dest} has {element}{also}"
+    ))
 }
 
 /// Describes the first drop, and names the receivers of the others.
@@ -199,8 +264,7 @@ fn describe(drops: &[Drops], element: &Value, run: &Run) -> Option<String> {
         false => format!("no other message brought {element} to {dest}"),
         true => format!("the other messages with {element} did not reach {dest} either"),
     };
-    let others: Vec<&str> = others.iter().map(|other| journal.dest(other.first)).collect();
-    let also = if others.is_empty() { String::new() } else { format!(" (likewise {})", listed(&others)) };
+    let also = likewise(others.iter().map(|other| journal.dest(other.first)));
     Some(format!(
         "the `{kind}` that carried {element} from {src} to {dest} was {how} at {when}; {afterwards}{also}"
     ))

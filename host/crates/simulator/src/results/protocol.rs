@@ -1,0 +1,93 @@
+//! Decides which protocol violations make a run invalid.
+//!
+//! Maelstrom has no such verdict. It stops reading the node or discards the reply, and its checkers see only the timeouts that follow.
+//! The simulator reads on, so it has to derive whether those checkers would have failed.
+
+use std::collections::BTreeMap;
+
+use glomers_checker::checker::availability::Availability;
+use glomers_checker::history::Kind as Completion;
+use glomers_protocol::Body;
+use rustc_hash::FxHashSet;
+
+use crate::offence::{Kind, Offence};
+use crate::rejection::ProtocolViolations;
+use crate::workload::Workload;
+use crate::{Run, Strict, Test};
+
+/// The rules for one run.
+pub(super) struct Rules<'r> {
+    run: &'r Run,
+    mode: ProtocolViolations,
+    is_strict: bool,
+    fails_under_maelstrom: bool,
+}
+
+impl<'r> Rules<'r> {
+    pub fn of(test: &Test, workload: &dyn Workload, run: &'r Run) -> Rules<'r> {
+        // An aborted run has one violation, which is its reason.
+        let mode = match run.aborted {
+            Some(_) => ProtocolViolations::Warn,
+            None => test.variation.protocol_violations.unwrap_or_default(),
+        };
+        let fails_under_maelstrom = mode == ProtocolViolations::Auto && lacks_replies(test, workload, run);
+        Rules { run, mode, is_strict: test.strict == Some(Strict::All), fails_under_maelstrom }
+    }
+
+    /// Whether an offence makes the run invalid.
+    pub fn forbid(&self, offence: &Offence) -> bool {
+        let is_forbidden = match self.mode {
+            ProtocolViolations::Auto => self.fails_under_maelstrom && offence.kind.always_mutes(),
+            ProtocolViolations::Fail => self.is_mistake(offence),
+            ProtocolViolations::Warn => false,
+        };
+        is_forbidden || self.is_strict && offence.kind.is_invalid_if_strict()
+    }
+
+    /// Whether a reply that does not fit its schema makes the run invalid.
+    pub fn forbid_malformed_replies(&self) -> bool {
+        self.mode == ProtocolViolations::Fail
+    }
+
+    /// Why a valid run says little about Maelstrom's verdict, to follow "no anomalies found, but".
+    pub fn doubt(&self) -> Option<String> {
+        let first = self.run.offences.iter().find(|offence| offence.kind.always_mutes())?;
+        (self.mode == ProtocolViolations::Auto)
+            .then(|| format!("Maelstrom would have stopped reading the output of {}", first.culprit))
+    }
+
+    /// Whether Maelstrom rejects this output, and neither a race nor a fault is needed for that.
+    fn is_mistake(&self, offence: &Offence) -> bool {
+        let journal = &self.run.journal;
+        match (offence.kind, offence.message) {
+            (Kind::AnswersNothing, Some(message)) => journal.rejections.unmatched.contains(&message),
+            // Maelstrom cannot run a server, whose clients may wait for as long as they like.
+            (Kind::TooLate, _) if journal.server.is_some() => false,
+            // A second `init_ok` usually reaches Maelstrom before the client closes.
+            (Kind::TooLate, Some(message)) if journal.kind(message) == "init_ok" => false,
+            // A node that waits for a partition to heal replies late, and Maelstrom passes it (spec §19.2).
+            (Kind::TooLate, Some(message)) => {
+                self.run.faults.is_empty()
+                    || Body::scan(&journal.body(message)).is_ok_and(|body| body.in_reply_to.is_none())
+            }
+            (kind, _) => kind.always_mutes(),
+        }
+    }
+}
+
+/// Whether Maelstrom's test fails without the replies that it would not have read: it cannot start (spec §4.1), a kind of operation
+/// never succeeds (§12.2), or availability is not total (§12.3).
+fn lacks_replies(test: &Test, workload: &dyn Workload, run: &Run) -> bool {
+    let rejections = &run.journal.rejections;
+    if rejections.has_unread_setup || rejections.unread_operations.is_empty() {
+        return rejections.has_unread_setup;
+    }
+    let unread: FxHashSet<usize> = rejections.unread_operations.iter().copied().collect();
+    let mut has_success: BTreeMap<&str, bool> = BTreeMap::new();
+    for (invocation, end) in run.history.completed().filter(|(_, end)| end.kind == Completion::Ok) {
+        *has_success.entry(end.f).or_default() |= !unread.contains(&invocation.index);
+    }
+    let must_succeed = |f: &str| !workload.operation(f).is_some_and(|kind| kind.may_always_fail);
+    matches!(test.availability, Some(Availability::Total))
+        || has_success.into_iter().any(|(f, has_success)| !has_success && must_succeed(f))
+}

@@ -1,0 +1,18 @@
+// A correct single broadcast node that prints the first argument in place of one reply: the one to request number `argv[3]`, or to
+// every request after `init` and `topology` if that is `all`. In the argument, LINE, DEST, ID and FIELDS stand for parts of the reply.
+const [template, when] = process.argv.slice(2);
+const seen = [];
+let count = 0;
+
+require('node:readline').createInterface({ input: process.stdin }).on('line', input => {
+  const { src, dest, body } = JSON.parse(input);
+  if (!src.startsWith('c')) return;
+  if (body.type === 'broadcast') seen.push(body.message);
+  const fields = { type: `${body.type}_ok`, messages: body.type === 'read' ? seen : undefined };
+  const line = JSON.stringify({ src: dest, dest: src, body: { ...fields, in_reply_to: body.msg_id } });
+  const parts = { LINE: line, DEST: src, ID: body.msg_id, FIELDS: JSON.stringify(fields).slice(1, -1) };
+  const isChosen = ++count === Number(when) || (when === 'all' && count > 2);
+  const text = isChosen ? template.replace(/LINE|DEST|ID|FIELDS/g, name => parts[name]) : line;
+  if (text.startsWith('LATE')) setTimeout(() => console.log(text.slice(4)), 6000);
+  else console.log(text);
+}).on('close', () => process.exit(0));
