@@ -1,4 +1,4 @@
-//! Makes the stack traces of a Go program name files that open from the working directory. The module itself holds no path of
+//! Makes the stack traces of a program name files that open from the working directory. The program itself holds no path of
 //! this machine, so that it is the same everywhere.
 
 use std::cell::OnceCell;
@@ -26,9 +26,7 @@ struct Translator<'p> {
 
 impl Translator<'_> {
     fn apply(&self, line: &mut String) {
-        if line.contains(".go:")
-            && let Some(translated) = self.paths.get_or_init(|| StackPaths::of(self.program)).translate(line)
-        {
+        if let Some(translated) = self.paths.get_or_init(|| StackPaths::of(self.program)).translate(line) {
             *line = translated;
         }
     }
@@ -39,6 +37,13 @@ impl<'p, C> WithSourcePaths<'p, C> {
     pub fn new(cluster: C, program: &'p Path) -> Self {
         WithSourcePaths { cluster, translator: Translator { program, paths: OnceCell::new() } }
     }
+}
+
+/// Whether a line of a log has the form of a stack frame in Go, JavaScript or Python, or of the start of a panic in Rust.
+fn is_frame(line: &str) -> bool {
+    // Python prints the members of an exception group behind a margin.
+    let text = line.trim_start_matches([' ', '|']);
+    line.starts_with('\t') || ["at ", "File \"", "thread '"].iter().any(|start| text.starts_with(start))
 }
 
 macro_rules! forward {
@@ -54,7 +59,11 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
     fn drain(&mut self, take: &mut dyn FnMut(usize, Output<'_>)) {
         self.cluster.drain(&mut |node, mut output| {
             if let Output::Death(death) = &mut output {
-                death.details.iter_mut().for_each(|line| self.translator.apply(line));
+                death
+                    .details
+                    .iter_mut()
+                    .chain([&mut death.reason])
+                    .for_each(|line| self.translator.apply(line));
             }
             take(node, output);
         });
@@ -62,7 +71,9 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
 
     fn written(&mut self, node: usize) -> Written {
         let mut written = self.cluster.written(node);
-        written.tail.iter_mut().for_each(|line| self.translator.apply(line));
+        let errors =
+            written.tail.iter_mut().filter(|line| line.strip_prefix("stderr: ").is_some_and(is_frame));
+        errors.for_each(|line| self.translator.apply(line));
         written
     }
 
@@ -70,7 +81,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         let mut logs = self.cluster.stop();
         for log in &mut logs {
             if let Log::Lines(lines) = log {
-                let frames = lines.iter_mut().filter(|line| line.text.starts_with('\t'));
+                let frames = lines.iter_mut().filter(|line| is_frame(&line.text));
                 frames.for_each(|line| self.translator.apply(&mut line.text));
             }
         }

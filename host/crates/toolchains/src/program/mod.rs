@@ -8,6 +8,7 @@ mod javascript;
 mod python;
 mod rust;
 mod script;
+mod stack_paths;
 mod stamp;
 mod variant;
 
@@ -20,7 +21,8 @@ use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::program::{Executable, ProcessModel};
 
-pub use self::go::{Directory as GoDirectory, StackPaths};
+pub use self::go::Directory as GoDirectory;
+pub use self::stack_paths::StackPaths;
 pub use self::variant::Variant;
 use super::{Inputs, Language, Missing, from_here, inputs};
 pub use crate::compat::build;
