@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::iter::successors;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -30,6 +31,8 @@ struct Table {
     client: Option<Client>,
     #[serde(default)]
     files: BTreeMap<String, PathBuf>,
+    /// What differs on the first node.
+    first: Option<Box<Table>>,
 }
 
 #[derive(Deserialize)]
@@ -68,9 +71,11 @@ impl Server {
 
     /// The table's own file, and those that it copies to the nodes.
     pub fn files(&self) -> Vec<PathBuf> {
-        let copied = read(&self.typed).ok().flatten().map(|table| table.files).unwrap_or_default();
+        let table = read(&self.typed).ok().flatten();
+        let tables = successors(table.as_ref(), |table| table.first.as_deref());
+        let copied = tables.flat_map(|table| table.files.values().cloned());
         let own = self.typed.file_name().map(PathBuf::from);
-        own.into_iter().chain(copied.into_values()).map(|file| self.directory.join(file)).collect()
+        own.into_iter().chain(copied).map(|file| self.directory.join(file)).collect()
     }
 
     fn packages(&self) -> Vec<Package> {

@@ -56,6 +56,10 @@ fn a_failed_start_gets_a_diagnosis_and_its_evidence() {
                 "--env MISTAKE=localhost",
                 &["n0 dialled localhost:7002, but it is n1 that listens", "out of scope"],
             ),
+            (
+                "--env MISTAKE=peers",
+                &["n1 died before it was ready", "n0 listens only on the loopback address 127.0.0.1:7001"],
+            ),
             ("--env CLIENT=localhost", &["client program that dialled localhost:7000", "as in n0:7000"]),
             ("--env CLIENT=no-in-reply-to", &["a message without `in_reply_to`"]),
             ("-- --port 1", &["usage message", "flag provided but not defined: -port", "the data directory"]),
@@ -159,18 +163,16 @@ fn dev_watches_the_server_its_client_its_files_and_its_table() {
             Process::start(Command::new(env!("CARGO_BIN_EXE_host")).arg("dev").current_dir(session.path()));
         let mut hear = |expected: &str| while !dev.hear().contains(expected) {};
         hear("all pass");
-        // Each change is undone before the next, so that the next round can only be caused by its own file.
+        // The server is built before its client, so each change hides the result of the one before.
         for (file, old, new, expected) in [
             ("prefix.txt", "ID", "WRONG", "WRONG"),
             ("host.toml", "env = {", "env = { MISTAKE = 'port',", "port 8080"),
-            ("server/main.go", "log.Println(\"starting\")", "inServer()", "undefined: inServer"),
             ("client/main.go", "log.Print(err)", "inClient(log.Print)", "undefined: inClient"),
+            ("server/main.go", "log.Println(\"starting\")", "inServer()", "undefined: inServer"),
         ] {
             let text = fs::read_to_string(original.join(file)).unwrap();
             session.write(file, &text.replace(old, new));
             hear(expected);
-            session.write(file, &text);
-            hear("all pass");
         }
     });
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use glomers_protocol::segment::{Kind, Segment, node_of_client};
+use glomers_protocol::segment::{Segment, node_of_client};
 use glomers_simulator::journal::{Happening, Journal, MessageId, Moment};
 use rustc_hash::FxHashMap;
 
@@ -66,8 +66,7 @@ pub(super) fn replies(journal: &Journal, nodes: &[String]) -> FxHashMap<MessageI
         // The journal addresses a workload's request to the node, but the node's client program answers it.
         match (happening, as_node[src], as_node[dest], as_client[dest]) {
             (Happening::Received, Some(_), _, Some(client)) => {
-                let kind = Segment::parse(&journal.body(message)).map(|segment| segment.kind);
-                if matches!(kind, Some(Kind::Data | Kind::Datagram)) {
+                if Segment::parse(&journal.body(message)).is_some_and(|segment| !segment.bytes.is_empty()) {
                     clients[client].heard.insert(ends.src, (position, time_ns));
                 }
             }

@@ -150,7 +150,7 @@ fn a_trace_shows_sentences_and_values_are_not_traced_through_segments() {
 }
 
 /// The servers behind the replies of n0's client program. Each step has its time in milliseconds: a request from `c1` or `c2`,
-/// data from `n0` or `n1`, or a reply, which is written `to c1`.
+/// data from `n0` or `n1`, a keepalive `probe`, or a reply, which is written `to c1`.
 fn answering(steps: &[(u64, &str)]) -> Vec<Option<String>> {
     let (mut journal, mut sent) = (Journal::default(), Vec::new());
     let data =
@@ -158,6 +158,12 @@ fn answering(steps: &[(u64, &str)]) -> Vec<Option<String>> {
     for &(time_ms, step) in steps {
         let message = match step.strip_prefix("to ") {
             Some(client) => journal.send(time_ms * MS, "n0", client, "{}"),
+            None if step == "probe" => journal.send(
+                time_ms * MS,
+                "n0",
+                "client-n0",
+                &Segment { bytes: Vec::new(), ..data.clone() }.to_body(),
+            ),
             None if step.starts_with('c') => journal.send(time_ms * MS, step, "n0", "{}"),
             None => journal.send(time_ms * MS, step, "client-n0", &data.to_body()),
         };
@@ -171,7 +177,7 @@ fn answering(steps: &[(u64, &str)]) -> Vec<Option<String>> {
 #[test]
 fn a_reply_is_attributed_to_a_server_only_if_that_is_clear() {
     let [n0, n1] = ["n0", "n1"].map(|name| Some(name.to_owned()));
-    let redirect = [(0, "c1"), (1, "n0"), (2, "n1"), (3, "to c1")];
+    let redirect = [(0, "c1"), (1, "n0"), (2, "n1"), (2, "probe"), (3, "to c1")];
     assert_eq!(answering(&redirect), vec![n1.clone()]);
     let concurrent = [(0, "c1"), (0, "c2"), (1, "n0"), (1, "to c2"), (2, "n1"), (2, "to c1")];
     assert_eq!(answering(&concurrent), [n0, n1]);

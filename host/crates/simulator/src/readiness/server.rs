@@ -93,8 +93,8 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
             };
             *cause = Cause::of_server(format!("{when}: {}", diagnosis.text));
         }
-        Failure::Died { reason } => {
-            *reason = diagnosis::usage(&facts, node).unwrap_or_else(|| reason.clone())
+        Failure::Died { reason } if let Some(usage) = diagnosis::usage(&facts, node) => {
+            (*reason, aborted.details) = (usage, Vec::new());
         }
         _ if diagnosis.is_wrong_address => details.insert(0, diagnosis.text),
         _ => {}

@@ -54,6 +54,13 @@ func main() {
 		time.Sleep(time.Hour)
 	case "slow":
 		time.Sleep(20 * time.Second)
+	case "peers":
+		if number == "1" {
+			peers, _ := net.Listen("tcp", "127.0.0.1:7001")
+			go peers.Accept()
+		} else if _, err := net.Dial("tcp", "n0:7001"); err != nil {
+			log.Fatal(err)
+		}
 	case "localhost":
 		address = "localhost:700" + number
 		time.AfterFunc(time.Second, func() { net.Dial("tcp", "localhost:7002") })

@@ -11,7 +11,7 @@ use crate::log::Line;
 use crate::machines::Ports;
 
 /// What to do if a node expects its peers on its own machine.
-pub(super) const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the other nodes' names, as with \
+const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the other nodes' names, as with \
      {peers}. Clusters that hard-code localhost ports are out of scope";
 
 /// Words with which flag parsers reject a command line.
@@ -37,10 +37,10 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
         .chain(between_peers)
         .filter(|route| route.is_unreached() && (route.refused > 0 || route.is_udp))
         .collect();
-    let wrong = |cause: fn(&Facts<'_>, &Route) -> Option<String>| {
-        failing.iter().find_map(|route| cause(facts, route))
-    };
-    if let Some(text) = wrong(loopback_only).or_else(|| wrong(wrong_port)).filter(|_| crash.is_none()) {
+    // An early crash ends the run while the other nodes may still be opening their ports.
+    let mut settled = failing.iter().filter(|route| crash.is_none_or(|crash| crash.node == route.from));
+    let loopback = failing.iter().find_map(|route| loopback_only(facts, route));
+    if let Some(text) = loopback.or_else(|| settled.find_map(|route| wrong_port(facts, route))) {
         return Diagnosis { text, is_wrong_address: true };
     }
     let closed = || {
@@ -52,6 +52,9 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
     let text = crash.map(|crash| format!("{} died: {}", crash.node, crash.death.reason)).or_else(closed);
     let text = text.unwrap_or_else(|| match own.first() {
         Some(route) => conversation(route),
+        None if !facts.ports[node].missing_for_client.is_empty() => {
+            "its client program dialled only localhost".to_owned()
+        }
         None => {
             "its client program dialled no server; check that it handles `init`, and flushes standard output"
                 .to_owned()
@@ -104,8 +107,10 @@ fn wrong_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
 
 fn closed_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
     let (listeners, to) = (&ports_of(facts, route)?.listeners, &route.to);
+    // Two peers need only one connection.
+    let is_way_back = |other: &Route| other.from == *to && other.to == route.from && other.accepted > 0;
     Some(match listeners.iter().any(|address| address.port() == route.port) {
-        true if route.is_udp => return None,
+        true if route.is_udp || facts.routes.iter().any(is_way_back) => return None,
         true => format!("{} before {to} listened, and {} did not try again", attempt(route), route.from),
         false if listeners.is_empty() => {
             format!("{}, because nothing listens on {to}; see its log", attempt(route))

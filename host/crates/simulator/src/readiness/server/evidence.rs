@@ -4,7 +4,7 @@ use glomers_checker::checker::verdict::plain_seconds;
 use glomers_protocol::segment::client_of;
 use glomers_protocol::{excerpt, quote, without_numbers};
 
-use super::diagnosis::{LOCALHOST_PEERS, start_of_usage};
+use super::diagnosis::start_of_usage;
 use super::routes::{Exchange, Route};
 use super::{CLIENT_LINE, Facts};
 use crate::log::Line;
@@ -69,12 +69,7 @@ fn dials(facts: &Facts<'_>) -> Vec<String> {
         let all = of_server.chain(ports.missing_for_client.iter().map(move |port| (client_of(node), port)));
         all.map(|(machine, port)| format!("{machine} → localhost:{port}: refused"))
     });
-    let mut lines = capped(local.chain(routes.into_iter().map(dial)).collect(), MAX_ROUTES);
-    let is_unexplained = super::diagnosis::localhost(facts.nodes, facts.ports).is_none();
-    if is_unexplained && facts.nodes.len() > 1 && facts.ports.iter().any(|ports| !ports.missing.is_empty()) {
-        lines.push(format!("localhost cannot be a peer. {LOCALHOST_PEERS}"));
-    }
-    lines
+    capped(local.chain(routes.into_iter().map(dial)).collect(), MAX_ROUTES)
 }
 
 fn dial(route: &Route) -> String {

@@ -70,6 +70,8 @@ impl Route {
             Kind::Close | Kind::Reset if !std::mem::replace(&mut connection.is_over, true) => {
                 self.dropped += usize::from(is_reply && connection.offsets[1] == 0);
             }
+            // A keepalive probe has no payload.
+            Kind::Data if segment.bytes.is_empty() => {}
             Kind::Data if segment.offset >= connection.offsets[usize::from(is_reply)] => {
                 connection.offsets[usize::from(is_reply)] = segment.offset + segment.bytes.len() as u64;
                 self.add_payload(connection, &segment.bytes, is_reply);
