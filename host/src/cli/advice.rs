@@ -49,6 +49,14 @@ fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
         "test" if value_of(words, "--bin").is_some() => {
             Some(format!("pass the program's arguments at the end, after `--`: -- {unknown}"))
         }
+        "test" | "hunt" | "challenges"
+            if ["--features", "--no-default-features", "--tags"].contains(&&**unknown) =>
+        {
+            Some(
+                "list Cargo features or Go build tags after the program's path: --program PATH@a,b"
+                    .to_owned(),
+            )
+        }
         "challenges" => {
             let command = host_test::Arguments::augment_args(Command::new("test"));
             let mut known = command.get_arguments().filter_map(|flag| flag.get_long());

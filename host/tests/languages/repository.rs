@@ -233,6 +233,11 @@ fn cargo_features_select_challenges_in_the_table_in_pins_and_in_replays() {
     assert_eq!(host(repository.path(), &replay).status.code(), Some(1), "{table}");
     host_ok(repository.path(), &["test", "--schedule", "store/latest/schedule.json"]);
     assert!(repository.run_in(".", "1 --program .@ecco", 254).1.contains("it has default, echo, ids, shout"));
+    assert!(repository.run_in(".", "1 --features echo", 254).1.contains("--program PATH@a,b"));
+
+    let required = "[[bin]]\nname = 'node'\npath = 'src/main.rs'\nrequired-features = ['echo']";
+    repository.write("Cargo.toml", &format!("{manifest}\n{required}"));
+    host_ok(repository.path(), &["test", "-w", "echo", "--time-limit", "1", "--program", "."]);
 }
 
 #[test]

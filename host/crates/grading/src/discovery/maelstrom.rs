@@ -9,7 +9,7 @@ const MARKERS: [&str; 5] = ["lib/maelstrom.jar", "maelstrom.jar", SOURCE, "demo/
 const SOURCE: &str = "src/maelstrom/core.clj";
 
 /// The parts of the repository that the release lacks, and that have source code.
-const SOURCE_PARTS: [&str; 4] = ["src/maelstrom", "test/maelstrom", "project.clj", "package.sh"];
+const SOURCE_PARTS: [&str; 4] = ["src/maelstrom", "test/maelstrom", "pkg/maelstrom", "project.clj"];
 
 /// Files of a `demo` directory that has been copied elsewhere.
 const DEMO_MARKERS: [&str; 3] =
