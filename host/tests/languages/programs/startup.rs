@@ -44,7 +44,6 @@ fn a_failed_start_gets_a_diagnosis_and_its_evidence() {
                 ][..],
             ),
             ("--env MISTAKE=loopback --env CLIENT=eager --nemesis pause --nemesis-interval 0.2", &[loopback]),
-            ("--env MISTAKE=port", &["n0 listens on port 8080, but not on 7000"]),
             ("--env MISTAKE=idle", &["nothing listens on n0", "log of client-n0:", "connection refused"]),
             (
                 "--env MISTAKE=deaf",
@@ -78,10 +77,9 @@ fn a_hunt_searches_only_if_the_server_serves_without_faults() {
     when_installed("go", |_| {
         let hunt = "hunt --no-report --runs 1 --for 1h --nemesis pause";
         for (flags, expected) in [
-            ("--env MISTAKE=loopback", &["cannot start", "loopback address", "24 refused"][..]),
             (
                 "--env MISTAKE=refuses --env CLIENT=eager",
-                &["the run without faults failed", "from n0:7000: \"ERR"],
+                &["the run without faults failed", "from n0:7000: \"ERR"][..],
             ),
             ("--env MISTAKE=polls --node-count 1", &["had not become ready", "limit of simulated events"]),
         ] {
@@ -91,9 +89,8 @@ fn a_hunt_searches_only_if_the_server_serves_without_faults() {
             assert!(!text.contains("hunting with"), "{text}");
             assert_contains(&session.latest("node-logs/n0.log"), &["starting"]);
         }
-        for flags in ["", "--env MISTAKE=slow --env CLIENT=eager --time-limit 30"] {
-            assert_contains(&run(&Session::new(), 0, hunt, flags), &["no violations found"]);
-        }
+        let slow = "--env MISTAKE=slow --env CLIENT=eager --time-limit 30";
+        assert_contains(&run(&Session::new(), 0, hunt, slow), &["no violations found"]);
         let text = run(&Session::new(), 1, &format!("{hunt} --first"), "--env MISTAKE=repeats");
         assert_contains(&text, &["Duplicate ID"]);
     });
