@@ -103,7 +103,7 @@ fn a_write_that_may_have_happened_is_never_repeated() {
             ("hangs-up", "no complete reply"),
         ] {
             let session = store("", HTTP);
-            test(&session, 0, design, "--time-limit 10");
+            test(&session, 0, design, "--time-limit 5 --rate 100");
             assert!(count(&session, "write", "info") > 0, "{design}");
             assert!(count(&session, "write", "ok") > count(&session, "write", "info"), "{design}");
             assert_eq!(session.latest("node-logs/n1.log").matches(logged).count(), 1, "{design}");
@@ -153,7 +153,7 @@ fn restarts_hide_no_crash() {
             {"at": 0.5, "node": "n0", "f": "write", "value": [0, 1]},
             {"at": 1.0, "until": 1.5, "fault": "kill", "nodes": ["n1"]}]}"#;
         session.write("kill.json", schedule);
-        let text = session.expect(1, "test --schedule kill.json", session.path());
+        let text = session.expect(1, "test --program host.toml --schedule kill.json", session.path());
         assert!(text.contains("after 10 restarts") && text.contains("n1 fails to rejoin"), "{text}");
     });
 }

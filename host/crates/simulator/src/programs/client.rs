@@ -1,12 +1,12 @@
 //! The client program of a server. It is an ordinary Maelstrom program on a machine of its own, which no fault hits.
 
 use glomers_runtime::node::disk::Contents;
-use glomers_runtime::program::{self, DiskCommand, Options, Process, SharedStack};
+use glomers_runtime::program::{self, DiskCommand, Options, Process, SharedStack, Stop};
 use smol_str::SmolStr;
 
-use super::SimulatedProgram;
 use super::clock::Clock;
 use super::streams::{Ending, Streams};
+use super::{Server, SimulatedProgram};
 use crate::cluster::{Death, Output};
 use crate::log::Line;
 
@@ -64,11 +64,18 @@ impl Client {
     }
 
     /// Passes on its messages. If it has ended, returns why, as a clause that follows the node's name.
-    pub fn drain(&mut self, program: &SimulatedProgram, take: &mut dyn FnMut(Output<'_>)) -> Option<Death> {
+    pub fn drain(&mut self, server: &Server, take: &mut dyn FnMut(Output<'_>)) -> Option<Death> {
         let exit = self.process.as_ref().and_then(Process::exit);
         self.streams.read_stdout(&self.output.stdout, exit.is_some(), take);
         self.output.stdout.clear();
-        let Ending { predicate, details, .. } = self.streams.ending(exit?, program);
+        let Ending { predicate, details, .. } = self.streams.ending(exit?, &server.client);
+        // The built-in client exits like this if one of its checks fails, and its last line says which.
+        let is_mismatch = server.has_built_in_client && matches!(exit?.stop, Stop::Status(1));
+        if let Some(line) = self.streams.log.last().filter(|_| is_mismatch) {
+            self.process = None;
+            let reason = format!("failed a check of [server.client] before the load: {}", line.text);
+            return Some(Death { reason, details: Vec::new() });
+        }
         let cause = self.limitation().map(|clause| format!(". Before that, it {clause}")).unwrap_or_default();
         self.process = None;
         Some(Death { reason: format!("lost its client program, which {predicate}{cause}"), details })

@@ -346,7 +346,7 @@ impl Cluster for ProgramCluster<'_> {
             }
             // The server is what is tested, so a run without its client has no verdict.
             if let (Some(client), Some(server)) = (&mut slot.client, self.server)
-                && let Some(death) = client.drain(&server.client, &mut |output| take(node, output))
+                && let Some(death) = client.drain(server, &mut |output| take(node, output))
             {
                 slot.trap_cause = Some(TrapCause::Unsupported);
                 take(node, Output::Death(death));
