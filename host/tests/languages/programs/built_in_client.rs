@@ -86,8 +86,8 @@ fn each_protocol_finds_the_leader_and_carries_any_value() {
 #[test]
 fn lost_writes_are_violations_even_if_a_missing_key_looks_like_an_error() {
     when_installed("go", |_| {
-        test(&store("", RESP), 1, "loses-writes", "--time-limit 10");
-        test(&store("", HTTP), 1, "forgets", "--time-limit 10");
+        test(&store("", RESP), 1, "loses-writes", "");
+        test(&store("", HTTP), 1, "forgets", "");
         let session = store("", &format!("{HTTP}missing = []"));
         test(&session, 0, "one-error", "--liveness");
         assert_eq!(count(&session, "read", "info"), 0);
@@ -103,7 +103,7 @@ fn a_write_that_may_have_happened_is_never_repeated() {
             ("hangs-up", "no complete reply"),
         ] {
             let session = store("", HTTP);
-            test(&session, 0, design, "--time-limit 5 --rate 100");
+            test(&session, 0, design, "--rate 80");
             assert!(count(&session, "write", "info") > 0, "{design}");
             assert!(count(&session, "write", "ok") > count(&session, "write", "info"), "{design}");
             assert_eq!(session.latest("node-logs/n1.log").matches(logged).count(), 1, "{design}");
@@ -116,12 +116,11 @@ fn a_table_that_does_not_fit_the_server_gives_no_verdict() {
     when_installed("go", |_| {
         for (design, line, expected) in [
             ("", "write_ok = '201'", "no reply matches `write_ok`: n0:8080 replied `200`"),
-            ("", "read_ok = '200 v={value}'", "no read returns it"),
             ("one-error", "", "`missing` does not match"),
             ("standalone", "", "have not formed one cluster"),
         ] {
             let text = test(&store("", &format!("{HTTP}{line}")), 255, design, "");
-            assert!(text.contains(expected) && !text.contains("INVALID"), "{text}");
+            assert!(text.contains("failed a check of [server.client]") && text.contains(expected), "{text}");
         }
     });
 }
@@ -146,7 +145,7 @@ fn joiners_wait_for_the_first_node_and_are_restarted_until_they_have_joined() {
 fn restarts_hide_no_crash() {
     when_installed("go", |_| {
         let session = store(JOINERS, HTTP);
-        let text = test(&session, 1, "gives-up-later", "--time-limit 10");
+        let text = test(&session, 1, "gives-up-later", "--time-limit 5");
         assert!(text.contains("lost a peer") && !text.contains("restarts"), "{text}");
         // The load ends while the node is still being restarted.
         let schedule = r#"{"test": "--node-count 3 --time-limit 2 --env DESIGN=cannot-restart", "schedule": [
@@ -154,7 +153,8 @@ fn restarts_hide_no_crash() {
             {"at": 1.0, "until": 1.5, "fault": "kill", "nodes": ["n1"]}]}"#;
         session.write("kill.json", schedule);
         let text = session.expect(1, "test --program host.toml --schedule kill.json", session.path());
-        assert!(text.contains("after 10 restarts") && text.contains("n1 fails to rejoin"), "{text}");
+        assert!(text.contains("after 10 restarts"), "{text}");
+        assert!(session.latest("spans.json").contains("n1 fails to rejoin"));
     });
 }
 

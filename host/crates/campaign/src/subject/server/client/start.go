@@ -160,7 +160,7 @@ func (c *cluster) checkMembership(source int) {
 		return false
 	})
 	if !isMember {
-		log.Fatalf("a write that %s has never reaches %s. Either the nodes have not formed one cluster, or `missing` matches a refusal: %s",
+		log.Fatalf("%s has a write that never reaches %s. Either the nodes have not formed one cluster, or `missing` matches a refusal: %s",
 			c.addresses[source], c.addresses[c.own], r.text)
 	}
 }
