@@ -99,7 +99,7 @@ fn one_rejected_line_fails_a_challenge_and_its_replay() {
     when_installed("js", |_| {
         let place = tempfile::tempdir().unwrap();
         for (index, (template, cause)) in REJECTED.iter().enumerate() {
-            let (status, output) = run(place.path(), "challenges 3a --json", template, "40");
+            let (status, output) = run(place.path(), "challenges 3a --json", template, "20");
             let replay = assert_invalid(&output, cause);
             assert_eq!(status, 1, "{output}");
             if index % 6 == 0 {
@@ -113,7 +113,7 @@ fn one_rejected_line_fails_a_challenge_and_its_replay() {
 fn tolerated_output_passes_a_challenge() {
     when_installed("js", |_| {
         for template in TOLERATED {
-            let (status, output) = run(tempfile::tempdir().unwrap().path(), "challenges 3a", template, "40");
+            let (status, output) = run(tempfile::tempdir().unwrap().path(), "challenges 3a", template, "20");
             assert_eq!(status, 0, "{template}: {output}");
         }
     });
@@ -139,12 +139,12 @@ fn a_test_fails_by_default_only_if_maelstrom_s_would() {
         let place = tempfile::tempdir().unwrap();
         let malformed = r#"{"src":"n0","dest":"DEST","body":{"type":"ok","in_reply_to":ID}}"#;
         for (flags, template, when, expected, text) in [
-            ("", "debug\nLINE", "1", 1, "Output that is not a message"),
+            ("", "debug\nLINE", "init", 1, "Output that is not a message"),
             ("", "debug\nLINE", "all", 1, "Output that is not a message"),
-            ("", "debug\nLINE", "40", 0, "but Maelstrom would have stopped reading the output of n0"),
-            (" --availability total", "debug\nLINE", "40", 1, "Output that is not a message"),
+            ("", "debug\nLINE", "20", 0, "but Maelstrom would have stopped reading the output of n0"),
+            (" --availability total", "debug\nLINE", "20", 1, "Output that is not a message"),
             (" --protocol-violations warn", "debug\nLINE", "all", 0, "Everything looks good"),
-            ("", malformed, "40", 0, "Malformed RPC response"),
+            ("", malformed, "20", 0, "Malformed RPC response"),
         ] {
             let words = format!(
                 "test -w broadcast --node-count 1 --time-limit 5 --rate 20 --seed 1 --no-report{flags}"
@@ -179,7 +179,7 @@ fn host_dev_fails_one_rejected_line() {
         let source = fs::read_to_string(root().join("host/tests/languages/causes/output.js")).unwrap();
         fs::write(
             place.path().join("node.js"),
-            source.replace("process.argv.slice(2)", r"['oops\nLINE', 9]"),
+            source.replace("process.argv.slice(2)", r"['oops\nLINE', '2']"),
         )
         .unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_host"));

@@ -168,7 +168,7 @@ impl Grader<'_> {
                 self.frontend,
             );
             row = if again.verdict == Grade::Pass {
-                again.despite("with 1 ms of latency, polls time out and messages are never read", &row)
+                again.despite("with 1 ms of latency, polls time out", &row)
             } else {
                 row
             };

@@ -100,24 +100,24 @@ pub fn leads(results: &Results) -> String {
         return String::new();
     }
     let (reason, explanation, gravest) = (results.reason(), results.explanation(), results.gravest());
-    let is_hidden = |other: &&Finding| {
-        gravest.is_some_and(|first| is_protocol_violation(first) && first.kind != other.kind)
+    let others = results.violations.iter().filter(|_| gravest.is_some_and(is_protocol_violation));
+    let mut warnings: Vec<&Finding> = results.warnings.iter().collect();
+    warnings.sort_by_key(|warning| !warning.is_strict);
+    let labelled = (warnings.into_iter().map(|finding| ("warning", finding)))
+        .chain(others.map(|finding| ("also", finding)))
+        .chain(results.errors.findings.iter().map(|finding| ("errors", finding)));
+    // One finding of each kind is enough.
+    let mut kinds = BTreeSet::from_iter(gravest.map(|finding| finding.kind));
+    let is_new = |(_, finding): &(&str, &Finding)| {
+        !explanation.contains(&&*finding.text)
+            && kinds.insert(finding.kind)
+            && !reason.contains(&finding.text)
     };
-    let others = results.violations.iter().filter(is_hidden).map(|finding| ("also", finding));
-    let errors = results.errors.findings.iter().map(|finding| ("errors", finding));
-    let warnings = results.warnings.iter().map(|finding| ("warning", finding));
-    let (mut text, mut kinds) = (String::new(), BTreeSet::new());
-    for (label, finding) in warnings.chain(others).chain(errors) {
-        if explanation.contains(&&*finding.text) || kinds.len() == MAX_FINDINGS || !kinds.insert(finding.kind)
-        {
-            continue;
-        }
-        if !reason.contains(&finding.text) {
-            text += &line("  ", &format!("{label}: {}", finding.text));
-            text.extend((label == "warning").then(|| evidence(finding, None)));
-        }
-    }
-    text
+    let describe = |(label, finding): (&str, &Finding)| {
+        let details = if label == "warning" { evidence(finding, None) } else { String::new() };
+        line("  ", &format!("{label}: {}", finding.text)) + &details
+    };
+    labelled.filter(is_new).take(MAX_FINDINGS).map(describe).collect()
 }
 
 /// The lines below a finding's headline: its operations, if there is a history, and its details.

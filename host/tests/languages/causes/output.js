@@ -1,8 +1,7 @@
-// A correct single broadcast node that prints the first argument in place of one reply: the one to request number `argv[3]`, or to
-// every request after `init` and `topology` if that is `all`. In the argument, LINE, DEST, ID and FIELDS stand for parts of the reply.
+// A correct single broadcast node that prints the first argument in place of one reply: the one to `init`, to the broadcast of a
+// number, or to `all` requests of the load, as the second argument says. LINE, DEST, ID and FIELDS stand for parts of the right reply.
 const [template, when] = process.argv.slice(2);
 const seen = [];
-let count = 0;
 
 require('node:readline').createInterface({ input: process.stdin }).on('line', input => {
   const { src, dest, body } = JSON.parse(input);
@@ -11,7 +10,7 @@ require('node:readline').createInterface({ input: process.stdin }).on('line', in
   const fields = { type: `${body.type}_ok`, messages: body.type === 'read' ? seen : undefined };
   const line = JSON.stringify({ src: dest, dest: src, body: { ...fields, in_reply_to: body.msg_id } });
   const parts = { LINE: line, DEST: src, ID: body.msg_id, FIELDS: JSON.stringify(fields).slice(1, -1) };
-  const isChosen = ++count === Number(when) || (when === 'all' && count > 2);
+  const isChosen = when === 'all' ? ['broadcast', 'read'].includes(body.type) : when === String(body.message ?? body.type);
   const text = isChosen ? template.replace(/LINE|DEST|ID|FIELDS/g, name => parts[name]) : line;
   if (text.startsWith('LATE')) setTimeout(() => console.log(text.slice(4)), 6000);
   else console.log(text);

@@ -88,6 +88,10 @@ pub(super) fn explain(findings: &mut [Finding], run: &Run) {
         finding.details.extend(describe(&drops, &add.value, run));
         finding.messages.extend(drops.iter().take(MAX_MESSAGES).map(|drops| drops.first));
 
+        // If every node lacks the element, the fault is not in the messages between them.
+        if !held.values().any(|held| held.contains(&add.value)) {
+            continue;
+        }
         let mut ignored = trace.deliveries(&scalar);
         ignored.retain(|delivery| is_ignored(delivery, &add.value, &reads, run));
         ignored.sort_by_key(|delivery| (Some(journal.dest(delivery.message)) != reader, delivery.message));
