@@ -6,7 +6,7 @@
 //	FOLLOWERS  "refuse" all requests, or "refuse-writes"; otherwise they forward them
 //	CACHE      how long a follower keeps the result of a read
 //	FORGETS    the primary loses its data once, after ten writes
-//	STOPS      a node that refuses everything after ten requests
+//	STOPS      a node that refuses everything after it has served ten requests
 package main
 
 import (
@@ -55,19 +55,20 @@ type server struct {
 func (s *server) handle(request body) body {
 	s.Lock()
 	defer s.Unlock()
-	s.requests++
 	followers := os.Getenv("FOLLOWERS")
 	switch {
 	case request["type"] == "init":
 		return body{"type": "init_ok"}
 	case request["type"] == os.Getenv("LACKS"):
 		return failure(10, "no such operation")
+	case s.node != "n0" && (followers == "refuse" || followers == "refuse-writes" && request["type"] != "read"):
+		return failure(11, "ask n0")
+	}
+	switch s.requests++; {
 	case s.node == os.Getenv("STOPS") && s.requests > 10:
 		return failure(11, "stopped")
 	case s.node == "n0":
 		return s.apply(request)
-	case followers == "refuse" || followers == "refuse-writes" && request["type"] != "read":
-		return failure(11, "ask n0")
 	case request["type"] != "read":
 		return call("n0", request)
 	}
