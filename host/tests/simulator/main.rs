@@ -12,6 +12,7 @@ mod determinism;
 mod diagnosis;
 mod drop_in;
 mod durability;
+mod durable_writes;
 #[path = "../support/environment.rs"]
 mod environment;
 mod faults;

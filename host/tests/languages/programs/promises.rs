@@ -23,7 +23,7 @@ fn only_cas_may_be_left_out() {
         expect(&session, 1, "test --env LACKS=cas --env CACHE=1s", "Not linearizable");
         expect(&session, 1, "test --env LACKS=write", "needs `write`");
         expect(&session, 1, "test --env LACKS=read", "needs `read`");
-        expect(&session, 2, "hunt --runs 2 --rate 20 --time-limit 2 --env LACKS=read", "needs `read`");
+        expect(&session, 2, "hunt --runs 2 --rate 20 --time-limit 2 --env LACKS=read", "no `read`");
     });
 }
 
@@ -75,15 +75,4 @@ fn liveness_is_required_as_the_cluster_shows_it_without_faults() {
             );
         }
     });
-}
-
-#[test]
-fn a_plugin_loses_writes_only_without_its_disk() {
-    let session = Session::new();
-    let words =
-        format!("{DURABLE} -w lin-kv --plugin lin-kv --node-count 3 --rate 20 --time-limit 10 --seed 1");
-    let words = format!("{words} --nemesis kill --nemesis-interval 1");
-    session.expect(0, &words, session.path());
-    let text = session.expect(1, &format!("{words} --set storage=memory"), session.path());
-    assert!(text.contains("Lost write: "), "{text}");
 }
