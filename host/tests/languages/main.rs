@@ -24,6 +24,7 @@ mod harness;
 mod http;
 mod inspect;
 mod javascript;
+mod mistakes;
 mod modules;
 mod name;
 mod no_rust;

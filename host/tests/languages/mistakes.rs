@@ -1,0 +1,110 @@
+//! A pass needs evidence. These tests use the cheapest mistakes of `benches/mistakes`; the benchmark grades all of them.
+
+use serde_json::Value;
+
+use super::support::{host, when_installed};
+
+#[path = "../../benches/mistakes/design.rs"]
+#[allow(dead_code, reason = "the benchmark reads the other fields")]
+mod design;
+
+/// The JSON output of a command for the program `DESIGN/MISTAKE` or `DESIGN/correct`.
+fn run(words: &str, name: &str) -> Value {
+    let (design, mistake) = name.split_once('/').unwrap();
+    let design = design::all().unwrap().into_iter().find(|known| known.name == design).unwrap();
+    let mistake =
+        (mistake != "correct").then(|| design.mistakes.iter().find(|known| known.name == mistake).unwrap());
+    let place = tempfile::tempdir().unwrap();
+    let program = design.write(mistake, place.path()).unwrap();
+    let words: Vec<_> = words.split(' ').chain(["--json", "--program", program.to_str().unwrap()]).collect();
+    let output = host(place.path(), &words);
+    serde_json::from_slice(&output.stdout)
+        .unwrap_or_else(|_| panic!("{}", String::from_utf8_lossy(&output.stderr)))
+}
+
+/// Checks that each program is valid, and has a doubt with this text, or none if the text is empty.
+fn assert_doubts(flags: &str, programs: &[(&str, &str)]) {
+    when_installed("js", |_| {
+        for (name, expected) in programs {
+            let results = run(&format!("test --no-report --seed 1 {flags}"), name);
+            let doubt = results["doubt"].as_str().unwrap_or_default();
+            assert_eq!(results["valid?"], true, "{name}: {}", results["violations"]);
+            assert!(doubt.contains(expected) && doubt.is_empty() == expected.is_empty(), "{name}: {doubt:?}");
+        }
+    });
+}
+
+#[test]
+fn every_mistake_applies_to_its_design() {
+    let (place, designs) = (tempfile::tempdir().unwrap(), design::all().unwrap());
+    for design in &designs {
+        for mistake in &design.mistakes {
+            design.write(Some(mistake), place.path()).unwrap();
+        }
+    }
+    assert!(designs.iter().map(|design| design.mistakes.len()).sum::<usize>() >= 60);
+}
+
+#[test]
+fn a_store_must_return_the_writes_of_other_transactions() {
+    assert_doubts(
+        "-w txn-rw-register --consistency-models read-uncommitted --node-count 1 --concurrency 2n --rate 200 --time-limit 2",
+        &[
+            ("txn-eager/correct", ""),
+            ("txn-batch/correct", ""),
+            ("txn-eager/forgets-each-transaction", "writes are not stored: n0 never read"),
+            ("txn-eager/keeps-a-store-for-each-client", "not shared between clients"),
+            ("txn-eager/reads-the-key-instead-of-its-value", "no client had written"),
+            ("txn-batch/never-replaces-a-value", "only the first write"),
+        ],
+    );
+}
+
+#[test]
+fn a_log_must_return_a_committed_offset() {
+    assert_doubts(
+        "-w kafka --node-count 1 --concurrency 2n --key-count 1 --max-writes-per-key 40 --rate 500 --time-limit 4",
+        &[("kafka-memory/correct", ""), ("kafka-memory/does-not-store-commits", "commits are not stored")],
+    );
+}
+
+#[test]
+fn every_node_must_answer_and_its_reads_must_follow_the_writes() {
+    assert_doubts(
+        "-w broadcast --node-count 2 --rate 10 --time-limit 20",
+        &[
+            ("broadcast-retry/correct", ""),
+            ("broadcast-retry/returns-every-possible-value", "every read returned the same values"),
+            (
+                "broadcast-retry/waits-for-a-lock-that-only-the-first-node-releases",
+                "n1 did not answer the final read",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn every_node_must_complete_each_kind_of_operation() {
+    assert_doubts(
+        "-w g-counter --node-count 2 --rate 10 --time-limit 20",
+        &[
+            ("counter-cas/correct", ""),
+            ("counter-cas/adds-only-at-the-first-node", "no `add` succeeded at n1"),
+        ],
+    );
+}
+
+#[test]
+fn a_race_that_only_some_seeds_show_fails_the_grade() {
+    when_installed("js", |_| {
+        for (challenge, name, verdict) in [
+            ("4", "counter-buffer/zeroes-the-buffer-after-the-write", "invalid"),
+            ("4", "counter-buffer/correct", "pass"),
+            ("3b", "broadcast-log/moves-the-cursor-of-a-slow-timer", "invalid"),
+            ("3b", "broadcast-log/correct", "pass"),
+        ] {
+            let rows = run(&format!("challenges {challenge}"), name);
+            assert_eq!(rows[0]["verdict"], verdict, "{name}: {rows}");
+        }
+    });
+}
