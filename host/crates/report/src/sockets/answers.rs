@@ -60,15 +60,14 @@ pub(super) fn replies(journal: &Journal, nodes: &[String]) -> FxHashMap<MessageI
     let as_client: Vec<_> = journal.names().iter().map(|name| node_named(node_of_client(name)?)).collect();
     let mut clients: Vec<Client> = nodes.iter().map(|_| Client::default()).collect();
     let mut replies = FxHashMap::default();
+    let has_payload = |id| Segment::parse(&journal.body(id)).is_some_and(|segment| !segment.bytes.is_empty());
     for (position, Moment { time_ns, happening, message }) in journal.moments().enumerate() {
         let ends = journal.message(message);
         let (src, dest) = (ends.src as usize, ends.dest as usize);
         // The journal addresses a workload's request to the node, but the node's client program answers it.
         match (happening, as_node[src], as_node[dest], as_client[dest]) {
-            (Happening::Received, Some(_), _, Some(client)) => {
-                if Segment::parse(&journal.body(message)).is_some_and(|segment| !segment.bytes.is_empty()) {
-                    clients[client].heard.insert(ends.src, (position, time_ns));
-                }
+            (Happening::Received, Some(_), _, Some(client)) if has_payload(message) => {
+                clients[client].heard.insert(ends.src, (position, time_ns));
             }
             (Happening::Received, None, Some(node), _) if as_client[src].is_none() => {
                 clients[node].begin(ends.src, position);
