@@ -94,7 +94,7 @@ fn each_program_gets_the_challenges_of_its_name_or_of_its_requests() {
         let repository =
             Repository::with(&[("first.js", ECHO), ("ch3b.js", &flood()), ("plot.js", "console.log(1)")]);
         assert_eq!(repository.rows("", 0), ["1 first.js pass", "3a ch3b.js pass", "3b ch3b.js pass"]);
-        let (table, notes) = repository.run_in(".", "--junit report.xml", 0);
+        let (table, notes) = repository.run_in(".", "--no-cache --junit report.xml", 0);
         assert_eq!(table.matches("| not started |").count(), 11, "{table}");
         assert_eq!((notes.lines().count(), notes.matches("): pass").count()), (3, 3), "{notes}");
         assert!(
@@ -231,7 +231,8 @@ fn cargo_features_select_challenges_in_the_table_in_pins_and_in_replays() {
     let replay: Vec<_> =
         table.split_once("replay: host ").unwrap().1.lines().next().unwrap().split(' ').collect();
     assert_eq!(host(repository.path(), &replay).status.code(), Some(1), "{table}");
-    host_ok(repository.path(), &["test", "--schedule", "store/latest/schedule.json"]);
+    let again = host(repository.path(), &["test", "--schedule", "store/latest/schedule.json"]);
+    assert!(String::from_utf8_lossy(&again.stdout).contains("PLEASE ECHO"));
     assert!(repository.run_in(".", "1 --program .@ecco", 254).1.contains("it has default, echo, ids, shout"));
     assert!(repository.run_in(".", "1 --features echo", 254).1.contains("--program PATH@a,b"));
 

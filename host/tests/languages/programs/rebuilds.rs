@@ -43,6 +43,8 @@ impl Project {
         host.args(["--program", program])
             .envs(self.variables.iter().cloned())
             .current_dir(self.session.path());
+        // A node also looks for its program in `PWD`.
+        host.env("PWD", self.session.path());
         let output = output_within(&mut host, PATIENCE);
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     }
