@@ -34,11 +34,12 @@ const SUITE: &str = "host challenges";
 ///
 /// Finds the programs and plugins below the working directory, and works out from their names and from the requests
 /// that they handle which challenges each one solves. A `[challenges]` table in host.toml takes precedence. Where
-/// there is no solution at all, the bundled plugins run.
+/// there is no source code, the bundled plugins run.
 ///
 /// A solution passes if every run is valid, most operations succeed, and its metrics are below fly.io's targets.
 ///
-/// Exit status: 0 all tested challenges pass, 1 at least one fails or none was tested, 254 bad arguments.
+/// Exit status: 0 all tested challenges pass, 1 at least one fails or none was tested, 254 bad arguments, or
+/// source code without a solution.
 #[derive(Args)]
 #[command(group = ArgGroup::new("node_program").args(["program", "bin"]).multiple(true))]
 #[command(group = ArgGroup::new("solution").args(["program", "bin", "plugin"]).multiple(true))]

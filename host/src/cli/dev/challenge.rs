@@ -8,6 +8,7 @@ use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_grading::foreign_extensions;
 use glomers_grading::list::{self, Challenge};
 use glomers_protocol::HOST;
+use glomers_toolchains::program::Variant;
 
 use super::project::Wanted;
 use super::{Arguments, Round, clear, watch};
@@ -33,7 +34,7 @@ pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> R
         "a challenge has fixed flags; for your own, omit the challenge: {HOST} dev -w WORKLOAD -- FLAGS"
     );
     let here = dunce::canonicalize(".")?;
-    let program = arguments.program.as_deref().and_then(|path| dunce::canonicalize(path).ok());
+    let program = arguments.program.as_deref().and_then(|path| Some(Variant::find(path).ok()?.source));
     // A package may import others from anywhere in its project.
     let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
     let below = Pattern::escape(&sources.to_string_lossy());

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use glob::Pattern;
 use glomers_campaign::project_file;
-use glomers_toolchains::program::{self, inputs_of};
+use glomers_toolchains::program::{self, Variant, inputs_of};
 use glomers_toolchains::{Inputs, from_module, is_module};
 
 use super::compile::{compile, first_error};
@@ -45,8 +45,7 @@ impl Subject {
                 component: glomers_toolchains::component_of(directory)?,
             });
         };
-        let source =
-            dunce::canonicalize(&typed).with_context(|| format!("cannot find {}", typed.display()))?;
+        let source = Variant::find(&typed)?.source;
         Ok(Subject::Program { typed, project: program::project_of(&source), source })
     }
 
@@ -91,7 +90,7 @@ impl Subject {
                 inputs.add(file);
                 Some(inputs)
             }
-            Subject::Program { source, .. } => inputs_of(source),
+            Subject::Program { typed, .. } => inputs_of(typed),
             Subject::Server(server) => server.inputs(),
         }
     }
