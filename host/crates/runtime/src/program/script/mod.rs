@@ -25,7 +25,7 @@ pub const SCRIPT_WORLD: &str = include_str!("script.wit");
 type Context<'a> = StoreContextMut<'a, Guest>;
 
 /// The time to optimize an interpreter grows with its size, and so does the number of events that repay it.
-const BYTES_PER_BREAK_EVEN_EVENT: u64 = 64;
+const BYTES_PER_BREAK_EVEN_EVENT: u64 = 100;
 
 /// A compiled interpreter.
 #[derive(Clone)]
