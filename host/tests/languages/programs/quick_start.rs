@@ -64,10 +64,11 @@ fn light_commands_add_up_to_an_optimized_interpreter_that_gives_the_same_run() {
 fn a_hunt_postpones_its_expensive_runs_and_still_finds_a_bug_that_needs_one() {
     when_installed("js", |_| {
         let session = Session::new();
-        session.write("main.js", &echo(r#"if (count > 800) throw new Error("the buffer is full");"#));
+        session.write("main.js", &echo(r#"if (count > 550) throw new Error("the buffer is full");"#));
         let hunt = |status: i32, flags: &str| -> Value {
             let words = format!(
-                "hunt -w echo --node-count 1 --nemesis loss --first --for 1h --no-report --json --program main.js {flags}"
+                "hunt -w echo --node-count 1 --latency 0 --nemesis loss --strategies=rounds --first --for 1h \
+                 --no-report --json --program main.js {flags}"
             );
             let text = session.expect(status, &words, session.path());
             serde_json::from_str(text.lines().next().unwrap()).unwrap()
