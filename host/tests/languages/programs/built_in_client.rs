@@ -100,7 +100,7 @@ fn a_write_that_may_have_happened_is_never_repeated() {
         // The store panics if a request's ID arrives twice.
         for (design, logged) in [
             ("redirects-late", "unrecognized reply to `write` from n1:8080: `307`"),
-            ("hangs-up", "no complete reply"),
+            ("hangs-up", "n1:8080 gave no complete reply"),
         ] {
             let session = store("", HTTP);
             test(&session, 0, design, "--rate 80");
