@@ -22,6 +22,7 @@ fn a_server_gets_its_configuration_may_start_slowly_and_keeps_its_client() {
             "{log}"
         );
         assert!(log.contains("client: "), "{log}");
+        assert!(log.find("stdout: n1") < log.find("greeted"), "both streams share one order: {log}");
         assert_eq!(session.latest("journal.jsonl").matches("init_ok").count(), 3, "no client restarts");
         session.expect(0, "test --schedule store/latest/schedule.json", session.path());
     });

@@ -121,6 +121,15 @@ fn a_timeline_collapses_repetitions_and_quotes_only_notable_log_lines() {
 }
 
 #[test]
+fn log_lines_of_one_instant_keep_their_order() {
+    let texts = ["voted", "became leader", "error: the peer is gone"];
+    let log = texts.map(|text| format!("0.650 s n1 INFO stderr: {text}\n")).concat();
+    let story = story::of(&recording(outage(1000), &log));
+    let logged: Vec<_> = story.iter().filter_map(|line| Some(line.split_once("logs: ")?.1)).collect();
+    assert_eq!(logged, texts);
+}
+
+#[test]
 fn many_lost_segments_share_a_line_and_few_do_not() {
     let timeline = |count: u64| {
         let mut journal = Journal::default();

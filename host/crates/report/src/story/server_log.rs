@@ -23,6 +23,8 @@ const REST_OF_MILLISECOND_NS: u64 = 999_999;
 struct Group {
     first: Line,
     time_ns: u64,
+    /// The position of the first line in the logs.
+    place: usize,
     count: usize,
 }
 
@@ -30,12 +32,12 @@ struct Group {
 pub(super) fn lines(recording: &Recording, period_ns: &RangeInclusive<u64>) -> Vec<Event> {
     let (mut familiar, mut groups) = (BTreeSet::new(), BTreeMap::<String, Group>::new());
     let logs = recording.about.nodes.iter().zip(&recording.logs);
-    for entry in logs.flat_map(|(node, log)| log.entries(node)) {
+    for (place, entry) in logs.flat_map(|(node, log)| log.entries(node)).enumerate() {
         let Entry::Line(line) = entry else { continue };
         match u64::try_from(line.time_ns) {
             Err(_) => _ = familiar.insert(shape(&line.text)),
             Ok(time_ns) if period_ns.contains(&time_ns) => {
-                let new = || Group { first: (*line).clone(), time_ns, count: 0 };
+                let new = || Group { first: (*line).clone(), time_ns, place, count: 0 };
                 let group = groups.entry(shape(&line.text)).or_insert_with(new);
                 if time_ns < group.time_ns {
                     *group = Group { count: group.count, ..new() };
@@ -53,7 +55,10 @@ pub(super) fn lines(recording: &Recording, period_ns: &RangeInclusive<u64>) -> V
     });
     let mut ranked: Vec<_> = ranked.collect();
     ranked.sort_by_key(|(rank, _)| *rank);
-    ranked.into_iter().take(MAX_LINES).map(|(_, group)| group.event()).collect()
+    ranked.truncate(MAX_LINES);
+    // The timeline sorts by time, and keeps this order within a millisecond.
+    ranked.sort_by_key(|(_, group)| group.place);
+    ranked.into_iter().map(|(_, group)| group.event()).collect()
 }
 
 impl Group {

@@ -111,6 +111,8 @@ pub(super) struct Kernel {
     pub input: VecDeque<u8>,
     pub is_input_closed: bool,
     pub output: Output,
+    /// The streams that the current run has written to, in order, each with the number of bytes.
+    pub output_order: Vec<(Stream, usize)>,
     /// Threads that were spawned but have not started, each with its argument.
     pub spawned: Vec<(ThreadId, i32)>,
     /// Whether the disk was empty at the start.
@@ -160,6 +162,7 @@ impl Kernel {
             input: VecDeque::new(),
             is_input_closed: false,
             output: Output::default(),
+            output_order: Vec::new(),
             spawned: Vec::new(),
             is_first_start: disk.entries().next().is_none(),
             missing_file: None,
@@ -176,6 +179,7 @@ impl Kernel {
     pub fn advance(&mut self, time: Time) {
         self.time = time;
         self.missing_file = None;
+        self.output_order.clear();
         self.reading_ns = self.reading_ns.max(time.monotonic_ns);
         self.files.now_ns = self.now().wall_ns;
         if self.input.len() > self.backlog.0 || time.monotonic_ns > self.backlog.1 {
@@ -319,6 +323,10 @@ impl Kernel {
             return Err(Stop::Unsupported(format!("wrote more than {limit} of output without blocking")));
         }
         written.extend_from_slice(bytes);
+        match self.output_order.last_mut() {
+            Some((last, length)) if *last == stream => *length += bytes.len(),
+            _ => self.output_order.push((stream, bytes.len())),
+        }
         Ok(())
     }
 

@@ -28,7 +28,7 @@ pub use self::exit::{Exit, Stop};
 pub use self::files::{Damage, DiskCommand, DiskRequest, SyncScope};
 pub use self::kernel::{Options, Output, PIPE_BYTES, Time};
 pub use self::model::ProcessModel;
-pub use self::process::Process;
+pub use self::process::{Process, output_order};
 pub use self::properties::{Properties, properties};
 pub use self::scheduler::{Preemption, mix};
 pub use self::script::SCRIPT_WORLD;

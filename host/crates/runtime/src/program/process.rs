@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::task::{Context, Poll, Waker};
 
+use glomers_protocol::interface::Origin;
+
+use super::descriptors::Stream;
 use super::executable::{Executable, Fiber, Launcher};
 use super::exit::{Exit, Stop};
 use super::files::DiskCommand;
@@ -17,6 +20,13 @@ pub struct Process {
     launcher: Launcher,
     fibers: BTreeMap<ThreadId, Fiber>,
     exit: Option<Exit>,
+}
+
+/// The streams that a process wrote to in its last run, in order, each with the number of bytes. It is not a method, which would
+/// become part of the released API.
+pub fn output_order(process: &Process) -> Vec<(Origin, usize)> {
+    let origin = |stream| if stream == Stream::Stdout { Origin::Stdout } else { Origin::Stderr };
+    process.main.kernel().output_order.iter().map(|&(stream, length)| (origin(stream), length)).collect()
 }
 
 impl Process {

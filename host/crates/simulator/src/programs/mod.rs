@@ -187,12 +187,13 @@ impl<'p> ProgramCluster<'p> {
         input.wake_up_ns = None;
         let commands = process.run_for_disk(clock.read(now_ns), output);
         self.has_read_back |= disk.is_used() && process.has_read_back();
-        streams.read_stderr(&output.stderr, process.exit().is_some(), name, now_ns);
-        output.stderr.clear();
         if self.server.is_some() {
-            streams.read_log(Origin::Stdout, &output.stdout, process.exit().is_some(), name, now_ns);
+            streams.read_both(process, output, name, now_ns);
             output.stdout.clear();
+        } else {
+            streams.read_stderr(&output.stderr, process.exit().is_some(), name, now_ns);
         }
+        output.stderr.clear();
         for command in commands {
             if let DiskCommand::Write(changes) | DiskCommand::Repair(changes) = &command {
                 changes.iter().for_each(|change| disk.contents().apply(change));

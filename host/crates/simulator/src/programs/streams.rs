@@ -1,7 +1,7 @@
 //! Turns what a simulated program writes into messages, log lines and the report of its death.
 
 use glomers_runtime::guest::TrapCause;
-use glomers_runtime::program::{Exit, Stop, properties};
+use glomers_runtime::program::{self, Exit, Process, Stop, output_order, properties};
 use smol_str::SmolStr;
 
 use super::SimulatedProgram;
@@ -79,8 +79,22 @@ impl Streams {
         self.read_log(Origin::Stderr, bytes, is_end, node, now_ns);
     }
 
-    /// Logs the lines in these bytes. A server's standard output is a log too, and may hold the reason for its exit.
-    pub fn read_log(&mut self, origin: Origin, bytes: &[u8], is_end: bool, node: &SmolStr, now_ns: u64) {
+    /// Logs what a server has written in its last run, in that order. Its standard output is a log too, and may hold the reason
+    /// for its exit.
+    pub fn read_both(&mut self, process: &Process, output: &program::Output, node: &SmolStr, now_ns: u64) {
+        let (mut stdout, mut stderr) = (&output.stdout[..], &output.stderr[..]);
+        for (origin, length) in output_order(process) {
+            let rest = if origin == Origin::Stdout { &mut stdout } else { &mut stderr };
+            let bytes = rest.split_off(..length).expect("the output has the bytes of the last run");
+            self.read_log(origin, bytes, false, node, now_ns);
+        }
+        for origin in [Origin::Stderr, Origin::Stdout] {
+            self.read_log(origin, &[], process.exit().is_some(), node, now_ns);
+        }
+    }
+
+    /// Logs the lines in these bytes.
+    fn read_log(&mut self, origin: Origin, bytes: &[u8], is_end: bool, node: &SmolStr, now_ns: u64) {
         let Streams { stdout, stderr, capture, log, log_bytes } = self;
         let buffer = if origin == Origin::Stdout { stdout } else { stderr };
         let mut read = |line: &[u8]| {

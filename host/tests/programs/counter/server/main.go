@@ -24,6 +24,7 @@ func main() {
 	check(err)
 	name, _ := os.Hostname()
 	fmt.Println(name, os.Args[1:], strings.TrimSpace(string(greeting)))
+	log.Print("greeted")
 	if design == "needs-internet" {
 		_, err := net.LookupHost("license.invalid")
 		check(err)
