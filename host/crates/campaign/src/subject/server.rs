@@ -242,10 +242,9 @@ impl Source for ServerSource {
         Some(&self.defaults)
     }
 
-    /// The first process model has no sockets, so a schedule that names none gets the second.
-    fn complete(&self, spec: &mut TestSpec, is_replay: bool) {
-        spec.process_model
-            .get_or_insert(if is_replay { ProcessModel::V2 } else { ProcessModel::LATEST }.number());
+    /// Every recorded schedule of a server names its process model. One that names none was written by hand, and gets the latest.
+    fn complete(&self, spec: &mut TestSpec, _is_replay: bool) {
+        spec.process_model.get_or_insert(ProcessModel::LATEST.number());
     }
 
     fn load(
