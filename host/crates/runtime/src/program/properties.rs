@@ -60,6 +60,8 @@ pub struct Properties {
     pub has_calm_disks: bool,
     /// Go reports the errors with which packages stub calls out for WASI.
     pub reports_go_stub_errors: bool,
+    /// Output is parsed as leniently as Maelstrom does it. Otherwise a line must be exactly one message in standard JSON.
+    pub parses_lines_leniently: bool,
 }
 
 const V1: Properties = Properties {
@@ -90,6 +92,7 @@ const V1: Properties = Properties {
     has_half_open_connections: false,
     has_calm_disks: false,
     reports_go_stub_errors: false,
+    parses_lines_leniently: false,
 };
 
 const V2: Properties = Properties {
@@ -120,6 +123,7 @@ const V2: Properties = Properties {
     has_half_open_connections: false,
     has_calm_disks: false,
     reports_go_stub_errors: false,
+    parses_lines_leniently: false,
 };
 
 const V3: Properties = Properties {
@@ -128,6 +132,7 @@ const V3: Properties = Properties {
     has_half_open_connections: true,
     has_calm_disks: true,
     reports_go_stub_errors: true,
+    parses_lines_leniently: true,
     ..V2
 };
 

@@ -66,7 +66,7 @@ impl Client {
     /// Passes on its messages. If it has ended, returns why, as a clause that follows the node's name.
     pub fn drain(&mut self, server: &Server, take: &mut dyn FnMut(Output<'_>)) -> Option<Death> {
         let exit = self.process.as_ref().and_then(Process::exit);
-        self.streams.read_stdout(&self.output.stdout, exit.is_some(), take);
+        self.streams.read_stdout(&server.client, &self.output.stdout, exit.is_some(), take);
         self.output.stdout.clear();
         let Ending { predicate, details, .. } = self.streams.ending(exit?, &server.client);
         // The built-in client exits like this if one of its checks fails, and its last line says which.

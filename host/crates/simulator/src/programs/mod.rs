@@ -335,7 +335,9 @@ impl Cluster for ProgramCluster<'_> {
         for node in self.busy.drain(..) {
             let slot = &mut self.nodes[node];
             let exit = slot.process.as_ref().and_then(Process::exit);
-            slot.streams.read_stdout(&slot.output.stdout, exit.is_some(), &mut |output| take(node, output));
+            slot.streams.read_stdout(self.program, &slot.output.stdout, exit.is_some(), &mut |output| {
+                take(node, output)
+            });
             slot.output.stdout.clear();
             slot.disk.asked.drain(..).for_each(|call| take(node, Output::Sync(call)));
             if let Some(exit) = exit {
@@ -391,7 +393,7 @@ impl Cluster for ProgramCluster<'_> {
         }
         self.run(node, self.nodes[node].now_ns, Process::close_input);
         let slot = &mut self.nodes[node];
-        slot.streams.read_stdout(&slot.output.stdout, true, &mut |_| {});
+        slot.streams.read_stdout(self.program, &slot.output.stdout, true, &mut |_| {});
         self.kill(node);
     }
 

@@ -7,7 +7,7 @@ use smol_str::SmolStr;
 use super::SimulatedProgram;
 use crate::cluster::{Death, Output, Written};
 use crate::log::{Level, Line, Origin};
-use crate::stdio::{Capture, LineBuffer, read_line};
+use crate::stdio::{Capture, LineBuffer, read_exact_line, read_line};
 
 /// Bytes of standard error kept for each node. Later lines are dropped.
 const MAX_LOG: usize = 64 << 20;
@@ -60,12 +60,20 @@ impl Streams {
     }
 
     /// Passes on the messages in these bytes. `is_end` also ends an unfinished line.
-    pub fn read_stdout(&mut self, bytes: &[u8], is_end: bool, take: &mut dyn FnMut(Output<'_>)) {
+    pub fn read_stdout(
+        &mut self,
+        program: &SimulatedProgram,
+        bytes: &[u8],
+        is_end: bool,
+        take: &mut dyn FnMut(Output<'_>),
+    ) {
         let Streams { stdout, capture, .. } = self;
+        let is_lenient = properties(program.executable.model()).parses_lines_leniently;
+        let parse = if is_lenient { read_line } else { read_exact_line };
         capture.count_stdout(bytes.len());
         let mut read = |line: &[u8]| {
             capture.add_line(Origin::Stdout, line);
-            if let Some(reason) = read_line(line, take) {
+            if let Some(reason) = parse(line, take) {
                 capture.add_junk(line, &reason);
             }
         };
