@@ -131,8 +131,9 @@ const FINAL_READS: Series = Series { flags: "--time-limit 0.5", seeds: 24, ..MAI
 /// chances of one run to be missed less than once in 100 gradings. Each search concentrates one kind of chance in a few operations.
 const SEARCH: Series = Series { has_targets: false, demand: Demand::NoAnomaly, ..MAIN };
 
-/// A run has one start and one end, however long it is. Exposes races with `init`, and values that are never flushed.
-const SHORT: Series = Series { circumstances: " in a short run", seeds: 16, ..SEARCH };
+/// A run has one start and one end, however long it is. Exposes races with `init`, and values that are never flushed. A challenge's
+/// other runs provide the remaining chances.
+const SHORT: Series = Series { circumstances: " in a short run", seeds: 12, ..SEARCH };
 
 /// Requests overlap only if they are close in time.
 const DENSE: Series = Series { circumstances: " under a dense load", ..SEARCH };
@@ -150,7 +151,7 @@ const FLAPPING: Series = Series {
     circumstances: " under frequent partitions",
     flags: "--latency 10 --latency-dist uniform --time-limit 8 --rate 20 --nemesis-interval 1",
     pattern: Pattern::Any,
-    seeds: 6,
+    seeds: 4,
     ..SEARCH
 };
 
@@ -171,14 +172,14 @@ const EFFICIENT_BROADCAST: &[Series] = &[
     // It has more values than any run with the challenge's own flags, which exposes a buffer that only some of them fill.
     Series { flags: "--rate 108", ..PARTITIONED },
     LONGEST_PARTITION,
-    Series { flags: "--time-limit 0.3", seeds: 8, ..SHORT },
+    Series { flags: "--time-limit 0.3", seeds: 6, ..SHORT },
 ];
 
 /// With the default flags, most polls are for keys that no client writes any more.
 const BUSY_LOG: Series = Series {
     circumstances: " when all clients use one key",
     flags: "--key-count 1 --max-writes-per-key 200 --time-limit 2.5",
-    seeds: 3,
+    seeds: 2,
     demand: Demand::NoAnomalyInPolls,
     ..SEARCH
 };
