@@ -74,9 +74,10 @@ fn status(address: &str, host: &str, path: &str) -> String {
     let mut stream = TcpStream::connect(address).expect("somebody listens");
     write!(stream, "GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n")
         .expect("it can be sent");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("there is an answer");
-    answer.split(' ').nth(1).expect("a status").to_owned()
+    // The body is not text: a chunk of the transfer encoding can end inside a character.
+    let mut answer = Vec::new();
+    stream.read_to_end(&mut answer).expect("there is an answer");
+    String::from_utf8_lossy(&answer).split(' ').nth(1).expect("a status").to_owned()
 }
 
 #[test]
