@@ -120,8 +120,8 @@ fn a_missing_file_never_silently_runs_a_plugin_of_the_host() {
     fs::create_dir(project.path().join("plugins")).unwrap();
     let (has_run, error) = run("plugins/broadcast.wasm");
     assert!(!has_run && error.contains("pass only its name: --plugin broadcast"), "{error}");
-    let (has_run, error) = run("plugins/mine.wasm");
-    assert!(!has_run && error.contains("no plugin plugins/mine.wasm; tried"), "{error}");
+    let (has_run, error) = run("plugins/absent.wasm");
+    assert!(!has_run && error.contains("no plugin plugins/absent.wasm; tried"), "{error}");
     let (has_run, log) = run("broadcast");
     assert!(has_run && !log.contains("there is no"), "{log}");
 }
