@@ -273,6 +273,13 @@ impl Entry {
         Ok(file)
     }
 
+    /// Removes the artefacts of an entry whose contents can change.
+    fn clear(&self) {
+        for path in artefacts(&self.dir).into_iter().flatten() {
+            let _ = fs::remove_file(path);
+        }
+    }
+
     fn store(&self, artefact: &[u8]) -> io::Result<()> {
         let mut file = tempfile::NamedTempFile::new_in(&self.dir)?;
         file.write_all(artefact)?;

@@ -1,11 +1,9 @@
 //! A count of the work that some code has done, which all processes that use the cache add to. It is an ordinary entry whose
 //! artefact holds the number, so it is checked and evicted like any other.
 
-use std::fs;
-
 use wasmtime::Engine;
 
-use super::{Cache, Entry, artefacts, key};
+use super::{Cache, Entry, key};
 
 /// A number in the cache. It is only a hint: one that is missing or damaged reads as zero, and a failed write is ignored.
 pub(crate) struct Counter(Entry);
@@ -23,14 +21,16 @@ impl Counter {
     pub fn add(&self, amount: u64) {
         let Ok(_lock) = self.0.lock() else { return };
         let sum = self.get().saturating_add(amount);
-        artefacts(&self.0.dir).into_iter().flatten().for_each(|old| drop(fs::remove_file(old)));
+        self.0.clear();
         let _ = self.0.store(&sum.to_le_bytes());
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::Sandbox;
+    use std::fs;
+
+    use super::super::{Sandbox, artefacts};
     use super::*;
 
     #[test]

@@ -2,20 +2,17 @@
 
 use std::fs;
 
-use super::{Cache, Entry, artefacts};
+use super::{Cache, Entry};
 
 /// The bytes that were stored under `key`, unless they are damaged.
 pub fn load(cache: &Cache, key: &blake3::Hash) -> Option<Vec<u8>> {
-    let path = entry(cache, key)?.undamaged()?;
-    fs::read(path).ok()
+    entry(cache, key)?.load_bytes()
 }
 
 /// Replaces the bytes under `key`, or removes them. If that fails, a later command repeats the work.
 pub fn store(cache: &Cache, key: &blake3::Hash, bytes: Option<&[u8]>) {
     let Some(entry) = entry(cache, key) else { return };
-    for old in artefacts(&entry.dir).into_iter().flatten() {
-        let _ = fs::remove_file(old);
-    }
+    entry.clear();
     match bytes {
         Some(bytes) if fs::create_dir_all(&entry.dir).is_ok() => cache.keep(&entry, bytes),
         _ => _ = fs::remove_dir(&entry.dir),
