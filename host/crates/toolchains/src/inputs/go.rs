@@ -77,8 +77,7 @@ pub(crate) fn of_program(source: &Path, directory: &Path, has_ported_packages: b
 
 /// The same for the package with this import path, as seen from `directory`, which is canonical.
 pub fn inputs_of_go_package(directory: &Path, package: &str) -> Result<Inputs> {
-    // That is the name of its build directory.
-    let source = directory.join(format!("\0{package}"));
+    let source = BuildDirectory::source_of_package(directory, package);
     list(&source, directory, Some(package), true)
 }
 

@@ -135,8 +135,7 @@ pub(super) fn build(
 /// Builds the `main` package with this import path, as seen from `directory`.
 pub(super) fn build_package(directory: &Path, package: &str, model: ProcessModel) -> Result<Module> {
     let mut build = Build::new(directory)?;
-    // No path contains a NUL, so no program shares this build directory.
-    let cache = BuildDirectory::open(&directory.join(format!("\0{package}")))?;
+    let cache = BuildDirectory::open(&BuildDirectory::source_of_package(directory, package))?;
     let environment = build.isolate(directory, &cache.path)?;
     build.add_tags(&[], &environment)?;
     build.select_package(package, &environment)?;
@@ -523,11 +522,6 @@ impl Build {
         Ok(())
     }
 
-    /// The arguments that name the code.
-    fn targets(&self) -> Vec<String> {
-        self.targets.clone()
-    }
-
     fn compile(
         &self,
         attempt: Attempt,
@@ -562,7 +556,7 @@ impl Build {
         probes: &mut Probes,
     ) -> Result<PathBuf> {
         let flags = self.flags.iter().copied().map(str::to_owned).chain(self.tag_flag(attempt));
-        let selection: Vec<_> = flags.chain(self.targets()).collect();
+        let selection: Vec<_> = flags.chain(self.targets.clone()).collect();
         let go = || {
             let mut go = self.wasm_command();
             go.envs(substitutes.module_cache.iter().map(|cache| ("GOMODCACHE", cache)));
@@ -582,7 +576,7 @@ impl Build {
         list.env("CGO_ENABLED", "1").args(["list", "-e", "-deps", "-f"]);
         list.arg("{{if and .CgoFiles (not .Standard)}}{{.ImportPath}}{{end}}")
             .args(&self.flags)
-            .args(self.targets());
+            .args(&self.targets);
         let cgo = run(&mut list)?.unwrap_or_default();
         let cause = match cgo.split_whitespace().next() {
             Some(package) => format!("the package {package} uses cgo, which WebAssembly does not support"),
@@ -593,7 +587,7 @@ impl Build {
                     .args(&self.flags)
                     .arg("-o")
                     .arg(cache.join("native"));
-                if let Err(messages) = run(native.args(self.targets()))? {
+                if let Err(messages) = run(native.args(&self.targets))? {
                     return Ok(compile_error(source, &messages));
                 }
                 let first = messages
@@ -607,7 +601,7 @@ impl Build {
 
     fn native(&self) -> Native {
         let binary = quoted(&self.directory.join("node.bin"));
-        let targets = shlex::try_join(self.targets().iter().map(String::as_str)).unwrap_or_default();
+        let targets = shlex::try_join(self.targets.iter().map(String::as_str)).unwrap_or_default();
         let tags =
             if self.tags.is_empty() { String::new() } else { format!(" -tags {}", self.tags.join(",")) };
         let build = format!("go build -C {}{tags} -o node.bin {targets}", quoted(&self.directory));

@@ -172,7 +172,7 @@ impl<'e> Port<'e> {
             go.env("GOMODCACHE", cache);
             selection.push("-modcacherw".to_owned());
         }
-        Graph::list(go, &[selection, build.targets()].concat())
+        Graph::list(go, &[selection, build.targets.clone()].concat())
     }
 
     /// The path in Go's own module cache that corresponds to one in the private cache. Other paths stay as they are.
@@ -290,7 +290,7 @@ fn sources_in(directory: &Path) -> impl Iterator<Item = PathBuf> {
 
 fn compiles_natively(build: &Build, package: &Package) -> Result<bool> {
     let targets = match package.import_path.as_str() {
-        path if path == LISTED_FILES || path.starts_with("_/") => build.targets(),
+        path if path == LISTED_FILES || path.starts_with("_/") => build.targets.clone(),
         path => vec![path.to_owned()],
     };
     // Unlike `go build`, this neither links nor writes a file.
