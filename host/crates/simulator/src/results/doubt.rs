@@ -10,7 +10,7 @@ use glomers_checker::history::{Kind, Outline};
 
 use super::replication;
 use crate::nemesis::Span;
-use crate::workload::{Errors, RPC_TIMEOUT_MS, Workload};
+use crate::workload::{Errors, RPC_TIMEOUT_MS, Workload, must_succeed};
 use crate::{Run, Test};
 
 /// A node is named once this many operations of a kind have failed at it, and none has succeeded.
@@ -34,16 +34,15 @@ pub(super) fn of(
     if warnings.iter().any(Finding::says_that_nothing_was_judged) {
         return Some("nothing was checked".to_owned());
     }
-    let must_succeed = |f: &str| !workload.operation(f).is_some_and(|kind| kind.may_always_fail);
     let is_refused = |f: &str| {
         let counts = &stats.by_f[f];
-        must_succeed(f) && errors.unexpected(f, counts) * 2 > counts.count
+        must_succeed(workload, f) && errors.unexpected(f, counts) * 2 > counts.count
     };
     if let Some(refused) = stats.by_f.keys().find(|f| is_refused(f) && !is_excused(run, f)) {
         return Some(format!("most `{refused}` operations did not succeed"));
     }
     let descriptor = test.workload.descriptor()?;
-    let has_idle_node = || idle_nodes(run, must_succeed).or_else(|| unanswered_final_reads(run));
+    let has_idle_node = || idle_nodes(run, workload).or_else(|| unanswered_final_reads(run));
     let forgets_commits =
         |warning: &&Finding| warning.kind == Anomaly::ImpossibleCommit && warning.which.is_some();
     (descriptor.is_served_by_every_node.then(has_idle_node).flatten())
@@ -92,7 +91,7 @@ struct Outcomes {
 }
 
 /// Names the nodes at which a kind of operation never succeeded. The other nodes take over the load, so the totals hide them.
-fn idle_nodes(run: &Run, must_succeed: impl Fn(&str) -> bool) -> Option<String> {
+fn idle_nodes(run: &Run, workload: &dyn Workload) -> Option<String> {
     let mut all: BTreeMap<(&str, &str), Outcomes> = BTreeMap::new();
     for (begin, end) in run.history.completed() {
         let Some(node) = run.history.node_of(end.process) else { continue };
@@ -106,7 +105,7 @@ fn idle_nodes(run: &Run, must_succeed: impl Fn(&str) -> bool) -> Option<String> 
     }
     all.retain(|(f, _), outcomes| {
         let is_tried = outcomes.failures >= MIN_FAILURES || outcomes.timeouts >= MIN_TIMEOUTS;
-        must_succeed(f) && is_tried && !outcomes.has_succeeded && outcomes.has_failed_outside_faults
+        must_succeed(workload, f) && is_tried && !outcomes.has_succeeded && outcomes.has_failed_outside_faults
     });
     let (f, _) = all.keys().next()?;
     let nodes = and_others(all.keys().filter(|(other, _)| other == f).map(|(_, node)| *node))?;

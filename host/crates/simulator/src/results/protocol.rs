@@ -12,7 +12,7 @@ use rustc_hash::FxHashSet;
 
 use crate::offence::{Kind, Offence};
 use crate::rejection::ProtocolViolations;
-use crate::workload::Workload;
+use crate::workload::{Workload, must_succeed};
 use crate::{Run, Strict, Test};
 
 /// The rules for one run.
@@ -87,7 +87,6 @@ fn lacks_replies(test: &Test, workload: &dyn Workload, run: &Run) -> bool {
     for (invocation, end) in run.history.completed().filter(|(_, end)| end.kind == Completion::Ok) {
         *has_success.entry(end.f).or_default() |= !unread.contains(&invocation.index);
     }
-    let must_succeed = |f: &str| !workload.operation(f).is_some_and(|kind| kind.may_always_fail);
     matches!(test.availability, Some(Availability::Total))
-        || has_success.into_iter().any(|(f, has_success)| !has_success && must_succeed(f))
+        || has_success.into_iter().any(|(f, has_success)| !has_success && must_succeed(workload, f))
 }

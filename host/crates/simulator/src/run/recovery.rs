@@ -239,7 +239,7 @@ impl Loop<'_> {
         self.update_connections();
     }
 
-    fn end_faults(&mut self) {
+    pub(super) fn end_faults(&mut self) {
         self.heal();
         for fault in self.incidents.faults.lasting() {
             self.end_fault(fault);

@@ -79,8 +79,7 @@ impl Loop<'_> {
             }
             if self.phase != Phase::Preparation {
                 self.world.network.clear_permanent_faults();
-                self.heal();
-                self.incidents.faults.lasting().into_iter().for_each(|fault| self.end_fault(fault));
+                self.end_faults();
             }
             self.advance(self.world.now_ns + SECOND_NS, Self::has_failed);
         }

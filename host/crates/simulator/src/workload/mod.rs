@@ -77,6 +77,11 @@ pub fn stats_without(workload: &dyn Workload, history: &History, left_out: &[&st
     stats::check(history, &exempt.chain(left_out.iter().copied()).collect::<Vec<_>>())
 }
 
+/// Whether [`stats`] requires a success of the operation `f`.
+pub(crate) fn must_succeed(workload: &dyn Workload, f: &str) -> bool {
+    !workload.operation(f).is_some_and(|kind| kind.may_always_fail)
+}
+
 /// The share of the operations that succeeded, apart from those in `left_out`.
 pub fn availability_without(
     history: &History,

@@ -219,7 +219,7 @@ impl Stack {
 
     /// A loopback port that was dialled, and on which nothing has ever listened. On a real machine, another program may.
     pub fn missing_service(&self) -> Option<u16> {
-        self.local_services.iter().find(|(_, has_listened)| !**has_listened).map(|(port, _)| *port)
+        self.missing_services().first().copied()
     }
 
     /// Does what is due at this time on the process's clock. Returns whether a socket may have become ready.
