@@ -76,11 +76,9 @@ impl Subject {
                 protects_swaps: true,
             }),
             Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),
-            Subject::SimulatedProgram { name, program } => Arc::new(ProgramSubject {
-                name: name.clone(),
-                program: SimulatedProgram::clone(program),
-                server: None,
-            }),
+            Subject::SimulatedProgram { name, program } => {
+                Arc::new(ProgramSubject::new(name.clone(), SimulatedProgram::clone(program)))
+            }
         }
     }
 }

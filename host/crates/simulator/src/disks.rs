@@ -45,8 +45,7 @@ pub struct SimulatedDisk {
     /// Whether a write survives only together with the earlier writes to its keys.
     orders_keys: bool,
     /// Whether syncs are fast before the load and after the faults. A server need not work on a disk slower than its timeouts.
-    #[doc(hidden)]
-    pub can_calm: bool,
+    pub(crate) can_calm: bool,
     /// Syncs that have been asked for and nobody has heard of.
     pub asked: Vec<u64>,
     /// The time on the run's clock.

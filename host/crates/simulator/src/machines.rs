@@ -8,6 +8,7 @@ use crate::nemesis::Fault;
 
 /// The ports of a node's machine.
 #[derive(Debug)]
+#[non_exhaustive]
 pub struct Ports {
     /// Where it listens.
     pub listeners: Vec<SocketAddrV4>,
@@ -19,6 +20,7 @@ pub struct Ports {
 
 /// How the nodes of a cluster are started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub enum Startup {
     /// All start together, and every exit is a crash.
     #[default]
@@ -38,10 +40,14 @@ pub trait Machines {
     fn has_clients(&self) -> bool;
 
     /// How the nodes are started.
-    fn startup(&self) -> Startup;
+    fn startup(&self) -> Startup {
+        Startup::Unsupervised
+    }
 
     /// Whether a node's last process chose to exit, as `log.Fatal` does. A panic or a limitation of the simulator is no choice.
-    fn has_given_up(&self, node: usize) -> bool;
+    fn has_given_up(&self, _node: usize) -> bool {
+        false
+    }
 
     /// Hands over the segments that leave now, and each time at which a machine newly wants [`Machines::wake`].
     fn flush(
@@ -69,8 +75,10 @@ pub trait Machines {
     /// Applies a fault that damages files to one file of a node that is down. Returns what was done, if it has a file.
     fn damage_file(&mut self, node: usize, fault: Fault, seed: u64) -> Option<String>;
 
-    /// The ports of each node.
-    fn ports(&self) -> Vec<Ports>;
+    /// The ports of each node, if they are known.
+    fn ports(&self) -> Vec<Ports> {
+        Vec::new()
+    }
 
     /// The first node that was refused something which may work natively, and a clause about it that follows its name.
     fn limitation(&mut self) -> Option<(usize, String)>;

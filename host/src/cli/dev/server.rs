@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use glomers_campaign::project_file;
+use glomers_campaign::subject::server::{beside, is_package_path};
 use glomers_campaign::trial::spec::toml_file;
 use glomers_runtime::program::ProcessModel;
 use glomers_toolchains::program::{self as toolchain, Program, inputs_of};
@@ -80,7 +81,7 @@ impl Server {
 
     fn packages(&self) -> Vec<Package> {
         let Ok(Some(Table { package, client, .. })) = read(&self.typed) else { return Vec::new() };
-        let server = package.map(|package| match package.starts_with(['.', '/']) {
+        let server = package.map(|package| match is_package_path(&package) {
             true => Package::Directory(beside(&self.typed, package)),
             false => Package::Imported(package),
         });
@@ -129,10 +130,4 @@ fn read(file: &Path) -> Result<Option<Table>> {
         server: Option<Table>,
     }
     Ok(toml_file::read::<File>(file)?.server)
-}
-
-/// A path of the table, spelled as the tests spell it, so that they reuse its build.
-fn beside(file: &Path, path: impl AsRef<Path>) -> PathBuf {
-    let path: PathBuf = file.with_file_name(path.as_ref()).components().collect();
-    if path.as_os_str().is_empty() { ".".into() } else { path }
 }

@@ -6,12 +6,14 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, anyhow, bail};
 use glomers_protocol::HOST;
-use glomers_runtime::program::{Executable, Options, ProcessModel, code_hash, properties};
+use glomers_runtime::program::{Executable, Options, ProcessModel, code_hash};
 use glomers_runtime::sandbox::Cache;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::nemesis::{Faults, Requirement, describe};
-use glomers_simulator::programs::{ProgramCluster, Server, SimulatedProgram, cluster_keeps_state};
+use glomers_simulator::programs::{
+    ProgramCluster, Server, ServerSetup, SimulatedProgram, cluster_keeps_state,
+};
 use glomers_toolchains::coverage::{Probes, program_for};
 use glomers_toolchains::program::{Native, Unsupported};
 
@@ -46,6 +48,19 @@ pub struct ProgramSubject {
     pub program: SimulatedProgram,
     /// Its client program and files, if the program is a server.
     pub server: Option<Server>,
+    /// How a server's nodes start.
+    pub setup: ServerSetup,
+}
+
+impl ProgramSubject {
+    /// A program that speaks Maelstrom's protocol itself.
+    pub fn new(name: PluginName, program: SimulatedProgram) -> ProgramSubject {
+        ProgramSubject { name, program, server: None, setup: ServerSetup::default() }
+    }
+
+    fn nodes(&self, test: &Test) -> ProgramCluster<'_> {
+        self.setup.apply(ProgramCluster::with_server(&self.program, self.server.as_ref(), test))
+    }
 }
 
 /// What `--program` means with this path: a program, or a TOML file that describes a server.
@@ -87,7 +102,7 @@ impl Source for ProgramSource {
         let name = PluginName { name: path.display().to_string(), hash: Some(built.hash) };
         let program =
             SimulatedProgram { executable: built.executable, options, fallback: advice(&built.native) };
-        Ok(Arc::new(ProgramSubject { name, program, server: None }))
+        Ok(Arc::new(ProgramSubject::new(name, program)))
     }
 }
 
@@ -113,12 +128,7 @@ impl Subject for ProgramSubject {
     }
 
     fn cluster<'a>(&'a self, test: &'a Test) -> Box<dyn Cluster + 'a> {
-        let mut cluster = ProgramCluster::with_server(&self.program, self.server.as_ref(), test);
-        let can_calm = self.has_sockets() && properties(self.program.executable.model()).has_calm_disks;
-        for node in 0..test.options.nodes.len() {
-            cluster.disk(node).into_iter().for_each(|disk| disk.can_calm = can_calm);
-        }
-        Box::new(WithSourcePaths::new(cluster, Path::new(&self.name.name)))
+        Box::new(WithSourcePaths::new(self.nodes(test), Path::new(&self.name.name)))
     }
 
     fn keeping(&self, request: &Request, spec: &TestSpec) -> Keeping {
@@ -155,7 +165,7 @@ impl Subject for ProgramSubject {
     }
 
     fn uses_disk(&self, test: &Test) -> bool {
-        cluster_keeps_state(|| ProgramCluster::with_server(&self.program, self.server.as_ref(), test), test)
+        cluster_keeps_state(|| self.nodes(test), test)
     }
 
     fn instrumented(&self, _: &Test, loader: &dyn Loader) -> Result<(Arc<dyn Subject>, Probes)> {
@@ -168,7 +178,7 @@ impl Subject for ProgramSubject {
             Ok((Executable::command(&Cache::for_user(), &built.wasm)?.with_model(model), built.probes))
         })?;
         let program = SimulatedProgram { executable, ..self.program.clone() };
-        Ok((Arc::new(ProgramSubject { name: self.name.clone(), program, server: None }), probes))
+        Ok((Arc::new(ProgramSubject::new(self.name.clone(), program)), probes))
     }
 }
 

@@ -12,7 +12,7 @@ use anyhow::{Context, Result, bail, ensure};
 use glomers_protocol::HOST;
 use glomers_runtime::program::{ProcessModel, properties};
 use glomers_simulator::Test;
-use glomers_simulator::programs::{FirstNode, Placeholders, Server, SimulatedProgram, Startup};
+use glomers_simulator::programs::{FirstNode, Placeholders, Server, ServerSetup, SimulatedProgram, Startup};
 use glomers_simulator::workload::Definition;
 use glomers_toolchains::program::Native;
 use serde::de::value::MapAccessDeserializer;
@@ -111,10 +111,21 @@ impl ServerTable {
             (None, Client::BuiltIn(client)) if client.join.is_some() => Startup::InTurn,
             _ if self.first.is_some() => Startup::InTurn,
             // Such a table may have stored schedules from a release that restarted no server.
-            (None, Client::Program(_)) if model <= ProcessModel::V2 => Startup::Unsupervised,
+            (None, Client::Program(_)) if !properties(model).supervises_servers => Startup::Unsupervised,
             _ => Startup::Together,
         }
     }
+}
+
+/// Whether the `package` key holds a path instead of an import path.
+pub fn is_package_path(package: &str) -> bool {
+    package.starts_with(['.', '/'])
+}
+
+/// Resolves a path in the table of `file`. Builds are reused by this spelling.
+pub fn beside(file: &Path, path: impl AsRef<Path>) -> PathBuf {
+    let path: PathBuf = file.with_file_name(path.as_ref()).components().collect();
+    if path.as_os_str().is_empty() { ".".into() } else { path }
 }
 
 /// A TOML file with a `[server]` table.
@@ -166,7 +177,7 @@ impl ServerSource {
                 || file.ends_with("go.work")
         };
         let mut entries = fs::read_dir(&path).into_iter().flatten().flatten();
-        let is_path = self.table.package.starts_with(['.', '/']) || path.is_file();
+        let is_path = is_package_path(&self.table.package) || path.is_file();
         ensure!(
             !is_path || !path.exists() || is_go(&path) || entries.any(|entry| is_go(&entry.path())),
             "{} is not the source of a Go package, and only Go servers can be simulated. To check a server in another language, \
@@ -177,8 +188,7 @@ impl ServerSource {
     }
 
     fn beside(&self, path: impl AsRef<Path>) -> PathBuf {
-        let path: PathBuf = self.file.with_file_name(path.as_ref()).components().collect();
-        if path.as_os_str().is_empty() { ".".into() } else { path }
+        beside(&self.file, path)
     }
 
     fn read_files(&self, key: &str, files: &BTreeMap<String, PathBuf>) -> Result<Vec<(String, Vec<u8>)>> {
@@ -290,7 +300,7 @@ impl Source for ServerSource {
             Client::BuiltIn(_) => client::unpack()?,
         };
         let client = loader.build_program(&client, model, &advice).with_context(|| place("client"))?;
-        let built = match package.starts_with(['.', '/']) {
+        let built = match is_package_path(package) {
             true => loader.build_program(&self.beside(package), model, &advice),
             false => loader.build_go_package(&self.beside("."), package, model, &advice),
         };
@@ -319,17 +329,11 @@ impl Source for ServerSource {
         };
         let program =
             |executable, options| SimulatedProgram { executable, options, fallback: FALLBACK.to_owned() };
-        let server = Server {
-            client: program(client.executable, client_options),
-            has_built_in_client,
-            files,
-            first,
-            startup: self.table.startup(model),
-        };
         Ok(Arc::new(ProgramSubject {
             name,
             program: program(built.executable, options),
-            server: Some(server),
+            server: Some(Server { client: program(client.executable, client_options), files }),
+            setup: ServerSetup { has_built_in_client, first, startup: self.table.startup(model) },
         }))
     }
 }

@@ -62,6 +62,8 @@ pub struct Properties {
     pub reports_go_stub_errors: bool,
     /// Output is parsed as leniently as Maelstrom does it. Otherwise a line must be exactly one message in standard JSON.
     pub parses_lines_leniently: bool,
+    /// A server that exits while it starts is restarted, even if its table does not say how the nodes start.
+    pub supervises_servers: bool,
 }
 
 const V1: Properties = Properties {
@@ -93,6 +95,7 @@ const V1: Properties = Properties {
     has_calm_disks: false,
     reports_go_stub_errors: false,
     parses_lines_leniently: false,
+    supervises_servers: false,
 };
 
 const V2: Properties = Properties {
@@ -124,6 +127,7 @@ const V2: Properties = Properties {
     has_calm_disks: false,
     reports_go_stub_errors: false,
     parses_lines_leniently: false,
+    supervises_servers: false,
 };
 
 const V3: Properties = Properties {
@@ -133,6 +137,7 @@ const V3: Properties = Properties {
     has_calm_disks: true,
     reports_go_stub_errors: true,
     parses_lines_leniently: true,
+    supervises_servers: true,
     ..V2
 };
 

@@ -6,7 +6,7 @@ use smol_str::SmolStr;
 
 use super::clock::Clock;
 use super::streams::{Ending, Streams};
-use super::{Server, SimulatedProgram};
+use super::{Server, ServerSetup, SimulatedProgram};
 use crate::cluster::{Death, Output};
 use crate::log::Line;
 
@@ -64,13 +64,18 @@ impl Client {
     }
 
     /// Passes on its messages. If it has ended, returns why, as a clause that follows the node's name.
-    pub fn drain(&mut self, server: &Server, take: &mut dyn FnMut(Output<'_>)) -> Option<Death> {
+    pub fn drain(
+        &mut self,
+        server: &Server,
+        setup: &ServerSetup,
+        take: &mut dyn FnMut(Output<'_>),
+    ) -> Option<Death> {
         let exit = self.process.as_ref().and_then(Process::exit);
         self.streams.read_stdout(&server.client, &self.output.stdout, exit.is_some(), take);
         self.output.stdout.clear();
         let Ending { predicate, details, .. } = self.streams.ending(exit?, &server.client);
         // The built-in client exits like this if one of its checks fails, and its last line says which.
-        let is_mismatch = server.has_built_in_client && matches!(exit?.stop, Stop::Status(1));
+        let is_mismatch = setup.has_built_in_client && matches!(exit?.stop, Stop::Status(1));
         if let Some(line) = self.streams.log.last().filter(|_| is_mismatch) {
             self.process = None;
             let reason = format!("failed a check of [server.client] before the load: {}", line.text);

@@ -51,7 +51,7 @@ impl Machines for ProgramCluster<'_> {
     }
 
     fn startup(&self) -> Startup {
-        self.server.map(|server| server.startup).unwrap_or_default()
+        self.setup.startup
     }
 
     fn has_given_up(&self, node: usize) -> bool {
@@ -137,7 +137,8 @@ impl Machines for ProgramCluster<'_> {
             FileDamage::Truncation => Damage::Truncation,
         };
         let is_provided = |path: &str| {
-            self.server.is_some_and(|server| server.files_of(node).any(|(given, _)| given == path))
+            self.server
+                .is_some_and(|server| self.setup.files_of(server, node).any(|(given, _)| given == path))
         };
         let disk = &mut self.nodes[node].disk;
         let (changes, text) =

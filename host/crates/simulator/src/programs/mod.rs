@@ -19,7 +19,7 @@ use self::client::Client;
 use self::clock::Clock;
 use self::pipe::Pipe;
 pub use self::placeholders::Placeholders;
-pub use self::server::{FirstNode, Server};
+pub use self::server::{FirstNode, Server, ServerSetup};
 pub use crate::machines::Startup;
 use glomers_protocol::interface::Origin;
 use glomers_protocol::segment::client_of;
@@ -66,6 +66,7 @@ pub struct SimulatedProgram {
 pub struct ProgramCluster<'p> {
     program: &'p SimulatedProgram,
     server: Option<&'p Server>,
+    setup: &'p ServerSetup,
     options: Options,
     /// The mean latency between nodes.
     latency_ms: u64,
@@ -127,16 +128,21 @@ impl<'p> ProgramCluster<'p> {
         server.iter().for_each(|server| server.client.executable.prepare_for(0));
         let (names, has_sockets) = (&test.options.nodes, program.executable.has_sockets());
         let model = program.executable.model();
+        let new_disk = || {
+            let mut disk = match properties(model).syncs_each_file {
+                false => SimulatedDisk::new(program.options.disk),
+                true => SimulatedDisk::with_ordered_keys(program.options.disk),
+            };
+            disk.can_calm = has_sockets && properties(model).has_calm_disks;
+            disk
+        };
         let slot = |(index, name): (u64, &String)| Slot {
             name: name.into(),
             process: None,
             starts: 0,
             now_ns: 0,
             clock: Clock::new(test.seed.stream("clock offset", index).random_range(0..MAX_CLOCK_OFFSET_NS)),
-            disk: match properties(model).syncs_each_file {
-                false => SimulatedDisk::new(program.options.disk),
-                true => SimulatedDisk::with_ordered_keys(program.options.disk),
-            },
+            disk: new_disk(),
             input: Pipe::new(model, test, index),
             output: program::Output::default(),
             streams: Streams::default(),
@@ -153,6 +159,7 @@ impl<'p> ProgramCluster<'p> {
         ProgramCluster {
             program,
             server,
+            setup: &server::DEFAULT_SETUP,
             options,
             latency_ms: test.options.latency_ms,
             seed: test.seed,
@@ -214,7 +221,7 @@ impl<'p> ProgramCluster<'p> {
     fn create_process(&mut self, node: usize, seed: u64) -> Process {
         let (slot, executable) = (&mut self.nodes[node], &self.program.executable);
         let placeholders = Placeholders { nodes: &self.names, node };
-        let expanded = self.server.map(|server| server.options_of(placeholders, &self.options));
+        let expanded = self.server.is_some().then(|| self.setup.options_of(placeholders, &self.options));
         let mut process =
             Process::new(executable, expanded.as_ref().unwrap_or(&self.options), seed, slot.disk.contents());
         if self.has_sockets {
@@ -226,13 +233,13 @@ impl<'p> ProgramCluster<'p> {
         }
         if let Some(server) = self.server {
             process.close_input();
-            server
-                .files_of(node)
+            self.setup
+                .files_of(server, node)
                 .for_each(|(path, bytes)| process.provide_file(path, &placeholders.expand_file(bytes)));
             slot.client.get_or_insert_with(|| {
                 let stack = SharedStack::new(Arc::clone(&self.hosts), Hosts::client_address(node));
                 let seed = self.seed.stream("client program", node as u64).next_u64();
-                let options = server.client_options(placeholders, self.latency_ms);
+                let options = self.setup.client_options(server, placeholders, self.latency_ms);
                 Client::new(client_of(&slot.name).into(), &server.client, &options, seed, stack)
             });
         }
@@ -349,7 +356,7 @@ impl Cluster for ProgramCluster<'_> {
             }
             // The server is what is tested, so a run without its client has no verdict.
             if let (Some(client), Some(server)) = (&mut slot.client, self.server)
-                && let Some(death) = client.drain(server, &mut |output| take(node, output))
+                && let Some(death) = client.drain(server, self.setup, &mut |output| take(node, output))
             {
                 slot.trap_cause = Some(TrapCause::Unsupported);
                 take(node, Output::Death(death));

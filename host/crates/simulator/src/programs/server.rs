@@ -1,18 +1,25 @@
 //! A server that knows nothing of Maelstrom: its configuration for each node, and its client program.
 
+use std::sync::LazyLock;
+
 use glomers_runtime::program::Options;
 
-use super::{Placeholders, SimulatedProgram, Startup};
+use super::{Placeholders, ProgramCluster, SimulatedProgram, Startup};
 
 /// What a server needs besides its own [`SimulatedProgram`], whose arguments and variables may have placeholders.
 #[derive(Clone)]
 pub struct Server {
     /// The program that turns each node's Maelstrom requests into calls to the server.
     pub client: SimulatedProgram,
-    /// Whether that is the built-in client, whose arguments have placeholders too.
-    pub has_built_in_client: bool,
     /// The files on a new node's disk, by their absolute paths. Those that are text may have placeholders.
     pub files: Vec<(String, Vec<u8>)>,
+}
+
+/// How the nodes and the clients of a [`Server`] start. It is a separate type because a released struct cannot gain fields.
+#[derive(Clone, Default)]
+pub struct ServerSetup {
+    /// Whether the client is the built-in one, whose arguments have placeholders too.
+    pub has_built_in_client: bool,
     /// What differs on the first node.
     pub first: FirstNode,
     /// How the nodes are started.
@@ -30,7 +37,16 @@ pub struct FirstNode {
     pub files: Vec<(String, Vec<u8>)>,
 }
 
-impl Server {
+/// The setup of a cluster that was created without one.
+pub(super) static DEFAULT_SETUP: LazyLock<ServerSetup> = LazyLock::new(ServerSetup::default);
+
+impl ServerSetup {
+    /// Applies the setup to a cluster that has not started.
+    pub fn apply<'p>(&'p self, mut cluster: ProgramCluster<'p>) -> ProgramCluster<'p> {
+        cluster.setup = self;
+        cluster
+    }
+
     /// How one node is started. `common` has the placeholders.
     pub(super) fn options_of(&self, placeholders: Placeholders<'_>, common: &Options) -> Options {
         let mut options = common.clone();
@@ -47,8 +63,13 @@ impl Server {
     }
 
     /// How one node's client is started. The built-in one derives its timeout from the latency, as the workload does.
-    pub(super) fn client_options(&self, placeholders: Placeholders<'_>, latency_ms: u64) -> Options {
-        let mut options = self.client.options.clone();
+    pub(super) fn client_options(
+        &self,
+        server: &Server,
+        placeholders: Placeholders<'_>,
+        latency_ms: u64,
+    ) -> Options {
+        let mut options = server.client.options.clone();
         if self.has_built_in_client {
             options.arguments.iter_mut().for_each(|text| *text = placeholders.expand(text));
             options.arguments.push(format!("latency={latency_ms}"));
@@ -56,8 +77,12 @@ impl Server {
         options
     }
 
-    pub(super) fn files_of(&self, node: usize) -> impl Iterator<Item = &(String, Vec<u8>)> {
+    pub(super) fn files_of<'s>(
+        &'s self,
+        server: &'s Server,
+        node: usize,
+    ) -> impl Iterator<Item = &'s (String, Vec<u8>)> {
         let own = if node == 0 { self.first.files.as_slice() } else { &[] };
-        self.files.iter().filter(move |(path, _)| own.iter().all(|(other, _)| other != path)).chain(own)
+        server.files.iter().filter(move |(path, _)| own.iter().all(|(other, _)| other != path)).chain(own)
     }
 }

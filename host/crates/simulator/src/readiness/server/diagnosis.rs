@@ -52,7 +52,7 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
     let text = crash.map(|crash| format!("{} died: {}", crash.node, crash.death.reason)).or_else(closed);
     let text = text.unwrap_or_else(|| match own.first() {
         Some(route) => conversation(route),
-        None if !facts.ports[node].missing_for_client.is_empty() => {
+        None if facts.ports.get(node).is_some_and(|ports| !ports.missing_for_client.is_empty()) => {
             "its client program dialled only localhost".to_owned()
         }
         None => {
