@@ -35,6 +35,9 @@ fn stale_reads_pass_at_the_suggested_level_and_lost_writes_do_not() {
         // These caches outlast the wait before the first final reads.
         expect(&session, 0, &format!("{DURABLE} --env CACHE=2m"), "Everything looks good");
         session.expect(0, "check store/latest", session.path());
+        // A Raft leader that appends no entry after its election also needs another write before it applies the last ones.
+        expect(&session, 0, &format!("{DURABLE} --env LAGS=1 --env LACKS=cas"), "Everything looks good");
+        session.expect(0, "check store/latest", session.path());
         expect(&session, 1, &format!("{DURABLE} --env CACHE=2m --recovery-time 10s"), "final reads of key");
         let text = expect(&session, 1, &format!("{DURABLE} --env CACHE=1s --env FORGETS=1"), "Lost write: ");
         assert!(!text.contains("Not linearizable"), "{text}");

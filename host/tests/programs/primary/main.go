@@ -6,6 +6,7 @@
 //	FOLLOWERS  "refuse" all requests, or "refuse-writes"; otherwise they forward them
 //	CACHE      how long a follower keeps the result of a read
 //	FORGETS    the primary loses its data once, after ten writes
+//	LAGS       the primary applies a write only when the next one arrives
 //	STOPS      a node that refuses everything after it has served ten requests
 package main
 
@@ -49,6 +50,7 @@ type server struct {
 	node             string
 	values           map[any]any
 	cache            map[any]cached
+	pending          body
 	requests, writes int
 }
 
@@ -84,6 +86,12 @@ func (s *server) apply(request body) body {
 	key := request["key"]
 	old, exists := s.values[key]
 	switch {
+	case request["type"] == "write" && os.Getenv("LAGS") != "":
+		if s.pending != nil {
+			s.values[s.pending["key"]] = s.pending["value"]
+		}
+		s.pending = request
+		return body{"type": "write_ok"}
 	case request["type"] == "write":
 		s.values[key] = request["value"]
 		if s.writes++; s.writes == 10 && os.Getenv("FORGETS") != "" {

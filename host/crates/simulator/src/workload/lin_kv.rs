@@ -44,6 +44,9 @@ const LEAST_TIMEOUT_MS: u64 = 1_000;
 /// 2n workers of a group in and so never begins with 11 nodes or more; there the limit is 2n.
 const PROCESSES_PER_KEY: usize = 20;
 
+/// A key that the load does not reach.
+const SPARE_KEY: i64 = 1_000_000;
+
 /// The flags of this workload.
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -130,6 +133,10 @@ impl Probes for RegisterProbes {
 
     fn unsettled_keys(&self, history: &History) -> Vec<Value> {
         durable::unsettled_keys(history)
+    }
+
+    fn spare_write(&self, number: i64) -> Option<Invocation> {
+        Some(Invocation::new("write", keyed(SPARE_KEY, number)))
     }
 }
 

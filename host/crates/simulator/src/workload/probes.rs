@@ -93,6 +93,11 @@ pub(crate) trait Probes: Sync {
     fn unsettled_keys(&self, _history: &History) -> Vec<Value> {
         Vec::new()
     }
+
+    /// A write to a key that the load does not use. Each `number` gives another value.
+    fn spare_write(&self, _number: i64) -> Option<Invocation> {
+        None
+    }
 }
 
 /// The probes of a workload that stores nothing, and of components, whose data is unknown.

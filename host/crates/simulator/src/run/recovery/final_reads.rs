@@ -5,7 +5,7 @@ use std::slice;
 
 use glomers_checker::history::{Contacts, History, Value};
 
-use super::{Check, Deadline, LONGEST_PAUSE_NS, Loop};
+use super::{Check, Deadline, LONGEST_PAUSE_NS, Loop, Probe};
 use crate::liveness::Failure;
 use crate::run::NS_PER_MS;
 
@@ -32,6 +32,7 @@ impl Loop<'_> {
         let (deadline, mut pause_ns) = (self.deadline(), FIRST_PAUSE_NS);
         let mut keys = self.unsettled_keys(check);
         while !keys.is_empty() && !self.is_interrupted() {
+            self.write_spare_key(check);
             self.pause_until(self.world.now_ns + pause_ns, deadline);
             pause_ns = pause_ns.saturating_mul(PAUSE_FACTOR);
             if self.has_passed(deadline) {
@@ -45,6 +46,17 @@ impl Loop<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Sends each node a write, whose outcome does not matter. A new Raft leader may leave the entries of earlier terms
+    /// uncommitted until it gets one, and acknowledged writes would then seem lost.
+    fn write_spare_key(&mut self, check: &mut Check) {
+        let first = self.operations.records.len();
+        let probe =
+            |node| Some(Probe::new(node, vec![(node, Some(check.data.spare_write((first + node) as i64)?))]));
+        let mut probes: Vec<Probe> = self.served_nodes().filter_map(probe).collect();
+        let is_tried = |probe: &Probe| probe.is_done() || probe.last_failure.is_some();
+        self.retry(check, &mut probes, |probes| probes.iter().all(is_tried));
     }
 
     /// Reads each key at every node. If only some nodes are stuck, the others still show whether writes were lost.

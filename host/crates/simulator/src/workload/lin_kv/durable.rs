@@ -4,7 +4,7 @@
 //! 2. The acknowledged writes, with any subset of those of unknown outcome, are linearizable. A `cas` is a write.
 //! 3. The nodes' last final reads agree, and return the value that such an order leaves.
 //!
-//! The verdict is unknown unless some write was acknowledged, and each key with such a write has a final read.
+//! The verdict is unknown unless some write of the load was acknowledged, and each key with such a write has a final read.
 
 mod register;
 #[cfg(test)]
@@ -76,7 +76,7 @@ fn check_reads(history: &History, registers: &[(Register<'_>, Ending)], malforme
         let text = format!("key {}: too many of its writes are concurrent", register.key.told());
         Finding::overall(Anomaly::Undecided, text)
     });
-    let written = registers.iter().filter(|(register, _)| register.acknowledged().next().is_some()).count();
+    let written = registers.iter().filter(|(register, _)| register.needs_final_read()).count();
     let unread = with(Ending::Unread).count();
     let no_evidence = match (written, unread) {
         (0, _) => Some("no write was acknowledged, so none could be lost".to_owned()),

@@ -118,6 +118,11 @@ impl<'h> Register<'h> {
             .filter_map(|write| Some((write, write.completion.filter(|op| op.kind == Kind::Ok)?)))
     }
 
+    /// Whether the load has an acknowledged write. The writes among the final reads only make the cluster catch up.
+    pub fn needs_final_read(&self) -> bool {
+        self.acknowledged().any(|(write, _)| !write.invocation.is_final)
+    }
+
     /// The reads that break the first rule.
     pub fn unwritten_reads(&self) -> impl Iterator<Item = &Read<'h>> {
         // The earliest write of a value is inserted last.
@@ -151,7 +156,7 @@ impl<'h> Register<'h> {
         let mut values: Vec<&Value> = self.final_reads().iter().map(|read| read.value).collect();
         values.sort();
         values.dedup();
-        if self.acknowledged().next().is_none() {
+        if !self.needs_final_read() {
             return Ending::Settled;
         }
         let is_unwritten = || self.unwritten_reads().any(|read| values.contains(&read.value));

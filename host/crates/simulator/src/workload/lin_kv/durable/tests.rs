@@ -40,6 +40,12 @@ fn a_final_read_of_an_older_value_or_of_nothing_is_a_lost_write() {
 }
 
 #[test]
+fn a_write_after_the_load_needs_no_final_read_and_is_no_evidence() {
+    assert_eq!(after_two_writes(&["1 ok write! [8,1]", "1 ok read! [7,2]"]), (Valid::True, vec![]));
+    assert_eq!(outcome(&["1 ok write! [8,1]", "1 ok read! [8,1]"]), (Valid::Unknown, vec![]));
+}
+
+#[test]
 fn a_write_that_only_some_nodes_have_is_not_lost() {
     let reads = ["1 ok read! [7,2]", "2 ok read! [7,1]"];
     assert_eq!(after_two_writes(&reads), (Valid::False, vec!["not-converged"]));
