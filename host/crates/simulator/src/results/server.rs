@@ -21,7 +21,7 @@ pub(super) fn left_out<'r>(test: &Test, run: &'r Run) -> Vec<&'r str> {
 pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
     let Some(server) = &run.journal.server else { return };
     for f in lacking(run) {
-        let answer = "the server answers it only with error 10 (not-supported)";
+        let answer = "the server or its client does not support it (error 10)";
         if Data::of(test).is_optional(f) {
             // `host check` recognizes the operation by this warning.
             let warning =
