@@ -50,7 +50,11 @@ fn a_failed_start_gets_a_diagnosis_and_its_evidence() {
                 &["n0:7000 accepts connections, but has answered no request", r#""NEXT\n""#],
             ),
             ("--env MISTAKE=hangs-up", &["closes them without an answer"]),
-            ("--env MISTAKE=refuses", &[r#"from n0:7000: "ERR no leader \u{1b}[2J\n""#]),
+            ("--env MISTAKE=half-deaf", &[r#"n0:7000 leaves requests unanswered, such as "NEXT\n""#]),
+            (
+                "--env MISTAKE=refuses",
+                &["does not take that for success", r#"from n0:7000: "ERR no leader \u{1b}[2J\n""#],
+            ),
             (
                 "--env MISTAKE=localhost",
                 &["n0 dialled localhost:7002, but it is n1 that listens", "out of scope"],

@@ -20,13 +20,13 @@ var (
 
 func answer() string {
 	switch {
-	case mistake == "deaf":
+	case mistake == "deaf", mistake == "half-deaf" && count.Add(1)%2 == 0:
 		time.Sleep(time.Hour)
 	case mistake == "polls":
 		for {
 			time.Sleep(20 * time.Microsecond)
 		}
-	case mistake == "refuses":
+	case mistake == "refuses", mistake == "half-deaf":
 		return "ERR no leader \x1b[2J"
 	case number != "1":
 		return "MOVED n0"

@@ -17,6 +17,9 @@ const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the o
 /// Words with which flag parsers reject a command line.
 const COMPLAINTS: [&str; 7] = ["flag", "error", "invalid", "unknown", "required", "missing", "must"];
 
+/// How many of a route's last requests show whether the server still fails to answer.
+const RECENT_EXCHANGES: usize = 6;
+
 pub(super) struct Diagnosis {
     pub text: String,
     /// Whether an address is misconfigured, which neither a fault nor more time explains.
@@ -51,7 +54,11 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
     };
     let text = crash.map(|crash| format!("{} died: {}", crash.node, crash.death.reason)).or_else(closed);
     let text = text.unwrap_or_else(|| match own.first() {
-        Some(route) => conversation(route),
+        Some(route) => route
+            .has_replies()
+            .then(|| own.iter().copied().find_map(unanswered))
+            .flatten()
+            .unwrap_or_else(|| conversation(route)),
         None if facts.ports.get(node).is_some_and(|ports| !ports.missing_for_client.is_empty()) => {
             "its client program dialled only localhost".to_owned()
         }
@@ -117,6 +124,15 @@ fn closed_port(facts: &Facts<'_>, route: &Route) -> Option<String> {
         }
         false => format!("{}, because {to} has not opened that port; see its log", attempt(route)),
     })
+}
+
+/// A request that keeps getting no reply. Other replies, such as a follower's refusal, are then not the cause.
+fn unanswered(route: &Route) -> Option<String> {
+    // The reply to the last request may still be on its way.
+    let recent = route.exchanges.iter().rev().skip(1).take(RECENT_EXCHANGES);
+    let repeated = recent.filter(|exchange| exchange.reply.is_empty()).nth(1)?;
+    let (target, request) = (route.target(), excerpt_of(&repeated.request));
+    Some(format!("{target} leaves requests unanswered, such as {request}; see the log of {}", route.to))
 }
 
 /// What the client and a server said to each other.
