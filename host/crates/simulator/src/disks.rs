@@ -44,7 +44,7 @@ pub struct SimulatedDisk {
     writes: u64,
     /// Whether a write survives only together with the earlier writes to its keys.
     orders_keys: bool,
-    /// Whether syncs are fast before the load and after the faults. A server need not work on a disk slower than its timeouts.
+    /// Whether the machine is fast before the load and after the faults. A server need not work on one slower than its timeouts.
     pub(crate) can_calm: bool,
     /// Syncs that have been asked for and nobody has heard of.
     pub asked: Vec<u64>,

@@ -67,14 +67,17 @@ fn keepalive_and_a_dial_time_out_and_a_restart_leaves_a_connection_half_open() {
 }
 
 #[test]
-fn the_disk_is_slow_only_under_load() {
+fn the_disk_and_the_processor_are_slow_only_under_load() {
     when_installed("go", |_| {
-        let session = Session::new();
-        test(&session, 0, "sync", "--time-limit 2 --sync-latency 40 --liveness");
-        let log = session.latest("node-logs/n0.log");
-        let times: Vec<_> = log.lines().filter_map(|line| Some(line.split_once("synced in ")?.1)).collect();
-        assert_eq!([times[0], times[times.len() - 1]], ["0s", "0s"], "{log}");
-        assert!(times.iter().any(|time| *time != "0s"), "{log}");
+        for slowness in ["--sync-latency 40", "--sync-latency 1 --scheduling-jitter 200"] {
+            let session = Session::new();
+            test(&session, 0, "sync", &format!("--time-limit 2 {slowness} --liveness"));
+            let log = session.latest("node-logs/n0.log");
+            let times: Vec<_> =
+                log.lines().filter_map(|line| Some(line.split_once("synced in ")?.1)).collect();
+            assert_eq!([times[0], times[times.len() - 1]], ["0s", "0s"], "{log}");
+            assert!(times.iter().any(|time| *time != "0s"), "{log}");
+        }
     });
 }
 

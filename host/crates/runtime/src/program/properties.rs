@@ -56,8 +56,8 @@ pub struct Properties {
     pub has_tcp_timeouts: bool,
     /// A machine that restarts resets an old connection only when its peer uses it, instead of at once.
     pub has_half_open_connections: bool,
-    /// The disk of a program with sockets is fast before the load and after the faults, like its network.
-    pub has_calm_disks: bool,
+    /// The disk and the processor of a program with sockets are fast before the load and after the faults, like its network.
+    pub has_calm_machines: bool,
     /// Go reports the errors with which packages stub calls out for WASI.
     pub reports_go_stub_errors: bool,
     /// Output is parsed as leniently as Maelstrom does it. Otherwise a line must be exactly one message in standard JSON.
@@ -92,7 +92,7 @@ const V1: Properties = Properties {
     has_short_reads: false,
     has_tcp_timeouts: false,
     has_half_open_connections: false,
-    has_calm_disks: false,
+    has_calm_machines: false,
     reports_go_stub_errors: false,
     parses_lines_leniently: false,
     supervises_servers: false,
@@ -124,7 +124,7 @@ const V2: Properties = Properties {
     has_short_reads: false,
     has_tcp_timeouts: false,
     has_half_open_connections: false,
-    has_calm_disks: false,
+    has_calm_machines: false,
     reports_go_stub_errors: false,
     parses_lines_leniently: false,
     supervises_servers: false,
@@ -134,7 +134,7 @@ const V3: Properties = Properties {
     has_short_reads: true,
     has_tcp_timeouts: true,
     has_half_open_connections: true,
-    has_calm_disks: true,
+    has_calm_machines: true,
     reports_go_stub_errors: true,
     parses_lines_leniently: true,
     supervises_servers: true,

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::random::{Stream, exponential, uniform};
 
-/// The latency of segments and syncs before the load and after the faults. It is below the timeouts of any server.
-const CALM_MS: u64 = 1;
+/// The longest delay of segments, syncs and turns before the load and after the faults. It is below the timeouts of any server.
+pub(crate) const CALM_MS: u64 = 1;
 
 /// The shape of latencies around their mean.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

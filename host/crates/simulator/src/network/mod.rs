@@ -17,6 +17,7 @@ use super::random::Probability;
 pub(crate) use connections::{Connections, State};
 pub use connections::{LinkMode, NETWORK};
 pub use head_of_line::HeadOfLine;
+pub(crate) use latency::CALM_MS;
 pub use latency::{Distribution, Latency};
 pub use links::Links;
 pub use partition::{Partition, majority};

@@ -133,7 +133,7 @@ impl<'p> ProgramCluster<'p> {
                 false => SimulatedDisk::new(program.options.disk),
                 true => SimulatedDisk::with_ordered_keys(program.options.disk),
             };
-            disk.can_calm = has_sockets && properties(model).has_calm_disks;
+            disk.can_calm = has_sockets && properties(model).has_calm_machines;
             disk
         };
         let slot = |(index, name): (u64, &String)| Slot {

@@ -10,7 +10,7 @@ use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase, notes};
 use crate::clients::{self, Owner};
 use crate::cluster::{Death, Written};
 use crate::inspection::turns::Cause;
-use crate::network::DropReason;
+use crate::network::{CALM_MS, DropReason};
 use crate::offence::Kind as Offending;
 use crate::readiness::{self, Aborted, Asked, Failure};
 
@@ -86,11 +86,17 @@ impl Loop<'_> {
         self.test.scheduling_jitter_ns > 0
     }
 
+    /// Whether a node's disk and processor are fast now, like the network of a server before the load and after the faults.
+    pub(super) fn is_machine_calm(&mut self, node: usize) -> bool {
+        self.world.network.is_calm && self.nodes.cluster.disk(node).is_some_and(|disk| disk.can_calm)
+    }
+
     pub(super) fn plan_turn(&mut self, node: usize) {
         if self.nodes.all[node].turn_ns.is_some() {
             return;
         }
-        let mean_ns = self.test.scheduling_jitter_ns / 2;
+        let limit_ns = if self.is_machine_calm(node) { CALM_MS * NS_PER_MS } else { u64::MAX };
+        let mean_ns = self.test.scheduling_jitter_ns.min(limit_ns) / 2;
         let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
         self.world.journal.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         if wait_ns > 0 {
