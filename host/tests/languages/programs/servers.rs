@@ -122,21 +122,18 @@ fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
 #[ignore = "compiles etcd and NATS; see plugins/third-party/servers/README.md"]
 fn large_servers_are_deterministic_and_their_scenarios_fail() {
     with_debian_sources(|session, host| {
-        for (server, flags, scenario) in [
-            ("hashicorp-raft", "--time-limit 20 --nemesis-interval 3", "snapshot-loop"),
-            ("etcd", "--time-limit 20 --nemesis-interval 3", "snapshot-rename-is-lost"),
-            (
-                "nats",
-                "--time-limit 60 --nemesis-interval 8 --env SYNC_INTERVAL=always",
-                "lazy-sync-loses-a-write",
-            ),
+        for (server, flags) in [
+            ("hashicorp-raft", "--time-limit 20 --nemesis-interval 3"),
+            ("etcd", "--time-limit 20 --nemesis-interval 3"),
+            ("nats", "--time-limit 60 --nemesis-interval 8 --env SYNC_INTERVAL=always"),
         ] {
             let example = root().join("plugins/third-party/servers").join(server);
             let table = example.join("host.toml");
             host(0, &format!("test --seed 1 --nemesis kill,partition --check-determinism {flags}"), &table);
-            let scenario = std::fs::read_to_string(example.join(format!("scenarios/{scenario}.json")));
-            session.write("scenario.json", &scenario.unwrap());
-            host(0, "test --schedule scenario.json", &table);
+            for scenario in std::fs::read_dir(example.join("scenarios")).unwrap() {
+                session.write("scenario.json", &std::fs::read_to_string(scenario.unwrap().path()).unwrap());
+                host(0, "test --schedule scenario.json", &table);
+            }
         }
     });
 }
