@@ -44,8 +44,6 @@ pub struct SimulatedDisk {
     writes: u64,
     /// Whether a write survives only together with the earlier writes to its keys.
     orders_keys: bool,
-    /// Whether the machine is fast before the load and after the faults. A server need not work on one slower than its timeouts.
-    pub(crate) can_calm: bool,
     /// Syncs that have been asked for and nobody has heard of.
     pub asked: Vec<u64>,
     /// The time on the run's clock.

@@ -39,6 +39,11 @@ pub trait Machines {
     /// Whether the nodes are servers. Each then has a client program, which receives the node's Maelstrom messages.
     fn has_clients(&self) -> bool;
 
+    /// Whether disks and processors are fast before the load and after the faults, like the network between the machines.
+    fn can_calm(&self) -> bool {
+        false
+    }
+
     /// How the nodes are started.
     fn startup(&self) -> Startup {
         Startup::Unsupervised

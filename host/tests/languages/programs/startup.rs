@@ -51,6 +51,7 @@ fn a_failed_start_gets_a_diagnosis_and_its_evidence() {
             ),
             ("--env MISTAKE=hangs-up", &["closes them without an answer"]),
             ("--env MISTAKE=half-deaf", &[r#"n0:7000 leaves requests unanswered, such as "NEXT\n""#]),
+            ("--env MISTAKE=deaf-at-first", &["does not take that for success"]),
             (
                 "--env MISTAKE=refuses",
                 &["does not take that for success", r#"from n0:7000: "ERR no leader \u{1b}[2J\n""#],
@@ -97,6 +98,15 @@ fn a_hunt_searches_only_if_the_server_serves_without_faults() {
         assert_contains(&run(&Session::new(), 0, hunt, slow), &["no violations found"]);
         let text = run(&Session::new(), 1, &format!("{hunt} --first"), "--env MISTAKE=repeats");
         assert_contains(&text, &["Duplicate ID"]);
+    });
+}
+
+#[test]
+fn a_server_starts_on_a_fast_processor() {
+    when_installed("go", |_| {
+        let session = Session::new();
+        run(&session, 0, "test --no-report", "--env MISTAKE=sleeps --scheduling-jitter 200");
+        assert_contains(&session.latest("node-logs/n0.log"), &["slept for 1s"]);
     });
 }
 

@@ -69,13 +69,16 @@ fn keepalive_and_a_dial_time_out_and_a_restart_leaves_a_connection_half_open() {
 #[test]
 fn the_disk_and_the_processor_are_slow_only_under_load() {
     when_installed("go", |_| {
-        for slowness in ["--sync-latency 40", "--sync-latency 1 --scheduling-jitter 200"] {
+        // This program is no server, so its processor is fast only once it has used the network.
+        for (slowness, is_first_fast) in
+            [("--sync-latency 40", true), ("--sync-latency 1 --scheduling-jitter 200", false)]
+        {
             let session = Session::new();
             test(&session, 0, "sync", &format!("--time-limit 2 {slowness} --liveness"));
             let log = session.latest("node-logs/n0.log");
             let times: Vec<_> =
                 log.lines().filter_map(|line| Some(line.split_once("synced in ")?.1)).collect();
-            assert_eq!([times[0], times[times.len() - 1]], ["0s", "0s"], "{log}");
+            assert_eq!([times[0] == "0s", times[times.len() - 1] == "0s"], [is_first_fast, true], "{log}");
             assert!(times.iter().any(|time| *time != "0s"), "{log}");
         }
     });

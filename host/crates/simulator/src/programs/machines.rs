@@ -2,7 +2,7 @@
 
 use glomers_protocol::segment::{Segment, client_of};
 use glomers_runtime::node::disk::Disk;
-use glomers_runtime::program::{Damage, Process, SharedStack};
+use glomers_runtime::program::{Damage, Process, SharedStack, properties};
 
 use super::{ProgramCluster, Slot};
 use crate::cluster::Delivery;
@@ -48,6 +48,10 @@ impl Machines for ProgramCluster<'_> {
 
     fn has_clients(&self) -> bool {
         self.server.is_some()
+    }
+
+    fn can_calm(&self) -> bool {
+        self.has_sockets && properties(self.program.executable.model()).has_calm_machines
     }
 
     fn startup(&self) -> Startup {

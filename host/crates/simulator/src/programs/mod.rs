@@ -128,13 +128,9 @@ impl<'p> ProgramCluster<'p> {
         server.iter().for_each(|server| server.client.executable.prepare_for(0));
         let (names, has_sockets) = (&test.options.nodes, program.executable.has_sockets());
         let model = program.executable.model();
-        let new_disk = || {
-            let mut disk = match properties(model).syncs_each_file {
-                false => SimulatedDisk::new(program.options.disk),
-                true => SimulatedDisk::with_ordered_keys(program.options.disk),
-            };
-            disk.can_calm = has_sockets && properties(model).has_calm_machines;
-            disk
+        let new_disk = || match properties(model).syncs_each_file {
+            false => SimulatedDisk::new(program.options.disk),
+            true => SimulatedDisk::with_ordered_keys(program.options.disk),
         };
         let slot = |(index, name): (u64, &String)| Slot {
             name: name.into(),

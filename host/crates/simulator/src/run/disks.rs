@@ -16,7 +16,7 @@ impl Loop<'_> {
         let state = &self.nodes.all[node];
         let (life_ns, slowness) = (state.began_ns, if state.has_slow_disk { SLOWNESS } else { 1 });
         let latency =
-            if self.is_machine_calm(node) { self.test.sync_latency.calmed() } else { self.test.sync_latency };
+            if self.are_machines_calm() { self.test.sync_latency.calmed() } else { self.test.sync_latency };
         let after_ms = self.world.decisions.sync_after_ms(node, latency, slowness);
         self.world.journal.syncs.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));
         let usual_ms = latency.mean_ms * slowness;

@@ -86,16 +86,19 @@ impl Loop<'_> {
         self.test.scheduling_jitter_ns > 0
     }
 
-    /// Whether a node's disk and processor are fast now, like the network of a server before the load and after the faults.
-    pub(super) fn is_machine_calm(&mut self, node: usize) -> bool {
-        self.world.network.is_calm && self.nodes.cluster.disk(node).is_some_and(|disk| disk.can_calm)
+    /// Whether machines are fast now. A server need not work on a machine that is slower than its timeouts.
+    pub(super) fn are_machines_calm(&mut self) -> bool {
+        self.world.network.is_calm
+            && self.nodes.cluster.machines().is_some_and(|machines| machines.can_calm())
     }
 
     pub(super) fn plan_turn(&mut self, node: usize) {
         if self.nodes.all[node].turn_ns.is_some() {
             return;
         }
-        let limit_ns = if self.is_machine_calm(node) { CALM_MS * NS_PER_MS } else { u64::MAX };
+        // Many Maelstrom programs link a network package and never use it. Their races must not depend on that.
+        let uses_sockets = self.world.has_clients || self.world.has_segments;
+        let limit_ns = if uses_sockets && self.are_machines_calm() { CALM_MS * NS_PER_MS } else { u64::MAX };
         let mean_ns = self.test.scheduling_jitter_ns.min(limit_ns) / 2;
         let wait_ns = self.world.decisions.turn_after_ns(node, mean_ns);
         self.world.journal.turns.extend(self.test.script.is_some().then_some((node, self.world.now_ns)));

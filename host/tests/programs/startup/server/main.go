@@ -20,13 +20,13 @@ var (
 
 func answer() string {
 	switch {
-	case mistake == "deaf", mistake == "half-deaf" && count.Add(1)%2 == 0:
+	case mistake == "deaf", mistake == "half-deaf" && count.Add(1)%2 == 0, mistake == "deaf-at-first" && count.Add(1) <= 2:
 		time.Sleep(time.Hour)
 	case mistake == "polls":
 		for {
 			time.Sleep(20 * time.Microsecond)
 		}
-	case mistake == "refuses", mistake == "half-deaf":
+	case mistake == "refuses", mistake == "half-deaf", mistake == "deaf-at-first":
 		return "ERR no leader \x1b[2J"
 	case number != "1":
 		return "MOVED n0"
@@ -54,6 +54,12 @@ func main() {
 		time.Sleep(time.Hour)
 	case "slow":
 		time.Sleep(20 * time.Second)
+	case "sleeps":
+		began := time.Now()
+		for nap := 0; nap < 10; nap++ {
+			time.Sleep(100 * time.Millisecond)
+		}
+		log.Println("slept for", time.Since(began).Round(100*time.Millisecond))
 	case "peers":
 		if number == "1" {
 			peers, _ := net.Listen("tcp", "127.0.0.1:7001")

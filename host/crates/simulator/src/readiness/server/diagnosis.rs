@@ -54,11 +54,10 @@ pub(super) fn of(facts: &Facts<'_>, node: usize, crash: Option<&Crash>) -> Diagn
     };
     let text = crash.map(|crash| format!("{} died: {}", crash.node, crash.death.reason)).or_else(closed);
     let text = text.unwrap_or_else(|| match own.first() {
-        Some(route) => route
-            .has_replies()
-            .then(|| own.iter().copied().find_map(unanswered))
-            .flatten()
-            .unwrap_or_else(|| conversation(route)),
+        Some(route) if route.has_replies() => {
+            own.iter().copied().find_map(unanswered).unwrap_or_else(|| conversation(route))
+        }
+        Some(route) => conversation(route),
         None if facts.ports.get(node).is_some_and(|ports| !ports.missing_for_client.is_empty()) => {
             "its client program dialled only localhost".to_owned()
         }
