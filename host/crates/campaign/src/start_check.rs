@@ -22,7 +22,7 @@ const COSTLY_START_EVENTS: u64 = 100_000;
 
 /// The result of the check.
 pub(crate) enum StartCheck {
-    /// The cluster started, and an operation succeeded.
+    /// The cluster started, an operation succeeded, and the server lacks none that the workload needs.
     Passed,
     /// The run shows an anomaly. The search may find it again and shrink it, and must not pass otherwise.
     Doubtful(Inconclusive),
@@ -55,8 +55,8 @@ pub(crate) fn run(
             return Ok(StartCheck::Doubtful(attempt.report(request, trial)));
         }
         // With a workload that generates no operation, the search reports that nothing was checked.
-        if !is_cut_short && run.aborted.is_none() && (results.stats.total.ok_count > 0 || !attempt.has_load())
-        {
+        let has_served = results.stats.total.ok_count > 0 || !attempt.has_load();
+        if !is_cut_short && run.aborted.is_none() && has_served && results.missing_operation().is_none() {
             return Ok(StartCheck::Passed);
         }
         let is_last = is_cut_short || !attempt.has_load() && run.events >= COSTLY_START_EVENTS;
@@ -123,7 +123,11 @@ impl Attempt {
                 };
                 return Inconclusive { reason, causes: Vec::new() };
             }
-            None => (format!("the run without faults failed: {}", results.reason()), explanation),
+            None => {
+                let reason =
+                    results.missing_operation().map_or_else(|| results.reason(), |lack| lack.text.clone());
+                (format!("the run without faults failed: {reason}"), explanation)
+            }
         };
         let Attempt { spec, test, outcome, .. } = self;
         let mut keeping = trial.subject.keeping(request, &spec);

@@ -23,7 +23,10 @@ fn only_cas_may_be_left_out() {
         expect(&session, 1, "test --env LACKS=cas --env CACHE=1s", "Not linearizable");
         expect(&session, 1, "test --env LACKS=write", "needs `write`");
         expect(&session, 1, "test --env LACKS=read", "needs `read`");
-        expect(&session, 2, "hunt --runs 2 --rate 20 --time-limit 2 --env LACKS=read", "no `read`");
+        for f in ["read", "write"] {
+            let reason = format!("the run without faults failed: the lin-kv workload needs `{f}`");
+            expect(&session, 2, &format!("hunt --runs 2 --env LACKS={f}"), &reason);
+        }
     });
 }
 
