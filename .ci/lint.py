@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -80,23 +81,29 @@ def javascript(file: Path) -> bool:
     return web(file) & (is_test(file) or javascript_types(file))
 
 
-def javascript_types(file: Path) -> bool:
+@cache
+def typescript_errors(directory: Path, suffix: str) -> list[str]:
+    """Checks a directory's scripts together, because the scripts of a page share their globals."""
     prefix = install("-".join(NPM_PACKAGES), "npm", "install", "--silent", *NPM_PACKAGES, "--prefix")
     modules = prefix / "node_modules"
     options = ["--noEmit", "--allowJs", "--checkJs", "--skipLibCheck", "--target", "esnext", "--module", "preserve"]
-    # The scripts of a page share their globals, so siblings are loaded too. Only this file's errors count.
-    files = [*file.parent.glob(f"*{file.suffix}"), Path(".ci/modules.d.ts")]
+    files = [*directory.glob(f"*{suffix}"), Path(".ci/modules.d.ts")]
     result = subprocess.run(
         [modules / ".bin/tsc", *options, "--typeRoots", modules / "@types", *files],
         stdout=subprocess.PIPE,
         text=True,
         check=False,
     )
-    errors = [line for line in result.stdout.splitlines() if line.startswith((f"{file}(", "error"))]
+    if result.returncode != 0 and not result.stdout:
+        return [f"error: tsc crashed on {directory}"]
+    return result.stdout.splitlines()
+
+
+def javascript_types(file: Path) -> bool:
+    errors = [line for line in typescript_errors(file.parent, file.suffix) if line.startswith((f"{file}(", "error"))]
     for error in errors:
         print(error)
-    crashed = result.returncode != 0 and not result.stdout
-    return not errors and not crashed
+    return not errors
 
 
 def shell(file: Path) -> bool:
@@ -118,22 +125,26 @@ def c_family(file: Path) -> bool:
     return run(tool("cppcheck"), *options, f"--language={language}", file)
 
 
+@cache
+def go_vet(package: Path) -> bool:
+    return run("env", "GOOS=wasip1", "GOARCH=wasm", "go", "vet", ".", cwd=package)
+
+
 def go(file: Path) -> bool:
     """Vets the file's package. Templates and test programs get a temporary module that points at the SDK."""
-    vet = ["env", "GOOS=wasip1", "GOARCH=wasm", "go", "vet", "."]
     manifest = next((parent / "go.mod" for parent in file.parents if (parent / "go.mod").exists()), None)
     if manifest and re.search(r"\w\.\w+/\S+ v\d", manifest.read_text()) and not manifest.with_name("go.sum").exists():
         # Vetting needs the libraries' source, so only the syntax and the format are checked.
         return run("sh", "-c", 'gofmt -e "$0" | diff "$0" -', file)
     if file.parent.name != "template" and manifest:
-        return run(*vet, cwd=file.parent)
+        return go_vet(file.parent)
     with tempfile.TemporaryDirectory() as module:
         sdk = f'require glomers v0.0.0\nreplace glomers => "{ROOT}/guest-sdk/go"\n'
         Path(module, "go.mod").write_text(f"module lint\ngo 1.26\n{sdk}")
         for source in file.parent.glob("*.go"):
             if source.name == file.name or not all("\nfunc main()" in path.read_text() for path in (source, file)):
                 Path(module, source.name).write_bytes(source.read_bytes())
-        return run(*vet, cwd=Path(module))
+        return go_vet(Path(module))
 
 
 def zig(file: Path) -> bool:
