@@ -5,6 +5,8 @@ mod calls;
 mod expiry;
 mod holding;
 mod inspect;
+#[path = "../../../../../tests/support/plugin_profile.rs"]
+mod plugin_profile;
 mod rollback;
 mod swap;
 
