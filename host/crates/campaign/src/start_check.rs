@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use glomers_checker::checker::Valid;
+use glomers_checker::checker::verdict::Finding;
 use glomers_protocol::HOST;
 use glomers_search::MAX_EVENTS;
 use glomers_simulator::Test;
@@ -56,7 +57,7 @@ pub(crate) fn run(
         }
         // With a workload that generates no operation, the search reports that nothing was checked.
         let has_served = results.stats.total.ok_count > 0 || !attempt.has_load();
-        if !is_cut_short && run.aborted.is_none() && has_served && results.missing_operation().is_none() {
+        if !is_cut_short && run.aborted.is_none() && has_served && attempt.missing_operation().is_none() {
             return Ok(StartCheck::Passed);
         }
         let is_last = is_cut_short || !attempt.has_load() && run.events >= COSTLY_START_EVENTS;
@@ -97,6 +98,12 @@ impl Attempt {
         self.outcome.run.history.requests().next().is_some()
     }
 
+    /// The finding that the server lacks an operation that the workload needs.
+    fn missing_operation(&self) -> Option<&Finding> {
+        let mut unjudged = self.outcome.results.unjudged.iter();
+        unjudged.find(|finding| finding.says_that_nothing_was_judged() && finding.which.is_some())
+    }
+
     fn is_endless(&self) -> bool {
         self.outcome.run.events >= self.test.max_events
     }
@@ -125,7 +132,7 @@ impl Attempt {
             }
             None => {
                 let reason =
-                    results.missing_operation().map_or_else(|| results.reason(), |lack| lack.text.clone());
+                    self.missing_operation().map_or_else(|| results.reason(), |lack| lack.text.clone());
                 (format!("the run without faults failed: {reason}"), explanation)
             }
         };

@@ -3,7 +3,6 @@
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Checked, Valid};
 
-use super::Results;
 use crate::server_profile::Refusals;
 use crate::workload::RegisterLevel;
 use crate::workload::probes::Data;
@@ -30,6 +29,7 @@ pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
             checked.warnings.push(Finding { which: Some(f.to_owned()), ..warning });
         } else {
             let text = format!("the {} workload needs `{f}`, but {answer}", test.workload);
+            // A hunt's start check recognizes this finding by its `which`.
             checked
                 .unjudged
                 .insert(0, Finding { which: Some(f.to_owned()), ..Finding::nothing_judged(&text) });
@@ -39,14 +39,6 @@ pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
     checked.warnings.extend(run.recovery.as_ref().and_then(|_| refusal_warning(&server.refusals)));
     if Data::of(test).may_allow_stale_reads() {
         suggest_stale_reads(checked, run);
-    }
-}
-
-impl Results {
-    /// The finding that a server lacks an operation that the workload needs.
-    #[doc(hidden)]
-    pub fn missing_operation(&self) -> Option<&Finding> {
-        self.unjudged.iter().find(|finding| finding.says_that_nothing_was_judged() && finding.which.is_some())
     }
 }
 
