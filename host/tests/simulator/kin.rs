@@ -9,6 +9,7 @@ use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tempfile::TempDir;
 
 use super::native::INIT_OK;
+use super::tools;
 
 /// A bench whose one node has started others: one in its own session, one in another, one that also forgot whose it is.
 struct Family {
@@ -19,6 +20,11 @@ struct Family {
 
 /// Each writes its number into a file of its own.
 const MEMBERS: [&str; 3] = ["child", "stranger", "orphan"];
+
+/// Declares `setsid`. Without it, a test would wait forever for the processes that it starts.
+fn has_setsid() -> bool {
+    tools::program("setsid", &["true"], "install util-linux")
+}
 
 fn family(more: &[&str]) -> Family {
     let folder = tempfile::tempdir().unwrap();
@@ -83,6 +89,9 @@ const LONG: &[&str] = &["--time-limit", "1000", "--rate", "1"];
 
 #[test]
 fn a_bench_that_is_ended_by_a_signal_takes_everyone_with_it_and_says_so() {
+    if !has_setsid() {
+        return;
+    }
     for (signal, name, status) in
         [(Signal::INT, "SIGINT", 130), (Signal::TERM, "SIGTERM", 143), (Signal::HUP, "SIGHUP", 129)]
     {
@@ -105,6 +114,9 @@ fn a_bench_that_is_ended_by_a_signal_takes_everyone_with_it_and_says_so() {
 
 #[test]
 fn a_bench_that_ends_leaves_nobody_behind() {
+    if !has_setsid() {
+        return;
+    }
     let mut family = family(&["--time-limit", "1"]);
     family.bench.wait().unwrap();
     wait_for(|| (!family.members.iter().any(|member| is_alive(*member))).then_some(()));
@@ -112,6 +124,9 @@ fn a_bench_that_ends_leaves_nobody_behind() {
 
 #[test]
 fn a_node_that_is_killed_takes_with_it_what_it_has_started() {
+    if !has_setsid() {
+        return;
+    }
     let family = family(&["--time-limit", "1000", "--nemesis", "kill", "--nemesis-interval", "0.1"]);
     let [child, stranger, _, node] = family.members[..] else { panic!("four of them") };
     wait_for(|| (!is_alive(node)).then_some(()));
@@ -123,6 +138,9 @@ fn a_node_that_is_killed_takes_with_it_what_it_has_started() {
 
 #[test]
 fn a_bench_that_is_killed_outright_takes_the_groups_of_its_nodes_with_it() {
+    if !has_setsid() {
+        return;
+    }
     let family = family(LONG);
     let [child, stranger, orphan, node] = family.members[..] else { panic!("four of them") };
     family.end_with(Signal::KILL);

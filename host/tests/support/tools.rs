@@ -26,7 +26,7 @@ use super::environment::once::{RUN, RUN_VARIABLE};
 /// The programs that need no declaration: Rust, and the utilities of a minimal Linux or macOS.
 const BASIC: &str = "cargo cargo-clippy cargo-fmt clippy-driver rustc rustdoc rustfmt rustup sccache \
     awk base64 basename bash cat chmod cmp cp cut date dd diff dirname du echo env expr false find getconf git grep gzip head id install \
-    kill ldd ln ls mkdir mkfifo mktemp mv od printenv printf ps pwd readlink realpath rm rmdir sed seq setsid sh sha256sum shasum sleep sort \
+    kill ldd ln ls mkdir mkfifo mktemp mv od printenv printf ps pwd readlink realpath rm rmdir sed seq sh sha256sum shasum sleep sort \
     stat sync sysctl tail tar tee test timeout touch tr true truncate uname uniq wc which xargs yes";
 
 /// The C toolchain, which Rust needs. These programs look for their own helpers on the machine's `PATH`.
