@@ -27,6 +27,9 @@ fn only_cas_may_be_left_out() {
             let reason = format!("the run without faults failed: the lin-kv workload needs `{f}`");
             expect(&session, 2, &format!("hunt --runs 2 --env LACKS={f}"), &reason);
         }
+        for design in ["LACKS=cas", "FOLLOWERS=refuse"] {
+            expect(&session, 0, &format!("hunt --runs 4 --env {design}"), "no violations found");
+        }
     });
 }
 
