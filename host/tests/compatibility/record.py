@@ -35,6 +35,20 @@ SCHEDULES = {
     "upgrades": f"{FLOOD} {SHORT} --latency 20 --links ordered --nemesis partition,upgrade=plugins/flood.wasm,rollback "
     "--nemesis-interval 0.4",
 }
+SWAP = f"{SHORT} --latency 20 --nemesis-interval 0.3 --seed 1"
+# Schedules of swaps, with their exit statuses. The source of the plugin `unstable` describes its versions.
+SWAPS = {
+    "swaps": (f"-w broadcast --plugin flood {SWAP} --nemesis partition,swap=plugins/flood.wasm", 0),
+    "rollbacks": (f"-w broadcast --plugin unstable-A {SWAP} --rate 40 --nemesis swap=plugins/unstable-B.wasm", 1),
+    "busy-rollbacks": (f"-w unique-ids --plugin unstable-A {SWAP} --rate 40 --nemesis swap=plugins/unstable-D.wasm", 1),
+    "refused-swaps": (f"-w broadcast --plugin flood {SWAP} --nemesis swap=plugins/unstable-A.wasm", 2),
+}
+# One algorithm with one form of state, on three SDKs.
+MIGRATING = {
+    "lib.rs": "plugins/broadcast-flood/src/lib.rs",
+    "plugin.go": "plugins/lang/broadcast-go/plugin.go",
+    "plugin.js": "plugins/lang/broadcast-js/plugin.js",
+}
 # Every release replays the same programs.
 SOURCES = Path(__file__).resolve().parent / "725df5b/programs"
 PROGRAMS = {"go": "relay.go", "rust": "relay.rs", "python": "relay.py", "js": "relay.js", "threads": "threads.wasm"}
@@ -43,6 +57,27 @@ PROGRAM_TEST = (
     "--nemesis partition,kill,skew --nemesis-interval 0.5 --seed 1"
 )
 SERVER = Path(__file__).resolve().parent / "4795894/server"
+CLIENT_TABLE = """\
+[server]
+package = "."
+args = ["{index}", "{nodes...:{node}:8080}"]
+env = { JOIN = "{first}:8080" }
+first.env = { JOIN = "" }
+flags = "--node-count 3 --rate 10 --time-limit 2"
+
+[server.client]
+protocol = "http"
+port = 8080
+write = 'POST /json {"Op": "set", "ID": "{id}", "Key": "{key:base64}", "Value": "{value}"}'
+write_ok = '200 {"Status": "ok"}'
+read = 'POST /json {"Op": "get", "Key": "{key:base64}"}'
+read_ok = '200 {"Value": {value}, "Status": "ok"}'
+missing = '200 {"Status": "missing"}'
+refused = '200 {"Status": "ref*"}'
+cas = 'POST /json {"Op": "cas", "ID": "{id}", "Key": "{key:base64}", "From": "{from}", "Value": "{to}"}'
+cas_ok = '200 {"Value": "{from}"}'
+cas_failed = '200 {"Status": "mismatch"}'
+"""
 # The invariant is violated so rarely that a continuation can be the first run to do so.
 DEEP_HUNT = "hunt -w broadcast --plugin flood --node-count 3 --invariant nodes.map(n,n.state.values)!=[12,9,14]"
 MAX_FILE_BYTES = 400_000
@@ -82,20 +117,36 @@ def save_run(name: str) -> None:
     shutil.copytree("store/latest", OUTPUT / "runs" / name, ignore=shutil.ignore_patterns("*.svg", "*.html"))
 
 
+def source(path: str) -> str:
+    """Reads a file of the release, without its Rust unit tests."""
+    return (CHECKOUT / path).read_text().split("\n#[cfg(test)]")[0]
+
+
+def record_sources() -> None:
+    (OUTPUT / "migrating").mkdir()
+    for name, path in MIGRATING.items():
+        (OUTPUT / "migrating" / name).write_text(source(path))
+
+
 def record_plugins() -> None:
-    """Builds two plugins in a new project, without local paths in their panic messages."""
+    """Builds the plugins in a new project, without local paths in their panic messages."""
     host("new flood")
-    source = (CHECKOUT / "plugins/broadcast-flood/src/lib.rs").read_text().split("\n#[cfg(test)]")[0]
-    operated = (CHECKOUT / "host/tests/plugins/operated/src/lib.rs").read_text()
+    sources = {"flood": source(MIGRATING["lib.rs"])}
+    sources |= {name: source(f"host/tests/plugins/{name}/src/lib.rs") for name in ("operated", "unstable")}
     registries = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")).glob("registry/src/*")
     os.environ["RUSTFLAGS"] = " ".join(f"--remap-path-prefix={path}=" for path in [Path.home(), *registries])
     Path("plugins").mkdir()
-    for name, text in {"flood": source, "operated": operated}.items():
+    for name, text in sources.items():
         Path("flood/src/lib.rs").write_text(text)
         host("build --release flood")
-        plugin = f"plugins/{name}.wasm"
-        shutil.move("flood/plugins/flood.wasm", plugin)
-        save_compressed(Path(plugin), plugin)
+        shutil.move("flood/plugins/flood.wasm", f"plugins/{name}.wasm")
+    unstable = Path("plugins/unstable.wasm")
+    for letter in "ABD":
+        wasm = unstable.read_bytes().replace(b"unstable-version=A", f"unstable-version={letter}".encode())
+        Path(f"plugins/unstable-{letter}.wasm").write_bytes(wasm)
+    unstable.unlink()
+    for plugin in Path("plugins").iterdir():
+        save_compressed(plugin, str(plugin))
     shutil.rmtree("flood")
     del os.environ["RUSTFLAGS"]
 
@@ -134,17 +185,31 @@ def record_server() -> None:
     (OUTPUT / "go-version.txt").write_text(host("toolchains go").split()[-1] + "\n")
 
 
-def record_schedule(name: str, flags: str) -> None:
-    host(f"test --no-report {flags}")
+def record_client_table() -> None:
+    shutil.copytree(CHECKOUT / "host/tests/programs/store", "kv", ignore=shutil.ignore_patterns("rpc"))
+    Path("kv/host.toml").write_text(CLIENT_TABLE)
+    shutil.copytree("kv", OUTPUT / "kv")
+    test = "test --no-report --program kv/host.toml --seed 1"
+    host(test)
+    save_run("client-table")
+    host(f"{test} --consistency-models durable-writes --env DESIGN=loses-writes --rate 20", status=1)
+    save_run("durable-writes")
+
+
+def record_schedule(name: str, flags: str, status: int = 0) -> Path:
+    host(f"test --no-report {flags}", status)
     directory = OUTPUT / "schedules" / name
     directory.mkdir(parents=True)
     for file in ("schedule.json", "history.jsonl"):
         shutil.copy(f"store/latest/{file}", directory)
+    return directory
 
 
 def record_schedules() -> None:
     for name, flags in SCHEDULES.items():
         record_schedule(name, flags)
+    for name, (flags, status) in SWAPS.items():
+        shutil.copy("store/latest/results.json", record_schedule(name, flags, status))
     for directory in (Path("programs"), OUTPUT / "programs"):
         shutil.copytree(SOURCES, directory)
     Path("programs/threads.wasm").write_bytes(gzip.decompress((SOURCES / "threads.wasm.gz").read_bytes()))
@@ -210,5 +275,7 @@ if __name__ == "__main__":
         record_continuations()
         record_schedules()
         record_server()
+        record_client_table()
+        record_sources()
         record_disks()
         check_output()
