@@ -4,6 +4,7 @@
 mod build_directory;
 mod c;
 mod cargo;
+mod cargo_metadata;
 mod cargo_mirror;
 mod compat;
 mod compiler;
@@ -49,6 +50,7 @@ pub use self::install::Built;
 pub use self::language::Language;
 use self::language::{Packaging, Source};
 pub use self::profile::{Profile, has_checks};
+pub use self::rust::build_crates;
 pub use self::sources::{concerns_sources, newer_source, patch_files, source_dirs, source_of};
 pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
 use glomers_protocol::HOST;

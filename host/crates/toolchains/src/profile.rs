@@ -4,9 +4,11 @@
 use std::env;
 use std::path::Path;
 
+use anyhow::Result;
 use wasmparser::{Parser, Payload};
 
 use super::cargo;
+use super::cargo_metadata::{Metadata, Package};
 
 /// What a plugin is built for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,15 +22,14 @@ pub enum Profile {
     Draft,
 }
 
-/// Incremental and lightly optimised. Dependencies are compiled once, so they get more optimisation.
-const DRAFT: [&str; 7] = [
+/// Incremental, without LTO. The level is that of dependencies, which are compiled once; see [`CargoProfile::arguments`].
+const DRAFT: [&str; 6] = [
     r#"profile.draft.inherits="release""#,
-    "profile.draft.opt-level=1",
+    "profile.draft.opt-level=2",
     "profile.draft.incremental=true",
     r#"profile.draft.panic="abort""#,
     r#"profile.draft.strip="debuginfo""#,
     r#"profile.draft.lto="off""#,
-    r#"profile.draft.package."*".opt-level=2"#,
 ];
 
 /// The keys of a Cargo profile that enable checks.
@@ -40,17 +41,40 @@ const MARK: &str = "glomers-checks";
 /// How Cargo builds a crate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct CargoProfile {
-    /// Arguments for `cargo build`.
-    pub arguments: Vec<String>,
+    /// The arguments that select and configure the profile.
+    arguments: Vec<String>,
+    is_draft: bool,
     /// Whether they enable a check.
     pub has_checks: bool,
+}
+
+impl CargoProfile {
+    /// Arguments for `cargo build` in the workspace at `root`.
+    ///
+    /// A draft lowers the optimization level of each member. Raising the level of `package."*"` instead would also optimize the
+    /// crates of macros, which takes longer than the rest of a first build.
+    pub(super) fn arguments(&self, root: &Path) -> Result<Vec<String>> {
+        let mut arguments = self.arguments.clone();
+        // If Cargo cannot list the members, the build fails too and says why.
+        if self.is_draft
+            && let Ok(workspace) = Metadata::of_workspace(root)?
+        {
+            let is_macro = |member: &&Package| member.targets.iter().any(|target| target.is("proc-macro"));
+            let names =
+                workspace.packages.iter().filter(|member| !is_macro(member)).map(|member| &member.name);
+            arguments
+                .extend(names.map(|name| format!(r#"--config=profile.draft.package."{name}".opt-level=1"#)));
+        }
+        Ok(arguments)
+    }
 }
 
 impl Profile {
     /// The settings for the crate in `dir`, a member of the workspace at `root`.
     pub(super) fn for_crate(self, root: &Path, dir: &Path) -> CargoProfile {
         let own = if cargo::profile(root, "plugin").is_some() { "plugin" } else { "release" };
-        let (name, settings) = if self == Profile::Draft { ("draft", &DRAFT[..]) } else { (own, &[][..]) };
+        let is_draft = self == Profile::Draft;
+        let (name, settings) = if is_draft { ("draft", &DRAFT[..]) } else { (own, &[][..]) };
         let mut settings: Vec<_> = settings.iter().map(|setting| (*setting).to_owned()).collect();
         let mut has_checks = false;
         if self != Profile::Release && cargo::wants_checks(dir) {
@@ -61,7 +85,11 @@ impl Profile {
             }
         }
         let settings = settings.into_iter().map(|setting| format!("--config={setting}"));
-        CargoProfile { arguments: settings.chain([format!("--profile={name}")]).collect(), has_checks }
+        CargoProfile {
+            arguments: settings.chain([format!("--profile={name}")]).collect(),
+            is_draft,
+            has_checks,
+        }
     }
 }
 
@@ -109,5 +137,41 @@ mod tests {
         );
         assert_eq!(checks(Profile::Test, "[package.metadata.glomers]\nchecks = false"), [""; 0]);
         assert_eq!(checks(Profile::Release, ""), [""; 0]);
+    }
+
+    #[test]
+    fn a_draft_optimizes_dependencies_more_than_members_and_macros_not_at_all() {
+        let place = tempfile::tempdir().unwrap();
+        let write = |name: &str, rest: &str| {
+            let directory = place.path().join(name);
+            std::fs::create_dir_all(&directory).unwrap();
+            std::fs::write(directory.join("lib.rs"), "").unwrap();
+            let name = name.rsplit('/').next().unwrap();
+            let manifest =
+                format!("[package]\nname = '{name}'\nedition = '2024'\n[lib]\npath = 'lib.rs'\n{rest}");
+            std::fs::write(directory.join("Cargo.toml"), manifest).unwrap();
+        };
+        let dependencies =
+            "library.path = '../library'\nderive.path = '../derive'\nown-derive.path = 'own-derive'";
+        write("node", &format!("[workspace]\n[dependencies]\n{dependencies}"));
+        write("node/own-derive", "proc-macro = true");
+        write("library", "");
+        write("derive", "proc-macro = true\n[dependencies]\nparser.path = '../parser'");
+        write("parser", "");
+
+        let root = place.path().join("node");
+        let mut command = cargo::cargo(&root);
+        command.args(["build", "-Zunstable-options", "--unit-graph"]).env("RUSTC_BOOTSTRAP", "1");
+        command.args(Profile::Draft.for_crate(&root, &root).arguments(&root).unwrap());
+        let graph = crate::subprocess::run(&mut command).unwrap().unwrap();
+        let graph: serde_json::Value = serde_json::from_str(&graph).unwrap();
+        let level = |name: &str| {
+            let unit = graph["units"].as_array().unwrap().iter().find(|unit| unit["target"]["name"] == name);
+            unit.expect(name)["profile"]["opt_level"].as_str().unwrap()
+        };
+        assert_eq!(
+            ["node", "library", "derive", "parser", "own_derive"].map(level),
+            ["1", "2", "0", "0", "0"]
+        );
     }
 }

@@ -67,12 +67,24 @@ pub(super) fn workspace(
         plugins.display()
     );
     crates.retain(|dir| is_wanted(dir));
+    build_crates(&root, crates, profile, &|_| plugins.clone())
+}
+
+/// Builds plugin crates of the workspace at `root`, with one call of Cargo for all that have the same settings. Cargo unifies the
+/// features of their dependencies. `place` maps a crate's directory to the directory for its component.
+pub fn build_crates(
+    root: &Path,
+    mut crates: Vec<PathBuf>,
+    profile: Profile,
+    place: &dyn Fn(&Path) -> PathBuf,
+) -> Result<Vec<Built>> {
     let (sandbox, mut built) = (install::sandbox()?, Vec::new());
     while let Some(first) = crates.first() {
-        let settings = profile.for_crate(&root, first);
-        let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(&root, dir) == settings).collect();
-        for artefact in cargo_build(&root, &group, &settings)? {
-            built.push(install::install(&sandbox, &plugins, &artefact.name, &artefact.read(&settings)?)?);
+        let settings = profile.for_crate(root, first);
+        let group: Vec<_> = crates.extract_if(.., |dir| profile.for_crate(root, dir) == settings).collect();
+        for artefact in cargo_build(root, &group, &settings)? {
+            let wasm = artefact.read(&settings)?;
+            built.push(install::install(&sandbox, &place(&artefact.dir), &artefact.name, &wasm)?);
         }
     }
     Ok(built)
@@ -117,7 +129,7 @@ pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProf
     ensure_target(root).map_err(anyhow::Error::msg)?;
     let mut cargo = cargo(root);
     cargo.args(["build", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
-    Rustflags::of_project(root, TARGET)?.with(FLAGS).apply(cargo.args(&profile.arguments));
+    Rustflags::of_project(root, TARGET)?.with(FLAGS).apply(cargo.args(profile.arguments(root)?));
     for dir in crates {
         // By its place, for a crate that it needs may have the same name.
         let place = Url::from_file_path(dir)

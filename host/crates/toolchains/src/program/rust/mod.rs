@@ -6,14 +6,12 @@ mod gaps;
 mod parking_lot;
 mod portability;
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use glomers_runtime::program::{ProcessModel, properties};
-use serde::Deserialize;
 
 use self::gaps::Suspects;
 use super::stamp::{Dependencies, Stamp};
@@ -22,6 +20,7 @@ use super::{
 };
 use crate::build_directory::BuildDirectory;
 use crate::cargo::{cargo, package_name, profile};
+use crate::cargo_metadata::{Metadata, Package, Target};
 use crate::cargo_mirror::Mirror;
 use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
@@ -50,9 +49,6 @@ const IGNORED_FLAGS: &str = "-O -g -Copt-level -Clto -Cembed-bitcode -Cstrip -Cd
 const OVERFLOW_CHECKS: [&str; 2] =
     ["profile.release.overflow-checks=true", r#"profile.release.package."*".overflow-checks=false"#];
 
-/// Disables optimization in the workspace's own crates. See [`gaps`].
-const UNOPTIMIZED: [&str; 2] = ["profile.release.opt-level=0", r#"profile.release.package."*".opt-level=1"#];
-
 /// Enables `debug_assert!` in the workspace's own crates. In dependencies such as tokio it could change the points at which threads
 /// switch, and so the outcome of stored schedules.
 const ASSERTIONS: [&str; 2] =
@@ -61,56 +57,12 @@ const ASSERTIONS: [&str; 2] =
 /// The oldest version of tokio that is known to run threads and timers on WASI.
 const TOKIO: (u32, u32) = (1, 54);
 
-#[derive(Deserialize)]
-struct Metadata {
-    packages: Vec<Package>,
-    workspace_root: PathBuf,
-    target_directory: PathBuf,
-}
-
-#[derive(Deserialize)]
-struct Package {
-    name: String,
-    version: String,
-    /// `None` for a local package.
-    source: Option<String>,
-    manifest_path: PathBuf,
-    default_run: Option<String>,
-    targets: Vec<Target>,
-    /// Each feature with those that it enables.
-    #[serde(default)]
-    features: BTreeMap<String, Vec<String>>,
-}
-
 /// A module, and the paths that it depends on if they are known.
 type Built = (Module, Option<Dependencies>);
 
-#[derive(Deserialize)]
-struct Target {
-    name: String,
-    kind: Vec<String>,
-    src_path: PathBuf,
-    #[serde(default, rename = "required-features")]
-    required_features: Vec<String>,
-}
-
-impl Target {
-    fn is(&self, kind: &str) -> bool {
-        self.kind.iter().any(|own| own == kind)
-    }
-
-    /// The place of its output below the profile's directory.
-    fn output(&self) -> PathBuf {
-        Path::new(if self.is("example") { "examples" } else { "" }).join(&self.name)
-    }
-}
-
-/// Reads the workspace around `source`. With `--no-deps`, Cargo writes no lock file.
+/// Reads the workspace around `source`.
 fn metadata(source: &Path) -> Result<Metadata> {
-    let json = run(cargo(directory_of(source)).args(["metadata", "--no-deps", "--format-version=1"]));
-    let json = json.context("Rust programs need Cargo; install Rust through rustup")?;
-    serde_json::from_str(&json.map_err(|error| compile_error(source, &error))?)
-        .context("cannot read Cargo's metadata")
+    Metadata::of_workspace(directory_of(source))?.map_err(|error| compile_error(source, &error))
 }
 
 /// The executables that `source` may mean.
@@ -388,13 +340,10 @@ impl Project<'_> {
         command.args(self.settings.iter().flat_map(|setting| ["--config", setting]));
         command.envs(PROFILE.map(|(key, value)| (format!("CARGO_PROFILE_RELEASE_{key}"), value)));
         if let Some(inputs) = unoptimized {
-            // Path dependencies outside the workspace are the user's code too.
+            // Only the user's packages change, including path dependencies outside the workspace. The others are not compiled again.
             let manifests = inputs.files().filter(|file| file.ends_with("Cargo.toml"));
             let names = manifests.filter_map(|manifest| package_name(directory_of(manifest)).ok());
-            let settings = names.map(|name| format!("profile.release.package.{name}.opt-level=0"));
-            command.args(
-                settings.chain(UNOPTIMIZED.map(str::to_owned)).map(|setting| format!("--config={setting}")),
-            );
+            command.args(names.map(|name| format!("--config=profile.release.package.{name}.opt-level=0")));
             command.arg("--").args(gaps::link_flags(&self.directory, self.cache)?);
         }
         Ok(command)
