@@ -6,11 +6,6 @@
 //! Servers, nodes and clients share this machine, so what counts is the ratio to the plain client, which is asked in turn with
 //! the others, round by round. Each figure is the median over the rounds.
 
-#[path = "../tests/support/process.rs"]
-mod process;
-#[path = "../tests/support/servers.rs"]
-mod servers;
-
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
@@ -23,10 +18,10 @@ use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, stream};
 use glomers_drivers::cluster::services::{Consistency, Service};
 use glomers_drivers::cluster::{Access, runtime};
+use glomers_test_support::host_executable;
+use glomers_test_support::process::{self, Process};
+use glomers_test_support::servers::{self, PASSWORD, Servers, USER};
 use tokio::sync::mpsc;
-
-use self::process::Process;
-use self::servers::{PASSWORD, Servers, USER};
 
 const ROUNDS: usize = 7;
 
@@ -70,7 +65,7 @@ fn start_nodes(servers: &Servers) -> Vec<Process> {
         .into_iter()
         .flat_map(|name| ["n1", "n2", "n3"].map(|node| (name, node)));
     let start = |(plugin, node): (&str, &str)| {
-        let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut host = Command::new(host_executable());
         servers.introduce(&mut host);
         host.args(["serve", "--nodes", "n1,n2,n3", "--node", node, "--plugin", plugin, "--cluster", plugin]);
         let mut node = Process::start(&mut host);

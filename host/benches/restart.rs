@@ -5,23 +5,16 @@
 //! Each node in turn is killed, stays down while every key is overwritten, and restarts. The benchmark prints how long the node
 //! takes to serve a read again and the peak memory of any node, and fails if an acknowledged write is lost.
 
-#[path = "../tests/support/nats_client.rs"]
-mod nats_client;
-#[path = "../tests/support/process.rs"]
-mod process;
-#[path = "../tests/support/servers.rs"]
-mod servers;
-
 use std::path::Path;
 use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::nats_client::{self, Client};
+use glomers_test_support::process::{self, Process, eventually};
+use glomers_test_support::servers::{self, Servers};
 use serde_json::{Value, json};
-
-use self::nats_client::Client;
-use self::process::{Process, eventually};
-use self::servers::Servers;
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 const VALUE_BYTES: usize = 10_000;
@@ -69,7 +62,7 @@ fn measure(servers: &Servers, keys: usize) {
 
 fn restart_each(url: &str, client: &Client, data: &Path, keys: usize) -> Vec<Process> {
     let start = |node: &str| {
-        let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut host = Command::new(host_executable());
         host.args(["serve", "--plugin", "lin-kv", "--node", node, "--nodes", &NODES.join(","), "--data"])
             .arg(data);
         Process::start(host.args(["--nats", url]))

@@ -5,13 +5,12 @@
 //!
 //! Each figure is the median over the seeds, of whole processes that write all their files, the report included.
 
-#[path = "node/process.rs"]
-mod process;
-
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
+
+use glomers_test_support::{host_executable, process};
 
 /// Seeds of each run.
 const SEEDS: u64 = 3;
@@ -71,7 +70,7 @@ impl Run {
     fn of(plugin: &str, flags: &str, seed: u64) -> Run {
         let store = tempfile::tempdir().expect("a directory");
         let began = Instant::now();
-        let mut child = Command::new(env!("CARGO_BIN_EXE_host"))
+        let mut child = Command::new(host_executable())
             .args(["test", "-w", plugin, "--plugin", plugin, "--seed", &seed.to_string()])
             .args(["--store", &store.path().display().to_string()])
             .args(flags.split_whitespace())

@@ -4,26 +4,25 @@
 //!
 //! The plugin is `tests/plugins/unstable`, whose state is filled with strings of 1 MB.
 
-#[path = "../tests/support/process.rs"]
-mod process;
-#[path = "../tests/support/unstable.rs"]
-mod unstable;
-
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use glomers_test_support::process::{self, Process};
+use glomers_test_support::{host_executable, root, scratch, unstable};
 use rustix::process::Signal;
-
-use self::process::Process;
 
 const SWAPS: usize = 5;
 
 fn main() {
     let file = tempfile::Builder::new().suffix(".wasm").tempfile().expect("a temporary file");
-    std::fs::write(&file, unstable::version('A')).expect("the plugin can be written");
+    let built = glomers_toolchains::one(
+        &root().join("host/tests/plugins/unstable"),
+        Some(&scratch().join("benches")),
+    );
+    let wasm = std::fs::read(built.expect("the plugin compiles").wasm).expect("the plugin can be read");
+    std::fs::write(&file, unstable::with_version(wasm, 'A')).expect("the plugin can be written");
     for megabytes in [1, 100] {
-        let mut node =
-            Process::start(Command::new(env!("CARGO_BIN_EXE_host")).arg("--plugin").arg(file.path()));
+        let mut node = Process::start(Command::new(host_executable()).arg("--plugin").arg(file.path()));
         ask(&mut node, r#""type":"init","node_id":"n1","node_ids":["n1"]"#);
         ask(&mut node, &format!(r#""type":"grow","megabytes":{megabytes}"#));
         let mut pauses: Vec<Duration> = (1..=SWAPS).map(|swap| pause(&mut node, swap)).collect();

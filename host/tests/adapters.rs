@@ -1,13 +1,13 @@
 //! The third-party adapters compile against this SDK, and their scenarios and plain tests still have the expected results.
 
-#[path = "support/environment.rs"]
-mod environment;
-#[path = "support/tools.rs"]
-mod tools;
-
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+
+use glomers_test_support::root;
+use glomers_test_support::{host_executable, scratch};
+
+glomers_test_support::prepare_process!();
 
 /// The adapters that are built here. The others take too long to compile.
 const REPLAYED: [&str; 2] = ["raft-rs", "omnipaxos"];
@@ -23,10 +23,6 @@ const DIVERGENCES: [(&str, &str, &str); 8] = [
     ("omnipaxos", "stop-sign-lost-write", "a leader has every entry that was decided up to its ballot"),
     ("omnipaxos", "stop-sign-lost-write", "compacted <= decided <= accepted"),
 ];
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace")
-}
 
 fn adapters() -> PathBuf {
     root().join("plugins/third-party")
@@ -66,29 +62,26 @@ fn run(directory: &Path, program: &str, arguments: &[&str]) -> Result<String, St
     if output.status.success() { Ok(stdout) } else { Err(format!("{command}\n{stdout}{stderr}")) }
 }
 
-/// Copies a workspace and downloads its crates. Returns `None` if that is not possible outside CI.
-fn prepare(name: &str, target: &str) -> Option<PathBuf> {
-    let copy = Path::new(env!("CARGO_TARGET_TMPDIR")).join("adapters").join(name);
+/// Copies a workspace and downloads its crates.
+fn prepare(name: &str, target: &str) -> PathBuf {
+    let copy = scratch().join("adapters").join(name);
     if copy.exists() {
         fs::remove_dir_all(&copy).unwrap();
     }
     copy_sources(&adapters().join(name), &copy);
-    if let Err(error) = run(&copy, env!("CARGO"), &["fetch", "--target", target]) {
-        tools::skip(format_args!("cannot download the crates of {name}: {error}"));
-        return None;
-    }
+    run(&copy, env!("CARGO"), &["fetch", "--target", target]).unwrap_or_else(|error| panic!("{error}"));
     let lock_file = |directory: &Path| fs::read_to_string(directory.join("Cargo.lock")).unwrap();
     let is_current = lock_file(&copy).lines().eq(lock_file(&adapters().join(name)).lines());
     assert!(is_current, "plugins/third-party/{name}/Cargo.lock is out of date; run `cargo fetch` there");
-    Some(copy)
+    copy
 }
 
 #[test]
-#[ignore = "compiles third-party libraries; run `cargo test-rebuilds`"]
+#[ignore = "suite: adapters"]
 fn the_scenarios_of_raft_rs_and_omnipaxos_have_their_expected_results() {
-    let host = env!("CARGO_BIN_EXE_host");
+    let host = host_executable();
     for name in REPLAYED {
-        let Some(copy) = prepare(name, "wasm32-wasip2") else { continue };
+        let copy = prepare(name, "wasm32-wasip2");
         let host = |arguments: &[&str]| run(&copy, host, arguments).unwrap_or_else(|error| panic!("{error}"));
         let mut build = vec!["build", "."];
         build.extend(copy.join("minimal").is_dir().then_some("minimal"));
@@ -111,9 +104,9 @@ fn the_scenarios_of_raft_rs_and_omnipaxos_have_their_expected_results() {
 }
 
 #[test]
-#[ignore = "compiles third-party libraries; run `cargo test-rebuilds`"]
+#[ignore = "suite: adapters"]
 fn the_plain_tests_of_raft_rs_and_omnipaxos_reproduce_their_bugs() {
-    let Some(copy) = prepare("reproducers", "host-tuple") else { return };
+    let copy = prepare("reproducers", "host-tuple");
     let arguments = ["test", "--package", "raft-rs-bugs", "--package", "omnipaxos-bugs"];
     let output = run(&copy, env!("CARGO"), &arguments).unwrap_or_else(|error| panic!("{error}"));
     for name in REPLAYED {

@@ -1,4 +1,4 @@
-//! The Rust SDK's bindings are those that `wit-bindgen` makes of the contracts in `wit/`.
+//! The committed bindings are those that `wit-bindgen` generates from `wit/`. Its macro would take longer to compile than a plugin.
 
 use std::fs;
 use std::path::Path;
@@ -7,8 +7,10 @@ use wit_bindgen_core::WorldGenerator;
 use wit_bindgen_core::wit_parser::Resolve;
 use wit_bindgen_rust::{Opts, WithOption};
 
-/// A module of the SDK's bindings.
+/// A module of bindings.
 struct Module {
+    /// The test plugin that has it as its module `bindings`. By default it is a part of the SDK.
+    test_plugin: Option<&'static str>,
     name: &'static str,
     contract: &'static str,
     /// A package that joins several worlds of the contract into one, if that is wanted.
@@ -32,7 +34,23 @@ const PLUGIN: &str = "
     }
 ";
 
-const MODULES: [Module; 8] = [
+const PUPPET: &str = "
+    package test:puppet;
+    world puppet {
+        include glomers:node/plugin@0.1.1;
+        include glomers:node/expirable@0.1.1;
+        include glomers:node/migratable@0.1.1;
+        include glomers:node/inspectable@0.1.1;
+    }
+";
+
+const MODULES: [Module; 10] = [
+    Module {
+        test_plugin: Some("puppet"),
+        joined: Some(PUPPET),
+        ..module("node.wit", "bindings", "puppet", "export", None)
+    },
+    Module { test_plugin: Some("saboteur"), ..module("node.wit", "bindings", "plugin", "export", None) },
     Module { joined: Some(PLUGIN), ..module("node.wit", "plugin", "plugin", "export_plugin", None) },
     module("node.wit", "migration", "migratable", "export_migration", Some(TYPES_OF_NODES)),
     module("node.wit", "inspection", "inspectable", "export_inspection", Some(TYPES_OF_NODES)),
@@ -50,7 +68,7 @@ const fn module(
     export_macro: &'static str,
     shares: Option<(&'static str, &'static str)>,
 ) -> Module {
-    Module { name, contract, joined: None, world, export_macro, shares }
+    Module { test_plugin: None, name, contract, joined: None, world, export_macro, shares }
 }
 
 impl Module {
@@ -64,11 +82,12 @@ impl Module {
         };
         let world = resolve.select_world(&[package], Some(self.world)).expect("it is there");
         let shared = self.shares.map(|(types, path)| (types.to_owned(), WithOption::Path(path.to_owned())));
+        let is_in_sdk = self.test_plugin.is_none();
         let options = Opts {
             format: true,
-            pub_export_macro: true,
+            pub_export_macro: is_in_sdk,
             export_macro_name: Some(self.export_macro.to_owned()),
-            default_bindings_module: Some(format!("guest_sdk::bindings::{}", self.name)),
+            default_bindings_module: is_in_sdk.then(|| format!("guest_sdk::bindings::{}", self.name)),
             generate_all: shared.is_none(),
             with: shared.into_iter().collect(),
             ..Opts::default()
@@ -84,7 +103,10 @@ impl Module {
 fn the_bindings_are_those_of_the_contracts() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     for module in MODULES {
-        let file = root.join("guest-sdk/src/bindings").join(module.name).with_extension("rs");
+        let directory = module
+            .test_plugin
+            .map_or("guest-sdk/src/bindings".to_owned(), |plugin| format!("host/tests/plugins/{plugin}/src"));
+        let file = root.join(directory).join(module.name).with_extension("rs");
         let text = module.text(&root);
         if std::env::var_os("GLOMERS_BINDINGS").is_some_and(|wish| wish == "write") {
             fs::write(&file, text).unwrap();
@@ -93,7 +115,7 @@ fn the_bindings_are_those_of_the_contracts() {
         let is_same = fs::read_to_string(&file).is_ok_and(|there| there == text);
         assert!(
             is_same,
-            "the bindings are old; say: GLOMERS_BINDINGS=write cargo test -p host --test bindings"
+            "the bindings are out of date; run: GLOMERS_BINDINGS=write cargo test --test bindings"
         );
     }
 }

@@ -1,17 +1,15 @@
 //! Checks every Markdown page of the repository: its links, their anchors, and the flags in its commands.
 //! External links are not followed. `simulator/guide.rs` runs the commands whose output a page quotes.
 
-#[path = "support/environment.rs"]
-mod environment;
-#[path = "support/tools.rs"]
-mod tools;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use glomers_test_support::host_executable;
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
+
+glomers_test_support::prepare_process!();
 
 /// Directories of build output and installed packages.
 const GENERATED: [&str; 4] = ["target", "build", "store", "node_modules"];
@@ -117,7 +115,7 @@ fn broken_links(pages: &BTreeMap<PathBuf, Page>) -> Vec<String> {
 
 /// The words in the help of a command, which include its flags.
 fn help_words(command: &[String]) -> BTreeSet<String> {
-    let output = Command::new(env!("CARGO_BIN_EXE_host")).args(command).arg("--help").output().unwrap();
+    let output = Command::new(host_executable()).args(command).arg("--help").output().unwrap();
     let help = String::from_utf8(output.stdout).unwrap();
     help.split(|letter: char| !letter.is_alphanumeric() && letter != '-').map(str::to_owned).collect()
 }

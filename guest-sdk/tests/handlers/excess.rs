@@ -90,6 +90,7 @@ fn a_task_that_sleeps_for_no_time_ends_the_test() {
 }
 
 #[test]
+#[ignore = "suite: rust"]
 fn much_at_once_is_no_storm() {
     for latency in [Duration::ZERO, MS] {
         let mut cluster = cluster(25, latency);

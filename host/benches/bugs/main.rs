@@ -6,15 +6,14 @@
 //! `host/docs/speed.md`.
 
 #[allow(dead_code, reason = "the proofs are for the tests")]
-mod mutant;
-
 use std::process::Command;
 
 use anyhow::{Context, Result};
 use clap::Parser;
 use glomers_campaign::trial::swarm::Parts;
 use glomers_simulator::strategies::Strategy;
-use mutant::Mutant;
+use glomers_test_support::host_executable;
+use glomers_test_support::mutant::{self, Mutant};
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 /// The flags of a mutant's sweep that a hunt gets too. It chooses everything else.
@@ -110,7 +109,7 @@ fn campaign(
     flags: &[String],
     nth: u64,
 ) -> Result<Option<Effort>> {
-    let done = Command::new(env!("CARGO_BIN_EXE_host"))
+    let done = Command::new(host_executable())
         .args(["hunt", "--first", "--json", "--jobs", "1", "--plugin", wasm])
         .args(["--no-report", "--store", concat!(env!("CARGO_TARGET_TMPDIR"), "/bugs-store")])
         .arg(format!("--for={}s", arguments.seconds))

@@ -5,20 +5,19 @@
 //! A mistake survives if it passes the default grade although a quarter of the plain seeds fail it, or although its runs prove nothing.
 //! A plain seed is a `host test` with the challenge's own flags. The exit status is 1 if a mistake survives or a design fails.
 
-mod design;
-
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 
 use anyhow::{Context, Result, bail};
 use clap::Parser;
-use design::{Design, Mistake};
+use glomers_test_support::design::{self, Design, Mistake};
+use glomers_test_support::host_executable;
 use serde::Deserialize;
 
 #[derive(Parser)]
 struct Arguments {
     /// The executable that grades.
-    #[arg(long, default_value = env!("CARGO_BIN_EXE_host"))]
+    #[arg(long, default_value = host_executable())]
     host: PathBuf,
 
     /// Only the rows whose name, such as `echo/correct`, contains one of these texts.

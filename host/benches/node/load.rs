@@ -7,10 +7,9 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use glomers_test_support::process;
 use rustix::event::{PollFd, PollFlags, poll};
 use rustix::io::Errno;
-
-use super::process;
 
 const INIT: &str =
     r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1"],"msg_id":1}}"#;

@@ -3,7 +3,6 @@
 //! and what counts is the ratio within a round: absolute figures move together on a busy machine.
 
 mod load;
-mod process;
 mod report;
 
 use std::path::{Path, PathBuf};
@@ -11,6 +10,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use glomers_test_support::host_executable;
 use glomers_toolchains::LANGUAGES;
 
 use self::load::{Running, Size};
@@ -104,7 +104,7 @@ fn contestants(arguments: &Arguments) -> Vec<Contestant> {
 /// Compiles the hand-written nodes with the profile of this bench, and returns their directory. They are examples, which
 /// cargo does not build with a bench.
 fn build_baselines() -> PathBuf {
-    let directory = Path::new(env!("CARGO_BIN_EXE_host")).parent().expect("a program is in a directory");
+    let directory = Path::new(host_executable()).parent().expect("a program is in a directory");
     let profile = match directory.file_name().and_then(|name| name.to_str()) {
         Some("debug") => "dev",
         Some("release") => "bench",
@@ -120,9 +120,9 @@ fn build_baselines() -> PathBuf {
 
 /// A plugin of the tree, with its optimized code in the cache. A node would leave a large plugin on baseline code.
 fn plugin(name: &str) -> Contestant {
-    let command = [env!("CARGO_BIN_EXE_host"), "--plugin", name].map(str::to_owned);
+    let command = [host_executable(), "--plugin", name].map(str::to_owned);
     let contestant = Contestant::new(&format!("{name}.wasm"), command.to_vec());
-    let mut inspect = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut inspect = Command::new(host_executable());
     inspect.args(["inspect", name]).env("GLOMERS_CACHE", contestant.cache.path());
     let output = inspect.output().expect("the host runs");
     assert!(output.status.success(), "cannot compile {name}: {output:?}");

@@ -6,9 +6,6 @@
 //! draws everything else. One seed in ten is run again in another process, and once more from its schedule: all three must leave
 //! the same files. The log has a line for each batch; what is wrong is told with the command that shows it again.
 
-#[path = "../../tests/support/promises.rs"]
-mod promises;
-
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write;
@@ -21,7 +18,8 @@ use anyhow::{Context, Result, ensure};
 use clap::Parser;
 use glomers_report::store;
 use glomers_simulator::random::{Seed, Stream};
-use promises::Promise;
+use glomers_test_support::host_executable;
+use glomers_test_support::promises::{self, Promise};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
@@ -176,7 +174,7 @@ fn flags(promise: &Promise, draws: &mut Stream) -> Vec<String> {
 }
 
 fn batch(flags: &[String], first: u64, arguments: &Arguments) -> Result<Tally> {
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .args(["hunt", "--json", "--for", "1h"])
         .args([format!("--jobs={}", arguments.jobs), format!("--runs={}", arguments.runs)])
         .arg(format!("--seed={first}"))
@@ -200,7 +198,7 @@ fn again(flags: &[String], seed: u64) -> Result<Option<String>> {
     let stores = tempfile::tempdir()?;
     let run = |name: &str, words: &[String]| -> Result<PathBuf> {
         let store = stores.path().join(name);
-        let output = Command::new(env!("CARGO_BIN_EXE_host"))
+        let output = Command::new(host_executable())
             .args(["test", "--no-report", "--store"])
             .arg(&store)
             .args(words)

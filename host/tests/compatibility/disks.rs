@@ -1,11 +1,10 @@
 //! The current plugins recover their state from `--data` directories that the release wrote.
 
-use std::path::Path;
-
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::Process;
 use serde_json::{Value, json};
 
 use super::fixtures::Fixtures;
-use super::process::Process;
 
 /// Sends a request and returns the body of the reply, without message IDs.
 fn call(node: &mut Process, id: u64, mut body: Value) -> Value {
@@ -18,14 +17,12 @@ fn call(node: &mut Process, id: u64, mut body: Value) -> Value {
 
 #[test]
 fn stateful_plugins_read_their_released_disks() {
-    let plugins = host::toolchains::workspace(Path::new(env!("CARGO_MANIFEST_DIR"))).unwrap();
     for fixtures in Fixtures::all() {
         for line in fixtures.read("reads.jsonl").lines() {
             let case: Value = serde_json::from_str(line).unwrap();
             let name = case["plugin"].as_str().unwrap();
-            let plugin = plugins.iter().find(|plugin| plugin.name == name).expect(name);
             let mut node =
-                Process::start(fixtures.command(&format!("--data data/{name} --plugin")).arg(&plugin.wasm));
+                Process::start(fixtures.command(&format!("--data data/{name} --plugin")).arg(plugin(name)));
             call(&mut node, 0, json!({"type": "init", "node_id": "n1", "node_ids": ["n1"]}));
             // A Raft node's request can time out while it is still electing itself.
             let mut replies = (1..100).map(|id| call(&mut node, id, case["request"].clone()));

@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use flate2::read::GzDecoder;
+use glomers_test_support::{host_executable, scratch};
 use tempfile::TempDir;
 
 /// The releases that `record.py` has recorded, oldest first.
-pub const RELEASES: [&str; 3] = ["6000b72", "725df5b", "4795894"];
+pub const RELEASES: [&str; 4] = ["6000b72", "725df5b", "4795894", "a4b294de"];
 
 pub struct Fixtures(TempDir);
 
@@ -50,10 +51,10 @@ impl Fixtures {
     }
 
     pub fn command(&self, arguments: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut command = Command::new(host_executable());
         command.args(arguments.split_whitespace()).current_dir(&self.0);
         // Shared with the language tests, so that the SDK's dependencies are compiled once.
-        command.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("projects"));
+        command.env("CARGO_TARGET_DIR", scratch().join("projects"));
         command
     }
 

@@ -6,15 +6,12 @@ mod challenges;
 mod continuations;
 #[cfg(unix)]
 mod disks;
-#[path = "../support/environment.rs"]
-mod environment;
 mod fixtures;
 #[cfg(unix)]
 mod flags;
 mod library;
 #[cfg(unix)]
-#[path = "../support/process.rs"]
-mod process;
+mod migration;
 #[cfg(target_os = "linux")]
 mod programs;
 #[cfg(unix)]
@@ -23,6 +20,6 @@ mod runs;
 mod schedules;
 #[cfg(target_os = "linux")]
 mod servers;
-#[cfg(unix)]
-#[path = "../support/tools.rs"]
-mod tools;
+mod swaps;
+
+glomers_test_support::prepare_process!();

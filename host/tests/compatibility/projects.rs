@@ -2,10 +2,12 @@
 
 use std::fs;
 
+use glomers_test_support::process::Process;
+
 use super::fixtures::{Fixtures, unpack};
-use super::process::Process;
 
 #[test]
+#[ignore = "suite: rust"]
 fn released_sources_build_and_pass_their_tests() {
     // Each project compiles its own copy of the SDK, so later releases rely on the record of the SDK's API instead.
     let fixtures = Fixtures::of("6000b72");

@@ -6,9 +6,10 @@ use std::time::Duration;
 use bolero::{TypeGenerator, check, produce};
 use glomers_runtime::guest::Plugin;
 use glomers_runtime::node::Otherwise;
+use glomers_test_support::plugins::component;
 use serde_json::{Value, json};
 
-use super::world::{CLIENT, Subject, built, load};
+use super::world::{CLIENT, Subject, load};
 
 /// Never reached: how long an event takes must make no difference.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(100);
@@ -136,7 +137,7 @@ impl Deed {
 
 fn puppet() -> &'static Plugin {
     static PUPPET: OnceLock<Plugin> = OnceLock::new();
-    PUPPET.get_or_init(|| load(&built("tests/plugins/puppet")).expect("the puppet is a plugin"))
+    PUPPET.get_or_init(|| load(&component("puppet")).expect("the puppet is a plugin"))
 }
 
 /// All that a node says to whom these things happen.

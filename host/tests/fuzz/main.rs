@@ -12,12 +12,10 @@
 mod components;
 mod contract;
 mod damage;
-#[path = "../support/environment.rs"]
-mod environment;
 mod histories;
 mod lines;
 mod schedules;
 mod stores;
-#[path = "../support/tools.rs"]
-mod tools;
 mod world;
+
+glomers_test_support::prepare_process!();

@@ -13,10 +13,10 @@ use glomers_simulator::network::{self, Latency};
 use glomers_simulator::schedule::{Entry, Names, Schedule, Scripted};
 use glomers_simulator::simulated::Setup;
 use glomers_simulator::workload::{Definition, Flags, Options};
+use glomers_test_support::plugins::component;
 use host::trial::{Subject, Trial};
 
 use super::damage::{Input, damaged};
-use super::world::built;
 
 /// Three nodes of `lin-kv` for a second.
 fn trial() -> Trial {
@@ -41,7 +41,7 @@ fn trial() -> Trial {
         otherwise: Otherwise::Refuse,
     };
     let sandbox = Sandbox::new().expect("the engine starts");
-    let plugin = Plugin::load(&sandbox, &Cache::for_user(), &built("../plugins/lin-kv")).expect("a plugin");
+    let plugin = Plugin::load(&sandbox, &Cache::for_user(), &component("lin-kv")).expect("a plugin");
     std::mem::forget(sandbox);
     let name = PluginName { name: "lin-kv".to_owned(), hash: None };
     let subject = Subject::Plugin { name, plugin: Box::new(plugin), successor: None, setup };

@@ -1,7 +1,6 @@
 //! A node that may be anything, in a world that a test moves; and what must be true of all that it says.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::OnceLock;
 use std::time::Duration;
 
@@ -52,14 +51,6 @@ pub fn load(wasm: &[u8]) -> Result<Plugin, Rejected> {
     static SANDBOX: OnceLock<Sandbox> = OnceLock::new();
     let sandbox = SANDBOX.get_or_init(|| Sandbox::new().expect("the engine starts"));
     Plugin::load(sandbox, &Cache::at("/dev/null/nowhere", 0), wasm)
-}
-
-/// The component of a plugin, by its folder from here.
-pub fn built(folder: &str) -> Vec<u8> {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
-    let place = tempfile::tempdir().expect("a directory");
-    let built = glomers_toolchains::one(&source, Some(place.path())).expect("it compiles");
-    std::fs::read(built.wasm).expect("it can be read")
 }
 
 /// Node n1 of n1 and n2, which lives until a guest's trap.

@@ -5,8 +5,10 @@ use std::fs;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
 use glomers_runtime::node::{Environment, Node, Timeouts};
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 
-use super::support::{INIT, g_counter, host_ok, root, when_installed};
+use super::support::{INIT, g_counter, host_ok};
 
 const LANGUAGES: [&str; 3] = ["c", "cpp", "zig"];
 
@@ -34,9 +36,10 @@ const TALK: &str = r#"
 "#;
 
 #[test]
+#[ignore = "suite: c cpp zig"]
 fn a_node_shows_its_state_and_notices_what_cannot_be() {
     for language in LANGUAGES {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let place = tempfile::tempdir().unwrap();
             let plugin = g_counter(language.name).display().to_string();
             fs::write(place.path().join("talk.txt"), format!("{INIT}{TALK}")).unwrap();
@@ -82,10 +85,11 @@ fn heard(node: &mut Node<Notebook>) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "suite: c cpp zig"]
 fn assertions_are_declared_at_the_start_and_told_when_there_is_news() {
     let sandbox = Sandbox::new().expect("the engine starts");
     for language in LANGUAGES {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let wasm = fs::read(g_counter(language.name)).unwrap();
             let plugin = Plugin::load(&sandbox, &Cache::for_user(), &wasm).expect("a plugin");
             let node =
@@ -122,9 +126,10 @@ fn assertions_are_declared_at_the_start_and_told_when_there_is_news() {
 }
 
 #[test]
+#[ignore = "suite: c cpp zig"]
 fn a_plugin_that_shows_nothing_exports_no_inspect() {
     for language in LANGUAGES {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let place = tempfile::tempdir().unwrap();
             let dir = place.path().join("patient");
             fs::create_dir(&dir).unwrap();

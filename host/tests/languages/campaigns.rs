@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use glomers_test_support::tools::with_language;
 use host::{Simulation, SimulationError};
 
-use super::support::{host, when_installed};
+use super::support::host;
 
 /// Generates IDs from a counter. They are unique only with the argument `qualified`, or after [`FIX`].
 const PROGRAM: &str = r"
@@ -22,8 +23,9 @@ const FIX: (&str, &str) = ("process.argv[2] === 'qualified'", "true");
 const FLAGS: &str = "-w unique-ids --node-count 2 --time-limit 1 --rate 10 --nemesis partition";
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_corpus_is_replayed_on_the_program_and_the_arguments_that_are_hunted() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         fs::write(place.path().join("buggy.js"), PROGRAM).unwrap();
         fs::write(place.path().join("fixed.js"), PROGRAM.replace(FIX.0, FIX.1)).unwrap();
@@ -47,8 +49,9 @@ fn a_corpus_is_replayed_on_the_program_and_the_arguments_that_are_hunted() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_simulation_runs_a_program() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let source = place.path().join("node.js");
         fs::write(&source, PROGRAM).unwrap();

@@ -2,10 +2,12 @@
 
 use std::fs;
 
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::support::{host, root, when_installed};
+use super::support::host;
 
 /// Runs `host` on a program of `causes/` with one argument, and checks its exit status. Returns standard output.
 #[track_caller]
@@ -26,8 +28,9 @@ fn junit_text(place: &TempDir) -> String {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn a_dead_task_is_quoted_once_in_every_output() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let (place, program) = (tempfile::tempdir().unwrap(), ("dead_task.py", "-"));
         let broadcast = "-w broadcast --node-count 2 --time-limit 1 --rate 20 --seed 1";
         for command in ["test", "test --seeds 1 --no-shrink", "hunt --first"] {
@@ -65,8 +68,9 @@ fn partitioned(mode: &str, status: i32) -> (String, Value) {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn each_lost_value_names_the_message_that_carried_it() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let (output, results) = partitioned("once", 1);
         for (place, (value, time)) in [(111, "0.250"), (11, "0.450")].into_iter().enumerate() {
             let cause = format!(
@@ -80,8 +84,9 @@ fn each_lost_value_names_the_message_that_carried_it() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn harmless_drops_and_log_lines_are_not_blamed() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         for (mode, status) in [("retries", 0), ("forgets", 1), ("silent", 1)] {
             let (output, _) = partitioned(mode, status);
             assert!(
@@ -93,16 +98,18 @@ fn harmless_drops_and_log_lines_are_not_blamed() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn an_unhandled_rejection_is_quoted() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let (output, _) = partitioned("rejects", 1);
         assert!(output.contains("n1 logged an uncaught exception at 0.250 s: TypeError: "), "{output}");
     });
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_shrunk_timeline_has_the_dropped_message() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let words = "test -w broadcast --node-count 3 --time-limit 0.6 --rate 30 --nemesis partition --nemesis-interval 0.2 --seed 1 --shrink";
         let output = run(&tempfile::tempdir().unwrap(), words, ("broadcast.js", "once"), 1);
         let timeline = output.split_once("timeline:").unwrap().1;
@@ -111,8 +118,9 @@ fn a_shrunk_timeline_has_the_dropped_message() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_stale_read_is_blamed_only_if_it_fits_the_wrong_sum() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let words = "test -w g-counter --node-count 3 --time-limit 1 --rate 50 --seed 1";
         let (stale, overwritten) =
@@ -130,8 +138,9 @@ fn a_stale_read_is_blamed_only_if_it_fits_the_wrong_sum() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_delivered_and_ignored_message_is_named() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let words = "test -w broadcast --node-count 2 --time-limit 1 --rate 20 --seed 1";
         for (mode, evidence) in
@@ -161,8 +170,9 @@ fn graded(path: &str, files: &[(&str, &str)]) -> String {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn a_python_traceback_names_the_program_s_own_file() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let source = "import json, sys\nsys.stdin.readline()\njson.dumps({1})\n";
         let output = graded("python/main.py", &[("pyproject.toml", ""), ("python/main.py", source)]);
         assert!(
@@ -173,8 +183,9 @@ fn a_python_traceback_names_the_program_s_own_file() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_typescript_stack_names_a_path_from_the_working_directory() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let source = "const count: number = 1;\nthrow new Error('no ' + count);\n";
         let output = graded("src/main.ts", &[("package.json", "{}"), ("src/main.ts", source)]);
         assert!(output.contains("my project/src/main.ts:2"), "{output}");
@@ -182,8 +193,9 @@ fn a_typescript_stack_names_a_path_from_the_working_directory() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_rust_panic_names_a_path_from_the_working_directory() {
-    when_installed("rust", |_| {
+    with_language("rust", |_| {
         let files = [
             ("Cargo.toml", "[workspace]\nmembers = [\"node\"]\nresolver = \"2\""),
             ("node/Cargo.toml", "[package]\nname = \"node\"\nedition = \"2021\""),
@@ -195,8 +207,9 @@ fn a_rust_panic_names_a_path_from_the_working_directory() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_failed_row_shows_the_warning_that_explains_it() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let source = "require('readline').createInterface({ input: process.stdin }).on('line', line => {
             const { src, dest, body } = JSON.parse(line), txn = body.txn?.filter(([f]) => f === 'r');
             console.log(JSON.stringify({ src: dest, dest: src, body: { type: body.type + '_ok', in_reply_to: body.msg_id, txn } }));

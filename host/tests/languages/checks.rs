@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use super::support::{INIT, host, host_ok, root};
+use glomers_test_support::root;
+
+use super::support::{INIT, host, host_ok};
 
 /// A whole node without the SDK, which would take long to compile twice. It fails in a library when it is initialized.
 const PLUGIN: &str = r#"
@@ -18,6 +20,7 @@ extern "C" fn on_message(_: i32, _: i32, _: i32, _: i64, _: i32, _: i32) {}
 "#;
 
 #[test]
+#[ignore = "suite: rust"]
 fn a_patched_library_fails_its_checks_unless_it_is_built_for_release() {
     let place = tempfile::tempdir().unwrap();
     let (dir, library) = (place.path().join("checked"), place.path().join("library"));

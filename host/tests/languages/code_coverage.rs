@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::support::{guest, host, host_ok, new_project, root, when_installed};
+use glomers_test_support::tools::with_language;
+use glomers_test_support::{host_executable, root};
+
+use super::support::{guest, host, host_ok, new_project};
 
 /// For each file of an lcov file, whether each line ran.
 fn lines_of(lcov: &Path) -> BTreeMap<PathBuf, BTreeMap<usize, bool>> {
@@ -62,11 +65,13 @@ fn check_program(language: &str, never_ran: &str) {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_rust_program_reports_exactly_what_ran() {
     check_program("rust", "`Log::install_snapshot`");
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_patched_library_is_measured_however_the_patch_names_it() {
     let place = tempfile::tempdir().unwrap();
     let source = root().join("host/tests/languages/code_coverage/rust");
@@ -93,8 +98,9 @@ fn a_patched_library_is_measured_however_the_patch_names_it() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_go_program_reports_exactly_what_ran() {
-    when_installed("go", |_| check_program("go", "`InstallSnapshot`"));
+    with_language("go", |_| check_program("go", "`InstallSnapshot`"));
 }
 
 /// Checks a project of two files, one of which defines the function `unused` on this line.
@@ -111,6 +117,7 @@ fn check_plugin(project: &Path, file: &str, line: usize) {
 
 /// The plugin has a minimal SDK of its own, because the real one takes most of a minute to compile.
 #[test]
+#[ignore = "suite: rust"]
 fn a_rust_plugin_is_measured_without_its_sdk_and_a_stale_build_is_noticed() {
     let place = tempfile::tempdir().unwrap();
     let source = root().join("host/tests/languages/code_coverage/plugin");
@@ -141,8 +148,9 @@ fn a_rust_plugin_is_measured_without_its_sdk_and_a_stale_build_is_noticed() {
 }
 
 #[test]
+#[ignore = "suite: go"]
 fn a_go_plugin_is_measured_without_its_sdk() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let place = tempfile::tempdir().unwrap();
         let project = new_project(place.path(), "covered", "go");
         let extra = "package main\n\nfunc init() {} // runs\n\nfunc unused() {} // never runs\n";
@@ -176,7 +184,7 @@ fn a_rust_file_without_cargo_has_coverage_and_its_copy_is_private() {
 
     let place = tempfile::tempdir().unwrap();
     std::fs::write(place.path().join("node.rs"), "fn main() {\n    println!();\n}\n").unwrap();
-    let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = std::process::Command::new(host_executable());
     command.args(words("test -w echo --program node.rs --coverage=out.lcov")).current_dir(place.path());
     let output = command.env("GLOMERS_CACHE", place.path().join("cache")).output().unwrap();
     let lcov =

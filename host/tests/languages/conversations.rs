@@ -1,7 +1,6 @@
 //! `host converse`.
 
 use std::fs;
-use std::path::Path;
 use std::process::Output;
 
 use super::support::{INIT, host};
@@ -11,7 +10,7 @@ const ECHO: &str = r#"> {"src":"c1","dest":"n1","body":{"type":"echo","msg_id":2
 
 /// Holds a conversation with the Rust echo plugin, after `init`.
 fn converse(rest: &str) -> Output {
-    glomers_toolchains::workspace(Path::new(env!("CARGO_MANIFEST_DIR"))).expect("the plugins compile");
+    glomers_test_support::plugins::plugins();
     let place = tempfile::tempdir().unwrap();
     fs::write(place.path().join("talk.txt"), format!("{INIT}{rest}")).unwrap();
     host(place.path(), &["converse", "talk.txt", "--plugin", "echo"])

@@ -1,14 +1,16 @@
 //! `host dev`: from a saved source to a verdict, and back.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Output};
 
+use glomers_test_support::http::get;
+use glomers_test_support::process::Process;
+use glomers_test_support::tools::with_language;
+use glomers_test_support::{host_executable, scratch};
 use rustix::process::Signal;
 
-use super::http::get;
 use super::modules::{assembled, example};
-use super::process::Process;
 use super::support::{call, host_ok, new_project};
 
 /// A plugin that somebody is working on.
@@ -42,13 +44,17 @@ impl Work {
 
 #[test]
 fn each_save_is_compiled_tested_and_explained() {
+    with_language("rust", |_| edit_a_rust_plugin());
+}
+
+fn edit_a_rust_plugin() {
     let place = tempfile::tempdir().unwrap();
     let dir = new_project(place.path(), "parrot", "rust");
     // Compiles what does not change, which may take longer than any verdict.
     host_ok(&dir, &["build", "--draft", "."]);
-    let mut dev = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut dev = Command::new(host_executable());
     dev.args(["dev", "--serve"]).current_dir(&dir);
-    dev.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("projects"));
+    dev.env("CARGO_TARGET_DIR", scratch().join("projects"));
     let source = dir.join("src/lib.rs");
     let text = fs::read_to_string(&source).unwrap();
     let mut work = Work { source, text, dev: Process::start(&mut dev) };
@@ -69,7 +75,7 @@ fn each_save_is_compiled_tested_and_explained() {
     assert!(wrong.contains("FAIL") && wrong.contains("  timeline:"), "a story: {wrong}");
     let (_, replay) = wrong.split_once("  replay: host ").expect("a command");
     let words: Vec<&str> = replay.lines().next().unwrap().split(' ').collect();
-    let again: Output = call(env!("CARGO_BIN_EXE_host"), &dir, &words);
+    let again: Output = call(host_executable(), &dir, &words);
     assert!(String::from_utf8_lossy(&again.stdout).contains("as expected"), "{again:?}");
     assert!(get(&format!("{url}number")).ends_with("\r\n\r\n2"));
 
@@ -104,7 +110,7 @@ fn a_file_that_the_compiler_read_is_watched_wherever_it_is() {
     }
     let main = r#"fn main() { panic!(include_str!("../é #1/words.txt")) }"#;
     fs::write(dir.join("main.rs"), main).unwrap();
-    let mut dev = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut dev = Command::new(host_executable());
     dev.args(["dev", "--program", "main.rs", "-w", "echo"]).current_dir(&dir);
     let mut work =
         Work { source: data.join("words.txt"), text: "WORD".to_owned(), dev: Process::start(&mut dev) };
@@ -130,7 +136,7 @@ fn a_project_is_watched_again_after_its_path_was_replaced() {
     let first = write("outer/project/v1", 11);
     let link = |target: &str| std::os::unix::fs::symlink(target, at("outer/project/current")).unwrap();
     link("v1");
-    let mut dev = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut dev = Command::new(host_executable());
     dev.args(["dev", "--program", "current/node.wasm", "-w", "echo"]).current_dir(at("outer/project"));
     let mut work = Work { source: PathBuf::new(), text: String::new(), dev: Process::start(&mut dev) };
     work.hear(&first);
@@ -154,7 +160,7 @@ fn a_project_is_watched_again_after_its_path_was_replaced() {
 fn a_module_is_tested_whenever_it_is_written() {
     let correct = example("", "");
     let dir = assembled(&correct);
-    let mut dev = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut dev = Command::new(host_executable());
     dev.args(["dev", "node.wasm", "-w", "unique-ids"]).current_dir(dir.path());
     let file = dir.path().join("node.wasm");
     let mut work = Work { source: file.clone(), text: String::new(), dev: Process::start(&mut dev) };
@@ -171,7 +177,7 @@ fn a_module_is_tested_whenever_it_is_written() {
 #[test]
 fn without_a_list_it_says_how_to_make_one() {
     let place = tempfile::tempdir().unwrap();
-    let output = call(env!("CARGO_BIN_EXE_host"), place.path(), &["dev"]);
+    let output = call(host_executable(), place.path(), &["dev"]);
     assert_eq!(output.status.code(), Some(1));
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(said.contains("is not a plugin directory") && said.lines().count() == 1, "{said}");

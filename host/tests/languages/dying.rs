@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use glomers_test_support::plugins::plugin;
 use glomers_toolchains::Language;
 
 use super::support::{INIT, host, host_ok, new_project};
@@ -192,9 +193,8 @@ fn told(dir: &Path, talk: &str, words: &[&str]) -> (String, Vec<String>, String)
 
 /// The plugin of the tests in Rust, which dies of its third request.
 fn mortal(place: &Path) -> PathBuf {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins/mortal");
-    let built = glomers_toolchains::one(&source, Some(&place.join("plugins"))).expect("it compiles");
-    fs::rename(built.wasm, place.join("plugins/trial.wasm")).unwrap();
+    fs::create_dir_all(place.join("plugins")).unwrap();
+    fs::copy(plugin("mortal"), place.join("plugins/trial.wasm")).unwrap();
     place.to_owned()
 }
 

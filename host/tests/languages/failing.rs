@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use super::support::{INIT, host, host_ok, nested, when_installed};
+use glomers_test_support::tools::with_language;
+
+use super::support::{INIT, host, host_ok, nested};
 
 fn exchange(request: &str, answer: &str) -> String {
     format!(
@@ -13,8 +15,9 @@ fn exchange(request: &str, answer: &str) -> String {
 }
 
 #[test]
+#[ignore = "suite: zig"]
 fn errors_of_zig_handlers_are_answers_and_panics_are_told() {
-    when_installed("zig", |_| {
+    with_language("zig", |_| {
         let place = tempfile::tempdir().unwrap();
         // A copy: intermediate files do not belong in the tree.
         let dir = place.path().join("failing");

@@ -2,11 +2,13 @@
 
 use std::fs;
 
-use super::support::{host, host_ok, new_project, when_installed};
+use glomers_test_support::tools::with_language;
+
+use super::support::{host, host_ok, new_project};
 
 /// Builds a plugin whose ids have a frozen prefix. Exactly the lines that end in `frozen` must be named.
 fn check(language: &str, file: &str, source: &str) {
-    when_installed(language, |_| {
+    with_language(language, |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", language);
         fs::write(dir.join(file), source).unwrap();
@@ -26,6 +28,7 @@ fn check(language: &str, file: &str, source: &str) {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn javascript_names_the_lines() {
     let source = "import { node } from 'glomers';
 const prefix = Math.random().toString(36); // frozen
@@ -40,6 +43,7 @@ node.on('generate', () => ({ type: 'generate_ok', id: id() }));
 }
 
 #[test]
+#[ignore = "suite: python"]
 fn python_names_the_lines() {
     let source = r#"import datetime, itertools, logging, random, secrets, time, uuid
 from glomers import node

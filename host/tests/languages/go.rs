@@ -4,14 +4,17 @@
 use std::fmt::Write;
 use std::fs;
 
+use glomers_test_support::process::output_within;
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
-use super::process::output_within;
-use super::support::{INIT, PATIENCE, host, host_ok, new_project, root, when_installed};
+use super::support::{INIT, PATIENCE, host, host_ok, new_project};
 
 #[test]
+#[ignore = "suite: go"]
 fn goroutines_wait_for_the_host_for_each_other_and_for_the_garbage_collector() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "goroutines", "go");
         fs::write(dir.join("plugin.go"), include_str!("go/plugin.go")).unwrap();
@@ -39,8 +42,9 @@ fn goroutines_wait_for_the_host_for_each_other_and_for_the_garbage_collector() {
 
 /// What its nodes answer late is in their state, and so is who waits for it.
 #[test]
+#[ignore = "suite: go"]
 fn requests_and_goroutines_of_the_node_itself_survive_a_swap() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "late", "go");
         let source = include_str!("go/late.go");
@@ -88,8 +92,9 @@ fn requests_and_goroutines_of_the_node_itself_survive_a_swap() {
 
 /// Both have the same algorithm and the same form of state.
 #[test]
+#[ignore = "suite: go"]
 fn a_node_may_change_from_go_to_rust_and_back() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let place = tempfile::tempdir().unwrap();
         let [go, rust] = ["lang/broadcast-go", "broadcast-flood"].map(|name| {
             let built = glomers_toolchains::one(&root().join("plugins").join(name), Some(place.path()));
@@ -132,8 +137,9 @@ fn crowd() -> String {
 }
 
 #[test]
+#[ignore = "suite: go"]
 fn the_sdk_passes_its_own_tests() {
-    when_installed("go", |language| {
+    with_language("go", |language| {
         let go = language.require(language.tools[0]).expect("it is installed");
         for what in ["vet", "test"] {
             let mut go = go.command();

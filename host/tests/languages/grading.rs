@@ -2,10 +2,12 @@
 //! `tests/programs/grading`, and fail every wrong one for the right reason.
 
 use glomers_checker::checker::Anomaly::{self, *};
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
 use self::Grade::*;
-use super::support::{host, root, when_installed};
+use super::support::host;
 
 enum Grade {
     Pass,
@@ -41,7 +43,7 @@ impl Grade {
 
 /// Grades the program of `language` in each of `challenges`. Both lists are separated by spaces.
 fn assert_grade(challenges: &str, language: &str, arguments: &str, expected: Grade) {
-    when_installed(language, |_| {
+    with_language(language, |_| {
         let directory = if language == "js" { "javascript" } else { language };
         let program = root().join("host/tests/programs/grading").join(directory);
         let mut words = vec!["challenges", "--json", "--program", program.to_str().unwrap()];
@@ -58,20 +60,48 @@ fn assert_grade(challenges: &str, language: &str, arguments: &str, expected: Gra
     });
 }
 
-/// One test for each line: `name: "CHALLENGES" language "ARGUMENTS" => grade;`.
+/// One test for each line: `name: "CHALLENGES" language "ARGUMENTS" => grade;`. It is in the suite of its language's programs.
 macro_rules! corpus {
     ($($name:ident: $challenges:literal $language:ident $arguments:literal => $grade:expr;)*) => {
-        $(#[test]
-        fn $name() {
+        $(corpus!(@$language fn $name() {
             assert_grade($challenges, stringify!($language), $arguments, $grade);
-        })*
+        });)*
     };
+    (@rust $test:item) => { #[test] #[ignore = "suite: rust-programs"] $test };
+    (@go $test:item) => { #[test] #[ignore = "suite: go-programs"] $test };
+    (@js $test:item) => { #[test] #[ignore = "suite: js-programs"] $test };
+    (@python $test:item) => { #[test] #[ignore = "suite: python-programs"] $test };
+}
+
+// These five are in the first tier.
+
+#[test]
+fn echo_passes() {
+    assert_grade("1", "rust", "echo", Pass);
+}
+
+#[test]
+fn a_quoted_echo_fails() {
+    assert_grade("1", "rust", "echo quoted", Invalid(WrongEcho));
+}
+
+#[test]
+fn flooding_without_retries_fails() {
+    assert_grade("3c", "rust", "flood", Invalid(LostElement));
+}
+
+#[test]
+fn a_counter_with_cas_passes() {
+    assert_grade("4", "rust", "counter-cas", Pass);
+}
+
+#[test]
+fn transactions_without_replication_fail() {
+    assert_grade("6b", "rust", "txn-local", Fails("unproven", "not replicated"));
 }
 
 corpus! {
-    echo_passes: "1" rust "echo" => Pass;
     a_python_loop_passes: "1 3a 3b" python "" => Pass;
-    a_quoted_echo_fails: "1" rust "echo quoted" => Invalid(WrongEcho);
     unflushed_output_fails: "1" python "no-flush" => Fails("unknown", "did not reply to init");
 
     ids_from_the_node_and_a_counter_pass: "2" rust "ids node counter" => Pass;
@@ -95,7 +125,6 @@ corpus! {
     synchronous_forwarding_passes: "3b 3c" rust "synchronous" => Pass;
     retrying_goroutines_pass: "3b 3c" go "broadcast" => Pass;
     pulling_from_neighbours_passes: "3b 3c" js "" => Pass;
-    flooding_without_retries_fails: "3c" rust "flood" => Invalid(LostElement);
     three_quick_attempts_fail: "3c" rust "retry attempts=3 period-ms=100" => Invalid(LostElement);
     fifteen_slow_attempts_fail: "3c" rust "retry attempts=15 period-ms=1000" => Invalid(LostElement);
     a_retry_deadline_fails: "3c" go "broadcast deadline" => Invalid(LostElement);
@@ -114,7 +143,6 @@ corpus! {
     an_ack_for_each_value_is_too_chatty: "3e" rust "retry overlay=star" => Missed("msgs-per-op");
     clearing_a_batch_on_any_ack_fails: "3e" rust "batch overlay=star clear-on-ack" => Invalid(LostElement);
 
-    a_counter_with_cas_passes: "4" rust "counter-cas" => Pass;
     a_counter_with_a_key_per_node_passes: "4" rust "counter-shards" => Pass;
     a_crdt_counter_passes: "4" rust "counter-crdt" => Pass;
     retried_deltas_pass: "4" rust "counter-deltas" => Pass;
@@ -147,7 +175,6 @@ corpus! {
     threads_with_one_lock_pass: "6a" rust "txn-synchronous" => Pass;
     intermediate_writes_pass_read_uncommitted: "6b" rust "txn-queue each-write" => Pass;
     an_error_for_a_missing_key_fails: "6a" rust "txn-local missing-key-error" => Fails("invalid", "requests succeeded");
-    transactions_without_replication_fail: "6b" rust "txn-local" => Fails("unproven", "not replicated");
     synchronous_replication_fails: "6b" rust "txn-synchronous" => Fails("invalid", "requests succeeded");
     an_error_after_a_replication_timeout_fails: "6c" rust "txn-synchronous give-up" => Fails("invalid", "requests succeeded");
     replicating_under_a_lock_fails: "6c" rust "txn-synchronous hold-lock" => Fails("invalid", "timed out");
@@ -161,8 +188,9 @@ corpus! {
 
 /// This race needs one write to be slower than several round trips. A challenge meets it only by luck, as Maelstrom does.
 #[test]
+#[ignore = "suite: rust-programs"]
 fn short_pauses_expose_a_poll_past_an_unwritten_offset() {
-    when_installed("rust", |_| {
+    with_language("rust", |_| {
         let program = root().join("host/tests/programs/grading/rust");
         let mut words = vec!["test", "--program", program.to_str().unwrap()];
         words.extend(

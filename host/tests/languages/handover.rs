@@ -6,10 +6,12 @@ use std::fs;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
 use glomers_runtime::node::{Environment, Handover, Node, Otherwise, Timeouts};
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
 use serde_json::{Value, json};
 
-use super::support::{INIT, host_ok, root, when_installed};
+use super::support::{INIT, host_ok};
 
 const LANGUAGES: [&str; 2] = ["js", "python"];
 
@@ -146,9 +148,10 @@ fn is_migrated(swapped: Option<Result<Handover, String>>) -> bool {
 }
 
 #[test]
+#[ignore = "suite: js python"]
 fn a_node_shows_its_state_and_breaks_and_meets_assertions() {
     for language in LANGUAGES {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let workshop = Workshop::new();
             workshop.clerk(language);
             let place = workshop.place.path();
@@ -159,9 +162,10 @@ fn a_node_shows_its_state_and_breaks_and_meets_assertions() {
 }
 
 #[test]
+#[ignore = "suite: js python"]
 fn the_host_hears_of_assertions_at_the_start_and_then_only_what_is_new() {
     for language in LANGUAGES {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let mut node = Driven::start(&Workshop::new().clerk(language));
             let mut declared = std::mem::take(&mut node.0.environment().told);
             declared.retain(|told| told.starts_with("sometimes") || told.starts_with("reachable"));
@@ -189,9 +193,10 @@ fn the_host_hears_of_assertions_at_the_start_and_then_only_what_is_new() {
 }
 
 #[test]
+#[ignore = "suite: js python"]
 fn a_state_is_handed_over_when_no_handler_is_under_way() {
     for language in LANGUAGES {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let clerk = Workshop::new().clerk(language);
             let mut node = Driven::start(&clerk);
             assert_eq!(node.say("c1", r#""type":"count","msg_id":2,"by":2"#), ["count_ok"]);
@@ -208,11 +213,12 @@ fn a_state_is_handed_over_when_no_handler_is_under_way() {
 }
 
 #[test]
+#[ignore = "suite: js python"]
 fn a_state_in_an_older_form_is_converted_and_one_that_is_not_known_is_refused() {
     let state = |version: u32| format!("node.migrate({{ version: {version}, save: () => 7, load() {{}} }});");
     for language in LANGUAGES {
-        when_installed("js", |_| {
-            when_installed(language, |language| {
+        with_language("js", |_| {
+            with_language(language, |language| {
                 let workshop = Workshop::new();
                 let clerk = workshop.clerk(language);
                 let mut node = Driven::start(&workshop.script("other", &state(0)));
@@ -230,8 +236,9 @@ fn a_state_in_an_older_form_is_converted_and_one_that_is_not_known_is_refused() 
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn a_plugin_that_does_not_migrate_says_so_and_can_be_replaced_without_its_state() {
-    when_installed("js", |js| {
+    with_language("js", |js| {
         let workshop = Workshop::new();
         let (clerk, other) = (workshop.clerk(js), workshop.script("other", "node.on('count', () => {});"));
         let mut node = Driven::start(&other);
@@ -249,8 +256,9 @@ fn a_plugin_that_does_not_migrate_says_so_and_can_be_replaced_without_its_state(
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn a_kept_request_is_answered_by_the_successor() {
-    when_installed("js", |js| {
+    with_language("js", |js| {
         let clerk = Workshop::new().clerk(js);
         let mut node = Driven::start(&clerk);
         assert!(node.say("c1", r#""type":"keep","msg_id":2"#).is_empty());

@@ -4,10 +4,12 @@ use std::path::Path;
 use std::process::Command;
 use std::{fs, panic};
 
+use glomers_test_support::root;
+use glomers_test_support::tier;
+use glomers_test_support::tools::{self, with_language};
 use glomers_toolchains::{LANGUAGES, Language, has_program};
 
-use super::support::{guest, host, root, when_installed};
-use super::tools;
+use super::support::{guest, host};
 
 fn is_usable(language: &Language) -> bool {
     language.tools.iter().all(|tool| tool.find().is_some())
@@ -33,9 +35,10 @@ fn a_test_without_a_declaration_finds_only_rust() {
 }
 
 #[test]
+#[ignore = "suite: go js"]
 fn a_declaration_adds_only_its_own_language_and_ends_with_its_check() {
     for (name, usable) in [("go", &["rust", "go"][..]), ("js", &["rust", "js"])] {
-        when_installed(name, |_| {
+        with_language(name, |_| {
             assert_eq!(usable_languages(), usable);
             assert!(host(root(), &["toolchains", name]).status.success());
         });
@@ -45,16 +48,80 @@ fn a_declaration_adds_only_its_own_language_and_ends_with_its_check() {
 
 #[test]
 fn a_shared_plugin_needs_a_declaration_too() {
-    assert!(panic_message(|| drop(guest("lang/echo-go"))).contains(r#"needs `when_installed("go""#));
+    assert!(panic_message(|| drop(guest("lang/echo-go"))).contains(r#"needs `with_language("go""#));
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_failure_after_a_declaration_fails_the_test() {
     let failing_test = || assert!(!tools::program("sh", &["-c", ":"], "install a shell"), "it fails here");
     if tools::is_own_process() {
         return failing_test();
     }
     assert!(panic_message(failing_test).contains("it fails here"));
+}
+
+#[test]
+fn a_test_of_the_first_tier_cannot_declare_a_tool() {
+    assert!(
+        panic_message(|| with_language("go", |_| ())).contains(r#"mark it with #[ignore = "suite: go"]"#)
+    );
+    assert!(panic_message(|| _ = tools::python()).contains("this test needs python3; mark it"));
+    assert!(panic_message(|| drop(tools::nats())).contains("this test needs the NATS server; mark it"));
+}
+
+#[test]
+#[ignore = "suite: processes"]
+fn a_test_cannot_declare_a_language_outside_its_suites() {
+    assert!(
+        panic_message(|| with_language("zig", |_| ())).contains(r#"mark it with #[ignore = "suite: zig"]"#)
+    );
+}
+
+#[test]
+#[ignore = "suite: processes"]
+fn a_missing_tool_fails_the_test() {
+    let declare = || _ = tools::program("no-such-program", &["--version"], "install it");
+    if tools::is_own_process() {
+        return declare();
+    }
+    assert!(panic_message(declare).contains("`no-such-program --version` does not work; install it"));
+}
+
+/// Runs `cargo` with a subcommand in an empty crate, both from `PATH` and as the host finds it. Returns the errors.
+fn cargo_errors(subcommand: &str) -> [Option<String>; 2] {
+    let place = tempfile::tempdir().unwrap();
+    fs::write(
+        place.path().join("Cargo.toml"),
+        "[package]\nname = 'a'\nedition = '2024'\n[lib]\npath = 'a.rs'",
+    )
+    .unwrap();
+    fs::write(place.path().join("a.rs"), "").unwrap();
+    ["cargo".into(), std::env::var_os("CARGO").unwrap()].map(|cargo| {
+        let output = Command::new(cargo)
+            .arg(subcommand)
+            .current_dir(&place)
+            .env("CARGO_TARGET_DIR", "target")
+            .output()
+            .unwrap();
+        (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())
+    })
+}
+
+#[test]
+fn only_the_second_tier_can_compile_with_cargo() {
+    with_language("rust", |_| {
+        assert_eq!(cargo_errors("locate-project"), [None, None]);
+        for error in cargo_errors("check") {
+            let is_refused = error.as_ref().map(|error| error.contains("cannot compile with Cargo"));
+            assert_eq!(is_refused, (!tier::runs_second_tier()).then_some(true), "{error:?}");
+        }
+    });
+}
+
+#[test]
+fn a_listed_test_can_compile_with_cargo() {
+    with_language("rust", |_| assert_eq!(cargo_errors("check"), [None, None]));
 }
 
 #[test]
@@ -67,6 +134,6 @@ fn every_test_target_that_starts_programs_hides_the_tools() {
         let text = fs::read_to_string(&target).unwrap();
         let is_exempt =
             without_programs.iter().any(|name| target.ends_with(name)) && !text.contains("Command");
-        assert!(is_exempt || text.contains("support/environment.rs"), "{}", target.display());
+        assert!(is_exempt || text.contains("prepare_process!()"), "{}", target.display());
     }
 }

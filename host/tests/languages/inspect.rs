@@ -2,10 +2,12 @@
 
 use std::fs;
 
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
 use super::modules::{assembled, example};
-use super::support::{guest, host, host_ok, root, when_installed};
+use super::support::{guest, host, host_ok};
 
 #[test]
 fn a_plugin_is_shown_with_all_that_it_needs() {
@@ -75,8 +77,9 @@ fn the_language_of_the_wasi_adapter_is_not_that_of_the_plugin() {
 }
 
 #[test]
+#[ignore = "suite: c"]
 fn a_component_without_wasi_shows_none() {
-    when_installed("c", |_| {
+    with_language("c", |_| {
         let text = host_ok(root(), &["inspect", &guest("lang/echo-c").display().to_string()]);
         assert!(!text.contains("WASI"), "{text}");
     });

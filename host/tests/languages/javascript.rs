@@ -4,8 +4,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::process::Process;
-use super::support::{host, host_ok, nested, new_project, when_installed};
+use glomers_test_support::process::Process;
+use glomers_test_support::tools::with_language;
+use glomers_test_support::{host_executable, scratch};
+
+use super::support::{host, host_ok, nested, new_project};
 
 const INIT: &str =
     r#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
@@ -13,7 +16,7 @@ const INIT: &str =
 /// The directory of the plugin `trial`, which has been built. Kept from one run to the next, as what cargo compiles is.
 fn trial() -> PathBuf {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/languages/javascript");
-    let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("javascript/trial");
+    let dir = scratch().join("javascript/trial");
     fs::create_dir_all(&dir).unwrap();
     for file in ["plugin.js", "conversation.txt"] {
         fs::copy(source.join(file), dir.join(file)).unwrap();
@@ -25,7 +28,7 @@ fn trial() -> PathBuf {
 /// What becomes of a node that gets `init` and one request: all it says up to its answer, or its end, and its log.
 fn node(dir: &Path, request: &str, words: &[&str]) -> (String, String) {
     let mut node = Process::start(
-        Command::new(env!("CARGO_BIN_EXE_host")).args(["--plugin", "trial"]).args(words).current_dir(dir),
+        Command::new(host_executable()).args(["--plugin", "trial"]).args(words).current_dir(dir),
     );
     node.say(INIT);
     node.say(request);
@@ -53,8 +56,9 @@ fn line_of(begin: &str) -> usize {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn promises_timers_errors_and_numbers_are_as_the_sdk_says() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let dir = trial();
         let again = host_ok(&dir, &["build"]);
         assert!(again.trim_end().ends_with(", unchanged)"), "{again}");
@@ -137,8 +141,9 @@ fn promises_timers_errors_and_numbers_are_as_the_sdk_says() {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn mistakes_are_named_by_their_line() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "js");
         for (text, reason) in [
@@ -160,8 +165,9 @@ fn mistakes_are_named_by_their_line() {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn a_plugin_may_be_written_in_typescript() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "typed", "js");
         let text = fs::read_to_string(dir.join("plugin.js")).unwrap();
@@ -179,8 +185,9 @@ fn a_plugin_may_be_written_in_typescript() {
 
 /// As packages do that parse HTML in browsers by the page itself.
 #[test]
+#[ignore = "suite: js"]
 fn a_package_need_not_find_a_page() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "reader", "js");
         let package = dir.join("node_modules/entities");

@@ -4,15 +4,10 @@ mod assertions;
 mod campaigns;
 mod causes;
 mod checks;
-#[path = "../report/chromium.rs"]
-#[allow(dead_code)]
-mod chromium;
 mod code_coverage;
 mod conversations;
 mod dev;
 mod dying;
-#[path = "../support/environment.rs"]
-mod environment;
 mod failing;
 mod frozen;
 mod go;
@@ -20,8 +15,6 @@ mod grading;
 mod guests;
 mod handover;
 mod harness;
-#[path = "../support/http.rs"]
-mod http;
 mod inspect;
 mod javascript;
 mod mistakes;
@@ -31,8 +24,6 @@ mod no_rust;
 mod numbers;
 mod packages;
 mod patient;
-#[path = "../support/process.rs"]
-mod process;
 mod programs;
 mod projects;
 mod protocol;
@@ -46,29 +37,41 @@ mod starters;
 mod state_edits;
 mod support;
 mod swaps;
-#[path = "../support/tools.rs"]
-mod tools;
 mod values;
 mod workloads;
 mod written;
 
-/// One test for each language: `check` is run with the language's name.
+glomers_test_support::prepare_process!();
+
+/// One test for each language, which calls `check` with it. The attributes apply to the test of Rust; the others are in their
+/// language's suite.
 macro_rules! each_language {
-    ($check:ident) => {
-        super::each_language!($check: rust c cpp zig go js python);
+    ($(#[$attribute:meta])* $check:ident) => {
+        super::each_language!(@test $check rust $(#[$attribute])*);
+        super::each_language!(@other_than_rust $check);
 
         #[test]
         fn no_language_is_forgotten() {
-            super::support::assert_known(&TESTED);
+            super::support::assert_known(&[&["rust"], OTHER_LANGUAGES].concat());
         }
     };
-    ($check:ident: $($language:ident)*) => {
-        const TESTED: &[&str] = &[$(stringify!($language)),*];
+    (@other_than_rust $check:ident) => {
+        super::each_language!(
+            @suites $check
+            c "suite: c" cpp "suite: cpp" zig "suite: zig" go "suite: go" js "suite: js" python "suite: python"
+        );
+    };
+    (@suites $check:ident $($language:ident $suite:literal)*) => {
+        const OTHER_LANGUAGES: &[&str] = &[$(stringify!($language)),*];
 
-        $(#[test]
+        $(super::each_language!(@test $check $language #[ignore = $suite]);)*
+    };
+    (@test $check:ident $language:ident $(#[$attribute:meta])*) => {
+        #[test]
+        $(#[$attribute])*
         fn $language() {
-            super::support::when_installed(stringify!($language), $check);
-        })*
+            glomers_test_support::tools::with_language(stringify!($language), $check);
+        }
     };
 }
 use each_language;

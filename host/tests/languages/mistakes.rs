@@ -1,12 +1,10 @@
 //! A pass needs evidence. These tests use the cheapest mistakes of `benches/mistakes`; the benchmark grades all of them.
 
+use glomers_test_support::design;
+use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
-use super::support::{host, when_installed};
-
-#[path = "../../benches/mistakes/design.rs"]
-#[allow(dead_code, reason = "the benchmark reads the other fields")]
-mod design;
+use super::support::host;
 
 /// The JSON output of a command for the program `DESIGN/MISTAKE` or `DESIGN/correct`.
 fn run(words: &str, name: &str) -> Value {
@@ -24,7 +22,7 @@ fn run(words: &str, name: &str) -> Value {
 
 /// Checks that each program is valid, and has a doubt with this text, or none if the text is empty.
 fn assert_doubts(flags: &str, programs: &[(&str, &str)]) {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         for (name, expected) in programs {
             let results = run(&format!("test --no-report --seed 1 {flags}"), name);
             let doubt = results["doubt"].as_str().unwrap_or_default();
@@ -46,6 +44,7 @@ fn every_mistake_applies_to_its_design() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_store_must_return_the_writes_of_other_transactions() {
     assert_doubts(
         "-w txn-rw-register --consistency-models read-uncommitted --node-count 1 --concurrency 2n --rate 200 --time-limit 2",
@@ -61,6 +60,7 @@ fn a_store_must_return_the_writes_of_other_transactions() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_log_must_return_a_committed_offset() {
     assert_doubts(
         "-w kafka --node-count 1 --concurrency 2n --key-count 1 --max-writes-per-key 40 --rate 500 --time-limit 4",
@@ -69,6 +69,7 @@ fn a_log_must_return_a_committed_offset() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn every_node_must_answer_and_its_reads_must_follow_the_writes() {
     assert_doubts(
         "-w broadcast --node-count 2 --rate 10 --time-limit 20",
@@ -84,6 +85,7 @@ fn every_node_must_answer_and_its_reads_must_follow_the_writes() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn every_node_must_complete_each_kind_of_operation() {
     assert_doubts(
         "-w g-counter --node-count 2 --rate 10 --time-limit 20",
@@ -95,8 +97,9 @@ fn every_node_must_complete_each_kind_of_operation() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_race_that_only_some_seeds_show_fails_the_grade() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         for (challenge, name, verdict) in [
             ("4", "counter-buffer/zeroes-the-buffer-after-the-write", "invalid"),
             ("4", "counter-buffer/correct", "pass"),

@@ -7,9 +7,10 @@ use std::fs;
 use std::path::Path;
 use std::process::Output;
 
+use glomers_test_support::{host_executable, root};
 use wit_bindgen_core::wit_parser::Resolve;
 
-use super::support::{call, host, host_ok, root};
+use super::support::{call, host, host_ok};
 
 const INIT: &str = "glomers:node/node@0.1.1#init";
 const ON_MESSAGE: &str = "glomers:node/node@0.1.1#on-message";
@@ -24,7 +25,7 @@ fn blocks(language: &str) -> Vec<String> {
 fn run_commands(dir: &Path, commands: &str) {
     for line in commands.lines() {
         let words: Vec<_> = line.split(' ').collect();
-        let program = if words[0] == "host" { env!("CARGO_BIN_EXE_host") } else { words[0] };
+        let program = if words[0] == "host" { host_executable() } else { words[0] };
         let output = call(program, dir, &words[1..]);
         assert!(output.status.success(), "{line}: {output:?}");
     }
@@ -74,8 +75,13 @@ fn the_example_in_the_text_format_passes() {
 }
 
 #[test]
+#[ignore = "suite: modules"]
 fn the_example_in_assemblyscript_passes() {
-    if !super::tools::program("asc", &["--version"], "run: npm install --global assemblyscript") {
+    if !glomers_test_support::tools::program(
+        "asc",
+        &["--version"],
+        "run: npm install --global assemblyscript",
+    ) {
         return;
     }
     let dir = tempfile::tempdir().unwrap();

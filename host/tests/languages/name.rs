@@ -3,13 +3,15 @@
 use std::fs;
 use std::path::Path;
 
+use glomers_test_support::host_executable;
+
 use super::support::{call, guest};
 
 /// Standard output and standard error of a link named `glomers` in `dir`.
 fn glomers(dir: &Path, words: &[&str]) -> String {
     let link = dir.join("glomers");
     if !link.exists() {
-        std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_host"), &link).unwrap();
+        std::os::unix::fs::symlink(host_executable(), &link).unwrap();
     }
     let output = call(link.to_str().unwrap(), dir, words);
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()

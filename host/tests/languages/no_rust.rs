@@ -6,11 +6,13 @@ use std::process::Command;
 use std::{env, fs};
 
 use glomers_runtime::sandbox::Cache;
+use glomers_test_support::host_executable;
+use glomers_test_support::process::{Process, output_within};
+use glomers_test_support::tools::with_language;
 use tempfile::TempDir;
 
 use super::packages::{run, write_script};
-use super::process::{Process, output_within};
-use super::support::{PATIENCE, when_installed};
+use super::support::PATIENCE;
 
 struct User {
     home: TempDir,
@@ -43,7 +45,7 @@ impl User {
     }
 
     fn command(&self, dir: &str, words: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut command = Command::new(host_executable());
         command.env_clear().env("HOME", self.home.path()).envs(self.variables.iter().cloned());
         command.args(words.split(' ')).current_dir(self.home.path().join(dir));
         command
@@ -141,16 +143,19 @@ fn a_starter_is_graded_hunted_and_reported(language: &str) {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn go() {
-    when_installed("go", |language| a_starter_is_graded_hunted_and_reported(language.name));
+    with_language("go", |language| a_starter_is_graded_hunted_and_reported(language.name));
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn python() {
-    when_installed("python", |language| a_starter_is_graded_hunted_and_reported(language.name));
+    with_language("python", |language| a_starter_is_graded_hunted_and_reported(language.name));
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn js() {
-    when_installed("js", |language| a_starter_is_graded_hunted_and_reported(language.name));
+    with_language("js", |language| a_starter_is_graded_hunted_and_reported(language.name));
 }

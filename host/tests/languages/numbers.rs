@@ -2,9 +2,10 @@
 
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::process::Process;
 use glomers_toolchains::Language;
 
-use super::process::Process;
 use super::support::guest;
 
 super::each_language!(numbers_come_back_as_they_were_sent);
@@ -23,7 +24,7 @@ fn numbers_come_back_as_they_were_sent(language: &'static Language) {
         "rust" => guest("echo"),
         name => guest(&format!("lang/echo-{name}")),
     };
-    let mut node = Process::start(Command::new(env!("CARGO_BIN_EXE_host")).arg("--plugin").arg(echo));
+    let mut node = Process::start(Command::new(host_executable()).arg("--plugin").arg(echo));
     node.say(
         r#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#,
     );

@@ -5,12 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 
+use glomers_test_support::process::output_within;
+use glomers_test_support::{host_executable, once, root, tools};
 use serde_json::{Value, json};
 
-use super::environment::once;
-use super::process::output_within;
-use super::support::{PATIENCE, guest, root};
-use super::tools;
+use super::support::{PATIENCE, guest};
 
 /// The arguments with which npm installs local packages into `node`, without contacting a registry.
 pub const NPM_INSTALL: &str = "install --offline --no-audit --no-fund --no-update-notifier --prefix node";
@@ -97,6 +96,7 @@ pub fn assert_licences_in(dir: &Path) {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn the_notices_cover_the_code_in_the_executable_and_no_other_crates() {
     if !can_package() {
         return;
@@ -115,6 +115,7 @@ fn the_notices_cover_the_code_in_the_executable_and_no_other_crates() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn the_wheel_and_the_npm_package_bring_a_host_that_works_in_an_empty_directory() {
     let recent_pip = "import pip, venv; assert int(pip.__version__.split('.')[0]) >= 23";
     if !(can_package() && tools::program("python3", &["-c", recent_pip], "install pip 23 or newer")) {
@@ -131,7 +132,7 @@ fn the_wheel_and_the_npm_package_bring_a_host_that_works_in_an_empty_directory()
     };
     // Compressing the real executable takes seconds per package, so only a stand-in is compressed.
     write_script(&place.path().join("stand-in"), "echo host 0.0.1");
-    let glomers = package("--command glomers --no-compression", env!("CARGO_BIN_EXE_host"));
+    let glomers = package("--command glomers --no-compression", host_executable());
     let host = package("--command host", "stand-in");
 
     // Installing pip into the environment would also take seconds.

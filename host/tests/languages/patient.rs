@@ -7,7 +7,10 @@ use glomers_toolchains::Language;
 
 use super::support::{host_ok, new_project};
 
-super::each_language!(it_speaks_when_it_may_and_learns_who_waits_no_more);
+super::each_language!(
+    #[ignore = "suite: rust"]
+    it_speaks_when_it_may_and_learns_who_waits_no_more
+);
 
 /// In virtual time. The timer that was set in `init` runs from the end of the wait on.
 const TALK: &str = r#"

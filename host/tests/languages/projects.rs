@@ -4,12 +4,16 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::process::output;
+use glomers_test_support::{host_executable, root};
 use glomers_toolchains::Language;
 
-use super::process::output;
-use super::support::{call, host, host_ok, new_project, root};
+use super::support::{call, host, host_ok, new_project};
 
-super::each_language!(from_nothing_to_a_tested_plugin);
+super::each_language!(
+    #[ignore = "suite: rust"]
+    from_nothing_to_a_tested_plugin
+);
 
 fn from_nothing_to_a_tested_plugin(language: &'static Language) {
     let place = tempfile::tempdir().unwrap();
@@ -38,7 +42,7 @@ fn from_nothing_to_a_tested_plugin(language: &'static Language) {
 fn a_second_one_shares_the_build(dir: &Path) {
     let made = host_ok(dir, &["new", "memchr"]);
     assert!(made.starts_with("plugins/memchr: "), "{made}");
-    let missing = call(env!("CARGO_BIN_EXE_host"), dir, &["test", "-w", "echo", "--plugin", "memchr"]);
+    let missing = call(host_executable(), dir, &["test", "-w", "echo", "--plugin", "memchr"]);
     let stderr = String::from_utf8_lossy(&missing.stderr);
     assert_eq!(stderr, "host: the plugin memchr is not built yet; run: host build plugins/memchr\n");
 
@@ -60,7 +64,7 @@ fn its_folder_may_have_another_name(dir: &Path) {
 
 fn a_change_that_was_not_built_is_told(dir: &Path, language: &Language) {
     let test = ["test", "-w", "echo", "--plugin", "parrot", "--time-limit", "1"];
-    let stderr = || String::from_utf8(call(env!("CARGO_BIN_EXE_host"), dir, &test).stderr).unwrap();
+    let stderr = || String::from_utf8(call(host_executable(), dir, &test).stderr).unwrap();
     assert_eq!(stderr(), "");
     let marker = fs::File::options().append(true).open(dir.join(language.markers[0])).unwrap();
     marker.set_modified(std::time::SystemTime::now() + std::time::Duration::from_secs(60)).unwrap();
@@ -73,7 +77,7 @@ fn own_test(language: &Language, dir: &Path) {
     let command = language.own_test.replace("{{name}}", "parrot");
     let words: Vec<_> = command.split_whitespace().collect();
     let (program, words) = words.split_first().expect("a command has a program");
-    let program = if *program == "host" { env!("CARGO_BIN_EXE_host") } else { program };
+    let program = if *program == "host" { host_executable() } else { program };
     let output = call(program, dir, words);
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{command}\n{stdout}\n{stderr}");
@@ -138,11 +142,12 @@ fn a_name_that_no_package_may_have_is_refused_before_anything_is_made() {
 
 /// Names that the language, its library or the SDK have too.
 #[test]
+#[ignore = "suite: c zig go js"]
 fn a_plugin_may_be_called_as_something_that_it_needs() {
     for (language, names) in
         [("c", &["main"][..]), ("zig", &["std"]), ("go", &["log", "glomers"]), ("js", &["main", "glomers"])]
     {
-        super::support::when_installed(language, |_| {
+        glomers_test_support::tools::with_language(language, |_| {
             let place = tempfile::tempdir().unwrap();
             for name in names {
                 let dir = new_project(place.path(), name, language);
@@ -171,7 +176,7 @@ fn a_tool_that_is_missing_is_named_with_the_command_that_installs_it() {
     let place = tempfile::tempdir().unwrap();
     let dir = new_project(place.path(), "parrot", "c");
     let output = output(
-        Command::new(env!("CARGO_BIN_EXE_host"))
+        Command::new(host_executable())
             .args(["build", "."])
             .current_dir(&dir)
             .env("PATH", "/nonexistent")
@@ -191,8 +196,9 @@ fn a_tool_that_is_missing_is_named_with_the_command_that_installs_it() {
 }
 
 #[test]
+#[ignore = "suite: c"]
 fn a_plugin_that_does_not_compile_leaves_the_one_that_is_there() {
-    super::support::when_installed("c", |_| {
+    glomers_test_support::tools::with_language("c", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "parrot", "c");
         host_ok(&dir, &["build"]);

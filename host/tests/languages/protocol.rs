@@ -5,10 +5,12 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::process::Process;
+use glomers_test_support::tools::with_language;
+use glomers_test_support::{host_executable, root};
 use serde_json::Value;
 
-use super::process::Process;
-use super::support::{host, root, when_installed};
+use super::support::host;
 
 /// What a node prints in place of one reply, and a part of the explanation. `causes/output.js` describes the placeholders.
 const REJECTED: &[(&str, &str)] = &[
@@ -95,8 +97,9 @@ fn assert_replays(place: &Path, command: &[String], cause: &str) {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn one_rejected_line_fails_a_challenge_and_its_replay() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         for (index, (template, cause)) in REJECTED.iter().enumerate() {
             let (status, output) = run(place.path(), "challenges 3a --json", template, "20");
@@ -110,8 +113,9 @@ fn one_rejected_line_fails_a_challenge_and_its_replay() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn tolerated_output_passes_a_challenge() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         for template in TOLERATED {
             let (status, output) = run(tempfile::tempdir().unwrap().path(), "challenges 3a", template, "20");
             assert_eq!(status, 0, "{template}: {output}");
@@ -120,8 +124,9 @@ fn tolerated_output_passes_a_challenge() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn the_second_message_on_a_line_is_lost_and_the_row_says_so() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let template = r#"{"src":"n0","dest":"n0","body":{}}LINE"#;
         assert_invalid(
@@ -134,8 +139,9 @@ fn the_second_message_on_a_line_is_lost_and_the_row_says_so() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_test_fails_by_default_only_if_maelstrom_s_would() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let malformed = r#"{"src":"n0","dest":"DEST","body":{"type":"ok","in_reply_to":ID}}"#;
         for (flags, template, when, expected, text) in [
@@ -156,8 +162,9 @@ fn a_test_fails_by_default_only_if_maelstrom_s_would() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_schedule_keeps_the_verdict_that_it_was_stored_with() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let test =
             |words: &str| run(place.path(), &format!("test --no-report {words}"), "debug\nLINE", "all").0;
@@ -173,8 +180,9 @@ fn a_schedule_keeps_the_verdict_that_it_was_stored_with() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn earlier_process_models_still_drop_a_message_with_trailing_text() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         for (model, status) in [(2, 1), (3, 0)] {
             let words = format!(
                 "test -w broadcast --node-count 1 --time-limit 2 --seed 1 --no-report --process-model {model}"
@@ -186,8 +194,9 @@ fn earlier_process_models_still_drop_a_message_with_trailing_text() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn host_dev_fails_one_rejected_line() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let source = fs::read_to_string(root().join("host/tests/languages/causes/output.js")).unwrap();
         fs::write(
@@ -195,7 +204,7 @@ fn host_dev_fails_one_rejected_line() {
             source.replace("process.argv.slice(2)", r"['oops\nLINE', '2']"),
         )
         .unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut command = Command::new(host_executable());
         command.args("dev --program node.js -w broadcast -- --node-count 1 --time-limit 3".split(' '));
         let (mut dev, mut output) = (Process::start(command.current_dir(&place)), String::new());
         while !output.contains("replay: ") && !output.contains("all pass") {

@@ -3,11 +3,15 @@
 use std::fs;
 use std::path::Path;
 
-use super::support::{INIT, call, guest, host, host_ok, nested, new_project, root, when_installed};
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
+
+use super::support::{INIT, call, guest, host, host_ok, nested, new_project};
 
 #[test]
+#[ignore = "suite: python"]
 fn the_same_sources_give_the_same_component() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         // The cache provides this. It may have evicted a build from earlier in the suite.
         let [one, other] = [(); 2].map(|()| {
             let place = tempfile::tempdir().unwrap();
@@ -19,8 +23,9 @@ fn the_same_sources_give_the_same_component() {
 }
 
 #[test]
+#[ignore = "suite: python"]
 fn what_cannot_be_logged_is_no_defect() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "python");
         let plugin = r#"
@@ -62,8 +67,9 @@ async def echo(message):
 }
 
 #[test]
+#[ignore = "suite: python"]
 fn what_python_reads_comes_back_exactly_and_what_it_cannot_read_is_refused() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let mut talk = String::from(
             r#"> {"src":"c1","dest":"n1","body":{"type":"init","msg_id":0,"node_id":"n1","node_ids":["n1"]}}
@@ -152,8 +158,9 @@ async def group(message):
 "#;
 
 #[test]
+#[ignore = "suite: python"]
 fn mistakes_are_told_with_what_to_do_or_where_they_are() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "python");
         fs::write(dir.join("plugin.py"), MISTAKEN).unwrap();
@@ -208,8 +215,9 @@ fn write(dir: &Path, path: &str, text: &str) {
 }
 
 #[test]
+#[ignore = "suite: python"]
 fn errors_of_the_top_level_are_reported_without_a_full_build() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "python");
         write(&dir, "log/entries.py", "\ndef append(:\n");
@@ -237,8 +245,9 @@ with zipfile.ZipFile(f"vendor/listed-{version}-py3-none-any.whl", "w") as wheel:
 "#;
 
 #[test]
+#[ignore = "suite: python"]
 fn packages_come_from_requirements_and_the_virtual_environment() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "python");
         write(&dir, "requirements.txt", "--no-index\n--find-links vendor\n-r vendor/pins.txt\n");
@@ -267,8 +276,9 @@ node.on_inspect(lambda: [listed.VERSION, installed.VERSION])
 }
 
 #[test]
+#[ignore = "suite: python"]
 fn a_top_level_that_reads_a_file_gets_a_full_build_with_the_packages() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "python");
         write(&dir, ".venv/lib/python3.12/site-packages/installed/__init__.py", "VERSION = 7");
@@ -290,8 +300,9 @@ node.on_inspect(lambda: [TABLE, installed.VERSION])
 }
 
 #[test]
+#[ignore = "suite: python"]
 fn each_node_has_its_own_random_numbers() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_project(place.path(), "trial", "python");
         let plugin = r#"

@@ -7,15 +7,14 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use glomers_test_support::process::output;
+use glomers_test_support::{root, tools};
 use tempfile::TempDir;
 
 use super::packages::{
     NPM_INSTALL, assert_licences_in, can_package, command_in, matching, notices, run, write_cargo_about,
     write_script,
 };
-use super::process::output;
-use super::support::root;
-use super::tools;
 
 /// Prints its version, or else each argument in brackets. `fail` exits with 1.
 const STAND_IN: &str =
@@ -114,6 +113,7 @@ fn names_in(directory: &Path) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn the_script_installs_its_own_release_under_either_name() {
     let Some(release) = Release::new() else { return };
     let printed = succeeded(&release.install(&[]));
@@ -132,6 +132,7 @@ fn the_script_installs_its_own_release_under_either_name() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn every_package_of_a_release_has_the_notices() {
     let Some(release) = Release::empty() else { return };
     write_cargo_about(release.place.path(), "");
@@ -156,6 +157,7 @@ fn every_package_of_a_release_has_the_notices() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn nothing_is_released_without_complete_notices() {
     let Some(release) = Release::empty() else { return };
     for damaged in [String::new(), notices().replace("Terms of wasmtime.", "")] {
@@ -170,6 +172,7 @@ fn nothing_is_released_without_complete_notices() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn a_download_that_cannot_be_verified_replaces_nothing() {
     let Some(release) = Release::new() else { return };
     let bin = release.path("home/.local/bin");
@@ -188,6 +191,7 @@ fn a_download_that_cannot_be_verified_replaces_nothing() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn a_platform_without_an_archive_is_named() {
     let Some(release) = Release::new() else { return };
     for (system, machine, expected) in [
@@ -201,6 +205,7 @@ fn a_platform_without_an_archive_is_named() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn an_executable_without_bundled_plugins_or_for_a_new_glibc_is_not_released() {
     let Some(release) = Release::empty() else { return };
     let without_plugins =
@@ -212,6 +217,7 @@ fn an_executable_without_bundled_plugins_or_for_a_new_glibc_is_not_released() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn the_npm_launcher_runs_the_package_of_this_platform() {
     if !tools::program("npm", &["--version"], "install Node.js with npm") {
         return;
@@ -239,6 +245,7 @@ fn the_npm_launcher_runs_the_package_of_this_platform() {
 }
 
 #[test]
+#[ignore = "suite: packaging"]
 fn the_action_installs_and_keeps_its_inputs_as_text() {
     let Some(release) = Release::new() else { return };
     let action = root().join(".github/actions/glomers");

@@ -4,18 +4,19 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::process::Process;
 use glomers_toolchains::Language;
 
-use super::process::Process;
 use super::support::{assert_known, host_ok, new_project};
 use super::values;
 
-super::each_language!(what_was_answered_is_on_the_disk: c cpp zig go js python);
+super::each_language!(@other_than_rust what_was_answered_is_on_the_disk);
 
 /// The Rust SDK has tests of its own.
 #[test]
 fn no_language_is_forgotten() {
-    assert_known(&[&["rust"], TESTED].concat());
+    assert_known(&[&["rust"], OTHER_LANGUAGES].concat());
 }
 
 const CONVERSATION: &str = include_str!("remembering/conversation.txt");
@@ -39,7 +40,7 @@ fn what_was_answered_is_on_the_disk(language: &'static Language) {
 }
 
 fn stored_values_are_unchanged(project: &Path, language: &Language) {
-    let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut host = Command::new(host_executable());
     let mut node = values::start(host.args(["--plugin", "remembering"]).current_dir(project));
     values::assert_round_trips(|value| {
         // In Go only a `json.RawMessage` can hold a lone surrogate, and this plugin uses `any`.
@@ -54,7 +55,7 @@ fn stored_values_are_unchanged(project: &Path, language: &Language) {
 }
 
 fn a_small_disk_says_why_it_does_not_write(project: &Path) {
-    let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut host = Command::new(host_executable());
     host.args(["--plugin", "remembering", "--max-disk", "100B", "--max-value", "50B"]).current_dir(project);
     let mut node = Process::start(&mut host);
     let mut ask = |body: &str| {

@@ -4,10 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::process::output;
+use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
-use super::process::output;
-use super::support::{call, host, when_installed};
+use super::support::{call, host};
 
 /// Echoes correctly unless its source, a dependency, an embedded file, an argument or a variable adds something.
 const ECHO: &str = r#"
@@ -94,8 +96,9 @@ fn verdicts(rows: &[Value]) -> String {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_pass_is_reused_until_something_changes() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let grade = |words: &str| verdicts(&rows(place.path(), &format!("1 --program echo.js {words}")));
         write(place.path(), &FILES);
@@ -146,7 +149,7 @@ fn another_host_and_a_damaged_record_give_no_cached_pass() {
     let plugin = super::support::guest("echo");
     let shell = |script: &str| {
         let mut shell = Command::new("sh");
-        shell.args(["-ec", script, env!("CARGO_BIN_EXE_host")]).arg(&plugin).current_dir(&place);
+        shell.args(["-ec", script, host_executable()]).arg(&plugin).current_dir(&place);
         output(shell.env("GLOMERS_CACHE", place.path().join("cache")))
     };
     let grade_after = |script: &str| {
@@ -166,8 +169,9 @@ fn another_host_and_a_damaged_record_give_no_cached_pass() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_file_that_go_embeds_is_part_of_the_program() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let place = tempfile::tempdir().unwrap();
         write(
             place.path(),
@@ -181,11 +185,12 @@ fn a_file_that_go_embeds_is_part_of_the_program() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn the_first_cause_precedes_the_table_and_a_node_that_needs_a_peer_gets_one() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         write(place.path(), &[("broadcast.js", NEEDS_A_PEER), (".git/HEAD", "")]);
-        let output = call("sh", place.path(), &["-c", r#""$0" challenges 2>&1"#, env!("CARGO_BIN_EXE_host")]);
+        let output = call("sh", place.path(), &["-c", r#""$0" challenges 2>&1"#, host_executable()]);
         let text = String::from_utf8_lossy(&output.stdout);
         let position = |part: &str| text.find(part).unwrap_or_else(|| panic!("no {part:?} in:\n{text}"));
         assert!(position("TypeError") < position("3b (broadcast.js): pass"), "{text}");

@@ -4,11 +4,13 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::process::Process;
+use glomers_test_support::tools::with_language;
 use rustix::process::Signal;
 use serde_json::Value;
 
-use super::process::Process;
-use super::support::{guest, host, host_ok, when_installed};
+use super::support::{guest, host, host_ok};
 
 const LIBRARY: &str = r#"
 const node = { handlers: {}, peers: [] };
@@ -89,8 +91,9 @@ impl Repository {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn each_program_gets_the_challenges_of_its_name_or_of_its_requests() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let repository =
             Repository::with(&[("first.js", ECHO), ("ch3b.js", &flood()), ("plot.js", "console.log(1)")]);
         assert_eq!(repository.rows("", 0), ["1 first.js pass", "3a ch3b.js pass", "3b ch3b.js pass"]);
@@ -123,8 +126,9 @@ fn each_program_gets_the_challenges_of_its_name_or_of_its_requests() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_program_without_a_part_in_its_name_is_tested_as_far_as_it_gets() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let repository = Repository::with(&[("broadcast.js", BROADCAST)]);
         assert_eq!(repository.rows("", 0), ["3a broadcast.js pass"]);
         assert_eq!(repository.rows("3b", 1), ["3b broadcast.js invalid"]);
@@ -141,8 +145,9 @@ fn a_program_without_a_part_in_its_name_is_tested_as_far_as_it_gets() {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn broken_programs_fail_their_own_rows_and_no_bundled_plugin_stands_in() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let crash = "require('./lib/node'); throw new Error('not written yet');";
         let unfinished = "require('./lib/node'); const reply = { type: 'send_ok'";
         let repository = Repository::with(&[("echo.js", ECHO), ("counter.js", crash), ("5a.js", unfinished)]);
@@ -159,8 +164,9 @@ fn broken_programs_fail_their_own_rows_and_no_bundled_plugin_stands_in() {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn neither_bundled_plugins_nor_maelstrom_s_demos_pass_for_a_missed_solution() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let demo = format!("{LIBRARY}node.handlers.echo = body => ({{ echo: body.echo }});");
         let repository =
             Repository::with(&[("lib/maelstrom.jar", ""), ("demo/js/echo.js", &demo), ("dist/a.js", "")]);
@@ -179,8 +185,9 @@ fn neither_bundled_plugins_nor_maelstrom_s_demos_pass_for_a_missed_solution() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn an_imported_script_is_graded_only_if_it_runs_as_a_node() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let handlers = "exports.reply = 'send_ok';\nObject.freeze(exports);";
         let imports = "require('./echo'); require('./kafka');\nconst node = require('./lib/node');";
         let ids = format!(
@@ -195,8 +202,9 @@ fn an_imported_script_is_graded_only_if_it_runs_as_a_node() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_node_that_does_not_build_fails_although_its_challenge_is_unknown() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let repository = Repository::with(&[("next.js", "require('./lib/node'); const = ;")]);
         let (table, notes) = repository.run_in(".", "", 1);
         assert!(table.contains("does not compile") && !notes.contains("told its workload"), "{table}{notes}");
@@ -207,6 +215,7 @@ fn a_node_that_does_not_build_fails_although_its_challenge_is_unknown() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn cargo_features_select_challenges_in_the_table_in_pins_and_in_replays() {
     let manifest = "[package]\nname = 'node'\nedition = '2021'\n[features]\ndefault = ['ids']\nids = []\necho = []\nshout = []";
     let main = r##"
@@ -242,8 +251,9 @@ fn cargo_features_select_challenges_in_the_table_in_pins_and_in_replays() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_program_that_must_be_told_its_workload_is_not_failed_on_all_of_them() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let choice = format!(
             "const replies = ['echo_ok', 'generate_ok']; if (process.argv[2] === 'echo') {{ {ECHO} }}"
         );
@@ -254,8 +264,9 @@ fn a_program_that_must_be_told_its_workload_is_not_failed_on_all_of_them() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn saved_pins_take_precedence_and_keep_the_rest_of_the_file() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let old = "# Mine.\r\ntests = [\"-w echo\"]\r\n";
         let either = format!("if (process.argv[2] === 'a b') {{ {ECHO} }}");
         let repository =
@@ -312,7 +323,7 @@ fn another_language_gets_its_table_from_commands() {
     );
 
     // The clusters run side by side, and the first to end must not take the others' nodes with it.
-    std::os::unix::fs::symlink(env!("CARGO_BIN_EXE_host"), repository.path().join("node")).unwrap();
+    std::os::unix::fs::symlink(host_executable(), repository.path().join("node")).unwrap();
     for name in ["echo", "broadcast"] {
         fs::copy(guest(name), repository.path().join(format!("{name}.wasm"))).unwrap();
     }
@@ -333,8 +344,9 @@ fn another_language_gets_its_table_from_commands() {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn the_source_of_a_plugin_is_built_and_graded() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let repository = Repository::with(&[("lib/node.js", "")]);
         host_ok(repository.path(), &["new", "parrot", "--lang", "js"]);
         assert_eq!(repository.rows("", 0), ["1 ./parrot pass"]);
@@ -342,12 +354,13 @@ fn the_source_of_a_plugin_is_built_and_graded() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn dev_grades_a_challenge_after_each_save() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let repository = Repository::with(&[("broadcast.js", &flood())]);
         // The first build of the interpreter may take longer than any round.
         repository.run_in(".", "3a", 0);
-        let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut command = Command::new(host_executable());
         let mut dev = Process::start(command.args(["dev", "3c"]).current_dir(repository.path()));
         let mut round = || {
             std::iter::repeat_with(|| dev.hear())

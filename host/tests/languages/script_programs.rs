@@ -5,10 +5,12 @@ use std::path::PathBuf;
 
 use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_runtime::program::{Executable, Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::{self, build_for};
 use serde_json::Value;
 
-use super::support::{host, host_ok, root, when_installed};
+use super::support::{host, host_ok};
 
 const REQUEST: &[u8] = b"{\"src\":\"c1\",\"dest\":\"n1\",\"body\":{\"type\":\"generate\",\"msg_id\":1}}\n";
 
@@ -102,8 +104,9 @@ fn check_verdicts(language: &str, lacking: &str, interpreter: &str) {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn python_programs_run_unmodified() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let executable = build("python");
         for mode in ["plain", "selecting", "spinning", "executor", "pipe", "reader_thread"] {
             check_serves(&executable, mode);
@@ -119,8 +122,9 @@ fn python_programs_run_unmodified() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn python_imports_from_the_project_and_its_virtual_environment() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let main = "import os, sys, graphlib, installed\nsys.path.append(os.path.dirname(__file__) + '/../shared-code')\n\
             from package.inner import NAME\ntry:\n    import absent\nexcept ImportError:\n    print(NAME, installed.NAME)\n";
@@ -145,8 +149,9 @@ fn python_imports_from_the_project_and_its_virtual_environment() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn javascript_programs_run_unmodified() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let executable = build("javascript");
         for mode in ["events", "chunks", "iterating"] {
             check_serves(&executable, mode);
@@ -164,8 +169,9 @@ fn javascript_programs_run_unmodified() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn the_latency_that_challenges_add_does_not_fail_a_correct_but_slow_log() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         let program = source("javascript/slow-log.js");
         let stdout = host_ok(place.path(), &["challenges", "5b", "--program", program.to_str().unwrap()]);

@@ -5,17 +5,21 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use glomers_test_support::process::{PATIENCE, output_of};
+use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
 use serde_json::Value;
 
-use super::process::{PATIENCE, output_of};
-use super::support::{host, host_ok, when_installed};
+use super::support::{host, host_ok};
 
 #[path = "../../crates/grading/src/lessons/starter/templates/rust/json.rs"]
 #[allow(dead_code)]
 mod starter_json;
 
-super::each_language!(the_starter_replies_and_fails);
+super::each_language!(
+    #[ignore = "suite: rust-programs"]
+    the_starter_replies_and_fails
+);
 
 /// The workload with the most requests, in a challenge that also has a key-value service.
 fn the_starter_replies_and_fails(language: &'static Language) {
@@ -54,8 +58,9 @@ fn write(dir: &Path, file: &str, text: &str) {
 
 /// In JavaScript, another workload costs no compilation. The challenges with a high rate get a shorter test.
 #[test]
+#[ignore = "suite: js-programs"]
 fn the_starters_of_the_other_workloads_fail_with_a_reason() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         for (id, command, reason) in [
             ("1", "challenges 1", "Wrong echo"),
@@ -80,7 +85,7 @@ fn the_starters_of_the_other_workloads_fail_with_a_reason() {
 /// Fills in the starter of challenge 4, by replacing parts of it, and tests the result on one node. One client needs no retries.
 /// Each solution uses `read`, `write` and `cas`, and must recognize error 20.
 fn assert_solves_counter(language: &str, file: &str, edits: &[(&str, &str)]) {
-    when_installed(language, |_| {
+    with_language(language, |_| {
         let place = tempfile::tempdir().unwrap();
         host_ok(place.path(), &["new", "--challenge", "4", "--lang", language]);
         let dir = place.path().join("challenge-4");
@@ -98,6 +103,7 @@ fn assert_solves_counter(language: &str, file: &str, edits: &[(&str, &str)]) {
 const ADD_TODO: &str = "TODO: Add the delta to the counter that all nodes share.";
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_go_starter_can_call_the_key_value_service() {
     let add = r#"
 	if _, err := s.kv.ReadInt(ctx, "sum"); ErrorCode(err) == KeyDoesNotExist {
@@ -113,6 +119,7 @@ func main"#;
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_rust_starter_can_call_the_key_value_service() {
     let add = r#"
         if self.kv.read::<i64>("sum").is_err_and(|error| error.code == node::KEY_DOES_NOT_EXIST) {
@@ -128,6 +135,7 @@ fn a_rust_starter_can_call_the_key_value_service() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn a_python_starter_can_call_the_key_value_service() {
     let add = r#"
     if await seq_kv.read("sum", default=None) is None:
@@ -142,6 +150,7 @@ fn a_python_starter_can_call_the_key_value_service() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_javascript_starter_can_call_the_key_value_service() {
     let add = "
   await seqKv.read('sum').catch(({ code }) => code === ErrorCode.KEY_DOES_NOT_EXIST && seqKv.write('sum', 0));
@@ -168,8 +177,9 @@ fn the_json_of_the_rust_starter_agrees_with_serde() {
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn a_plugin_is_pinned_as_one_and_has_no_echo_tests() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let place = tempfile::tempdir().unwrap();
         host_ok(place.path(), &["new", "mine", "--challenge", "4", "--lang", "js", "--plugin"]);
         let dir = place.path().join("mine");
@@ -181,12 +191,13 @@ fn a_plugin_is_pinned_as_one_and_has_no_echo_tests() {
 }
 
 #[test]
+#[ignore = "suite: js-programs python-programs"]
 fn a_script_runs_natively_as_maelstrom_starts_it() {
     let input = r#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}
 {"src":"c1","dest":"n1","body":{"type":"read","msg_id":2}}
 "#;
     for (language, script) in [("python", "main.py"), ("js", "main.mjs")] {
-        when_installed(language, |_| {
+        with_language(language, |_| {
             let place = tempfile::tempdir().unwrap();
             host_ok(place.path(), &["new", "--challenge", "4", "--lang", language]);
             let mut command = Command::new(place.path().join("challenge-4").join(script));

@@ -14,7 +14,10 @@ use glomers_toolchains::Language;
 use super::handover::Desk;
 use super::support::{host_ok, new_project};
 
-super::each_language!(each_edit_is_carried_or_refused);
+super::each_language!(
+    #[ignore = "suite: rust"]
+    each_edit_is_carried_or_refused
+);
 
 const LARGE: &str = "9007199254740993";
 

@@ -1,14 +1,13 @@
-//! Running `host`, and leaving out what cannot be run here.
+//! Runs `host`, and builds the plugins that the tests of several languages share.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
 
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::output_within;
+use glomers_test_support::{host_executable, once, root, scratch, tools};
 use glomers_toolchains::{LANGUAGES, Language};
-
-use super::environment::once;
-use super::process::output_within;
-use super::tools;
 
 /// Long enough for a loaded machine to compile a new project with all its crates.
 pub const PATIENCE: Duration = Duration::from_secs(20 * 60);
@@ -23,18 +22,16 @@ pub fn nested(depth: usize) -> String {
     "[".repeat(depth) + &"]".repeat(depth)
 }
 
-/// The workspace.
-pub fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace")
-}
-
 /// A plugin of the tree, such as `lang/echo-c`. It is compiled once for all tests: in most languages that takes seconds.
 pub fn guest(name: &str) -> PathBuf {
     let source = root().join("plugins").join(name);
     let language = Language::marked(&source).unwrap_or_else(|| panic!("{name} is not a plugin")).name;
-    assert!(tools::is_declared(language), "{name} needs `when_installed({language:?}, ...)`");
+    assert!(tools::is_declared(language), "{name} needs `with_language({language:?}, ...)`");
+    if language == "rust" {
+        return plugin(name);
+    }
     let build = || {
-        let place = Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests");
+        let place = scratch().join("guests");
         let built = glomers_toolchains::one(&source, Some(&place));
         built.unwrap_or_else(|error| panic!("{error:#}")).wasm.display().to_string()
     };
@@ -50,13 +47,13 @@ pub fn g_counter(language: &str) -> PathBuf {
 pub fn call(program: &str, dir: &Path, words: &[&str]) -> Output {
     let mut command = Command::new(program);
     command.args(words).current_dir(dir);
-    command.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("projects"));
+    command.env("CARGO_TARGET_DIR", scratch().join("projects"));
     output_within(&mut command, PATIENCE)
 }
 
 /// A call of `host` in a directory.
 pub fn host(dir: &Path, words: &[&str]) -> Output {
-    call(env!("CARGO_BIN_EXE_host"), dir, words)
+    call(host_executable(), dir, words)
 }
 
 /// The same; it must succeed. Returns standard output.
@@ -71,11 +68,6 @@ pub fn host_ok(dir: &Path, words: &[&str]) -> String {
 pub fn new_project(place: &Path, name: &str, language: &str) -> PathBuf {
     host_ok(place, &["new", name, "--lang", language]);
     place.join(name)
-}
-
-/// Runs a check with the tools of a language. If they are not installed, the check is skipped, or fails under CI.
-pub fn when_installed(language: &str, check: impl FnOnce(&'static Language)) {
-    tools::with_language(language, check);
 }
 
 /// Every language has to be in the list.

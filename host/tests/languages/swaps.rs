@@ -3,9 +3,11 @@
 use std::fs;
 use std::path::Path;
 
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
-use super::support::{g_counter, host, root, when_installed};
+use super::support::{g_counter, host};
 
 /// The languages whose g-counter can be swapped.
 const SWAPPABLE: [&str; 6] = ["c", "cpp", "go", "zig", "js", "python"];
@@ -43,9 +45,10 @@ fn swaps_of(place: &Path, words: &[&str], verdict: &str) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "suite: c cpp zig go js python"]
 fn nothing_acknowledged_is_lost_under_load_and_partitions() {
     for language in SWAPPABLE {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let place = tempfile::tempdir().unwrap();
             let plugin = g_counter(language.name);
             for seed in 1..=5 {
@@ -58,10 +61,11 @@ fn nothing_acknowledged_is_lost_under_load_and_partitions() {
 }
 
 #[test]
+#[ignore = "suite: c cpp zig go js python"]
 fn a_node_may_change_its_language() {
-    when_installed("c", |c| {
+    with_language("c", |c| {
         for language in SWAPPABLE.into_iter().filter(|language| *language != "c") {
-            when_installed(language, |other| {
+            with_language(language, |other| {
                 let place = tempfile::tempdir().unwrap();
                 let [c, other] = [c, other].map(|language| g_counter(language.name));
                 for (from, to) in [(&c, &other), (&other, &c)] {
@@ -77,9 +81,10 @@ fn a_node_may_change_its_language() {
 }
 
 #[test]
+#[ignore = "suite: c cpp zig go"]
 fn a_state_from_the_future_is_refused_in_one_line_and_the_old_guest_goes_on() {
     for (language, line) in VERSIONS {
-        when_installed(language, |language| {
+        with_language(language, |language| {
             let place = tempfile::tempdir().unwrap();
             let later = place.path().join("later");
             fs::create_dir(&later).unwrap();
@@ -111,8 +116,9 @@ fn a_state_from_the_future_is_refused_in_one_line_and_the_old_guest_goes_on() {
 
 /// Echo forgives no lost request.
 #[test]
+#[ignore = "suite: cpp"]
 fn requests_that_wait_for_an_answer_are_handed_over_in_cpp() {
-    when_installed("cpp", |_| {
+    with_language("cpp", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = place.path().join("debtor");
         fs::create_dir(&dir).unwrap();

@@ -2,11 +2,12 @@
 
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::process::Process;
 use glomers_toolchains::Language;
 use rand::{RngExt, SeedableRng};
 use serde_json::Value;
 
-use super::process::Process;
 use super::support::{guest, nested};
 
 super::each_language!(acknowledged_values_are_unchanged);
@@ -21,7 +22,7 @@ fn acknowledged_values_are_unchanged(language: &'static Language) {
     let plugin = |name: &str| {
         let name =
             if language.name == "rust" { name.to_owned() } else { format!("lang/{name}-{}", language.name) };
-        start(Command::new(env!("CARGO_BIN_EXE_host")).arg("--plugin").arg(guest(&name)))
+        start(Command::new(host_executable()).arg("--plugin").arg(guest(&name)))
     };
     let mut echo = plugin("echo");
     assert_round_trips(|value| field(&ask(&mut echo, &format!(r#""type":"echo","echo":{value}"#))?, "echo"));

@@ -3,9 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::support::{call, host, host_ok, root, when_installed};
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
+
+use super::support::{call, host, host_ok};
 
 #[test]
+#[ignore = "suite: rust"]
 fn a_new_workload_in_rust_builds_and_runs_as_it_is() {
     let place = tempfile::tempdir().unwrap();
     let dir = new_workload(place.path(), "parrot-workload", "rust");
@@ -13,7 +18,7 @@ fn a_new_workload_in_rust_builds_and_runs_as_it_is() {
     let told = String::from_utf8_lossy(&early.stderr).into_owned();
     assert!(told.contains("the plugin parrot-workload is not built yet; run: host build ."), "{told}");
     host_ok(&dir, &["build"]);
-    let echo = glomers_toolchains::one(&root().join("plugins/echo"), None).expect("echo compiles").wasm;
+    let echo = plugin("echo");
     let echo = echo.to_str().expect("a path of letters");
     let verdict = host_ok(&dir, &["test", "-w", "parrot", "--plugin", echo, "--time-limit", "5"]);
     assert!(verdict.starts_with("parrot on 5 nodes: valid"), "{verdict}");
@@ -43,8 +48,9 @@ assert echoes.begin(0, f, value).value == {'type': 'echo', 'echo': value}
 assert echoes.reply(0, f, value, {'type': 'echo_ok', 'echo': value}).value == value";
 
 #[test]
+#[ignore = "suite: python"]
 fn a_queue_in_python_accepts_what_is_right_and_catches_what_is_not() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_workload(place.path(), "queue-workload", "python");
         let echo = call("python3", &dir, &["-c", ECHO]);
@@ -52,8 +58,9 @@ fn a_queue_in_python_accepts_what_is_right_and_catches_what_is_not() {
         // The same project with the workload of the tree.
         fs::copy(root().join("plugins/lang/queue-workload/workload.py"), dir.join("workload.py")).unwrap();
         let plugins = place.path().join("plugins");
-        for source in [&dir, &root().join("plugins/objects"), &root().join("host/tests/plugins/crooked")] {
-            glomers_toolchains::one(source, Some(&plugins)).expect("it compiles");
+        glomers_toolchains::one(&dir, Some(&plugins)).expect("it compiles");
+        for name in ["objects", "crooked"] {
+            fs::copy(plugin(name), plugins.join(format!("{name}.wasm"))).unwrap();
         }
         let run = |words: &str| {
             let words =
@@ -103,8 +110,9 @@ class Mistaken(Workload):
 "#;
 
 #[test]
+#[ignore = "suite: python"]
 fn a_mistake_of_a_workload_in_python_is_told_with_its_place_and_not_blamed_on_a_node() {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         let place = tempfile::tempdir().unwrap();
         let dir = new_workload(place.path(), "trial-workload", "python");
         fs::write(dir.join("workload.py"), MISTAKEN).unwrap();

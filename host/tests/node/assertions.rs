@@ -6,8 +6,8 @@ use std::fs;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
 use glomers_runtime::node::{Environment, Node, Timeouts};
+use glomers_test_support::plugins::plugin;
 
-use super::conversation::plugin;
 use super::plugins::{INIT, hold};
 
 fn add(delta: i64) -> String {

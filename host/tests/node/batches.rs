@@ -1,6 +1,6 @@
 //! Messages that are there together go to the guest together; nobody but a dying node's reader can tell.
 
-use super::conversation::Node;
+use super::conversation::{Conversation, Node};
 
 fn echo(number: usize) -> String {
     format!(

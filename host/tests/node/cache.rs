@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime};
 
-use super::conversation::{host, plugin};
-use super::process::{Process, output};
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::{Process, output};
+
+use super::conversation::host;
 
 const MIB: u64 = 1 << 20;
 

@@ -7,33 +7,43 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
+use glomers_test_support::http::get;
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::{PATIENCE, Process, output};
+use glomers_test_support::servers::{self, Servers};
+use glomers_test_support::{tools, unstable};
 use rustix::process::Signal;
 use serde_json::Value;
 
-use super::conversation::{after_load, host, plugin};
-use super::http::get;
-use super::process::{PATIENCE, Process, output};
-use super::servers::{self, Servers};
-use super::{tools, unstable};
+use super::conversation::{after_load, host};
 
-impl Servers {
+/// Hosts that connect to the servers.
+pub trait Hosts {
     /// A `host` that finds them.
-    pub fn host(&self, words: &[&str]) -> Command {
+    fn host(&self, words: &[&str]) -> Command;
+
+    /// A node that serves.
+    fn node(&self, name: &str, file: &Path, more: &[&str]) -> Process;
+
+    /// The answer to a request, and whether it is one.
+    fn call(&self, node: &str, body: &str) -> (String, bool);
+}
+
+impl Hosts for Servers {
+    fn host(&self, words: &[&str]) -> Command {
         let mut command = host();
         self.introduce(command.args(words));
         command
     }
 
-    /// A node that serves.
-    pub fn node(&self, name: &str, file: &Path, more: &[&str]) -> Process {
+    fn node(&self, name: &str, file: &Path, more: &[&str]) -> Process {
         let words = ["serve", "--node", name, "--nodes", "n1,n2,n3", "--plugin", file.to_str().unwrap()];
         let mut node = Process::start(&mut self.host(&[&words, more].concat()));
         node.expect_logged("serving");
         node
     }
 
-    /// The answer to a request, and whether it is one.
-    pub fn call(&self, node: &str, body: &str) -> (String, bool) {
+    fn call(&self, node: &str, body: &str) -> (String, bool) {
         let output = output(&mut self.host(&["call", node, body]));
         let said = [output.stdout, output.stderr].concat();
         (String::from_utf8(said).unwrap().trim().to_owned(), output.status.success())
@@ -41,6 +51,7 @@ impl Servers {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_cluster_answers_is_seen_and_ends_in_good_order() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
@@ -84,6 +95,7 @@ fn a_cluster_answers_is_seen_and_ends_in_good_order() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_node_outlives_its_server_and_a_service_keeps_its_values() {
     let Some(program) = tools::nats() else { return };
     let mut server = Servers::start(program, 1);
@@ -106,6 +118,7 @@ fn a_node_outlives_its_server_and_a_service_keeps_its_values() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn nobody_speaks_to_a_node_from_outside_its_account() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
@@ -118,6 +131,7 @@ fn nobody_speaks_to_a_node_from_outside_its_account() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_node_takes_up_a_new_version_of_its_plugin_while_it_serves() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
@@ -133,6 +147,7 @@ fn a_node_takes_up_a_new_version_of_its_plugin_while_it_serves() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn status_and_metrics_show_the_running_version_after_a_rollback() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
@@ -156,6 +171,7 @@ fn status_and_metrics_show_the_running_version_after_a_rollback() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn two_processes_with_one_name_hear_of_each_other_and_are_both_seen() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
@@ -174,6 +190,7 @@ fn two_processes_with_one_name_hear_of_each_other_and_are_both_seen() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_service_whose_bucket_is_gone_says_so_and_begins_anew() {
     let Some(program) = tools::nats() else { return };
     let mut server = Servers::start(program, 1);
@@ -193,6 +210,7 @@ fn a_service_whose_bucket_is_gone_says_so_and_begins_anew() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn every_message_of_a_flood_is_handled_or_counted_as_lost() {
     const MESSAGES: u64 = 200_000;
     let Some(program) = tools::nats() else { return };
@@ -217,6 +235,7 @@ fn every_message_of_a_flood_is_handled_or_counted_as_lost() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn clusters_that_share_a_directory_share_no_disk() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);

@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
-use super::conversation::{host, plugin};
-use super::process::{PATIENCE, output, output_of};
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::{PATIENCE, output, output_of};
+
+use super::conversation::host;
 
 const NEEDS: &str = "; expected a WebAssembly component for glomers:node@0.1.1";
 

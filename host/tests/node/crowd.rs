@@ -5,9 +5,9 @@ use std::fs;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
 use glomers_runtime::node::{Node, Timeouts};
+use glomers_test_support::plugins::plugin;
 
 use super::assertions::Ear;
-use super::conversation::plugin;
 
 /// Nodes of a large cluster, each of which is told something else in the end; what they say and hold.
 fn talk(sandbox: &Sandbox) -> (Vec<String>, usize) {

@@ -4,9 +4,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use glomers_test_support::plugins::plugin;
 use rustix::process::Signal;
 
-use super::conversation::{Node, plugin, with_ulimit};
+use super::conversation::{Conversation, Node, with_ulimit};
 
 /// Kills of the process at random moments, between which it may lose nothing that it had synced.
 const KILLS: u64 = 1000;
@@ -56,6 +57,7 @@ fn what_was_synced_is_there_after_the_end_of_the_process() {
 }
 
 #[test]
+#[ignore = "suite: long-runs"]
 fn nothing_synced_is_lost_however_often_the_process_is_killed() {
     let data = tempfile::tempdir().unwrap();
     let mut synced: u64 = 0;

@@ -3,15 +3,17 @@
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Stdio};
 
+use glomers_test_support::http::get;
+use glomers_test_support::nats_client::Client;
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::{Process, eventually, output};
+use glomers_test_support::servers::Servers;
+use glomers_test_support::tools;
 use rustix::process::Signal;
 use serde_json::json;
 
-use super::conversation::{plugin, with_ulimit};
-use super::http::get;
-use super::nats_client::Client;
-use super::process::{Process, eventually, output};
-use super::servers::Servers;
-use super::tools;
+use super::cluster::Hosts;
+use super::conversation::with_ulimit;
 
 const ECHO: &str = r#"{"type":"echo","echo":1}"#;
 
@@ -51,6 +53,7 @@ impl Drop for KillOnDrop {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn an_unread_log_makes_a_node_unhealthy_but_does_not_count_against_its_event_timeout() {
     let Some(program) = tools::nats() else { return };
     let (server, file, http) = (Servers::start(program, 1), plugin("puppet"), free_address());
@@ -71,6 +74,7 @@ fn an_unread_log_makes_a_node_unhealthy_but_does_not_count_against_its_event_tim
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_node_that_may_not_publish_or_subscribe_is_unhealthy() {
     let Some(program) = tools::nats() else { return };
     for (denial, problem) in [
@@ -89,6 +93,7 @@ fn a_node_that_may_not_publish_or_subscribe_is_unhealthy() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn nodes_with_different_lists_do_not_serve_together() {
     let Some(program) = tools::nats() else { return };
     let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());
@@ -114,6 +119,7 @@ fn nodes_with_different_lists_do_not_serve_together() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_node_does_not_restart_on_its_data_with_the_list_in_another_order() {
     let Some(program) = tools::nats() else { return };
     let (server, data) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
@@ -129,6 +135,7 @@ fn a_node_does_not_restart_on_its_data_with_the_list_in_another_order() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn the_http_port_survives_a_shortage_of_file_descriptors() {
     let Some(program) = tools::nats() else { return };
     let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());

@@ -1,6 +1,6 @@
 //! Lines in, lines out: bodies survive, bad input is reported and dropped.
 
-use super::conversation::{Node, after_load};
+use super::conversation::{Conversation, Node, after_load};
 
 #[test]
 fn a_body_reaches_the_guest_byte_for_byte() {

@@ -1,14 +1,16 @@
 //! Requests, replies and state that exceed the NATS server's `max_payload`.
 
+use glomers_test_support::nats_client::Client;
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::{Process, eventually};
+use glomers_test_support::servers::Servers;
+use glomers_test_support::tools;
 use serde_json::json;
 
-use super::conversation::plugin;
-use super::nats_client::Client;
-use super::process::{Process, eventually};
-use super::servers::Servers;
-use super::tools;
+use super::cluster::Hosts;
 
 #[test]
+#[ignore = "suite: nats"]
 fn host_call_carries_a_large_body_unchanged_and_refuses_one_past_the_limit() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::start(program, 1);
@@ -30,6 +32,7 @@ fn host_call_carries_a_large_body_unchanged_and_refuses_one_past_the_limit() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_late_node_catches_up_and_a_plain_client_gets_an_error_for_a_large_reply() {
     let Some(program) = tools::nats() else { return };
     let value = "x".repeat(50_000);

@@ -3,11 +3,12 @@
 use std::io::{PipeWriter, Write};
 use std::process::{Child, Stdio};
 
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::{PATIENCE, output, output_of};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::Signal;
 
-use super::conversation::{Node, after_load, host, plugin};
-use super::process::{PATIENCE, output, output_of};
+use super::conversation::{Conversation, Node, after_load, host};
 
 const INIT: &str =
     r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":"n1","node_ids":["n1","n2"],"msg_id":1}}"#;

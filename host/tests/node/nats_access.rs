@@ -4,15 +4,19 @@ use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 
-use super::conversation::{host, plugin};
-use super::process::{Process, eventually, output};
-use super::servers::Servers;
-use super::tools;
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::{Process, eventually, output};
+use glomers_test_support::servers::Servers;
+use glomers_test_support::tools;
+
+use super::cluster::Hosts;
+use super::conversation::host;
 
 /// What `host cluster status` prints when it can connect to a server without nodes.
 const CONNECTED: &str = "no node of the cluster";
 
 #[test]
+#[ignore = "suite: nats"]
 fn the_documented_permissions_are_enough() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::with_config(program, 3, include_str!("../../docs/cluster/shared-account.conf"));
@@ -23,6 +27,7 @@ fn the_documented_permissions_are_enough() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn credentials_in_a_url_are_percent_decoded() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::with_config(program, 1, r#"authorization {user: "a@b", password: "p/:@,%ä"}"#);
@@ -32,6 +37,7 @@ fn credentials_in_a_url_are_percent_decoded() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn tlsca_adds_to_the_system_roots() {
     let Some(program) = tools::nats() else { return };
     let folder = tempfile::tempdir().unwrap();

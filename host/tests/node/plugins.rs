@@ -1,7 +1,9 @@
 //! The plugins themselves, over the wire.
 
-use super::conversation::{Node, host, plugin};
-use super::process::output;
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::output;
+
+use super::conversation::{Conversation, Node, host};
 
 #[test]
 fn echo_answers_any_json_byte_for_byte() {

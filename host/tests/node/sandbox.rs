@@ -1,7 +1,8 @@
 //! What a hostile plugin cannot do, and how a node dies.
 
-use super::conversation::{Node, after_load};
-use super::process::Ending;
+use glomers_test_support::process::Ending;
+
+use super::conversation::{Conversation, Node, after_load};
 
 /// Lets the puppet try something that it survives, and returns what it found.
 fn attempt(misdeed: &str) -> (String, Ending) {

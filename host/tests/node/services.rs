@@ -2,15 +2,14 @@
 
 use glomers_checker::history::Value;
 use glomers_drivers::cluster::services::{Consistency, Service};
+use glomers_test_support::nats_client::Client;
+use glomers_test_support::process::eventually;
+use glomers_test_support::servers::Servers;
+use glomers_test_support::tools;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustix::process::Signal;
 use serde_json::json;
-
-use super::nats_client::Client;
-use super::process::eventually;
-use super::servers::Servers;
-use super::tools;
 
 /// Sends requests to a service, and repeats them while it is unavailable.
 fn service(client: &Client, name: &str, consistency: Consistency) -> impl Fn(&str) -> Value {
@@ -21,7 +20,7 @@ fn service(client: &Client, name: &str, consistency: Consistency) -> impl Fn(&st
         eventually("the service", || {
             let body = format!(r#"{{"msg_id":1,{fields}}}"#);
             let answer = client.runtime.block_on(async {
-                tokio::time::timeout(super::process::PATIENCE, service.handle(&body)).await
+                tokio::time::timeout(glomers_test_support::process::PATIENCE, service.handle(&body)).await
             });
             reply = Value::from_json(&answer.unwrap().unwrap()).unwrap();
             !matches!(reply.get("code"), Some(Value::Int(11 | 13)))
@@ -44,6 +43,7 @@ fn awkward(rng: &mut ChaCha8Rng) -> String {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn keys_and_values_are_stored_exactly_or_refused() {
     let Some(program) = tools::nats() else { return };
     let servers = Servers::start(program, 3);
@@ -73,6 +73,7 @@ fn keys_and_values_are_stored_exactly_or_refused() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_long_key_from_an_earlier_release_can_be_read_and_replaced() {
     let Some(program) = tools::nats() else { return };
     let server = Servers::with_config(program, 1, "max_control_line: 10000\njetstream {}");
@@ -87,6 +88,7 @@ fn a_long_key_from_an_earlier_release_can_be_read_and_replaced() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_damaged_follower_hides_no_acknowledged_key() {
     let Some(program) = tools::nats() else { return };
     let mut servers = Servers::start(program, 3);

@@ -2,8 +2,10 @@
 
 use std::fs;
 
-use super::conversation::{Node, host, plugin};
-use super::process::output;
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::process::output;
+
+use super::conversation::{Conversation, Node, host};
 
 #[test]
 fn under_maelstrom_the_users_plugin_is_loaded_and_logged() {

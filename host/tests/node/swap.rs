@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::{Duration, SystemTime};
 
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::unstable;
 use rustix::process::Signal;
 use tempfile::TempDir;
 
-use super::conversation::{Node, host, plugin};
-use super::unstable;
+use super::conversation::{Conversation, Node, host};
 
 /// A node whose plugin is a file of its own.
 struct Watched {
@@ -291,7 +292,8 @@ fn a_plugin_that_cannot_keep_its_state_gets_a_warning_at_startup() {
     ] {
         let file = tempfile::Builder::new().suffix(".wasm").tempfile().unwrap();
         fs::write(&file, wasm).unwrap();
-        let output = super::process::output(host().arg("--plugin").arg(file.path()).args(flags));
+        let output =
+            glomers_test_support::process::output(host().arg("--plugin").arg(file.path()).args(flags));
         let log = String::from_utf8(output.stderr).unwrap();
         assert!(output.status.success() && log.contains(warning.unwrap_or_default()), "{log}");
         assert_eq!(log.contains("WARN"), warning.is_some(), "{log}");

@@ -2,10 +2,9 @@
 
 use std::path::PathBuf;
 
+use glomers_test_support::chromium::Browser;
+use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::json;
-
-use super::chromium::{self, Browser};
-use super::support::{Finished, test, test_with};
 
 /// A run that goes wrong in a known way.
 pub(super) fn sabotaged(workload: &str, fault: &str) -> Finished {
@@ -16,9 +15,9 @@ pub(super) fn sabotaged(workload: &str, fault: &str) -> Finished {
 }
 
 /// The report of a run in a browser; none if there is no browser here.
-pub(super) fn opened(run: &Finished) -> Option<Browser> {
+pub(super) fn opened(run: &Finished) -> Browser {
     let page: PathBuf = run.store.path().join("latest/report.html");
-    Some(Browser::open(chromium::installed()?, &std::fs::canonicalize(page).expect("a report")))
+    Browser::open(&std::fs::canonicalize(page).expect("a report"))
 }
 
 /// Beginning and end of the time that is shown, in seconds.
@@ -46,10 +45,11 @@ pub(super) fn no_complaints(browser: &Browser) {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_run_that_could_not_begin_shows_why_and_what_was_sent() {
     let run = test("-w broadcast --plugin broadcast --set nonsense=1 --start-spread 0 --seed 7");
     assert_eq!(run.status(), 255, "{}", run.stderr());
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert_eq!(browser.text("#verdict"), "UNKNOWN");
     assert!(browser.text("#headline").contains("the test cannot start: n1 died before it was ready"));
     assert!(browser.text("#anomalies").contains("the test cannot start"), "{}", browser.text("#anomalies"));
@@ -57,13 +57,14 @@ fn a_run_that_could_not_begin_shows_why_and_what_was_sent() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_valid_run_shows_its_verdict_figures_and_every_pane() {
     let run = test(
         "-w broadcast --plugin broadcast --node-count 5 --rate 50 --time-limit 10 --latency 20 --nemesis partition \
          --nemesis-interval 2 --seed 7",
     );
     assert_eq!(run.status(), 0, "{}", run.stdout());
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert_eq!(browser.text("#verdict"), "VALID");
     assert!(browser.text("#anomalies").contains("None found."));
     assert!(browser.text("#headline").contains("broadcast · broadcast on 5 nodes"));
@@ -81,9 +82,10 @@ fn a_valid_run_shows_its_verdict_figures_and_every_pane() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_valid_run_that_proves_little_is_not_praised() {
     let run = sabotaged("unique-ids", "full");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert_eq!(browser.text("#verdict"), "VALID");
     let headline = browser.text("#headline");
     assert!(
@@ -94,8 +96,9 @@ fn a_valid_run_that_proves_little_is_not_praised() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_lost_write_is_explained_and_every_pane_is_where_it_was_lost() {
-    let Some(mut browser) = opened(&sabotaged("broadcast", "lose")) else { return };
+    let mut browser = opened(&sabotaged("broadcast", "lose"));
     assert_eq!(browser.text("#verdict"), "INVALID");
     let told = "element 5 (acknowledged by n0 at 0.083 s) appears in no read since it was added";
     assert!(browser.text("#headline").contains(told), "{}", browser.text("#headline"));
@@ -118,9 +121,10 @@ fn a_lost_write_is_explained_and_every_pane_is_where_it_was_lost() {
 
 /// There the page scrolls, and not the panes.
 #[test]
+#[ignore = "suite: browser"]
 fn in_a_narrow_window_a_pane_is_drawn_when_it_is_scrolled_to() {
     let run = test("-w broadcast --plugin broadcast --node-count 3 --rate 20 --time-limit 5 --seed 7");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let screen = json!({"width": 800, "height": 600, "deviceScaleFactor": 1, "mobile": false});
     browser.call("Emulation.setDeviceMetricsOverride", screen);
     for pane in ["messages", "operations", "latency"] {
@@ -133,9 +137,10 @@ fn in_a_narrow_window_a_pane_is_drawn_when_it_is_scrolled_to() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_partition_is_told_by_who_still_sees_whom() {
     let run = test("-w broadcast --plugin broadcast --node-count 5 --rate 5 --time-limit 2 --seed 7");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let mut told = |refused: &str| browser.eval(&format!("aboutCut({refused})"));
     assert_eq!(
         told(
@@ -152,11 +157,12 @@ fn a_partition_is_told_by_who_still_sees_whom() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn messages_that_were_lost_on_the_way_belong_to_the_evidence() {
     let run = test(
         "-w broadcast --plugin broadcast --node-count 3 --rate 10 --time-limit 6 --latency 20 --loss 0.3 --seed 5",
     );
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let mut lost = |ops: &str| {
         browser.eval(&format!(
             "(() => {{ let lost = 0; lossesAfter({ops}, m => {{ lost += run.messages.fate[m] === LOST ? 1 : 1e9; }}); return lost; }})()"
@@ -169,8 +175,9 @@ fn messages_that_were_lost_on_the_way_belong_to_the_evidence() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn zooming_in_ends_at_the_evidence_in_hand_and_its_marks_stand_apart() {
-    let Some(mut browser) = opened(&sabotaged("broadcast", "lose")) else { return };
+    let mut browser = opened(&sabotaged("broadcast", "lose"));
     browser.eval("showPart(findings[0], findings[0].parts[0])");
     browser.eval("pan(0.3)");
     let time = browser.eval("findings[0].parts[0].time / 1000").as_f64().unwrap();
@@ -186,9 +193,10 @@ fn zooming_in_ends_at_the_evidence_in_hand_and_its_marks_stand_apart() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_death_and_the_errors_of_nodes_are_told_in_their_words() {
     let run = sabotaged("unique-ids", "die");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert!(browser.text("#headline").contains(": sabotage"), "{}", browser.text("#headline"));
     browser.click("#anomalies .finding > button");
     let told = browser.text("#anomalies");
@@ -198,8 +206,9 @@ fn a_death_and_the_errors_of_nodes_are_told_in_their_words() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn anomalies_search_and_zoom_work_without_a_mouse() {
-    let Some(mut browser) = opened(&sabotaged("broadcast", "lose")) else { return };
+    let mut browser = opened(&sabotaged("broadcast", "lose"));
     browser.press("n");
     assert!(browser.text(".finding[aria-current='true']").contains("element 23"));
     browser.press("p");
@@ -229,8 +238,9 @@ fn anomalies_search_and_zoom_work_without_a_mouse() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_history_that_is_not_linearizable_shows_how_far_an_order_goes_and_what_fits_nowhere() {
-    let Some(mut browser) = opened(&sabotaged("lin-kv", "stale")) else { return };
+    let mut browser = opened(&sabotaged("lin-kv", "stale"));
     browser.click(".finding[data-finding='0'] button");
     browser.click(".finding[aria-current='true'] summary");
     let card = browser.text(".finding[aria-current='true']");
@@ -249,8 +259,9 @@ fn a_history_that_is_not_linearizable_shows_how_far_an_order_goes_and_what_fits_
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_cycle_of_transactions_is_drawn_with_its_edges_and_proved_beside() {
-    let Some(mut browser) = opened(&sabotaged("txn-list-append", "stale")) else { return };
+    let mut browser = opened(&sabotaged("txn-list-append", "stale"));
     browser.click(".finding[data-finding='1'] button");
     let current = ".finding[aria-current='true']";
     assert_eq!(browser.count(&format!("{current} svg.cycle .node")), 2);
@@ -265,10 +276,11 @@ fn a_cycle_of_transactions_is_drawn_with_its_edges_and_proved_beside() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_click_on_a_message_keeps_its_causal_past_and_future() {
     let run =
         test("-w broadcast --plugin broadcast --node-count 3 --rate 5 --time-limit 5 --latency 50 --seed 2");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     // The middle of the first message between two nodes, once it is large enough to hit.
     let place = browser.eval(
         "(() => { const m = run.messages.kind.indexOf(SERVER); show(run.messages.sent[m] - 20, run.messages.ended[m] + 20); drawNow(); \
@@ -289,11 +301,12 @@ fn a_click_on_a_message_keeps_its_causal_past_and_future() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn filters_leave_what_they_name() {
     let run = test(
         "-w lin-kv --plugin lin-kv --node-count 3 --concurrency 2n --rate 20 --time-limit 5 --latency 10 --seed 2",
     );
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let in_sight = |browser: &mut Browser| -> u64 {
         let status = browser.text("#pane-messages .status").replace(',', "");
         status.split(' ').next().and_then(|count| count.parse().ok()).expect("a count")

@@ -2,8 +2,9 @@
 
 use std::fs;
 
+use glomers_test_support::runs::test_with;
+
 use super::browser::{no_complaints, opened};
-use super::support::test_with;
 
 /// n1 is cut off while it acknowledges three values, and then its disk is wiped.
 const THREE_VALUES: &str = r#"{"plugin":{"name":"broadcast-flood"},"test":"-w broadcast --nodes n1,n2 --time-limit 1","schedule":[
@@ -14,11 +15,12 @@ const THREE_VALUES: &str = r#"{"plugin":{"name":"broadcast-flood"},"test":"-w br
     {"at":0.4,"until":0.5,"fault":"wipe","nodes":["n1"]}]}"#;
 
 #[test]
+#[ignore = "suite: browser"]
 fn the_card_of_a_lost_element_lists_only_the_message_that_carried_it() {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, THREE_VALUES).unwrap();
     let run = test_with(&["--schedule", file.path().to_str().unwrap()]);
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     for (card, value) in [11, 111, 333].into_iter().enumerate() {
         browser.eval(&format!("showFinding({card})"));
         let cause = browser.text(".finding[aria-current=true] .proof");

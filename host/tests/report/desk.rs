@@ -5,16 +5,17 @@ use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::chromium::Browser;
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::process::Process;
+use glomers_test_support::runs::{LONG_SCENARIO, slow_condition};
 use serde_json::json;
-
-use super::chromium::{self, Browser};
-use super::process::Process;
-use super::support::{LONG_SCENARIO, plugins, slow_condition};
 
 /// A debugger of a scenario, and the address of its page.
 fn debugger(scenario: &str) -> (Process, String) {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios").join(scenario);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.args(["debug", "--no-open"]).arg(file).env("GLOMERS_PLUGINS", plugins());
     let mut process = Process::start(&mut command);
     let address = process.hear();
@@ -36,10 +37,10 @@ fn say(browser: &mut Browser, line: &str) {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_run_stands_beside_what_would_have_been() {
-    let Some(name) = chromium::installed() else { return };
     let (_debugger, address) = debugger("g-set-untold.json");
-    let mut browser = Browser::visit(name, &address);
+    let mut browser = Browser::visit(&address);
     assert_eq!(verdicts(&mut browser), "INVALID");
 
     // n1 dies before anybody else has heard of 7. What if it had not?
@@ -123,10 +124,10 @@ const IS_NODE_SEEN: &str = "(() => { const { canvas, area } = panes.find(({ name
     return y > $('#ruler').getBoundingClientRect().bottom && y < $('#pane-state').getBoundingClientRect().top; })()";
 
 #[test]
+#[ignore = "suite: browser"]
 fn keys_step_wherever_one_has_clicked() {
-    let Some(name) = chromium::installed() else { return };
     let (_debugger, address) = debugger("g-set-untold.json");
-    let mut browser = Browser::visit(name, &address);
+    let mut browser = Browser::visit(&address);
     say(&mut browser, "go @9");
     // Somewhere in the report, then on the desk.
     for (x, y) in [(900.0, 250.0), (900.0, 620.0)] {
@@ -159,10 +160,10 @@ fn keys_step_wherever_one_has_clicked() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn what_went_wrong_is_gone_when_the_next_thing_works() {
-    let Some(name) = chromium::installed() else { return };
     let (_debugger, address) = debugger("g-set-untold.json");
-    let mut browser = Browser::visit(name, &address);
+    let mut browser = Browser::visit(&address);
     say(&mut browser, "nonsense");
     assert!(browser.text("#said").contains("unknown command"));
     say(&mut browser, "go @9");
@@ -170,10 +171,10 @@ fn what_went_wrong_is_gone_when_the_next_thing_works() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn the_page_fits_its_window_and_shows_the_node_in_hand() {
-    let Some(name) = chromium::installed() else { return };
     let (_debugger, address) = debugger("g-set-untold.json");
-    let mut browser = Browser::visit(name, &address);
+    let mut browser = Browser::visit(&address);
     for (width, height) in [(1366, 768), (900, 700), (700, 800), (420, 800)] {
         let screen = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
         browser.call("Emulation.setDeviceMetricsOverride", screen);
@@ -193,10 +194,10 @@ fn the_page_fits_its_window_and_shows_the_node_in_hand() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn desk_and_reports_are_dark_together() {
-    let Some(name) = chromium::installed() else { return };
     let (_debugger, address) = debugger("g-set-untold.json");
-    let mut browser = Browser::visit(name, &address);
+    let mut browser = Browser::visit(&address);
     let themes = "[document, ...[...document.querySelectorAll('iframe')].map(frame => frame.contentDocument)].map(page => page.documentElement.dataset.theme).join()";
     assert_eq!(browser.eval(themes), "light,light");
     let dark = json!({"features": [{"name": "prefers-color-scheme", "value": "dark"}]});
@@ -207,10 +208,10 @@ fn desk_and_reports_are_dark_together() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn what_takes_long_shows_how_far_it_is_and_can_be_stopped() {
-    let Some(name) = chromium::installed() else { return };
     let (_debugger, address) = debugger(LONG_SCENARIO);
-    let mut browser = Browser::visit(name, &address);
+    let mut browser = Browser::visit(&address);
     say(&mut browser, "go @9");
     browser.press(":");
     browser.type_text(&format!("run {}", slow_condition()));

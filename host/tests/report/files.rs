@@ -3,13 +3,14 @@
 use std::fs;
 use std::process::{Command, Output};
 
-use super::support::{Finished, test};
+use glomers_test_support::host_executable;
+use glomers_test_support::runs::{Finished, test};
 
 const FAULTY: &str = "-w broadcast --plugin broadcast --node-count 5 --rate 20 --time-limit 20 --latency 20 \
     --latency-dist exponential --loss 0.05 --duplicate 0.05 --nemesis partition,kill,pause,skew --nemesis-interval 2 --seed 4";
 
 fn report(finished: &Finished) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_host"))
+    Command::new(host_executable())
         .arg("report")
         .arg(finished.store.path().join("latest"))
         .output()

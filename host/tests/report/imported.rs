@@ -4,15 +4,16 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::chromium::Browser;
+use glomers_test_support::host_executable;
+
 use super::browser::{no_complaints, pixels};
-use super::chromium::{self, Browser};
 
 /// Makes a report and opens it; `None` if there is no browser here.
-fn report(path: &Path, flags: &[&str]) -> Option<Browser> {
-    let output =
-        Command::new(env!("CARGO_BIN_EXE_host")).arg("report").arg(path).args(flags).output().unwrap();
+fn report(path: &Path, flags: &[&str]) -> Browser {
+    let output = Command::new(host_executable()).arg("report").arg(path).args(flags).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    Some(Browser::open(chromium::installed()?, Path::new(String::from_utf8_lossy(&output.stdout).trim())))
+    Browser::open(Path::new(String::from_utf8_lossy(&output.stdout).trim()))
 }
 
 fn panes(browser: &mut Browser) -> serde_json::Value {
@@ -20,12 +21,13 @@ fn panes(browser: &mut Browser) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_history_without_times_shows_its_operations_in_order() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("h.txt");
     fs::write(&file, "7 :invoke :put \"a\"\n7 :ok :put \"a\"\n900 :invoke :get nil\n900 :ok :get \"<b>\"\n")
         .unwrap();
-    let Some(mut browser) = report(&file, &["-w", "kv"]) else { return };
+    let mut browser = report(&file, &["-w", "kv"]);
     assert_eq!((browser.text("#verdict"), browser.text("h1")), ("INVALID".into(), "kv · h.txt".into()));
     assert_eq!(panes(&mut browser), "operations");
     assert!(browser.text("#anomalies").contains("\"<b>\"") && browser.text("#anomalies").contains("index 3"));
@@ -35,6 +37,7 @@ fn a_history_without_times_shows_its_operations_in_order() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_run_of_maelstrom_shows_faults_and_logs_and_keeps_its_files() {
     let folder = tempfile::tempdir().unwrap();
     let history = [
@@ -59,7 +62,7 @@ fn a_run_of_maelstrom_shows_faults_and_logs_and_keeps_its_files() {
     for (name, text) in files.into_iter().chain([("messages.svg", "theirs")]) {
         fs::write(folder.path().join(name), text).unwrap();
     }
-    let Some(mut browser) = report(folder.path(), &[]) else { return };
+    let mut browser = report(folder.path(), &[]);
     assert_eq!(fs::read_to_string(folder.path().join("messages.svg")).unwrap(), "theirs");
     assert_eq!(browser.text("#verdict"), "VALID");
     assert!(browser.text("h1").starts_with("broadcast · node.py on 2 nodes"));

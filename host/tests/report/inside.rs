@@ -1,12 +1,13 @@
 //! The inside of nodes on the page: what they held at any moment, why, and how one gets there.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::chromium::Browser;
+use glomers_test_support::host_executable;
+use glomers_test_support::runs::{Finished, test, test_with};
+
 use super::browser::{no_complaints, opened, pixels, sabotaged};
-use super::chromium::Browser;
-use super::support::{Finished, plugins, test, test_with};
 
 /// A leader that is cut off does not know at once that there is another one.
 const ONE_LEADER: &str = "nodes.filter(n, n.state.role == 'leader').size() <= 1";
@@ -33,8 +34,9 @@ fn moment(browser: &mut Browser) -> i64 {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_broken_invariant_leads_to_the_states_that_break_it_and_to_what_led_there() {
-    let Some(mut browser) = opened(&two_leaders()) else { return };
+    let mut browser = opened(&two_leaders());
     browser.click(".finding[data-finding='0'] button");
     let roles = shown(&mut browser, "role");
     assert_eq!(roles.iter().filter(|role| *role == "leader").count(), 2, "{roles:?}");
@@ -59,18 +61,19 @@ fn a_broken_invariant_leads_to_the_states_that_break_it_and_to_what_led_there() 
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn two_leaders_in_one_term_are_red() {
     let run = two_leaders();
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert!(!browser.text("#pane-messages .legend").contains("one term"));
     // The same run, had all elections been in one term.
     let folder = run.store.path().join("latest");
     let told = run.file("turns.jsonl").replace(r#""term":[2]"#, r#""term":[1]"#);
     fs::write(folder.join("turns.jsonl"), told).unwrap();
-    let report = Command::new(env!("CARGO_BIN_EXE_host")).arg("report").arg(folder).output().unwrap();
+    let report = Command::new(host_executable()).arg("report").arg(folder).output().unwrap();
     assert!(report.status.success(), "{}", String::from_utf8_lossy(&report.stderr));
     let before = pixels(&mut browser, "fields", "bad");
-    let mut browser = opened(&run).expect("a browser");
+    let mut browser = opened(&run);
     assert!(browser.text("#pane-messages .legend").contains("two leaders in one term"));
     assert!(browser.text("#pane-fields .status").contains("were both leader in term 1"));
     assert!(pixels(&mut browser, "fields", "bad") > before + 1000);
@@ -78,8 +81,9 @@ fn two_leaders_in_one_term_are_red() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn keys_go_from_event_to_event_and_from_change_to_change() {
-    let Some(mut browser) = opened(&two_leaders()) else { return };
+    let mut browser = opened(&two_leaders());
     browser.press("Escape");
     let begin = moment(&mut browser);
     browser.press("e");
@@ -114,12 +118,13 @@ fn keys_go_from_event_to_event_and_from_change_to_change() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_state_found_from_the_nearest_whole_one_is_that_of_a_replay_from_the_start() {
     let run = test(
         "-w lin-kv --plugin lin-kv --node-count 3 --concurrency 4n --rate 200 --time-limit 10 --latency 5 \
         --nemesis kill,pause --nemesis-interval 2 --seed 3 --inspect",
     );
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert!(browser.eval("run.turns.wholes.size").as_u64().unwrap() > 3);
     let differing = browser.eval(
         "(() => { const { turns } = run, states = []; let wrong = 0; \
@@ -136,8 +141,9 @@ fn a_state_found_from_the_nearest_whole_one_is_that_of_a_replay_from_the_start()
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_message_shows_the_state_of_its_receiver_before_and_after() {
-    let Some(mut browser) = opened(&two_leaders()) else { return };
+    let mut browser = opened(&two_leaders());
     browser.eval("select({ kind: 'message', id: run.turns.cause.find((m, t) => m >= 0 && touches(changeOf(run.turns, t), ['term'])) })");
     browser.settle();
     let detail = browser.text("#detail");
@@ -148,29 +154,29 @@ fn a_message_shows_the_state_of_its_receiver_before_and_after() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_run_that_nobody_looked_into_says_how_to() {
     let run = test("-w echo --plugin echo --node-count 1 --time-limit 1 --seed 1");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert!(browser.text("#pane-state").contains("run the test again with --inspect"));
     no_complaints(&browser);
-    let mut browser = opened(&sabotaged("broadcast", "lose")).expect("a browser");
+    let mut browser = opened(&sabotaged("broadcast", "lose"));
     assert!(browser.text("#pane-state").contains("must export `inspect`"), "{}", browser.text("#pane-state"));
     no_complaints(&browser);
 }
 
 /// A run of the witness, which is overdrawn soon.
 fn overdrawn(words: &str) -> Finished {
-    let witness = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins/witness");
-    glomers_toolchains::one(&witness, Some(plugins())).expect("the witness compiles");
     test(&format!("-w pn-counter --plugin witness --rate 20 --time-limit 3 --seed 1 {words}"))
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_node_that_died_by_itself_is_said_to_be_dead() {
     let run = overdrawn("--node-count 2 --set brittle=true");
     let crashes = run.results()["nodes"]["crashes"].as_array().unwrap().len();
     assert!(crashes > 0, "{}", run.stdout());
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     browser.press("Escape");
     browser.eval("(() => { moment = run.turns.count - 1; showMoment(); })()");
     let heads = browser.text("#pane-state thead");
@@ -179,9 +185,10 @@ fn a_node_that_died_by_itself_is_said_to_be_dead() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_state_that_cannot_be_shown_says_why_beside_those_that_can() {
     let run = overdrawn("--node-count 2 --set awkward=n1");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let states = browser.text("#pane-state tbody");
     assert!(
         states.contains("cannot be shown: key must be a string") && states.contains("balance"),
@@ -191,11 +198,12 @@ fn a_state_that_cannot_be_shown_says_why_beside_those_that_can() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn what_did_not_succeed_is_no_violation() {
     let run = overdrawn("--node-count 1");
     let results = run.results();
     assert!(results["errors"]["findings"][0].is_object(), "{results}");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let count = browser.text("#anomalies .count");
     let violations = results["violations"].as_array().unwrap().len();
     assert!(count.starts_with(&format!("{violations} violation")), "{violations}: {count}");
@@ -203,8 +211,9 @@ fn what_did_not_succeed_is_no_violation() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn what_is_told_of_a_message_goes_when_the_view_moves() {
-    let Some(mut browser) = opened(&two_leaders()) else { return };
+    let mut browser = opened(&two_leaders());
     for key in ["n", "ArrowRight", "0"] {
         browser.eval("showTip({ clientX: 300, clientY: 300 }, ['a message', ''])");
         browser.press(key);
@@ -215,9 +224,10 @@ fn what_is_told_of_a_message_goes_when_the_view_moves() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_broken_assertion_leads_to_its_node_and_what_it_held() {
     let run = overdrawn("--node-count 1");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     browser.click(".finding[data-finding='0'] button");
     let finding = browser.text(".finding[aria-current='true']");
     assert!(finding.contains("the account is not overdrawn"), "{finding}");
@@ -230,8 +240,9 @@ fn a_broken_assertion_leads_to_its_node_and_what_it_held() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_step_leads_to_what_is_in_sight() {
-    let Some(mut browser) = opened(&two_leaders()) else { return };
+    let mut browser = opened(&two_leaders());
     browser.press("Escape");
     for (key, from) in [("e", 5000.0), ("E", 3000.0), ("s", 7000.0)] {
         browser.eval(&format!("show({from}, {from} + 500)"));

@@ -3,16 +3,18 @@
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::Finished;
 use serde_json::json;
 
 use super::browser::{no_complaints, opened, pixels};
-use super::support::{Finished, plugins};
 
 /// `host why` of a scenario, in a store of its own.
 fn explained(scenario: &str) -> Finished {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios").join(scenario);
     let store = tempfile::tempdir().expect("a directory");
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .args(["why", "--branches", "300", "--budget", "600s", "--store"])
         .arg(store.path())
         .arg(file)
@@ -24,9 +26,10 @@ fn explained(scenario: &str) -> Finished {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn the_curve_lies_above_the_messages_and_leads_to_the_decisive_event() {
     let run = explained("g-set-untold.json");
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let order = "[...document.querySelectorAll('.pane')].map(pane => pane.id).slice(0, 2)";
     assert_eq!(browser.eval(order), json!(["pane-prospects", "pane-messages"]));
     assert!(browser.text("#pane-prospects .status").contains("hit this anomaly"));
@@ -52,20 +55,21 @@ fn a_report_made_again_has_the_curve_again() {
     let run = explained("g-set-untold.json");
     let before = run.file("report.html");
     let folder = run.store.path().join("latest");
-    let report = Command::new(env!("CARGO_BIN_EXE_host")).arg("report").arg(&folder).output().unwrap();
+    let report = Command::new(host_executable()).arg("report").arg(&folder).output().unwrap();
     assert!(report.status.success(), "{}", String::from_utf8_lossy(&report.stderr));
     assert!(before == run.file("report.html"));
 
     std::fs::write(folder.join("why.json"), "{}").unwrap();
-    let report = Command::new(env!("CARGO_BIN_EXE_host")).arg("report").arg(&folder).output().unwrap();
+    let report = Command::new(host_executable()).arg("report").arg(&folder).output().unwrap();
     let stderr = String::from_utf8_lossy(&report.stderr).into_owned();
     assert_eq!(report.status.code(), Some(255));
     assert!(stderr.lines().count() == 1 && stderr.contains("why.json"), "{stderr}");
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_report_is_as_narrow_as_its_window() {
-    let Some(mut browser) = opened(&explained("g-set-untold.json")) else { return };
+    let mut browser = opened(&explained("g-set-untold.json"));
     for width in [800, 420, 320] {
         let screen = json!({"width": width, "height": 800, "deviceScaleFactor": 1, "mobile": false});
         browser.call("Emulation.setDeviceMetricsOverride", screen);

@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::chromium::Browser;
+use glomers_test_support::host_executable;
+use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::{Value, json};
 
 use super::browser::{no_complaints, opened, pixels};
-use super::chromium::{self, Browser};
-use super::support::{Finished, test, test_with};
 
 /// n1 acknowledges 7, its only copy to n2 is lost, and then its disk is wiped.
 const LOST_BROADCAST: &str = r#"{"plugin":{"name":"broadcast-flood"},"test":"-w broadcast --nodes n1,n2 --time-limit 2","schedule":[
@@ -34,7 +35,7 @@ fn edit(run: &Finished, name: &str, change: impl FnOnce(String) -> String) {
     let after = change(before.clone());
     assert_ne!(before, after, "{name} is unchanged");
     fs::write(folder.join(name), after).unwrap();
-    let report = Command::new(env!("CARGO_BIN_EXE_host")).arg("report").arg(folder).output().unwrap();
+    let report = Command::new(host_executable()).arg("report").arg(folder).output().unwrap();
     assert!(report.status.success(), "{}", String::from_utf8_lossy(&report.stderr));
 }
 
@@ -64,8 +65,9 @@ const VERTICAL_ARROWS: &str = "(() => { const { area } = panes.find(pane => pane
     .map(m => course(m, area)).filter(([x1, , x2]) => x2 - x1 < 5).length; })()";
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_scenario_opens_in_event_order_with_its_lane_marks_and_lost_message() {
-    let Some(mut browser) = opened(&replay(LOST_BROADCAST, &[])) else { return };
+    let mut browser = opened(&replay(LOST_BROADCAST, &[]));
     assert_eq!(browser.text("#axes [aria-pressed=true]"), "event order");
     assert_eq!(visible_panes(&mut browser), "messages events state operations folded logs spread links");
     assert_eq!(browser.eval(VERTICAL_ARROWS), 0);
@@ -107,12 +109,13 @@ const MISPLACED: &str = "(() => { const { events, turns, ops, logs, messages } =
     return wrong.slice(0, 5).join(); })()";
 
 #[test]
+#[ignore = "suite: browser"]
 fn event_order_keeps_every_time_and_order_with_any_filter() {
     let words = "-w lin-kv --plugin lin-kv --node-count 3 --concurrency 2n --rate 20 --time-limit 6 \
         --nemesis kill,pause,partition,duplicate --nemesis-interval 1 --seed 3";
     let mut marks = Vec::new();
     for flag in ["--inspect", ""] {
-        let Some(mut browser) = opened(&test(&format!("{words} {flag}"))) else { return };
+        let mut browser = opened(&test(&format!("{words} {flag}")));
         assert_eq!(browser.text("#axes [aria-pressed=true]"), "time", "a random run opens on the time axis");
         browser.press("x");
         for filter in
@@ -129,6 +132,7 @@ fn event_order_keeps_every_time_and_order_with_any_filter() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn headline_cards_and_checks_agree() {
     let run = replay(LOST_BROADCAST, &[]);
     // Results as a release wrote them: Maelstrom's checker passes although a strict check fails, and one kind of operation never succeeded.
@@ -140,7 +144,7 @@ fn headline_cards_and_checks_agree() {
         results["violations"].as_array_mut().unwrap().insert(0, incidental);
         results.to_string()
     });
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert!(browser.text("#headline p").starts_with("Lost element: "), "{}", browser.text("#headline"));
     assert_eq!(browser.count(".finding"), 1);
     assert_eq!(browser.count("#checks .invalid"), 1);
@@ -149,13 +153,14 @@ fn headline_cards_and_checks_agree() {
 
     // In a run with a generated load, the same finding matters, but it does not lead.
     edit(&run, "test.json", |text| text.replace("--schedule", "--plugin"));
-    let mut browser = opened(&run).expect("a browser");
+    let mut browser = opened(&run);
     assert!(browser.text("#headline p").starts_with("Lost element: "));
     assert_eq!((browser.count(".finding"), browser.count("#checks .invalid")), (2, 2));
     no_complaints(&browser);
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_binary_payload_shows_its_decoded_form_and_diverged_logs_are_pointed_out() {
     let run = replay(LOST_BROADCAST, &[]);
     // The base64 text alone is longer than what the page keeps of a body.
@@ -170,7 +175,7 @@ fn a_binary_payload_shows_its_decoded_form_and_diverged_logs_are_pointed_out() {
         let (log, peers) = (["first", [entry, "other"][node]], ["n3", ["n2", "n1"][node]]);
         turn["change"] = json!([{"log": log[..lengths[node]], "peers": peers}]);
     });
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     let row = browser.text("#pane-events .lost");
     assert!(row.contains("Append to n2") && row.contains(r#"entries: ["<img src=x>"]"#), "{row}");
     let hint = browser.text("#divergence");
@@ -184,11 +189,12 @@ fn a_binary_payload_shows_its_decoded_form_and_diverged_logs_are_pointed_out() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn idle_messages_are_hidden_until_they_are_asked_for() {
     let scenario = r#"{"plugin":{"name":"lin-kv"},"test":"-w lin-kv --nodes n1,n2,n3 --concurrency 2n --time-limit 4 --start-timers",
         "schedule":[{"at":3,"node":"n1","f":"write","value":[0,1]}]}"#;
     let run = replay(scenario, &["--inspect"]);
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert!(
         !browser.text("#pane-messages .status").contains("idle"),
         "one type says nothing about a message"
@@ -201,7 +207,7 @@ fn idle_messages_are_hidden_until_they_are_asked_for() {
             line["body"]["type"] = json!(payload.keys().next());
         }
     });
-    let mut browser = opened(&run).expect("a browser");
+    let mut browser = opened(&run);
     assert!(browser.text("#pane-messages .status").contains("idle hidden"));
     assert!(
         browser.text("#pane-events").contains("write: {key: 0, value: 1}"),
@@ -214,6 +220,7 @@ fn idle_messages_are_hidden_until_they_are_asked_for() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn operator_actions_connection_events_and_upgrades_are_named() {
     let scenario = r#"{"plugin":{"name":"g-set"},
         "test":"-w g-set --nodes n1,n2 --time-limit 1 --links connections --nemesis upgrade=g-set,rollback","schedule":[
@@ -221,7 +228,7 @@ fn operator_actions_connection_events_and_upgrades_are_named() {
         {"at":0.2,"action":"compact","node":"n2"},
         {"at":0.3,"fault":"upgrade","nodes":["n1"]},
         {"at":0.6,"fault":"rollback","nodes":["n1"]}]}"#;
-    let Some(mut browser) = opened(&replay(scenario, &["--inspect"])) else { return };
+    let mut browser = opened(&replay(scenario, &["--inspect"]));
     assert_eq!(lane_marks(&mut browser), json!([["upgrade at 0.300 s", "rollback at 0.600 s"], []]));
     let events = browser.text("#pane-events");
     for words in ["compact n2 from operator", "disconnected n1 from network", "reconnected n1 from network"] {
@@ -233,15 +240,15 @@ fn operator_actions_connection_events_and_upgrades_are_named() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_store_of_a_release_opens_on_both_axes() {
-    let Some(name) = chromium::installed() else { return };
     let stored = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility/6000b72/runs/invalid");
     let folder = tempfile::tempdir().unwrap();
     let page = folder.path().join("report.html");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     let report = command.arg("report").arg(stored).arg("--output").arg(&page).output().unwrap();
     assert!(report.status.success(), "{}", String::from_utf8_lossy(&report.stderr));
-    let mut browser = Browser::open(name, &page);
+    let mut browser = Browser::open(&page);
     assert_eq!(browser.text("#verdict"), "INVALID");
     assert!(browser.count("#checks .invalid") > 0);
     browser.eval("chooseAxis(true)");

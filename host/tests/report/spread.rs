@@ -2,22 +2,23 @@
 
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::runs::test;
 use serde_json::json;
 
 use super::browser::{no_complaints, opened};
-use super::support::test;
 
 const FLOOD: &str = "-w broadcast --plugin broadcast-flood --topology line --node-count 5 --rate 40 --time-limit 3 --latency 100 --seed 1";
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_missed_target_is_the_headline_and_the_slowest_value_is_drawn() {
     let run = test(&format!("{FLOOD} --target stable-max-ms=200,msgs-per-op=9"));
     let before = run.file("report.html");
-    let report =
-        Command::new(env!("CARGO_BIN_EXE_host")).arg("report").arg(run.store.path().join("latest")).output();
+    let report = Command::new(host_executable()).arg("report").arg(run.store.path().join("latest")).output();
     assert!(report.unwrap().status.success() && before == run.file("report.html"), "it is regenerated alike");
 
-    let Some(mut browser) = opened(&run) else { return };
+    let mut browser = opened(&run);
     assert_eq!(browser.text("#verdict"), "TARGET MISSED");
     let headline = browser.text("#headline");
     assert!(headline.contains("stable-max-ms is ") && !headline.contains("msgs-per-op"), "{headline}");
@@ -60,9 +61,10 @@ fn a_missed_target_is_the_headline_and_the_slowest_value_is_drawn() {
 }
 
 #[test]
+#[ignore = "suite: browser"]
 fn a_run_that_meets_its_targets_is_valid_and_still_shows_the_spread() {
     let instant = FLOOD.replace("--latency 100", "--latency 0 --sync-latency 0");
-    let Some(mut browser) = opened(&test(&format!("{instant} --target msgs-per-op=9"))) else { return };
+    let mut browser = opened(&test(&format!("{instant} --target msgs-per-op=9")));
     assert_eq!(browser.text("#verdict"), "VALID");
     assert_eq!(browser.eval("document.querySelector('.pane').id"), "pane-messages");
     assert_eq!((browser.count("#pane-spread .place"), browser.count("#targets .valid")), (5, 1));

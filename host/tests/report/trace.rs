@@ -2,14 +2,16 @@
 
 use std::process::{Command, Output, Stdio};
 
-use super::support::{Finished, plugins, test};
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{Finished, test};
 
 const WORDS: &str = "-w broadcast --plugin broadcast --node-count 3 --rate 10 --time-limit 6 --latency 20 \
     --nemesis partition --nemesis-interval 1 --seed 5";
 
 fn trace(run: &Finished, words: &[&str]) -> Output {
     let folder = run.store.path().join("latest");
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.arg("report").arg(folder).arg("--trace").args(words).output().expect("the host runs")
 }
 
@@ -86,7 +88,7 @@ fn a_filter_that_matches_nothing_says_what_there_is() {
 #[test]
 fn who_stops_reading_a_trace_gets_no_complaint() {
     let store = tempfile::tempdir().unwrap();
-    let mut child = Command::new(env!("CARGO_BIN_EXE_host"))
+    let mut child = Command::new(host_executable())
         .args(["test", "--trace", "--store"])
         .arg(store.path())
         .args("-w echo --plugin echo --node-count 1 --rate 1000 --time-limit 5 --seed 1".split(' '))

@@ -1,6 +1,6 @@
 //! `--awkward-values` against the plugins.
 
-use super::support::test;
+use glomers_test_support::runs::test;
 
 #[test]
 fn the_plugins_return_awkward_values_unchanged_across_crashes() {

@@ -5,8 +5,9 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Command;
 
-use super::process::Process;
-use super::support::test;
+use glomers_test_support::host_executable;
+use glomers_test_support::process::Process;
+use glomers_test_support::runs::test;
 
 #[test]
 fn stored_runs_are_served_and_nothing_else() {
@@ -15,7 +16,7 @@ fn stored_runs_are_served_and_nothing_else() {
     fs::create_dir_all(&maelstroms).unwrap();
     fs::write(maelstroms.join("results.edn"), "{:stats {:valid? true},\n :valid? false}").unwrap();
     let outside = tempfile::NamedTempFile::new().unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     let mut server = Process::start(command.args(["serve", "-p", "0", "--store"]).arg(run.store.path()));
     let url = server.hear_or_end().expect("an address");
     let address = url.trim().trim_start_matches("http://").trim_end_matches('/');

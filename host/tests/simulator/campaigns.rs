@@ -6,18 +6,19 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use glomers_report::store;
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{slow_condition, test};
 use host::{Simulation, SimulationError};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::support::{plugins, slow_condition, test};
-
 /// A single node that loses acknowledged messages.
 const LOSSY: &str = "-w broadcast --plugin saboteur --set fault=lose --node-count 1 --time-limit 1 --rate 30";
 
 fn command(place: &TempDir, words: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.args(words.split_whitespace()).env("GLOMERS_PLUGINS", plugins()).current_dir(place);
     command
 }

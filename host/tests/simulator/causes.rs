@@ -3,8 +3,11 @@
 use std::fs;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::test;
+
 use super::native::{INIT_OK, script};
-use super::support::{plugins, test};
 
 #[test]
 fn a_second_init_ok_is_called_that_whenever_it_comes() {
@@ -40,7 +43,7 @@ fn a_dropped_reply_explains_a_silent_plugin_even_without_a_log() {
 #[test]
 fn a_node_that_never_replicates_does_not_pass_6b_or_6c() {
     // Without a fault to commit, the saboteur is a correct single node that ignores its peers.
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.args(["challenges", "6a", "6b", "6c", "--json", "--plugin"]).arg(plugins().join("saboteur.wasm"));
     let rows: serde_json::Value = serde_json::from_slice(&command.output().unwrap().stdout).unwrap();
     assert_eq!([0, 1, 2].map(|row| &rows[row]["verdict"]), ["pass", "unproven", "unproven"]);
@@ -57,7 +60,7 @@ fn a_conversation_that_expects_nothing_fails_and_line_ends_do_not_matter() {
     {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(file.path(), &text).unwrap();
-        let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut command = Command::new(host_executable());
         command.arg("converse").arg(file.path()).arg("--plugin").arg(plugins().join("saboteur.wasm"));
         assert_eq!(command.output().unwrap().status.code(), Some(status), "{text}");
     }
@@ -95,7 +98,7 @@ fn an_exception_of_a_process_is_quoted_unless_the_run_passes() {
     assert!(failed.contains("at Node.run(Node.java:7)") && !failed.contains('\u{1b}'), "{failed}");
     let echo = format!(
         "printf '{stack}' >&2; exec '{}' --plugin '{}'",
-        env!("CARGO_BIN_EXE_host"),
+        host_executable(),
         plugins().join("saboteur.wasm").display()
     );
     let passed = script(&echo, &[]).stdout();

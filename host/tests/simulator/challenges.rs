@@ -2,12 +2,13 @@
 
 use std::process::{Command, Output};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::test;
 use serde_json::Value;
 
-use super::support::{plugins, test};
-
 fn challenges(words: &str) -> Output {
-    let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut host = Command::new(host_executable());
     host.args(["challenges", "--no-cache"]).args(words.split_whitespace()).env("GLOMERS_PLUGINS", plugins());
     host.output().expect("the host runs")
 }
@@ -126,7 +127,7 @@ fn the_rows_do_not_depend_on_the_number_of_cores() {
     // The first passes all further runs. The second fails 3c in its main run, while further runs may be in progress.
     for (plugin, verdict) in [("broadcast", "pass"), ("saboteur --set fault=lose", "invalid")] {
         let [one, many] = ["1", "8"].map(|cores| {
-            let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+            let mut host = Command::new(host_executable());
             host.args(["challenges", "3b", "3c", "--json", "--no-cache", "--plugin"]).args(plugin.split(' '));
             let output =
                 host.env("GLOMERS_PLUGINS", plugins()).env("RAYON_NUM_THREADS", cores).output().unwrap();

@@ -13,8 +13,10 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use glomers_test_support::host_executable;
+
 fn check(words: &[&str], input: &[u8]) -> Output {
-    let mut host = Command::new(env!("CARGO_BIN_EXE_host"))
+    let mut host = Command::new(host_executable())
         .arg("check")
         .args(words)
         .stdin(Stdio::piped())
@@ -50,7 +52,7 @@ fn jepsen_s_own_history_is_judged() {
 
 #[test]
 fn our_own_history_is_judged_as_it_was() {
-    let run = super::support::test("-w broadcast --plugin broadcast --time-limit 5 --seed 1");
+    let run = glomers_test_support::runs::test("-w broadcast --plugin broadcast --time-limit 5 --seed 1");
     let history = run.file("history.jsonl");
     let (status, stdout, _) = told(&check(&["-", "-w", "broadcast", "--json"], history.as_bytes()));
     let judged: serde_json::Value = serde_json::from_str(&stdout).unwrap();
@@ -59,7 +61,7 @@ fn our_own_history_is_judged_as_it_was() {
 
 #[test]
 fn a_stored_run_is_judged_as_the_test_that_it_was() {
-    let run = super::support::test(
+    let run = glomers_test_support::runs::test(
         "-w txn-rw-register --plugin txn-rw-register --consistency-models read-committed --concurrency 2n --rate 50 \
          --time-limit 5 --latency 20ms --seed 1 --no-report",
     );
@@ -82,7 +84,7 @@ fn a_stored_run_stays_invalid_for_what_no_history_shows() {
         ),
         ("-w lin-kv --plugin lin-kv --concurrency 2n --invariant nodes.size()<3", "nodes.size()<3"),
     ] {
-        let run = super::support::test(&format!("{words} --time-limit 5 --seed 1 --no-report"));
+        let run = glomers_test_support::runs::test(&format!("{words} --time-limit 5 --seed 1 --no-report"));
         assert_eq!(run.status(), 1, "{}{}", run.stdout(), run.stderr());
         let (status, stdout, stderr) =
             told(&check(&[run.store.path().join("latest").to_str().unwrap()], b""));
@@ -284,7 +286,9 @@ fn a_poll_in_json_is_of_the_keys_that_were_sent_to() {
 
 #[test]
 fn a_run_s_history_that_was_cut_short_is_not_judged() {
-    let run = super::support::test("-w g-set --plugin g-set --time-limit 3 --rate 20 --seed 1 --no-report");
+    let run = glomers_test_support::runs::test(
+        "-w g-set --plugin g-set --time-limit 3 --rate 20 --seed 1 --no-report",
+    );
     let folder = run.store.path().join("latest");
     let whole = std::fs::read_to_string(folder.join("history.jsonl")).unwrap();
     let half: String = whole.lines().take(20).map(|line| format!("{line}\n")).collect();

@@ -2,14 +2,15 @@
 
 use std::process::Command;
 
-use super::support::plugins;
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
 
 /// What bash offers for the last of these words.
 fn offered(words: &str) -> Vec<String> {
     let script = format!(
         "source <({host} completions bash); COMP_WORDS=(host {words}); COMP_CWORD=$((${{#COMP_WORDS[@]}} - 1)); \
          _host host \"${{COMP_WORDS[-1]}}\" \"${{COMP_WORDS[-2]}}\"; printf '%s\\n' \"${{COMPREPLY[@]}}\"",
-        host = env!("CARGO_BIN_EXE_host"),
+        host = host_executable(),
     );
     let output = Command::new("bash").args(["-c", &script]).env("GLOMERS_PLUGINS", plugins()).output();
     let told = String::from_utf8(output.expect("bash runs").stdout).expect("it is text");

@@ -4,10 +4,11 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::process::Process;
+use glomers_test_support::runs::{LONG_SCENARIO, slow_condition, test, test_with};
 use rustix::process::Signal;
-
-use super::process::Process;
-use super::support::{LONG_SCENARIO, plugins, slow_condition, test, test_with};
 
 fn scenario(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios").join(name)
@@ -15,7 +16,7 @@ fn scenario(name: &str) -> PathBuf {
 
 /// What comes out when these lines are said.
 fn say(run: &Path, lines: &str) -> Output {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_host"))
+    let mut child = Command::new(host_executable())
         .args(["debug", "--terminal"])
         .arg(run)
         .env("GLOMERS_PLUGINS", plugins())
@@ -188,7 +189,7 @@ fn a_stored_run_is_debugged_as_it_was() {
 
 #[test]
 fn ctrl_c_stops_what_takes_long_and_leaves_the_session() {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.args(["debug", "--terminal"]).arg(scenario(LONG_SCENARIO)).env("GLOMERS_PLUGINS", plugins());
     let mut session = Process::start(&mut command);
     let slow = format!("run {}", slow_condition());

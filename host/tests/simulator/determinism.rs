@@ -1,6 +1,6 @@
 //! One seed decides everything.
 
-use super::support::test;
+use glomers_test_support::runs::test;
 
 /// Every kind of randomness at once: latencies, faults, clocks, the plugin's own numbers.
 const BUSY: &str = "-w broadcast --plugin broadcast --node-count 5 --rate 50 --time-limit 20 --latency 20 --latency-dist \

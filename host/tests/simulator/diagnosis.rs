@@ -1,11 +1,11 @@
 //! Nobody who reads only the terminal is left guessing: what nodes answered instead, and what they said when they died.
 
 use std::fs;
-use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::support::{Finished, test, test_with};
-use super::tools;
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::runs::{Finished, test, test_with};
+use glomers_test_support::{host_executable, tools};
 
 /// Answers every request but `init` with an error, whose text is the arguments after the code.
 const REFUSING: &str = r#"import json, sys
@@ -32,6 +32,7 @@ fn refusing(workload: &str, arguments: &[&str]) -> Finished {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn errors_that_nodes_answer_are_told_with_their_texts_whatever_the_workload() {
     if !tools::python() {
         return;
@@ -67,13 +68,14 @@ fn errors_that_nodes_answer_are_told_with_their_texts_whatever_the_workload() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_history_is_told_by_its_errors_as_its_run_was() {
     if !tools::python() {
         return;
     }
     let run = refusing("unique-ids", &["load", "11", "not", "now"]);
     let history = run.store.path().join("latest/history.jsonl");
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .args(["check", "-w", "unique-ids"])
         .arg(history)
         .output()
@@ -86,6 +88,7 @@ fn a_history_is_told_by_its_errors_as_its_run_was() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn what_a_node_writes_does_nothing_to_a_terminal() {
     if !tools::python() {
         return;
@@ -129,6 +132,7 @@ fn errors_that_are_to_be_expected_do_not_clutter_a_valid_run() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_set_up_that_was_refused_is_told_with_the_text() {
     if !tools::python() {
         return;
@@ -145,18 +149,9 @@ fn a_set_up_that_was_refused_is_told_with_the_text() {
 }
 
 /// The plugin in Rust that dies as its requests say, built once.
-fn mortal() -> &'static Path {
-    static BUILT: std::sync::OnceLock<PathBuf> = std::sync::OnceLock::new();
-    BUILT.get_or_init(|| {
-        super::support::plugins();
-        let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-        let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
-        glomers_toolchains::one(&here.join("tests/plugins/mortal"), Some(&place)).expect("it compiles").wasm
-    })
-}
-
 fn dying(words: &str) -> Finished {
-    let plugin = mortal().to_str().unwrap();
+    let plugin = plugin("mortal");
+    let plugin = plugin.to_str().unwrap();
     let words: Vec<&str> =
         ["-w", "echo", "--plugin", plugin].into_iter().chain(words.split_whitespace()).collect();
     test_with(&words)
@@ -234,7 +229,7 @@ fn exceeding_the_memory_limit_is_a_typed_cause() {
 
     let spec: TestSpec =
         "--node-count 1 --max-memory 1MiB --rate 100 --awkward-values large".parse().unwrap();
-    let path = super::support::plugins().join("saboteur.wasm");
+    let path = glomers_test_support::plugins::plugins().join("saboteur.wasm");
     let plugin = Box::new(load::plugin(&path, &load::read(&path).unwrap(), 1).unwrap());
     let name = PluginName { name: "saboteur".to_owned(), hash: None };
     let subject = Subject::Plugin { name, plugin, successor: None, setup: spec.setup() };

@@ -3,8 +3,10 @@
 use std::fs;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::runs::{test, test_with};
+
 use super::native::INIT_OK;
-use super::support::{test, test_with};
 
 const ECHO: &str = "-w echo --plugin echo --time-limit 1 --seed 1 --no-report";
 
@@ -59,7 +61,7 @@ fn node_arguments_need_no_separator() {
 fn maelstrom_commands_name_their_equivalent() {
     for (command, equivalent) in [("demo", "host challenges"), ("doc", "host man"), ("analyze", "host check")]
     {
-        let output = Command::new(env!("CARGO_BIN_EXE_host")).args([command, "-t", "-1"]).output().unwrap();
+        let output = Command::new(host_executable()).args([command, "-t", "-1"]).output().unwrap();
         assert_eq!(output.status.code(), Some(254));
         assert!(String::from_utf8_lossy(&output.stderr).contains(equivalent), "{output:?}");
     }

@@ -7,7 +7,7 @@
 //!     host test -w g-set --plugin forgetful --set breaks=snapshots --node-count 3 --concurrency 10n --nemesis kill \
 //!         --nemesis-interval 3 --latency 1 --rate 300 --time-limit 10 --seeds 15
 
-use super::support::{Finished, test};
+use glomers_test_support::runs::{Finished, test};
 
 fn sweep(words: &str) -> Finished {
     test(&format!("-w g-set --plugin forgetful --node-count 3 --no-shrink {words}"))

@@ -1,6 +1,6 @@
 //! The lin-kv level `durable-writes` on a plugin. `languages/programs/promises.rs` tests it on a server.
 
-use super::support::test;
+use glomers_test_support::runs::test;
 
 #[test]
 fn a_plugin_loses_writes_only_without_its_disk() {

@@ -1,8 +1,8 @@
 //! Each plugin under every fault it promises to survive, on twenty seeds. What is promised stands in `tests/promises.toml`, and
 //! in the table of `plugins/README.md` in words.
 
-use super::promises::Promise;
-use super::support::{EVERYTHING, test};
+use glomers_test_support::promises::Promise;
+use glomers_test_support::runs::{EVERYTHING, test};
 
 /// Networks to be tried, each with five seeds of its own.
 const NETWORKS: [(&str, u64); 4] = [

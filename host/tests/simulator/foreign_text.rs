@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+
 use super::native::{INIT_OK, script};
 
 /// In a JSON string: a colour, a new line, a C1 control, a change of direction, a non-character and markup.
@@ -28,7 +30,7 @@ fn what_a_node_writes_cannot_control_the_terminal_or_break_a_drawing() {
     assert_plain(&(run.stdout() + &run.stderr()));
     let drawing = run.file("messages.svg");
     assert!(!drawing.contains(['\u{1b}', '\u{ffff}']) && drawing.contains("&lt;/text&gt;&amp;"), "{drawing}");
-    let mut runs = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut runs = Command::new(host_executable());
     assert_plain(
         &String::from_utf8(runs.arg("runs").arg(run.store.path()).output().unwrap().stdout).unwrap(),
     );
@@ -39,8 +41,7 @@ fn paths_in_suggested_commands_are_quoted() {
     let place = tempfile::tempdir().unwrap();
     std::fs::create_dir(place.path().join("My $Work")).unwrap();
     let host = |words: &[&str]| {
-        let output =
-            Command::new(env!("CARGO_BIN_EXE_host")).args(words).current_dir(&place).output().unwrap();
+        let output = Command::new(host_executable()).args(words).current_dir(&place).output().unwrap();
         String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     };
     let made = host(&["new", "My $Work/one", "--lang", "js"]);

@@ -4,11 +4,10 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::process::{Process, output};
 use host::{Simulation, SimulationError};
 use serde_json::Value;
-
-use super::process::{Process, output};
-use super::support::plugins;
 
 const CORRECT: &str = "-w broadcast --node-count 1";
 const LOSSY: &str = "-w broadcast --node-count 1 --set fault=lose";
@@ -37,7 +36,7 @@ const RUNS: [(&str, &str, Option<&str>, &str, i32); 14] = [
 ];
 
 fn host(directory: &Path, words: &str) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.args(words.split(' ')).current_dir(directory);
     command
 }
@@ -64,16 +63,14 @@ fn dev_row(directory: &Path, plugin: &str, test: &str) -> String {
 
 #[test]
 fn every_front_end_gives_the_same_verdict() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let picky = glomers_toolchains::one(&root.join("tests/plugins/picky-workload"), Some(plugins())).unwrap();
+    let picky = glomers_test_support::plugins::plugin("picky-workload");
     for (plugin, flags, expect, verdict, status) in RUNS {
         println!("{plugin} {flags}, expecting {expect:?}");
         let place = tempfile::tempdir().unwrap();
         let (directory, name) = (place.path(), format!("{plugin}.wasm"));
-        let built = [plugins().join(&name), root.join("../plugins").join(&name)];
-        fs::copy(built.iter().find(|file| file.exists()).unwrap(), directory.join(&name)).unwrap();
+        fs::copy(glomers_test_support::plugins::plugin(plugin), directory.join(&name)).unwrap();
         // The library resolves a scenario's paths in the working directory of this process.
-        let flags = flags.replace("picky-workload.wasm", picky.wasm.to_str().unwrap());
+        let flags = flags.replace("picky-workload.wasm", picky.to_str().unwrap());
         let flags = flags.replace("swap=", &format!("swap={}/", directory.display()));
         let flags = format!("{flags} --time-limit 2 --rate 30 --seed 1");
 

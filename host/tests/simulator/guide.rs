@@ -9,9 +9,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
 use tempfile::TempDir;
-
-use super::support::plugins;
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the workspace")
@@ -46,6 +46,7 @@ fn is_node(code: &str) -> bool {
 }
 
 #[test]
+#[ignore = "suite: guide"]
 fn commands_do_what_the_guide_shows() {
     glomers_toolchains::one(&root().join("host/tests/plugins/guide"), Some(plugins())).expect("it compiles");
     fs::copy(plugins().join("guide.wasm"), plugins().join("mine.wasm")).expect("it is there");
@@ -85,7 +86,7 @@ fn misread(run: &str, mine: &str, place: &TempDir) -> Option<String> {
     let shown: Vec<_> = shown.collect();
     let typed = shown.iter().filter_map(|line| line.strip_prefix("> "));
     let typed: String = typed.map(|line| format!("{line}\n")).collect();
-    let mut host = Command::new(env!("CARGO_BIN_EXE_host"))
+    let mut host = Command::new(host_executable())
         .args(words)
         .env("GLOMERS_PLUGINS", plugins())
         .current_dir(place)

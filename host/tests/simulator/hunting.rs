@@ -3,13 +3,14 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{test, test_with};
 use serde_json::Value;
-
-use super::support::{plugins, test, test_with};
 
 fn hunt(words: &str, more: &[&str]) -> Output {
     let store = tempfile::tempdir().expect("a folder");
-    Command::new(env!("CARGO_BIN_EXE_host"))
+    Command::new(host_executable())
         // A later --for replaces this one. The default would end a hunt before its runs on a slow machine.
         .args(["hunt", "--for", "1h"])
         .args(words.split_whitespace())
@@ -152,6 +153,7 @@ fn edit(file: &Path, from: &str, to: &str) -> String {
 }
 
 #[test]
+#[ignore = "suite: long-runs"]
 fn what_was_kept_is_a_test_that_no_hunt_overwrites() {
     let found = hunt(&format!("{HOLLOW} --first --json"), &[]);
     let found: Value = serde_json::from_str(&told(&found)).expect("it is JSON");

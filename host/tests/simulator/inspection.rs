@@ -1,10 +1,7 @@
 //! What nodes hold: shown, remembered, held to conditions. None of it may change a run.
 
-use std::path::Path;
-
+use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::Value;
-
-use super::support::{Finished, plugins, test, test_with};
 
 /// Raft under partitions, with conditions on its servers' states.
 fn raft_with(invariants: &[&str]) -> Finished {
@@ -60,8 +57,6 @@ fn a_condition_without_an_answer_leaves_the_verdict_open() {
 
 #[test]
 fn a_state_that_is_too_large_is_not_shown_and_changes_nothing() {
-    let witness = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins/witness");
-    glomers_toolchains::one(&witness, Some(plugins())).expect("the witness compiles");
     let words = "-w pn-counter --plugin witness --node-count 1 --time-limit 10 --seed 1 --set hoard=30000000";
     let with = |more: &[&str]| test_with(&words.split(' ').chain(more.iter().copied()).collect::<Vec<_>>());
     let run = with(&[]);

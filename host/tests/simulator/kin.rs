@@ -5,11 +5,11 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::Duration;
 
 use glomers_processes::is_ignored;
+use glomers_test_support::{host_executable, tools};
 use rustix::process::{Pid, Signal, kill_process, test_kill_process};
 use tempfile::TempDir;
 
 use super::native::INIT_OK;
-use super::tools;
 
 /// A bench whose one node has started others: one in its own session, one in another, one that also forgot whose it is.
 struct Family {
@@ -36,7 +36,7 @@ fn family(more: &[&str]) -> Family {
         {INIT_OK} while read line; do :; done"#,
         folder.path().display()
     );
-    let bench = Command::new(env!("CARGO_BIN_EXE_host"))
+    let bench = Command::new(host_executable())
         .args(["test", "-w", "echo", "--nodes", "n1", "--bin", "/bin/sh", "--no-report", "--store"])
         .arg(folder.path())
         .args(more)
@@ -88,6 +88,7 @@ impl Family {
 const LONG: &[&str] = &["--time-limit", "1000", "--rate", "1"];
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_bench_that_is_ended_by_a_signal_takes_everyone_with_it_and_says_so() {
     if !has_setsid() {
         return;
@@ -113,6 +114,7 @@ fn a_bench_that_is_ended_by_a_signal_takes_everyone_with_it_and_says_so() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_bench_that_ends_leaves_nobody_behind() {
     if !has_setsid() {
         return;
@@ -123,6 +125,7 @@ fn a_bench_that_ends_leaves_nobody_behind() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_node_that_is_killed_takes_with_it_what_it_has_started() {
     if !has_setsid() {
         return;
@@ -137,6 +140,7 @@ fn a_node_that_is_killed_takes_with_it_what_it_has_started() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_bench_that_is_killed_outright_takes_the_groups_of_its_nodes_with_it() {
     if !has_setsid() {
         return;

@@ -4,9 +4,10 @@
 #[path = "../../../guest-sdk/src/testing/simulation.rs"]
 mod installed;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::test;
 use host::search::simulation::{Simulation, SimulationError};
-
-use super::support::{plugins, test};
 
 const FLAGS: &str = "-w broadcast --node-count 1 --time-limit 2 --rate 30";
 const BUG: &str = "--set fault=lose";
@@ -56,13 +57,13 @@ fn the_in_process_simulation_finds_a_bug() {
 #[test]
 fn the_installed_host_finds_a_bug() {
     let simulation = installed::Simulation::new(plugins().join("saboteur.wasm"));
-    assert_finds_the_bug!(simulation.host(env!("CARGO_BIN_EXE_host")), installed::SimulationError);
+    assert_finds_the_bug!(simulation.host(host_executable()), installed::SimulationError);
 }
 
 #[test]
 fn a_failed_build_or_another_executable_is_not_a_verdict() {
     let with_host = |host| installed::Simulation::new("echo").host(host);
-    let built = with_host(env!("CARGO_BIN_EXE_host")).build("missing");
+    let built = with_host(host_executable()).build("missing");
     assert!(matches!(built, Err(installed::SimulationError::Setup(_))));
     assert!(matches!(with_host("false").seeds(1..=1), Err(installed::SimulationError::Spawn(..))));
 }

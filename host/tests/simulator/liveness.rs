@@ -1,8 +1,7 @@
 //! `--liveness` and `--final-invariant`: a cluster that stays stuck is reported, and one that is only slow is not.
 
+use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::{Value, json};
-
-use super::support::{Finished, test, test_with};
 
 /// Runs a scenario on three nodes.
 fn play(plugin: &str, schedule: Value, flags: &[&str]) -> Finished {

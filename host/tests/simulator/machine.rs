@@ -5,9 +5,9 @@ use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
 use tempfile::TempDir;
-
-use super::support::plugins;
 
 const ECHO: &str = "test -w echo --plugin echo --time-limit 1";
 
@@ -22,7 +22,7 @@ impl Machine {
 
     fn shell(&self, script: &str) -> Command {
         let mut shell = Command::new("bash");
-        shell.args(["-c", &format!("host() {{ {} \"$@\"; }}; {script}", env!("CARGO_BIN_EXE_host"))]);
+        shell.args(["-c", &format!("host() {{ {} \"$@\"; }}; {script}", host_executable())]);
         shell.current_dir(&self.0).env("GLOMERS_CACHE", self.0.path().join("cache"));
         shell.env("GLOMERS_PLUGINS", Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins"));
         shell
@@ -96,7 +96,7 @@ fn a_cache_that_is_damaged_or_no_directory_costs_time_and_nothing_else() {
 fn whatever_moment_a_test_is_killed_at_the_next_one_works() {
     let machine = Machine::new();
     for time_ms in (0..200).step_by(20) {
-        let mut run = machine.shell(&format!("exec {} {ECHO}", env!("CARGO_BIN_EXE_host")));
+        let mut run = machine.shell(&format!("exec {} {ECHO}", host_executable()));
         let mut run = run.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("there is a shell");
         std::thread::sleep(Duration::from_millis(time_ms));
         run.kill().and_then(|()| run.wait()).expect("it can be killed");

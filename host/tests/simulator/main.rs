@@ -13,8 +13,6 @@ mod diagnosis;
 mod drop_in;
 mod durability;
 mod durable_writes;
-#[path = "../support/environment.rs"]
-mod environment;
 mod faults;
 mod foreign_text;
 mod front_ends;
@@ -37,32 +35,23 @@ mod offences;
 mod operations;
 mod options;
 mod planners;
-#[path = "../support/process.rs"]
-mod process;
 mod programs;
-#[path = "../support/promises.rs"]
-mod promises;
 mod rare_states;
 mod readiness;
 mod reruns;
 mod rollback;
 mod sabotage;
 mod schedules;
-#[path = "../support/servers.rs"]
-mod servers;
 mod shrinking;
 mod snapshots;
 mod strategies;
-mod support;
 mod swap;
 mod sweep;
 mod targets;
 mod timelines;
-#[path = "../support/tools.rs"]
-mod tools;
-#[path = "../support/unstable.rs"]
-mod unstable;
 mod user_files;
 mod verdicts;
 mod why;
 mod workloads;
+
+glomers_test_support::prepare_process!();

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use super::support::plugins;
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
 
 /// Grows by PAGES pages at its first message, and traps if that fails or its earlier data is gone.
 const PLUGIN: &str = r#"(module
@@ -57,7 +58,7 @@ impl Directory {
         let script =
             format!("ulimit {limit} && exec \"$0\" test --time-limit 1 --rate 50 --seed 1 {flags} 2>&1");
         let mut shell = Command::new("bash");
-        shell.args(["-c", &script, env!("CARGO_BIN_EXE_host")]).current_dir(&self.0);
+        shell.args(["-c", &script, host_executable()]).current_dir(&self.0);
         shell.env("GLOMERS_PLUGINS", Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins"));
         let output = shell.env("RAYON_NUM_THREADS", "4").output().unwrap();
         (output.status.code().unwrap_or(-1), String::from_utf8_lossy(&output.stdout).into_owned())

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use glomers_test_support::runs::test;
 use serde_json::Value;
-
-use super::support::test;
 
 #[test]
 fn every_message_between_clients_and_nodes_is_explained() {

@@ -3,12 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::support::{Finished, test_with};
-
-#[path = "../../benches/bugs/mutant.rs"]
-mod mutant;
-
-use mutant::Mutant;
+use glomers_test_support::mutant::{self, Mutant};
+use glomers_test_support::runs::{Finished, test_with};
 
 fn mutants() -> Vec<Mutant> {
     mutant::all().unwrap_or_else(|error| panic!("{error:#}"))
@@ -21,7 +17,7 @@ fn play(scenario: &Path, more: &[&str]) -> Finished {
 }
 
 #[test]
-#[ignore = "compiles mutants; run `cargo test-rebuilds`"]
+#[ignore = "suite: mutants"]
 fn each_mutant_is_wrong_where_the_real_plugin_is_right() {
     for mutant in mutants() {
         let wasm = mutant.build().unwrap_or_else(|error| panic!("{error:#}"));
@@ -34,7 +30,7 @@ fn each_mutant_is_wrong_where_the_real_plugin_is_right() {
 }
 
 #[test]
-#[ignore = "compiles mutants; run `cargo test-rebuilds`"]
+#[ignore = "suite: mutants"]
 fn each_invariant_of_raft_fails_on_a_mutant_and_holds_on_the_real_plugin() {
     for (name, invariant) in [
         ("counts-a-vote-of-an-earlier-term", "at most one leader per term"),

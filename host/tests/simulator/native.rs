@@ -1,6 +1,8 @@
 //! Native nodes over pipes: the same verdicts, and no misbehaviour hangs or outlives the bench.
 
-use super::support::{Finished, plugins, test, test_with};
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{Finished, test, test_with};
 
 /// Answers the first request, which is `init` from c0 to n1.
 pub const INIT_OK: &str =
@@ -21,7 +23,7 @@ pub fn script(script: &str, more: &[&str]) -> Finished {
 #[test]
 fn the_same_broken_node_is_caught_as_a_process_too() {
     let plugin = plugins().join("saboteur.wasm");
-    let host = env!("CARGO_BIN_EXE_host");
+    let host = host_executable();
     for (fault, status) in [("", 0), ("alter", 1)] {
         let setting = format!("fault={fault}");
         let run = test_with(&[

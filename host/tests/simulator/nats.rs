@@ -5,12 +5,12 @@ use std::process::Command;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::process::{PATIENCE, Process};
+use glomers_test_support::runs::{Finished, test, test_with};
+use glomers_test_support::servers::{PASSWORD, Servers, USER};
+use glomers_test_support::{host_executable, tools};
 use rustix::process::Signal;
-
-use super::process::{PATIENCE, Process};
-use super::servers::{PASSWORD, Servers, USER};
-use super::support::{Finished, plugins, test, test_with};
-use super::tools;
 
 fn scenario(name: &str, words: &[&str]) -> Finished {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/scenarios").join(name);
@@ -18,6 +18,7 @@ fn scenario(name: &str, words: &[&str]) -> Finished {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_plugin_survives_kills_of_nodes_and_of_its_server() {
     if tools::nats().is_none() {
         return;
@@ -33,6 +34,7 @@ fn a_plugin_survives_kills_of_nodes_and_of_its_server() {
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_node_that_is_cut_off_reads_what_is_no_longer_true_from_lww_kv_and_nothing_from_lin_kv() {
     if tools::nats().is_none() {
         return;
@@ -45,12 +47,13 @@ fn a_node_that_is_cut_off_reads_what_is_no_longer_true_from_lww_kv_and_nothing_f
 }
 
 #[test]
+#[ignore = "suite: nats"]
 fn a_run_that_is_interrupted_leaves_nothing_on_the_servers_of_others() {
     let Some(program) = tools::nats() else { return };
     let (server, store) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
     let url = server.urls()[0].replace("nats://", &format!("nats://{USER}:{PASSWORD}@"));
     let words = "test -w g-counter --plugin g-counter --on nats --node-count 1 --time-limit 600 --nats";
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command
         .args(words.split(' '))
         .arg(url)

@@ -1,6 +1,6 @@
 //! The network and the machine of the bench, as options make them.
 
-use super::support::{Finished, test};
+use glomers_test_support::runs::{Finished, test};
 
 const EFFICIENT: &str =
     "-w broadcast --plugin broadcast --node-count 25 --time-limit 10 --rate 100 --latency 100 --seed 1";

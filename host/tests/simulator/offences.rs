@@ -1,9 +1,10 @@
 //! What Maelstrom stops listening to a node for, and replies that answer nothing: each is told, with the node and the
 //! message, and `--strict` makes the former invalid. `languages/protocol.rs` tests the default verdict and the grade.
 
+use glomers_test_support::runs::{Finished, test, test_with};
+use glomers_test_support::tools;
+
 use super::native::{INIT_OK, script};
-use super::support::{Finished, test, test_with};
-use super::tools;
 
 /// How every warning of what Maelstrom would do ends.
 const MUTED: &str = "Maelstrom would stop reading this node's output";
@@ -107,6 +108,7 @@ fn the_wrong_source_is_told() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
 fn a_request_may_be_passed_on_as_it_came_and_not_otherwise() {
     if !tools::python() {
         return;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::{Value, json};
-
-use super::support::{Finished, plugins, test, test_with};
 
 const OPERATED: &str = "-w unique-ids --plugin operated --nodes n1,n2,n3";
 
@@ -52,7 +53,7 @@ fn a_removed_node_is_added_again_before_liveness_is_checked() {
 fn a_hunt_uses_declared_actions_and_settings_and_shrinks_them() {
     let folder = tempfile::tempdir().unwrap();
     let hunt = |flags: &str| {
-        Command::new(env!("CARGO_BIN_EXE_host"))
+        Command::new(host_executable())
             .args(format!("hunt {OPERATED} --runs 60 --for 1h --no-report {flags}").split_whitespace())
             .env("GLOMERS_PLUGINS", plugins())
             .current_dir(&folder)

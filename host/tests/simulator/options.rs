@@ -1,6 +1,6 @@
 //! Ignored options cause a warning, and replay commands preserve the options of a run.
 
-use super::support::{Finished, test};
+use glomers_test_support::runs::{Finished, test};
 
 const ECHO: &str = "-w echo --plugin echo --nodes a,b --time-limit 0.5 --rate 50 --seed 1 --no-report";
 

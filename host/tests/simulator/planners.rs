@@ -3,9 +3,10 @@
 use std::process::Command;
 
 use glomers_simulator::nemesis::{Fault, Requirement, describe};
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{test, test_with};
 use serde_json::Value;
-
-use super::support::{plugins, test, test_with};
 
 const SUBJECT: &str = "-w unique-ids --plugin unique-ids";
 
@@ -13,7 +14,7 @@ const SUBJECT: &str = "-w unique-ids --plugin unique-ids";
 fn runs_with(family: &str, flags: &str, runs: u64) -> u64 {
     let folder = tempfile::tempdir().unwrap();
     let words = format!("hunt {SUBJECT} {flags} --runs {runs} --seed 1000 --liveness=off --for 1h --json");
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .args(words.split_whitespace())
         .env("GLOMERS_PLUGINS", plugins())
         .current_dir(&folder)

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use super::support::{Finished, test_with};
+use glomers_test_support::runs::{Finished, test_with};
 
 /// Tests a file with these contents as a program of three nodes.
 fn program(contents: &[u8], mode: u32) -> Finished {

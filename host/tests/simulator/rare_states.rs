@@ -2,9 +2,10 @@
 
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::Value;
-
-use super::support::{Finished, plugins, test, test_with};
 
 /// Hunts `guarded` on one node until the first finding.
 fn hunt(words: &str, more: &[&str]) -> Finished {
@@ -13,7 +14,7 @@ fn hunt(words: &str, more: &[&str]) -> Finished {
 
 fn hunt_with(words: &str, more: &[&str]) -> Finished {
     let store = tempfile::tempdir().unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .args(["hunt", "--for", "1h", "--first", "--no-report"])
         .args(words.split_whitespace())
         .args(more)

@@ -3,8 +3,11 @@
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{Finished, test};
+
 use super::native::{INIT_OK, script};
-use super::support::{Finished, plugins, test};
 
 /// Asserts that a run could not begin, and why, and that everything that is known of it has been kept.
 #[track_caller]
@@ -170,7 +173,7 @@ fn what_was_wanted_of_the_output_is_kept_to() {
 fn a_report_of_a_run_that_could_not_begin_can_be_made_again() {
     let run = script("read line; exit 3", &["--no-report"]);
     let folder = run.store.path().join("latest");
-    let report = Command::new(env!("CARGO_BIN_EXE_host")).arg("report").arg(&folder).output().unwrap();
+    let report = Command::new(host_executable()).arg("report").arg(&folder).output().unwrap();
     assert!(report.status.success(), "{}", String::from_utf8_lossy(&report.stderr));
     assert!(run.file("report.html").starts_with("<!doctype html>"));
 }
@@ -200,7 +203,7 @@ fn a_challenge_that_cannot_begin_is_told_with_the_reason_and_the_rest_goes_on() 
         )
         .unwrap();
     }
-    let challenges = Command::new(env!("CARGO_BIN_EXE_host"))
+    let challenges = Command::new(host_executable())
         .args(["challenges", "1", "3a"])
         .env("GLOMERS_PLUGINS", folder.path())
         .current_dir(&folder)

@@ -1,19 +1,14 @@
 //! Commands that run a test again show the same run, or say that they do not.
 
 use std::fs;
-use std::path::Path;
 use std::process::Command;
-use std::sync::OnceLock;
 
-use super::support::{Finished, plugins, test};
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{Finished, test};
 
 /// Tests the plugin `observed`.
 fn observed(flags: &str) -> Finished {
-    static BUILT: OnceLock<()> = OnceLock::new();
-    BUILT.get_or_init(|| {
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins/observed");
-        glomers_toolchains::one(&source, Some(plugins())).expect("it compiles");
-    });
     test(&format!("-w echo --plugin observed --node-count 1 --time-limit 2 --seed 1 --no-report {flags}"))
 }
 
@@ -21,7 +16,7 @@ fn observed(flags: &str) -> Finished {
 fn host(run: &Finished, words: &str, input: &[u8]) -> String {
     let commands = run.store.path().join("commands");
     fs::write(&commands, input).unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.args(words.split(' ')).env("GLOMERS_PLUGINS", plugins()).current_dir(run.store.path());
     let output = command.stdin(fs::File::open(commands).unwrap()).output().unwrap();
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()

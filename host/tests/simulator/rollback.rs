@@ -9,14 +9,13 @@ use glomers_campaign::trial::spec::TestSpec;
 use glomers_checker::checker::Valid;
 use glomers_simulator::random::Seed;
 use glomers_simulator::workload::Definition;
+use glomers_test_support::runs::{Finished, test};
+use glomers_test_support::{host_executable, scratch, unstable};
 use host::trial::Subject;
-
-use super::support::{Finished, test};
-use super::unstable;
 
 fn file(letter: char) -> String {
     static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {
-        let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("unstable");
+        let folder = scratch().join("unstable");
         std::fs::create_dir_all(&folder).unwrap();
         for letter in 'A'..='E' {
             std::fs::write(folder.join(format!("{letter}.wasm")), unstable::version(letter)).unwrap();
@@ -144,7 +143,7 @@ fn a_save_that_crashes_refuses_the_swap_and_the_test_has_no_verdict() {
 fn a_hunt_in_which_no_swap_succeeds_does_not_pass() {
     for (successor, status) in [('E', 2), ('A', 0)] {
         let folder = tempfile::tempdir().unwrap();
-        let mut hunt = std::process::Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut hunt = std::process::Command::new(host_executable());
         hunt.args([
             "hunt",
             "-w",
@@ -157,8 +156,9 @@ fn a_hunt_in_which_no_swap_succeeds_does_not_pass() {
             &file('A'),
             "--nemesis",
         ]);
-        let output =
-            super::process::output(hunt.arg(format!("swap={}", file(successor))).current_dir(&folder));
+        let output = glomers_test_support::process::output(
+            hunt.arg(format!("swap={}", file(successor))).current_dir(&folder),
+        );
         assert_eq!(output.status.code(), Some(status), "{output:?}");
     }
 }

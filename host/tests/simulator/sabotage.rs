@@ -1,6 +1,6 @@
 //! Every checker accepts the honest server and catches the broken one, and says who did it.
 
-use super::support::{Finished, test_with};
+use glomers_test_support::runs::{Finished, test_with};
 
 fn run(workload: &str, fault: &str, more: &[&str]) -> Finished {
     let fault = format!("fault={fault}");

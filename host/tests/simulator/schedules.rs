@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::support::{EVERYTHING, Finished, test, test_with};
+use glomers_test_support::runs::{EVERYTHING, Finished, test, test_with};
 
 /// A scenario in a file of its own, with this in its schedule.
 fn scenario(test: &str, entries: &str) -> tempfile::NamedTempFile {

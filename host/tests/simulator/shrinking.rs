@@ -2,15 +2,16 @@
 
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{Finished, test, test_with};
 use serde_json::{Value, json};
-
-use super::support::{Finished, plugins, test, test_with};
 
 /// Shrinks the run of these words; returns what was printed and the schedule that is left.
 fn shrunk(words: &str) -> (String, Value) {
     let run = test(&format!("{words} --no-report"));
     assert_eq!(run.status(), 1, "{}", run.stdout());
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .arg("shrink")
         .arg(run.store.path().join("latest"))
         .arg("--store")
@@ -102,7 +103,7 @@ fn a_plugin_that_dies_is_shrunk_to_what_kills_it() {
 fn that_nothing_succeeded_is_not_made_small_since_few_operations_prove_it_of_every_system() {
     let run = test("-w lin-kv --plugin echo --concurrency 2n --time-limit 5 --seed 1 --no-report");
     assert!(!run.stdout().contains("host shrink"), "{}", run.stdout());
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .arg("shrink")
         .arg(run.store.path().join("latest"))
         .env("GLOMERS_PLUGINS", plugins())
@@ -119,8 +120,7 @@ fn that_nothing_succeeded_is_not_made_small_since_few_operations_prove_it_of_eve
 fn there_is_nothing_to_shrink_in_a_valid_run() {
     let run = test("-w echo --plugin echo --time-limit 2 --no-report");
     let folder = run.store.path().join("latest");
-    let output =
-        Command::new(env!("CARGO_BIN_EXE_host")).arg("shrink").arg(folder).output().expect("it runs");
+    let output = Command::new(host_executable()).arg("shrink").arg(folder).output().expect("it runs");
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(255));
     assert!(stderr.contains("the replay does not fail"), "{stderr}");

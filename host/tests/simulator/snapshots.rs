@@ -1,13 +1,13 @@
 //! The main terminal outputs, word for word. In the files of `snapshots/`, `[..]` stands for a wall time or a path. After a
-//! deliberate change, `SNAPSHOTS=overwrite cargo test -p host --test simulator snapshots` updates them; review the difference.
+//! deliberate change, `SNAPSHOTS=overwrite cargo test --test simulator snapshots` updates them; review the difference.
 
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
 use snapbox::{Data, assert_data_eq};
 use tempfile::TempDir;
-
-use super::support::plugins;
 
 /// A register that sometimes returns an old value.
 const STALE: &str =
@@ -22,7 +22,7 @@ impl Terminal {
     }
 
     fn run(&self, words: &str, status: i32) -> String {
-        let output = Command::new(env!("CARGO_BIN_EXE_host"))
+        let output = Command::new(host_executable())
             .args(words.split_whitespace())
             .env("GLOMERS_PLUGINS", plugins())
             .current_dir(&self.0)

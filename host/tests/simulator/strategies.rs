@@ -3,12 +3,13 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::{test, test_with};
 use serde_json::Value;
 
-use super::support::{plugins, test, test_with};
-
 fn host(folder: &Path, words: &str) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command
         .args(words.split_whitespace())
         .env("GLOMERS_PLUGINS", plugins())

@@ -1,8 +1,7 @@
 //! Plugins that are swapped under load, one node after the other, while everything else goes wrong too.
 
+use glomers_test_support::runs::{EVERYTHING, Finished, test, test_with};
 use serde_json::Value;
-
-use super::support::{EVERYTHING, Finished, test, test_with};
 
 /// Runs one plugin while its nodes are swapped for another one; ten seeds on each of two networks.
 fn survives(workload: &str, plugin: &str, successor: &str, more: &str, faults: &str) {

@@ -3,7 +3,9 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use super::support::{plugins, test};
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::test;
 
 const SABOTEUR: &str =
     "-w broadcast --plugin saboteur --node-count 1 --concurrency 4n --rate 50 --time-limit 4";
@@ -72,7 +74,7 @@ fn a_seed_of_a_sweep_is_the_same_run_by_itself() {
 #[test]
 fn a_reader_that_has_seen_enough_does_no_harm() {
     let store = tempfile::tempdir().unwrap();
-    let mut sweep = Command::new(env!("CARGO_BIN_EXE_host"))
+    let mut sweep = Command::new(host_executable())
         .arg("test")
         .args(SABOTEUR.split_whitespace())
         .args(["--seeds", "3"])

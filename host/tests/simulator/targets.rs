@@ -1,8 +1,8 @@
 //! `--target`: a run that misses a limit fails and says why, wherever its verdict is shown.
 
+use glomers_test_support::host_executable;
+use glomers_test_support::runs::{Finished, test};
 use serde_json::{Value, json};
-
-use super::support::{Finished, test};
 
 const LOAD: &str = "-w broadcast --node-count 5 --rate 40 --time-limit 3 --latency 100 --seed 1 --no-report";
 
@@ -132,7 +132,7 @@ fn a_target_that_cannot_be_checked_is_refused() {
     ] {
         assert_prints(&test(&format!("-w echo --plugin echo --target {target}")), 254, &[error]);
     }
-    let hunt = std::process::Command::new(env!("CARGO_BIN_EXE_host"))
+    let hunt = std::process::Command::new(host_executable())
         .args(["hunt", "-w", "echo", "--plugin", "echo", "--target", "slowest-ms=5"])
         .output()
         .unwrap();
@@ -156,8 +156,7 @@ fn a_schedule_that_misses_its_target_fails_in_junit_and_against_its_expectation(
                 .contains(r#"<failure type="missed""#)
         );
     }
-    let runs =
-        std::process::Command::new(env!("CARGO_BIN_EXE_host")).arg("runs").arg(first.store.path()).output();
+    let runs = std::process::Command::new(host_executable()).arg("runs").arg(first.store.path()).output();
     assert!(String::from_utf8_lossy(&runs.unwrap().stdout).contains("valid, but missed msgs-per-op"));
     let library =
         host::Simulation::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../plugins/broadcast-flood.wasm"));

@@ -2,9 +2,8 @@
 
 use glomers_report::recording::Recording;
 use glomers_report::story;
+use glomers_test_support::runs::{test, test_with};
 use serde_json::{Value, json};
-
-use super::support::{test, test_with};
 
 /// The timeline of a scenario, from its stored files.
 fn timeline(flags: &str, schedule: Value) -> String {

@@ -4,14 +4,15 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use super::process::output;
-use super::support::plugins;
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::process::output;
 
 const TEST: &str = "test -w echo --plugin echo --time-limit 1";
 
 fn host(dir: &Path, words: &str) -> Output {
     output(
-        Command::new(env!("CARGO_BIN_EXE_host"))
+        Command::new(host_executable())
             .args(words.split(' '))
             .env("GLOMERS_PLUGINS", plugins())
             .current_dir(dir),
@@ -113,7 +114,7 @@ fn a_pipe_gets_one_report_even_if_the_command_fails() {
 fn a_report_on_redirected_standard_output_leaves_the_other_text_whole() {
     let dir = tempfile::tempdir().unwrap();
     let log = dir.path().join("log");
-    let mut hunt = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut hunt = Command::new(host_executable());
     hunt.args("hunt -w echo --plugin echo --runs 1 --junit /dev/stdout".split(' ')).current_dir(&dir);
     hunt.env("GLOMERS_PLUGINS", plugins()).stdout(fs::File::create(&log).unwrap());
     assert!(hunt.status().unwrap().success());

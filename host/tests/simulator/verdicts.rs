@@ -1,8 +1,7 @@
 //! Verdicts, exit statuses, files and figures.
 
+use glomers_test_support::runs::{test, test_with};
 use serde_json::json;
-
-use super::support::{test, test_with};
 
 #[test]
 fn nodes_that_never_stop_talking_are_named() {

@@ -3,10 +3,11 @@
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::test;
 use serde_json::Value;
 use tempfile::TempDir;
-
-use super::support::{plugins, test};
 
 const S: f64 = 1e9;
 
@@ -36,7 +37,7 @@ fn scenario(name: &str) -> PathBuf {
 
 fn why(run: &Path, cores: usize) -> Explained {
     let store = tempfile::tempdir().expect("a directory");
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .arg("why")
         .arg(run)
         .arg("--store")

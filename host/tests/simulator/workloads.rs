@@ -3,23 +3,11 @@
 
 use std::path::Path;
 use std::process::Command;
-use std::sync::Once;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::plugins::plugins;
+use glomers_test_support::runs::test;
 use serde_json::Value;
-
-use super::support::{Finished, plugins, test_with};
-
-/// Runs `host test` where the crooked systems and the picky workload are.
-fn test(words: &str) -> Finished {
-    static BUILT: Once = Once::new();
-    BUILT.call_once(|| {
-        for plugin in ["crooked", "picky-workload"] {
-            let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/plugins").join(plugin);
-            glomers_toolchains::one(&source, Some(plugins())).expect("it compiles");
-        }
-    });
-    test_with(&words.split_whitespace().collect::<Vec<_>>())
-}
 
 const RIGHT: &str = "--nemesis partition,one-way,pause,loss,duplicate,slow,skew,kill --nemesis-interval 3 --time-limit 15 \
     --rate 20 --seeds 10 --no-report --no-shrink";
@@ -41,7 +29,7 @@ fn a_component_asks_the_same_as_the_workload_that_is_compiled_in() {
 /// Each history in a file with its verdict and the operations where something is wrong.
 fn judged(workload: &str, file: &str) -> Vec<(String, Value, Vec<Value>)> {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors").join(file);
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .args(["check", "--json", "-w", workload])
         .arg(file)
         .env("GLOMERS_PLUGINS", plugins())
@@ -77,7 +65,7 @@ fn a_stored_run_is_judged_by_the_workload_that_it_had() {
     );
     assert_eq!(run.status(), 1, "{}{}", run.stdout(), run.stderr());
     let check = |words: &[&str]| {
-        let output = Command::new(env!("CARGO_BIN_EXE_host"))
+        let output = Command::new(host_executable())
             .arg("check")
             .arg(run.store.path().join("latest"))
             .args(words)

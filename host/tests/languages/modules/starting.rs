@@ -4,7 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use super::super::process::{Process, output};
+use glomers_test_support::process::{Process, output};
+use glomers_test_support::{host_executable, scratch};
+
 use super::super::support::host;
 use super::super::values::{ask, start};
 use super::{assembled, example, printed, verdict};
@@ -52,7 +54,7 @@ fn isolated(executable: &Path, dir: &Path) -> Command {
 }
 
 fn host_in(dir: &Path) -> Command {
-    isolated(env!("CARGO_BIN_EXE_host").as_ref(), dir)
+    isolated(host_executable().as_ref(), dir)
 }
 
 /// A directory with the module as `node.wasm`, padded to the size of an interpreter.
@@ -102,9 +104,9 @@ fn a_loop_in_a_large_uncompiled_plugin_is_stopped() {
 #[test]
 fn a_missing_file_never_silently_runs_a_plugin_of_the_host() {
     // A checkout: the executable, with a plugin beside it.
-    let checkout = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let checkout = tempfile::tempdir_in(scratch()).unwrap();
     let executable = checkout.path().join("host");
-    fs::hard_link(env!("CARGO_BIN_EXE_host"), &executable).unwrap();
+    fs::hard_link(host_executable(), &executable).unwrap();
     fs::create_dir(checkout.path().join("plugins")).unwrap();
     fs::write(checkout.path().join("plugins/broadcast.wasm"), wat::parse_str(example("", "")).unwrap())
         .unwrap();

@@ -7,12 +7,14 @@ use std::process::Command;
 use std::time::{Duration, SystemTime};
 
 use glomers_runtime::program::ProcessModel;
+use glomers_test_support::host_executable;
+use glomers_test_support::process::output_within;
+use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::{build_for, inputs_of};
 use glomers_toolchains::{Inputs, coverage, newer_source};
 
-use super::super::process::output_within;
 use super::super::support::{PATIENCE, host, host_ok, new_project};
-use super::{Session, snapshot, when_installed};
+use super::{Session, snapshot};
 
 /// Every project is in a directory of this name, which dependency files have to escape.
 const DIRECTORY: &str = "café #1";
@@ -29,7 +31,7 @@ fn write(session: &Session, files: &[(&str, &str)]) -> PathBuf {
 
 /// The standard output of a program under `host --program`.
 fn output_of(program: &Path, variables: &[(&str, &str)]) -> String {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+    let mut command = Command::new(host_executable());
     command.env_remove("RUSTFLAGS").env_remove("CARGO_ENCODED_RUSTFLAGS").envs(variables.iter().copied());
     let output = output_within(command.arg("--program").arg(program), PATIENCE);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -54,6 +56,7 @@ fn assert_inputs(root: &Path, inputs: Option<Inputs>, read: &[&str], unrelated: 
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_rust_program_gets_the_flags_that_cargo_would_choose_natively() {
     let session = Session::new();
     let main = r#"fn main() { println!("{} {} {} {}", cfg!(general), cfg!(mode = "a b"), cfg!(variable), env!("WORD")) }"#;
@@ -69,6 +72,7 @@ fn a_rust_program_gets_the_flags_that_cargo_would_choose_natively() {
 }
 
 #[test]
+#[ignore = "suite: rust"]
 fn a_rust_plugin_gets_the_flags_of_the_project_and_records_its_inputs() {
     let session = Session::new();
     let library = r#"#[cfg(not(all(chosen, target_feature = "simd128")))] compile_error!("a flag is missing");
@@ -91,6 +95,7 @@ fn a_rust_plugin_gets_the_flags_of_the_project_and_records_its_inputs() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_rust_program_reads_files_outside_its_crate() {
     let session = Session::new();
     let main = r#"#[path = "../../common/words.rs"] mod words;
@@ -141,6 +146,7 @@ fn a_rust_program_reads_files_outside_its_crate() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn the_first_process_model_ignores_the_flags_of_the_project() {
     let session = Session::new();
     let main = r#"#[cfg(chosen)] compile_error!("the flag is set"); fn main() {}"#;
@@ -156,8 +162,9 @@ fn the_first_process_model_ignores_the_flags_of_the_project() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn go_lists_embedded_files_and_local_modules() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let main = "package main\nimport (_ \"embed\"; _ \"a.b/lib\")\n//go:embed table.txt\nvar table string\nfunc main() {}";
         let root = write(
@@ -201,7 +208,7 @@ fn python_imports_are_followed() {
 
 /// Builds a new plugin with one more line, which reads `store/table` and through it `../shared`. These files get the extensions given.
 fn assert_plugin_becomes_stale(language: &str, line: &str, table: (&str, &str), shared: (&str, &str)) {
-    when_installed(language, |language| {
+    with_language(language, |language| {
         let session = Session::new();
         let unused = format!("parrot/unused.{}", table.0);
         let (table_file, shared_file) =
@@ -220,6 +227,7 @@ fn assert_plugin_becomes_stale(language: &str, line: &str, table: (&str, &str), 
 }
 
 #[test]
+#[ignore = "suite: js"]
 fn a_javascript_plugin_is_stale_only_if_a_bundled_file_changes() {
     assert_plugin_becomes_stale(
         "js",
@@ -230,6 +238,7 @@ fn a_javascript_plugin_is_stale_only_if_a_bundled_file_changes() {
 }
 
 #[test]
+#[ignore = "suite: c"]
 fn a_c_plugin_is_stale_only_if_an_included_file_changes() {
     assert_plugin_becomes_stale(
         "c",

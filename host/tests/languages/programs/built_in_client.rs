@@ -1,7 +1,8 @@
 //! Servers without client code: the built-in client, the ways to start a cluster, and `host new --server`.
 
+use glomers_test_support::tools::with_language;
+
 use super::{Session, source};
-use crate::support::when_installed;
 
 const HTTP: &str = "
 protocol = 'http'
@@ -71,8 +72,9 @@ fn count(session: &Session, f: &str, kind: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn each_protocol_finds_the_leader_and_carries_any_value() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         for client in [JSON, RESP, LINES] {
             let session = store("", client);
             test(&session, 0, "refuses", "--awkward-values");
@@ -84,8 +86,9 @@ fn each_protocol_finds_the_leader_and_carries_any_value() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn lost_writes_are_violations_even_if_a_missing_key_looks_like_an_error() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         test(&store("", RESP), 1, "loses-writes", "");
         test(&store("", HTTP), 1, "forgets", "");
         let session = store("", &format!("{HTTP}missing = []"));
@@ -95,8 +98,9 @@ fn lost_writes_are_violations_even_if_a_missing_key_looks_like_an_error() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_write_that_may_have_happened_is_never_repeated() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         // The store panics if a request's ID arrives twice.
         for (design, logged) in [
             ("redirects-late", "unrecognized reply to `write` from n1:8080: `307`"),
@@ -112,8 +116,9 @@ fn a_write_that_may_have_happened_is_never_repeated() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_table_that_does_not_fit_the_server_gives_no_verdict() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         for (design, line, expected) in [
             ("", "write_ok = '201'", "no reply matches `write_ok`: n0:8080 replied `200`"),
             ("one-error", "", "`missing` does not match"),
@@ -126,8 +131,9 @@ fn a_table_that_does_not_fit_the_server_gives_no_verdict() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn joiners_wait_for_the_first_node_and_are_restarted_until_they_have_joined() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = store(JOINERS, HTTP);
         test(
             &session,
@@ -142,8 +148,9 @@ fn joiners_wait_for_the_first_node_and_are_restarted_until_they_have_joined() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn restarts_hide_no_crash() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = store(JOINERS, HTTP);
         let text = test(&session, 1, "gives-up-later", "--time-limit 5");
         assert!(text.contains("lost a peer") && !text.contains("restarts"), "{text}");
@@ -207,8 +214,9 @@ fn new_writes_a_valid_table_and_never_replaces_one() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn the_client_for_net_rpc_tests_a_server_and_a_cluster_on_localhost_is_explained() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         session.write("go.mod", "module kv\n\ngo 1.22\n");
         session.write("main.go", include_str!("../../programs/store/rpc/main.go"));

@@ -2,7 +2,8 @@
 
 use std::path::Path;
 
-use super::super::support::when_installed;
+use glomers_test_support::tools::with_language;
+
 use super::Session;
 
 /// A set that is never replicated. With the argument `declare`, it claims to have fewer than three elements.
@@ -21,8 +22,9 @@ require('readline').createInterface({ input: process.stdin }).on('line', line =>
 "#;
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_hunt_checks_the_invariants_of_a_program_that_declares_its_state() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let (session, program) = (Session::new(), Path::new("node.js"));
         session.write("node.js", LOCAL_SET);
         let flags = "-w g-set --program {} --node-count 1 --no-report";
@@ -35,8 +37,9 @@ fn a_hunt_checks_the_invariants_of_a_program_that_declares_its_state() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn the_timeline_of_a_divergence_shows_the_writes_of_the_liveness_check() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let (session, program) = (Session::new(), Path::new("node.js"));
         session.write("node.js", LOCAL_SET);
         let flags = "-w g-set --program {} --node-count 2 --rate 0 --time-limit 1 --seed 1 --no-report";

@@ -1,12 +1,14 @@
 //! Each program in `tests/programs/differential/LANGUAGE` must print the same lines natively and under `--program`.
 
 use std::fs;
-use std::io::Write;
 use std::path::Path;
 use std::process::Command;
 
-use super::super::process::output_within;
-use super::super::support::{PATIENCE, when_installed};
+use glomers_test_support::host_executable;
+use glomers_test_support::process::output_within;
+use glomers_test_support::tools::with_language;
+
+use super::super::support::PATIENCE;
 use super::source;
 
 /// Runs a command in an empty directory, and returns its standard output. It must succeed.
@@ -20,15 +22,12 @@ fn stdout_of(command: &mut Command) -> String {
 
 /// Compares the programs of a language. `native` runs one with the language's own tools, and returns its output.
 fn compare(language: &str, native: impl Fn(&Path) -> String) {
-    if !cfg!(target_os = "linux") {
-        return writeln!(std::io::stderr(), "skipped: the simulator imitates Linux").expect("stderr is open");
-    }
-    when_installed(language, |_| {
+    with_language(language, |_| {
         let directory = source("differential").join(if language == "js" { "javascript" } else { language });
         for entry in fs::read_dir(directory).unwrap() {
             let program = entry.unwrap().path();
             let expected = native(&program);
-            let actual = stdout_of(Command::new(env!("CARGO_BIN_EXE_host")).arg("--program").arg(&program));
+            let actual = stdout_of(Command::new(host_executable()).arg("--program").arg(&program));
             assert!(!expected.is_empty(), "{} prints nothing", program.display());
             for (at, (actual, expected)) in actual.lines().zip(expected.lines()).enumerate() {
                 assert_eq!(actual, expected, "line {} of the output of {}", at + 1, program.display());
@@ -39,6 +38,7 @@ fn compare(language: &str, native: impl Fn(&Path) -> String) {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn go() {
     compare("go", |program| stdout_of(Command::new("go").arg("run").arg(program)));
 }
@@ -56,11 +56,13 @@ fn rust() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn python() {
     compare("python", |program| stdout_of(Command::new("python3").arg("-B").arg(program)));
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn javascript() {
     compare("js", |program| stdout_of(Command::new("node").arg(program)));
 }

@@ -5,15 +5,18 @@ use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use glomers_test_support::host_executable;
+use glomers_test_support::process::Process;
+use glomers_test_support::tools::with_language;
+
 use super::{Session, snapshot, source};
-use crate::process::Process;
-use crate::support::when_installed;
 
 pub(super) fn with_go(check: impl FnOnce(Session, &Path)) {
-    when_installed("go", |_| check(Session::new(), &source("go")));
+    with_language("go", |_| check(Session::new(), &source("go")));
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_solution_passes_its_challenge_and_its_files_are_unchanged() {
     with_go(|session, go| {
         let before = snapshot(go);
@@ -24,6 +27,7 @@ fn a_solution_passes_its_challenge_and_its_files_are_unchanged() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_seed_gives_the_same_run_under_all_faults() {
     with_go(|session, go| {
         let faults = "partition,one-way,pause,loss,duplicate,slow,skew,slow-disk";
@@ -40,6 +44,7 @@ fn a_seed_gives_the_same_run_under_all_faults() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn busy_loops_let_virtual_time_pass() {
     with_go(|session, go| {
         drop(session.expect(
@@ -51,6 +56,7 @@ fn busy_loops_let_virtual_time_pass() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn nodes_have_different_process_ids() {
     with_go(|session, go| {
         drop(session.expect(0, "test -w unique-ids --rate 50 --time-limit 2 --seed 1 --program {}", go))
@@ -58,6 +64,7 @@ fn nodes_have_different_process_ids() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_hunt_finds_a_lost_update_and_every_command_replays_it() {
     with_go(|session, go| {
         let hunt = "hunt -w g-counter --node-count 1 --time-limit 3 --runs 40 --for 10m --program {} --";
@@ -76,6 +83,7 @@ fn a_hunt_finds_a_lost_update_and_every_command_replays_it() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_missing_retry_and_a_deadlocked_queue_lose_values() {
     with_go(|session, go| {
         for bug in ["no-retry", "worker-queue"] {
@@ -90,6 +98,7 @@ fn a_missing_retry_and_a_deadlocked_queue_lose_values() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn only_synced_data_is_sure_to_survive_a_kill() {
     with_go(|session, go| {
         let test = "test -w broadcast --node-count 1 --concurrency 30 --rate 20 --time-limit 8 --nemesis kill --nemesis-interval 1 --seeds 4 --no-shrink";
@@ -102,6 +111,7 @@ fn only_synced_data_is_sure_to_survive_a_kill() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_panic_is_a_crash_with_its_message() {
     with_go(|session, go| {
         let text = session.expect(1, "test -w echo --time-limit 2 --seed 1 --program {} -- panic", go);
@@ -111,6 +121,7 @@ fn a_panic_is_a_crash_with_its_message() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_limit_of_the_simulator_gives_no_verdict_and_names_the_native_command() {
     with_go(|session, go| {
         for (flags, mode, cause) in [
@@ -139,9 +150,10 @@ fn a_limit_of_the_simulator_gives_no_verdict_and_names_the_native_command() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn under_maelstrom_a_program_sees_only_its_arguments_and_variables() {
     with_go(|session, go| {
-        let mut node = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut node = Command::new(host_executable());
         node.arg("--program").arg(go).args(["--env", "MODE=a b", "--", "surroundings", "x"]);
         let mut node = node
             .current_dir(session.path())
@@ -163,13 +175,14 @@ fn under_maelstrom_a_program_sees_only_its_arguments_and_variables() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn dev_rebuilds_a_program_in_a_workspace_when_it_is_saved() {
     with_go(|session, go| {
         for name in ["go.mod", "main.go", "node.go"] {
             session.write(&format!("solution/{name}"), &fs::read_to_string(go.join(name)).unwrap());
         }
         session.write("go.work", "go 1.21\n\nuse ./solution\n");
-        let mut dev = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut dev = Command::new(host_executable());
         dev.args(["dev", "--program", "solution", "-w", "echo", "--", "--time-limit", "2"])
             .current_dir(session.path());
         let mut dev = Process::start(&mut dev);
@@ -183,13 +196,15 @@ fn dev_rebuilds_a_program_in_a_workspace_when_it_is_saved() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_seed_gives_the_same_run_before_and_after_the_program_is_optimized() {
     with_go(|session, go| {
         let cache = session.path().join("cache");
         let run = |flags: &str| {
-            let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+            let mut host = Command::new(host_executable());
             host.current_dir(session.path()).env("GLOMERS_CACHE", &cache).args(flags.split(' '));
-            let output = crate::process::output(host.args(["--seed", "3", "--program"]).arg(go));
+            let output =
+                glomers_test_support::process::output(host.args(["--seed", "3", "--program"]).arg(go));
             let compiled =
                 snapshot(&cache).into_keys().filter(|path| path.extension() == Some("cwasm".as_ref()));
             (output.status.code(), compiled.count())

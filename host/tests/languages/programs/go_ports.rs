@@ -6,12 +6,14 @@ use std::process::Command;
 use std::time::SystemTime;
 
 use glomers_runtime::program::ProcessModel;
+use glomers_test_support::host_executable;
+use glomers_test_support::process::output_within;
+use glomers_test_support::tools::with_language;
 use glomers_toolchains::coverage;
 use glomers_toolchains::program::{Unsupported, build_for, build_go_package, inputs_of};
 
-use super::super::process::output_within;
 use super::super::support::PATIENCE;
-use super::{Session, snapshot, source, when_installed};
+use super::{Session, snapshot, source};
 
 type Files<'f> = &'f [(&'f str, &'f str)];
 
@@ -162,7 +164,7 @@ impl Project {
     }
 
     fn host(&self, words: &str, variables: Files<'_>) -> (i32, String) {
-        self.run(Command::new(env!("CARGO_BIN_EXE_host")).args(words.split(' ')), variables)
+        self.run(Command::new(host_executable()).args(words.split(' ')), variables)
     }
 
     /// Runs the checks in the simulator, and returns the hash of the module.
@@ -182,8 +184,9 @@ impl Project {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn downloaded_modules_are_ported_and_behave_as_on_linux() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let project = Project::new();
         if cfg!(target_os = "linux") {
             project.go("build -o ../native .");
@@ -210,8 +213,9 @@ fn downloaded_modules_are_ported_and_behave_as_on_linux() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn packages_are_ported_in_a_workspace_a_vendor_directory_and_a_gopath() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let project = Project::new();
         project.go("work init . ./local");
         project.simulate(&[]);
@@ -232,8 +236,9 @@ fn error_of<T>(result: anyhow::Result<T>) -> anyhow::Error {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_port_follows_the_source_and_coverage_names_the_original_files() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let main = "package main\nimport \"node/own\"\nfunc main() { own.Lock() }\n";
         let linux =
@@ -259,8 +264,9 @@ fn a_port_follows_the_source_and_coverage_names_the_original_files() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_package_that_needs_assembly_is_refused_and_a_mistake_is_reported_as_one() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let assembly = "TEXT ·fast(SB),4,$0\n\tRET\n";
         let main = "package main\nfunc fast()\nfunc main() { fast() }\n";
@@ -281,8 +287,9 @@ fn a_package_that_needs_assembly_is_refused_and_a_mistake_is_reported_as_one() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_main_package_is_built_by_its_import_path() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let server = "package main\nfunc main() {}\n";
         let files = [

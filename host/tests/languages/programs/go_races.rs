@@ -1,5 +1,7 @@
 //! Races between goroutines: each wrong program must fail, and a program that synchronizes must pass. The modes are in `races.go`.
 
+use glomers_test_support::host_executable;
+
 use super::go::with_go;
 
 /// Ten concurrent requests on one node, with delays that are long enough for handlers to overlap.
@@ -11,6 +13,7 @@ fn load(flags: &str, mode: &str) -> String {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn goroutines_switch_at_each_kind_of_operation() {
     with_go(|session, go| {
         let modes = "sync-map atomic-type atomic-function atomic-value atomic-pointer channel select unlock \
@@ -23,6 +26,7 @@ fn goroutines_switch_at_each_kind_of_operation() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn concurrent_map_access_is_a_crash_with_both_stacks() {
     with_go(|session, go| {
         for (mode, conflict) in [
@@ -44,16 +48,19 @@ fn concurrent_map_access_is_a_crash_with_both_stacks() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn synchronized_maps_never_crash() {
     with_go(|session, go| drop(session.expect(0, &load("--seeds 5", "synchronized"), go)));
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn goroutines_run_during_a_sync() {
     with_go(|session, go| drop(session.expect(0, &load("--seed 1", "during-sync"), go)));
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn spinning_on_an_atomic_or_a_context_lets_virtual_time_pass() {
     with_go(|session, go| {
         session.expect(0, "test -w echo --node-count 1 --time-limit 2 --seed 1 --program {} -- spin", go);
@@ -64,12 +71,13 @@ fn spinning_on_an_atomic_or_a_context_lets_virtual_time_pass() {
 /// conflicts with its part.
 #[cfg(unix)]
 #[test]
+#[ignore = "suite: go-programs"]
 fn a_part_of_the_patch_that_does_not_fit_is_left_out_alone() {
     use std::fs;
     use std::path::Path;
     use std::process::Command;
 
-    crate::support::when_installed("go", |language| {
+    glomers_test_support::tools::with_language("go", |language| {
         let session = super::Session::new();
         let mut go = language.require(language.tools[0]).unwrap().command();
         let output = go.args(["env", "GOROOT"]).output().unwrap();
@@ -91,7 +99,7 @@ fn a_part_of_the_patch_that_does_not_fit_is_left_out_alone() {
         }
         let source = "package main\n\nimport (\"os\"; \"runtime\")\n\nfunc main() { os.Stdout.Write([]byte{'0' + byte(runtime.NumCPU()), 10}) }\n";
         session.write("program/main.go", source);
-        let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut host = Command::new(host_executable());
         host.args(["--program", "program"]).env("GOROOT", root).current_dir(session.path());
         let output = host.output().unwrap();
         let notes = String::from_utf8_lossy(&output.stderr);

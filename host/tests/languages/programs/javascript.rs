@@ -4,9 +4,9 @@ use std::path::Path;
 
 use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_runtime::program::{Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::{Program, Unsupported, build_for};
 
-use super::super::support::when_installed;
 use super::{Session, source};
 
 fn build(path: &Path) -> Program {
@@ -30,8 +30,9 @@ fn run(program: &Program, mode: &str, pieces: &[&[u8]]) -> (String, String, Opti
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn lines_can_share_a_read_and_span_reads() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let program = build(&source("javascript/input.js"));
         let pieces: &[&[u8]] = &[b"a\nb\nc\xc3", b"\xa9\r", b"\nd\n"];
         for (mode, expected) in [
@@ -50,8 +51,9 @@ fn lines_can_share_a_read_and_span_reads() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn each_module_has_its_own_strictness() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let session = Session::new();
         let mode = "(function () { return this ? 'sloppy' : 'strict'; })()";
         session.write("old.cjs", &format!("module.exports = [{mode}, require('./directive.cjs')].join();"));
@@ -73,8 +75,9 @@ fn each_module_has_its_own_strictness() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn the_directory_changes_neither_the_stack_nor_the_hash() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let session = Session::new();
         for start in ["", "await null;"] {
             let [plain, odd] = ["plain", "é #%41"].map(|directory| {
@@ -94,8 +97,9 @@ fn the_directory_changes_neither_the_stack_nor_the_hash() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn what_the_shim_lacks_is_named_even_if_the_program_catches_errors() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let session = Session::new();
         let uses = [
             ("process.debugPort", "process.debugPort"),
@@ -125,8 +129,9 @@ fn what_the_shim_lacks_is_named_even_if_the_program_catches_errors() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn the_native_command_names_the_runtime_of_the_program() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let session = Session::new();
         let path = session.path().join("main.js");
         for (text, runtime) in [
@@ -147,8 +152,9 @@ fn the_native_command_names_the_runtime_of_the_program() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn handlers_interleave_at_asynchronous_file_calls() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let (session, program) = (Session::new(), source("javascript/racing-files.js"));
         let test =
             "test -w unique-ids --node-count 1 --concurrency 8 --rate 1000 --time-limit 1 --program {} --";

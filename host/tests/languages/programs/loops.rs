@@ -17,6 +17,7 @@ fn run(session: &Session, status: i32, design: &str, flags: &str) -> (String, u6
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn each_kind_of_loop_is_stopped_early_and_named() {
     for (design, network, expected) in [
         ("errors", "", "the cycle: `error` n"),
@@ -36,6 +37,7 @@ fn each_kind_of_loop_is_stopped_early_and_named() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn wasteful_traffic_gets_its_verdict() {
     let contended = "--node-count 3 --rate 400 --latency 5 --time-limit 1.2";
     for (design, flags) in [
@@ -58,6 +60,7 @@ fn wasteful_traffic_gets_its_verdict() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_challenge_stops_a_finite_flood_once_it_cannot_meet_its_target() {
     let words = "challenges 3d --program {} -- deduplicated";
     let text = Session::new().expect(1, words, &source("rust/src/bin/chatter.rs"));
@@ -67,6 +70,7 @@ fn a_challenge_stops_a_finite_flood_once_it_cannot_meet_its_target() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_schedule_replays_as_it_was_recorded() {
     let (session, flags) = (Session::new(), "--rate 10 --time-limit 10 --latency 50");
     let replay = |status| session.expect(status, "test --no-report --schedule schedule.json", session.path());

@@ -3,6 +3,8 @@
 mod builds;
 mod built_in_client;
 mod declarations;
+// The simulator imitates Linux.
+#[cfg(target_os = "linux")]
 mod differential;
 mod go;
 mod go_ports;
@@ -25,7 +27,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::support::{host, root, when_installed};
+use glomers_test_support::root;
+use glomers_test_support::tools::with_language;
+
+use super::support::host;
 
 /// A program of `tests/programs`.
 fn source(name: &str) -> PathBuf {
@@ -80,8 +85,9 @@ fn snapshot(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 #[test]
+#[ignore = "suite: c"]
 fn a_c_program_runs_as_a_wasi_command() {
-    when_installed("c", |language| {
+    with_language("c", |language| {
         let session = Session::new();
         let wasm = session.path().join("echo.wasm");
         let mut zig = language.require(language.tools[0]).unwrap().command();

@@ -1,7 +1,8 @@
 //! A server is checked for what it promises: it may lack `cas`, its reads may be stale, and its followers may refuse requests.
 
+use glomers_test_support::tools::with_language;
+
 use super::{Session, source};
-use crate::support::when_installed;
 
 const DURABLE: &str = "test --consistency-models durable-writes";
 
@@ -14,8 +15,9 @@ fn expect(session: &Session, status: i32, words: &str, expected: &str) -> String
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn only_cas_may_be_left_out() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let text = expect(&session, 0, "test --env LACKS=cas --check-determinism", "`cas` was left out");
         assert!(text.contains("Everything looks good"), "{text}");
@@ -34,8 +36,9 @@ fn only_cas_may_be_left_out() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn stale_reads_pass_at_the_suggested_level_and_lost_writes_do_not() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         expect(&session, 1, "test --env CACHE=1s", "--consistency-models durable-writes");
         // These caches outlast the wait before the first final reads.
@@ -63,8 +66,9 @@ fn stale_reads_pass_at_the_suggested_level_and_lost_writes_do_not() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn liveness_is_required_as_the_cluster_shows_it_without_faults() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         for (status, design, expected) in [
             (0, "FOLLOWERS=refuse", "requests to n1, n2 are not served even without faults"),
             (

@@ -2,15 +2,16 @@
 
 use glomers_runtime::node::disk::{Contents, DiskLimits};
 use glomers_runtime::program::{DiskRequest, Executable, Options, Output, Process, ProcessModel, Stop, Time};
+use glomers_test_support::tools::with_language;
 use glomers_toolchains::program::build_for;
 
-use super::{source, when_installed};
+use super::source;
 
 const SECOND_NS: u64 = 1_000_000_000;
 
 /// Calls `test` with `process.py`, if Python is installed.
 fn with_program(test: impl Fn(&Executable)) {
-    when_installed("python", |_| {
+    with_language("python", |_| {
         test(&build_for(&source("python/process.py"), ProcessModel::V2).unwrap().executable);
     });
 }
@@ -64,6 +65,7 @@ impl Node {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn each_process_has_its_own_hash_salt_unless_the_environment_fixes_it() {
     with_program(|program| {
         let lines = |program: &Executable, seed, variables: &[(&str, &str)]| -> Vec<String> {
@@ -89,6 +91,7 @@ fn each_process_has_its_own_hash_salt_unless_the_environment_fixes_it() {
 
 /// These orders were recorded with another build of the interpreter. Stored schedules depend on them.
 #[test]
+#[ignore = "suite: python-programs"]
 fn every_build_of_the_interpreter_orders_sets_in_the_same_way() {
     with_program(|program| {
         let orders = Node::start_with(program, "orders", 1, &[("PYTHONHASHSEED", "5")]).run(1);
@@ -97,6 +100,7 @@ fn every_build_of_the_interpreter_orders_sets_in_the_same_way() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn only_thread_safe_calls_wake_the_event_loop() {
     with_program(|program| {
         let outputs = |program: &Executable, call: &str| {
@@ -114,6 +118,7 @@ fn only_thread_safe_calls_wake_the_event_loop() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn the_event_loop_runs_while_an_executor_function_syncs() {
     with_program(|program| {
         for (model, expected) in
@@ -128,6 +133,7 @@ fn the_event_loop_runs_while_an_executor_function_syncs() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn executor_functions_that_sync_do_not_starve_one_that_reads_input() {
     with_program(|program| {
         let mut node = Node::start(program, "busy_disk");
@@ -139,6 +145,7 @@ fn executor_functions_that_sync_do_not_starve_one_that_reads_input() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn lines_can_share_a_read_and_span_reads() {
     with_program(|program| {
         for reader in ["iteration", "readline", "input", "buffer", "pipe"] {
@@ -150,6 +157,7 @@ fn lines_can_share_a_read_and_span_reads() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn a_line_in_the_buffer_does_not_make_standard_input_ready() {
     with_program(|program| {
         for reader in ["select", "add_reader"] {
@@ -161,6 +169,7 @@ fn a_line_in_the_buffer_does_not_make_standard_input_ready() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
 fn an_exception_that_only_the_simulator_raises_ends_the_run_even_if_it_is_caught() {
     with_program(|program| {
         let attempt = |action: &str| {

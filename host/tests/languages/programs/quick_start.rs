@@ -2,10 +2,11 @@
 
 use std::process::Command;
 
+use glomers_test_support::host_executable;
+use glomers_test_support::tools::with_language;
 use serde_json::Value;
 
 use super::{Session, snapshot};
-use crate::support::when_installed;
 
 /// An echo node. `before_reply` runs for each request, with their number so far in `count`.
 fn echo(before_reply: &str) -> String {
@@ -31,16 +32,17 @@ const COMPILER_PROBE: &str = "if (count <= 3) {
   }";
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn light_commands_add_up_to_an_optimized_interpreter_that_gives_the_same_run() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let session = Session::new();
         session.write("main.js", &echo(COMPILER_PROBE));
         let cache = session.path().join("cache");
         let run = || {
             let words = "test -w echo --node-count 1 --rate 500 --time-limit 10 --seed 3 --no-report --program main.js";
-            let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+            let mut host = Command::new(host_executable());
             host.current_dir(session.path()).env("GLOMERS_CACHE", &cache).args(words.split(' '));
-            let output = crate::process::output(&mut host);
+            let output = glomers_test_support::process::output(&mut host);
             assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
             (session.latest("journal.jsonl"), session.latest("node-logs/n0.log"))
         };
@@ -61,8 +63,9 @@ fn light_commands_add_up_to_an_optimized_interpreter_that_gives_the_same_run() {
 }
 
 #[test]
+#[ignore = "suite: js-programs"]
 fn a_hunt_postpones_its_expensive_runs_and_still_finds_a_bug_that_needs_one() {
-    when_installed("js", |_| {
+    with_language("js", |_| {
         let session = Session::new();
         session.write("main.js", &echo(r#"if (count > 550) throw new Error("the buffer is full");"#));
         let hunt = |status: i32, flags: &str| -> Value {

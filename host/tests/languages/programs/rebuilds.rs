@@ -5,9 +5,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::super::process::output_within;
+use glomers_test_support::host_executable;
+use glomers_test_support::process::output_within;
+use glomers_test_support::tools::with_language;
+
 use super::super::support::PATIENCE;
-use super::{Session, when_installed};
+use super::Session;
 
 /// A project with its own cache.
 struct Project {
@@ -39,7 +42,7 @@ impl Project {
     /// Runs a program, and returns both output streams.
     fn run(&self, program: &str) -> String {
         self.session.write("bin/calls", "");
-        let mut host = Command::new(env!("CARGO_BIN_EXE_host"));
+        let mut host = Command::new(host_executable());
         host.args(["--program", program])
             .envs(self.variables.iter().cloned())
             .current_dir(self.session.path());
@@ -84,8 +87,9 @@ fn files_below(directory: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn go_runs_again_only_after_a_change_or_damage() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let main = "package main\nimport (_ \"embed\"; \"a.b/lib\")\n//go:embed word\nvar word string\n\
                     func main() { println(word, lib.Word) }";
         let mut project = Project::with(&[
@@ -109,6 +113,7 @@ fn go_runs_again_only_after_a_change_or_damage() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn cargo_runs_again_only_after_a_change_or_damage() {
     let manifest = "[package]\nname = 'node'\nedition = '2021'\n[dependencies]\nlib.path = '../lib'";
     let main = r#"fn main() { println!("{} {} {}", include_str!("word"), lib::WORD, env!("MOOD")) }"#;
@@ -134,8 +139,9 @@ fn cargo_runs_again_only_after_a_change_or_damage() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn go_builds_the_files_and_with_the_toolchain_that_are_available() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let project = Project::with(&[
             ("go.mod", "module node\ngo 1.21\ntoolchain go1.99.1\n"),
             ("main_linux.go", "package main\ntype body int\nfunc main() { serve() }"),

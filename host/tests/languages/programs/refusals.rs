@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use glomers_test_support::tools::with_language;
+
 use super::{Session, source};
-use crate::support::when_installed;
 
 fn command(session: &Session, text: &str) -> std::path::PathBuf {
     let path = session.path().join("node.wasm");
@@ -109,8 +110,9 @@ fn an_error_that_only_webassembly_has_is_not_blamed_on_the_program() {
 }
 
 #[test]
+#[ignore = "suite: go-programs"]
 fn cgo_gets_the_native_command() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         session.write("go.mod", "module example.org/c\n\ngo 1.21\n");
         session.write("main.go", "package main\n\nimport \"C\"\n\nfunc main() {}\n");

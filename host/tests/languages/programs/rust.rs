@@ -5,6 +5,7 @@ use super::{Session, snapshot, source};
 const COUNTER: &str = "-w g-counter --node-count 1 --concurrency 8 --rate 100 --time-limit 3";
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_plain_loop_runs_without_shared_memory_and_the_project_is_unchanged() {
     let (project, plain) = (source("rust"), source("rust/src/bin/plain.rs"));
     let before = snapshot(&project);
@@ -18,6 +19,7 @@ fn a_plain_loop_runs_without_shared_memory_and_the_project_is_unchanged() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn threads_repeat_for_a_seed_even_in_a_busy_loop() {
     for mode in ["correct", "busy"] {
         let test = format!(
@@ -28,12 +30,14 @@ fn threads_repeat_for_a_seed_even_in_a_busy_loop() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn a_race_between_threads_is_found() {
     let hunt = format!("hunt {COUNTER} --first --runs 100 --for 10m --program {{}} -- lost-update");
     assert!(Session::new().expect(1, &hunt, &source("rust/src/bin/threads.rs")).contains("impossible-sum"));
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn tokio_timers_run_in_virtual_time() {
     let test = "test -w echo --time-limit 5 --check-determinism --seed 1 --program {}";
     let text = Session::new().expect(0, test, &source("rust/src/bin/tasks.rs"));
@@ -41,6 +45,7 @@ fn tokio_timers_run_in_virtual_time() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn tokio_loses_no_wake_up_in_any_interleaving() {
     for jitter in [0, 5] {
         let test = format!(
@@ -55,6 +60,7 @@ fn tokio_loses_no_wake_up_in_any_interleaving() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn differences_from_a_native_build_give_no_verdict() {
     for (file, flags, cause) in [
         ("threads", "-- panic", "rust/src/bin/threads.rs:"),
@@ -69,6 +75,7 @@ fn differences_from_a_native_build_give_no_verdict() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn an_edit_of_a_path_dependency_outside_the_workspace_is_built() {
     let session = Session::new();
     let manifest =
@@ -112,6 +119,7 @@ fn a_gap_of_wasi_gives_no_verdict_even_if_the_program_handles_it() {
 }
 
 #[test]
+#[ignore = "suite: rust-programs"]
 fn parking_lot_parks_wakes_and_times_out() {
     let session = Session::new();
     let test = "test -w echo --node-count 1 --time-limit 2 --scheduling-jitter 1 --seeds 10 --strict=answers --program {}";

@@ -2,18 +2,22 @@
 
 use std::process::Command;
 
+use glomers_test_support::process::output_within;
+use glomers_test_support::tools::with_language;
+use glomers_test_support::{host_executable, root};
+
 use super::sockets::with_debian_sources;
 use super::{Session, source};
-use crate::process::output_within;
-use crate::support::{PATIENCE, root, when_installed};
+use crate::support::PATIENCE;
 
 fn on_counter(session: &Session, status: i32, words: &str) -> String {
     session.expect(status, &format!("{words} --seed 1 --program {{}}"), &source("counter/host.toml"))
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_server_gets_its_configuration_may_start_slowly_and_keeps_its_client() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         on_counter(&session, 0, "test --check-determinism --liveness --nemesis kill,pause,partition");
         let log = session.latest("node-logs/n1.log");
@@ -29,8 +33,9 @@ fn a_server_gets_its_configuration_may_start_slowly_and_keeps_its_client() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn each_fault_of_a_machine_breaks_only_the_server_that_ignores_it() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         for (fault, design, status, expected) in [
             ("kill", "no-sync", 1, "Duplicate ID"),
             ("kill-process", "no-sync", 0, "connection refused"),
@@ -52,8 +57,9 @@ fn each_fault_of_a_machine_breaks_only_the_server_that_ignores_it() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_failure_that_is_not_the_servers_gives_no_verdict() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         for (design, cause) in [
             (
                 "needs-internet",
@@ -86,14 +92,15 @@ fn a_mistake_in_the_server_table_is_named_before_anything_is_built() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn the_debugger_injects_the_faults_of_a_machine() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         on_counter(&session, 0, "test --node-count 1 --time-limit 3");
         let script =
             r#"printf 'go 1\nreset n0\nbit-flip n0\ntruncate n0\n' | "$0" debug store/latest --terminal"#;
         let mut command = Command::new("sh");
-        command.current_dir(session.path()).args(["-c", script, env!("CARGO_BIN_EXE_host")]);
+        command.current_dir(session.path()).args(["-c", script, host_executable()]);
         let text = String::from_utf8(output_within(&mut command, PATIENCE).stdout).unwrap();
         for branch in ["branch 1: reset n0", "branch 2: bit-flip n0", "branch 3: truncate n0"] {
             assert!(text.contains(branch), "{text}");
@@ -102,8 +109,9 @@ fn the_debugger_injects_the_faults_of_a_machine() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
-    with_debian_sources(|_, host| {
+    with_debian_sources("github.com/hashicorp/raft", |_, host| {
         let example = root().join("plugins/third-party/servers/hashicorp-raft/host.toml");
         host(
             0,
@@ -119,9 +127,9 @@ fn hashicorp_raft_passes_a_hunt_on_its_own_time_scale() {
 }
 
 #[test]
-#[ignore = "compiles etcd and NATS; see plugins/third-party/servers/README.md"]
+#[ignore = "suite: go-large-servers"]
 fn large_servers_are_deterministic_and_their_scenarios_fail() {
-    with_debian_sources(|session, host| {
+    with_debian_sources("go.etcd.io/etcd", |session, host| {
         for (server, flags) in [
             ("hashicorp-raft", "--time-limit 20 --nemesis-interval 3"),
             ("etcd", "--time-limit 20 --nemesis-interval 3"),

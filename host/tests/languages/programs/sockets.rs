@@ -3,10 +3,14 @@
 use std::path::Path;
 use std::process::Command;
 
+use glomers_test_support::chromium::Browser;
+use glomers_test_support::host_executable;
+use glomers_test_support::process::output_within;
+use glomers_test_support::tools;
+use glomers_test_support::tools::with_language;
+
 use super::{Session, source};
-use crate::chromium::{self, Browser};
-use crate::process::output_within;
-use crate::support::{PATIENCE, root, when_installed};
+use crate::support::PATIENCE;
 
 /// Runs `host` on the register, which replicates over the transport that `arguments` select.
 fn on_register(session: &Session, status: i32, words: &str, arguments: &str) -> String {
@@ -15,17 +19,16 @@ fn on_register(session: &Session, status: i32, words: &str, arguments: &str) -> 
 }
 
 /// Runs `check` with a function that runs `host` on Debian's Go sources, checks its exit status, and returns its output.
-pub(super) fn with_debian_sources(check: impl FnOnce(&Session, &dyn Fn(i32, &str, &Path) -> String)) {
-    let sources = root().join("target/go-sources/usr/share/gocode");
-    if !sources.is_dir() {
-        return crate::tools::skip(
-            "Debian's Go sources are not in target/go-sources; .ci/tools.sh installs them",
-        );
-    }
-    when_installed("go", |_| {
+/// The sources must include `package`.
+pub(super) fn with_debian_sources(
+    package: &str,
+    check: impl FnOnce(&Session, &dyn Fn(i32, &str, &Path) -> String),
+) {
+    let sources = tools::go_sources(package);
+    with_language("go", |_| {
         let session = Session::new();
         check(&session, &|status, words, program| {
-            let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+            let mut command = Command::new(host_executable());
             command.current_dir(session.path()).env("GO111MODULE", "off").env("GOPATH", &sources);
             let output =
                 output_within(command.args(words.split(' ')).arg("--program").arg(program), PATIENCE);
@@ -37,8 +40,9 @@ pub(super) fn with_debian_sources(check: impl FnOnce(&Session, &dyn Fn(i32, &str
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_bugs() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let faults = "partition,kill,pause,loss,duplicate,reset,kill-process";
         let test = format!(
@@ -58,13 +62,14 @@ fn the_register_is_valid_and_repeatable_on_each_transport_and_a_hunt_finds_its_b
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn rounds_that_hold_and_repeat_segments_replay_byte_for_byte() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         for seed in 1000..1012 {
             let session = Session::new();
             let flags = "--swarm --strategies --nemesis partition,kill,pause,duplicate,reset --no-report";
             let words = format!("test {flags} -w lin-kv --node-count 3 --seed {seed} --program");
-            let mut command = Command::new(env!("CARGO_BIN_EXE_host"));
+            let mut command = Command::new(host_executable());
             command.current_dir(session.path()).args(words.split(' ')).arg(source("register"));
             let status = output_within(&mut command, PATIENCE).status.code().unwrap();
             let journal = session.latest("journal.jsonl");
@@ -75,13 +80,13 @@ fn rounds_that_hold_and_repeat_segments_replay_byte_for_byte() {
 }
 
 #[test]
+#[ignore = "suite: go-servers browser"]
 fn the_report_lists_connections_and_hides_their_segments() {
-    when_installed("go", |_| {
-        let Some(name) = chromium::installed() else { return };
+    with_language("go", |_| {
         let session = Session::new();
         let test = "test --time-limit 10 --rate 30 --values 2 --nemesis partition,reset --nemesis-interval 1";
         on_register(&session, 0, test, "-transport http");
-        let mut browser = Browser::open(name, &session.path().join("store/latest/report.html"));
+        let mut browser = Browser::open(&session.path().join("store/latest/report.html"));
         let summary = browser.text("#pane-connections");
         assert!(summary.contains(" stalled,") && summary.contains(" reset"), "{summary}");
         assert!(browser.text("#pane-messages").contains("segments hidden"));
@@ -92,20 +97,22 @@ fn the_report_lists_connections_and_hides_their_segments() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn connections_pass_nettest_and_carry_tls() {
-    with_debian_sources(|session, host| {
+    with_debian_sources("golang.org/x/net/nettest", |session, host| {
         host(0, "test -w echo --node-count 2 --time-limit 20 --rate 2 --seed 1", &source("nettest"));
         assert!(session.latest("node-logs/n0.log").contains("all connections passed"));
     });
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn outside_the_simulator_no_address_of_another_machine_is_used() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let mut command = Command::new("sh");
         let init =
             r#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
-        command.args(["-c", r#"echo "$2" | "$0" --program "$1""#, env!("CARGO_BIN_EXE_host")]);
+        command.args(["-c", r#"echo "$2" | "$0" --program "$1""#, host_executable()]);
         let output = output_within(command.arg(source("register")).arg(init), PATIENCE);
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(!output.status.success() && text.contains("only in the simulator"), "{text}");

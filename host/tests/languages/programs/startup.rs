@@ -4,12 +4,13 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use glomers_test_support::chromium::Browser;
+use glomers_test_support::host_executable;
+use glomers_test_support::process::Process;
+use glomers_test_support::tools::with_language;
 use host::{Simulation, SimulationError};
 
 use super::{Session, snapshot, source};
-use crate::chromium::{self, Browser};
-use crate::process::Process;
-use crate::support::when_installed;
 
 fn table() -> PathBuf {
     source("startup/host.toml")
@@ -29,8 +30,9 @@ fn assert_contains(text: &str, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_failed_start_gets_a_diagnosis_and_its_evidence() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let loopback = "n0 listens only on the loopback address 127.0.0.1:7000";
         for (flags, expected) in [
             (
@@ -78,8 +80,9 @@ fn a_failed_start_gets_a_diagnosis_and_its_evidence() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_hunt_searches_only_if_the_server_serves_without_faults() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let hunt = "hunt --no-report --runs 1 --for 1h --nemesis pause";
         for (flags, expected) in [
             (
@@ -102,8 +105,9 @@ fn a_hunt_searches_only_if_the_server_serves_without_faults() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_server_starts_on_a_fast_processor() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         run(&session, 0, "test --no-report", "--env MISTAKE=sleeps --scheduling-jitter 200");
         assert_contains(&session.latest("node-logs/n0.log"), &["slept for 1s"]);
@@ -111,8 +115,9 @@ fn a_server_starts_on_a_fast_processor() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn the_time_limit_ends_the_runs_before_a_hunt_without_a_verdict() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let text = run(
             &Session::new(),
             2,
@@ -124,8 +129,9 @@ fn the_time_limit_ends_the_runs_before_a_hunt_without_a_verdict() {
 }
 
 #[test]
+#[ignore = "suite: go-servers browser"]
 fn an_operation_names_its_server_and_the_logs_open_at_the_violation() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let scenario = r#"{"test":"-w unique-ids --node-count 2 --time-limit 2 --env MISTAKE=repeats","schedule":[
             {"at":0.1,"node":"n0","f":"generate"},{"at":0.5,"node":"n1","f":"generate"}]}"#;
@@ -136,8 +142,7 @@ fn an_operation_names_its_server_and_the_logs_open_at_the_violation() {
         let redirected = text.lines().find(|line| line.contains("n1: generate"));
         assert!(redirected.is_some_and(|line| line.ends_with("answered by n0)")), "{text}");
 
-        let Some(chromium) = chromium::installed() else { return };
-        let mut browser = Browser::open(chromium, &page);
+        let mut browser = Browser::open(&page);
         assert_contains(&browser.text("#pane-logs .scroll"), &["0.500 s"]);
         browser.eval("select({ kind: 'op', id: 1 })");
         assert_contains(&browser.text("#detail").replace('\n', ""), &["noden1", "answered byn0"]);
@@ -146,8 +151,9 @@ fn an_operation_names_its_server_and_the_logs_open_at_the_violation() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_simulation_runs_a_server() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         let simulation = Simulation::program(table()).store(session.path());
         simulation.seeds(1..=1).unwrap();
@@ -163,15 +169,15 @@ fn a_simulation_runs_a_server() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn dev_watches_the_server_its_client_its_files_and_its_table() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let (session, original) = (Session::new(), source("startup"));
         for (path, bytes) in snapshot(&original) {
             let name = path.strip_prefix(&original).unwrap().to_str().unwrap();
             session.write(name, str::from_utf8(&bytes).unwrap());
         }
-        let mut dev =
-            Process::start(Command::new(env!("CARGO_BIN_EXE_host")).arg("dev").current_dir(session.path()));
+        let mut dev = Process::start(Command::new(host_executable()).arg("dev").current_dir(session.path()));
         let mut hear = |expected: &str| while !dev.hear().contains(expected) {};
         hear("all pass");
         // The server is built before its client, so each change hides the result of the one before.

@@ -1,6 +1,7 @@
 //! The process model: what a crash leaves of files, how input falls into reads, and which model a schedule replays under.
 
-use super::super::support::when_installed;
+use glomers_test_support::tools::with_language;
+
 use super::{Session, source};
 
 /// Runs `host` on a design of `system.rs`, checks the exit status, and returns the output.
@@ -11,7 +12,7 @@ fn expect(session: &Session, status: i32, words: &str, design: &str) -> String {
 
 #[test]
 fn a_default_hunt_finds_each_durability_bug() {
-    when_installed("rust", |_| {
+    with_language("rust", |_| {
         for design in ["no-sync", "no-directory-sync", "no-parent-sync", "wrong-file", "rewrite-in-place"] {
             let session = Session::new();
             let text = expect(&session, 1, "hunt --runs 2000 --first", design);
@@ -24,7 +25,7 @@ fn a_default_hunt_finds_each_durability_bug() {
 
 #[test]
 fn a_default_hunt_passes_durable_programs_and_does_not_kill_one_that_only_logs() {
-    when_installed("rust", |_| {
+    with_language("rust", |_| {
         for (design, is_killed) in [("rename", true), ("append", true), ("log-only", false)] {
             let text = expect(&Session::new(), 0, "hunt --runs 100", design);
             assert_eq!(
@@ -38,7 +39,7 @@ fn a_default_hunt_passes_durable_programs_and_does_not_kill_one_that_only_logs()
 
 #[test]
 fn lines_share_a_read_on_an_idle_machine_and_after_a_pause() {
-    when_installed("rust", |_| {
+    with_language("rust", |_| {
         let session = Session::new();
         for load in
             ["--rate 2000 --time-limit 2", "--rate 20 --time-limit 5 --nemesis pause --nemesis-interval 0.5"]
@@ -52,7 +53,7 @@ fn lines_share_a_read_on_an_idle_machine_and_after_a_pause() {
 
 #[test]
 fn a_long_line_spans_reads_and_a_schedule_replays_under_its_own_model() {
-    when_installed("rust", |_| {
+    with_language("rust", |_| {
         let session = Session::new();
         let replay = |status, flags: &str| {
             session.write("run.json", &session.latest("schedule.json").replace(flags, ""));

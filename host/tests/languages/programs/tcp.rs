@@ -1,7 +1,8 @@
 //! What programs meet on a real machine: short reads, timeouts, half-open connections and the stubs of their packages.
 
+use glomers_test_support::tools::with_language;
+
 use super::{Session, source};
-use crate::support::when_installed;
 
 const FLAGS: &str = "-w echo --node-count 2";
 
@@ -22,8 +23,9 @@ fn with_fault(session: &Session, status: i32, flags: &str, fault: &str) -> Strin
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn only_a_program_that_takes_a_read_for_a_message_fails() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let session = Session::new();
         for (design, size, model, status) in [
             ("read-full", 5000, 3, 0),
@@ -44,8 +46,9 @@ fn only_a_program_that_takes_a_read_for_a_message_fails() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn keepalive_and_a_dial_time_out_and_a_restart_leaves_a_connection_half_open() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         let on_n0 =
             |fault: &str, until: u32| format!(r#""fault": "{fault}", "nodes": ["n0"], "until": {until}"#);
         let dial = "after 2m7s: dial tcp 10.0.0.1:7000: connect: connection timed out";
@@ -67,8 +70,9 @@ fn keepalive_and_a_dial_time_out_and_a_restart_leaves_a_connection_half_open() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn the_disk_and_the_processor_are_slow_only_under_load() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         // This program is no server, so its processor is fast only once it has used the network.
         for (slowness, is_first_fast) in
             [("--sync-latency 40", true), ("--sync-latency 1 --scheduling-jitter 200", false)]
@@ -85,8 +89,9 @@ fn the_disk_and_the_processor_are_slow_only_under_load() {
 }
 
 #[test]
+#[ignore = "suite: go-servers"]
 fn a_failure_after_the_stub_of_a_package_has_no_verdict_unless_the_stub_was_harmless() {
-    when_installed("go", |_| {
+    with_language("go", |_| {
         for (design, status, expected) in [
             ("fatal-stub", 255, "a feature that WASI lacks"),
             ("silent-stub", 255, "does not provide on WebAssembly"),

@@ -1,5 +1,7 @@
 //! Small compressed files that expand beyond the memory, and other encodings of ordinary ones.
 
+use glomers_test_support::host_executable;
+
 use super::{check, pair, told};
 
 #[test]
@@ -29,7 +31,7 @@ fn input_beyond_the_memory_limit_is_refused() {
         [frame(start), frame(&repeated.repeat((1 << 20) / repeated.len())).repeat(megabytes), frame(end)]
             .concat()
     };
-    let run = super::super::support::test("-w echo --plugin echo --time-limit 1 --seed 1 --no-report");
+    let run = glomers_test_support::runs::test("-w echo --plugin echo --time-limit 1 --seed 1 --no-report");
     let folder = run.store.path().join("latest");
     let op = r#"{"process":0,"type":"invoke","f":"write","value":["#;
     for (name, command, bytes) in [
@@ -47,10 +49,7 @@ fn input_beyond_the_memory_limit_is_refused() {
     ] {
         fs::write(folder.join(name), bytes).unwrap();
         let script = format!("ulimit -d 150000; exec \"$0\" {command}");
-        let host = Command::new("sh")
-            .args(["-c", &script, env!("CARGO_BIN_EXE_host")])
-            .current_dir(&folder)
-            .output();
+        let host = Command::new("sh").args(["-c", &script, host_executable()]).current_dir(&folder).output();
         let (status, _, stderr) = told(&host.unwrap());
         assert!(status == 255 && stderr.contains("exceeds the memory limit"), "{name}: {stderr}");
     }

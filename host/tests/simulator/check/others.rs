@@ -1,6 +1,7 @@
 //! Histories of tests that the bench does not run: each checker refuses what it must, and accepts the same without it.
 
-use super::super::support::test;
+use glomers_test_support::runs::test;
+
 use super::{check, judged, pair, told};
 
 /// Operations one after the other, each with its value when it was asked for and when it was done.

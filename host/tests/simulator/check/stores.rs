@@ -4,9 +4,10 @@ use std::fs;
 use std::process::Command;
 
 use glomers_checker::history::Value;
+use glomers_test_support::host_executable;
+use glomers_test_support::runs::test;
 use tempfile::TempDir;
 
-use super::super::support::test;
 use super::{check, judged, pair, told};
 
 /// A store with one run of a workload that has these files. Returns the run's folder too.
@@ -137,7 +138,7 @@ fn history_edn_gives_the_results_of_the_run() {
 
         let folder = run.store.path().join("latest");
         fs::remove_file(folder.join("history.edn")).unwrap();
-        Command::new(env!("CARGO_BIN_EXE_host")).args(["report", "--edn"]).arg(&folder).output().unwrap();
+        Command::new(host_executable()).args(["report", "--edn"]).arg(&folder).output().unwrap();
         assert_eq!(run.file("history.edn"), edn);
     }
 }

@@ -15,20 +15,10 @@ use bindings::glomers::node::host::Level;
 use bindings::glomers::node::kv::Store;
 use bindings::glomers::node::{disk, host, kv, oracle};
 
-#[allow(missing_docs)]
-mod bindings {
-    wit_bindgen::generate!({
-        inline: "package test:puppet; world puppet {
-            include glomers:node/plugin@0.1.1;
-            include glomers:node/expirable@0.1.1;
-            include glomers:node/migratable@0.1.1;
-            include glomers:node/inspectable@0.1.1;
-        }",
-        path: "../../../../wit/node.wit",
-        world: "test:puppet/puppet",
-        generate_all,
-    });
-}
+// `host/tests/bindings.rs` generates it.
+#[allow(missing_docs, clippy::all)]
+#[rustfmt::skip]
+mod bindings;
 
 struct Puppet;
 

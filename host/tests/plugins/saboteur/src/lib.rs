@@ -15,10 +15,10 @@ use bindings::glomers::node::host;
 use lean::Lean;
 use server::{Refused, Server};
 
-#[allow(missing_docs)]
-mod bindings {
-    wit_bindgen::generate!({ path: "../../../../wit/node.wit", world: "plugin" });
-}
+// `host/tests/bindings.rs` generates it.
+#[allow(missing_docs, clippy::all)]
+#[rustfmt::skip]
+mod bindings;
 
 thread_local! {
     static SERVER: RefCell<Server> = RefCell::default();

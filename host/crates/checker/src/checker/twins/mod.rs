@@ -17,12 +17,12 @@ use proptest::prelude::*;
 use super::verdict::Explain;
 use crate::history::{History, written};
 
-/// As many histories as the environment says, or ten thousand.
+/// `PROPTEST_CASES` histories. The default is lower in the unoptimized build that `cargo test` runs, which has debug assertions.
 pub(super) fn cases() -> ProptestConfig {
     let config = ProptestConfig { failure_persistence: None, ..ProptestConfig::default() };
     match std::env::var_os("PROPTEST_CASES") {
         Some(_) => config,
-        None => ProptestConfig { cases: 10_000, ..config },
+        None => ProptestConfig { cases: if cfg!(debug_assertions) { 500 } else { 10_000 }, ..config },
     }
 }
 

@@ -293,6 +293,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[cfg_attr(debug_assertions, ignore = "suite: checker")]
         fn a_list_in_pieces_is_the_same_list(mut lists in prop::collection::vec(prop::collection::vec(any_value(), 0..300), 1..4)) {
             lists.push(lists[0].clone());
             let plain: Vec<Value> = lists.into_iter().map(Value::List).collect();

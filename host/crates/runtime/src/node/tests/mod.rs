@@ -5,13 +5,10 @@ mod calls;
 mod expiry;
 mod holding;
 mod inspect;
-#[path = "../../../../../tests/support/plugin_profile.rs"]
-mod plugin_profile;
 mod rollback;
 mod swap;
 
 use std::collections::VecDeque;
-use std::path::Path;
 use std::sync::OnceLock;
 
 use glomers_protocol::Envelope;
@@ -77,12 +74,7 @@ fn puppet() -> &'static Plugin {
 
 fn puppet_file() -> &'static Vec<u8> {
     static FILE: OnceLock<Vec<u8>> = OnceLock::new();
-    FILE.get_or_init(|| {
-        let place = tempfile::tempdir().expect("a directory");
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/plugins/puppet");
-        let built = glomers_toolchains::one(&source, Some(place.path())).expect("the puppet compiles");
-        std::fs::read(built.wasm).expect("it can be read")
-    })
+    FILE.get_or_init(|| glomers_test_support::plugins::component("puppet"))
 }
 
 fn old_guest() -> Plugin {

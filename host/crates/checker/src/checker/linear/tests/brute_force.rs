@@ -154,6 +154,7 @@ fn on_a_mutex(decisions: &[(u64, bool, u8)]) -> Vec<String> {
 }
 
 #[test]
+#[cfg_attr(debug_assertions, ignore = "suite: checker")]
 fn a_hundred_workers_and_fifty_open_calls_on_one_register_are_no_obstacle() {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     let mut decision = |place: usize| {

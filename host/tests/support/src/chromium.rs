@@ -41,22 +41,18 @@ pub struct Browser {
     _profile: TempDir,
 }
 
-/// The path of the browser. If there is none, the test is skipped, or fails under CI.
-pub fn installed() -> Option<&'static str> {
-    super::tools::browser()
-}
-
 impl Browser {
     /// Starts a browser and opens a file with a page that draws itself.
-    pub fn open(name: &str, page: &Path) -> Browser {
-        Browser::visit(name, &format!("file://{}", page.display()))
+    pub fn open(page: &Path) -> Browser {
+        Browser::visit(&format!("file://{}", page.display()))
     }
 
     /// The same with a page at any address, on a laptop's screen.
-    pub fn visit(name: &str, address: &str) -> Browser {
+    pub fn visit(address: &str) -> Browser {
         let profile = tempfile::tempdir().expect("a directory");
         let mut child = Command::new("sh")
-            .args(["-c", PIPED, name])
+            .args(["-c", PIPED])
+            .arg(crate::tools::browser())
             .args(FLAGS)
             .arg(format!("--user-data-dir={}", profile.path().display()))
             .arg("about:blank")

@@ -1,5 +1,5 @@
-//! The correct designs in `host/tests/programs/grading/designs`, and the mistakes that are made in them. `NAME.toml` in this directory
-//! describes `NAME.js`. The benchmark and a test both include this file.
+//! The correct designs in `host/tests/programs/grading/designs`, and the mistakes that are made in them. `NAME.toml` in
+//! `host/benches/mistakes` describes `NAME.js`.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -16,6 +16,7 @@ pub struct Design {
     pub name: String,
     /// The challenges that it must pass.
     pub passes: Vec<String>,
+    /// The mistakes that can be made in it.
     #[serde(default)]
     pub mistakes: Vec<Mistake>,
 }
@@ -76,9 +77,9 @@ impl Design {
     }
 }
 
-/// The files of a directory of this crate, in order.
+/// The files of a directory of the `host` crate, in order.
 fn list(directory: &str) -> Result<Vec<PathBuf>> {
-    let entries = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(directory))?;
+    let entries = fs::read_dir(crate::root().join("host").join(directory))?;
     let mut files = entries.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
     files.sort();
     Ok(files)

@@ -1,8 +1,5 @@
 //! Processes in tests. No test waits for one for ever: it gives up at some point, and says what it waited for.
 
-// Each test binary includes this file, and needs a part of it.
-#![allow(dead_code)]
-
 use std::io::{BufRead, BufReader, Read, Write};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
@@ -126,9 +123,7 @@ impl Process {
     /// The most memory that the process has had, in bytes.
     #[cfg(target_os = "linux")]
     pub fn peak_memory(&self) -> u64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.id())).expect("it runs");
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).expect("a process has memory");
-        peak.trim().trim_end_matches(" kB").parse::<u64>().expect("a number") << 10
+        peak_memory(self.child.id()).expect("the process runs")
     }
 
     /// Sends a signal.
@@ -180,6 +175,13 @@ impl Drop for Process {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+/// The peak resident memory of a running process in bytes, on Linux.
+pub fn peak_memory(process: u32) -> Option<u64> {
+    let status = std::fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
+    Some(peak.split_whitespace().next()?.parse::<u64>().ok()? << 10)
 }
 
 /// Repeats an attempt until it succeeds.

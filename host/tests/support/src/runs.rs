@@ -1,13 +1,12 @@
 //! Running `host test` and looking at what came out.
 
-use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
-use std::sync::OnceLock;
 
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::environment::once;
+use crate::host_executable;
+use crate::plugins::plugins;
 
 /// What "everything" means, in the tests and in `plugins/README.md`.
 pub const EVERYTHING: &str = "partition,one-way,pause,loss,duplicate,slow,skew";
@@ -59,24 +58,6 @@ impl Finished {
     }
 }
 
-/// The plugins of the workspace, built once, and where those of the tests are.
-pub fn plugins() -> &'static Path {
-    static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| {
-        once::per_run("plugins", || {
-            let host = Path::new(env!("CARGO_MANIFEST_DIR"));
-            glomers_toolchains::workspace(host).expect("the plugins compile");
-            let place = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join("plugins");
-            for plugin in ["saboteur", "clerk", "forgetful", "guarded", "operated"] {
-                let built = glomers_toolchains::one(&host.join("tests/plugins").join(plugin), Some(&place));
-                built.unwrap_or_else(|error| panic!("{plugin}: {error:#}"));
-            }
-            place.display().to_string()
-        })
-        .into()
-    })
-}
-
 /// Runs `host test` with these words, in a store of its own.
 pub fn test(words: &str) -> Finished {
     test_with(&words.split_whitespace().collect::<Vec<_>>())
@@ -84,9 +65,8 @@ pub fn test(words: &str) -> Finished {
 
 /// The same, when a word contains white space.
 pub fn test_with(words: &[&str]) -> Finished {
-    plugins();
     let store = tempfile::tempdir().expect("a directory");
-    let output = Command::new(env!("CARGO_BIN_EXE_host"))
+    let output = Command::new(host_executable())
         .args(["test", "--store"])
         .arg(store.path())
         .args(words)

@@ -24,7 +24,8 @@ impl Promise {
         struct File {
             promise: Vec<Promise>,
         }
-        let file: File = toml::from_str(include_str!("../promises.toml")).expect("it is a list of promises");
+        let file: File =
+            toml::from_str(include_str!("../../promises.toml")).expect("it is a list of promises");
         file.promise
     }
 }

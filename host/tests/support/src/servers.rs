@@ -1,8 +1,5 @@
 //! NATS servers for tests and benches, with the configuration that people are given to copy.
 
-// Each binary includes this file, and needs a part of it.
-#![allow(dead_code)]
-
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::Command;
@@ -32,7 +29,7 @@ pub struct Servers {
 impl Servers {
     /// Starts one server, or several that know each other.
     pub fn start(program: Found, count: usize) -> Servers {
-        Servers::with_config(program, count, include_str!("../../docs/cluster/nats.conf"))
+        Servers::with_config(program, count, include_str!("../../../docs/cluster/nats.conf"))
     }
 
     /// The same with another configuration.

@@ -3,25 +3,21 @@
 //! A test process starts with a `PATH` that has Rust, the C compiler and basic utilities, and without the host's installed toolchains.
 //! Its tests share these variables, so there every declaration reports the tool as absent, as on a new machine. The first one also
 //! runs the test again in a process of its own, where declarations extend `PATH`, and fails if that run fails.
-//! A test whose tool is not installed says that it was skipped. If `CI` is set, it fails.
-
-// Each test target needs only a part of this file.
-#![allow(dead_code)]
+//! Only a test of the second [tier](crate::tier) can declare a tool. It fails if the tool is not installed.
 
 use std::cell::Cell;
 use std::ffi::OsString;
-use std::fmt::Display;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::Write;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{LazyLock, Mutex};
-use std::{env, fs, thread};
+use std::{env, fs};
 
 use glomers_toolchains::{Found, Language, Tool};
 
-use super::environment::once::{RUN, RUN_VARIABLE};
+use crate::once::{RUN, RUN_VARIABLE};
+use crate::{root, scratch, tier};
 
 /// The programs that need no declaration: Rust, and the utilities of a minimal Linux or macOS.
 const BASIC: &str = "cargo cargo-clippy cargo-fmt clippy-driver rustc rustdoc rustfmt rustup sccache \
@@ -37,23 +33,31 @@ const BROWSERS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "c
 
 const TOOLCHAINS_VARIABLE: &str = "GLOMERS_TOOLCHAINS";
 
+/// Marks a process that runs one test for another test process.
+const OWN_PROCESS_VARIABLE: &str = "GLOMERS_TEST_OWN_PROCESS";
+
+/// How to get a missing tool.
+const ADVICE: &str = "`.ci/run --all` installs the tools of all tests";
+
 /// Where the machine has its tools.
 #[derive(Hash)]
 struct Machine {
     path: OsString,
     toolchains: PathBuf,
+    cargo: PathBuf,
 }
 
 static MACHINE: LazyLock<Machine> = LazyLock::new(|| Machine {
     path: env::var_os("PATH").unwrap_or_default(),
     toolchains: glomers_toolchains::directory(),
+    cargo: env!("CARGO").into(),
 });
 
 /// The names of the languages and tools that are declared. Each is also a directory of `PATH`.
 static DECLARED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 
 /// Hides every tool that needs a declaration. This must run before `main`.
-pub fn hide_all() {
+pub(crate) fn hide_all() {
     for (name, program) in BASIC.split(' ').filter_map(|name| Some((name, on_machine(name)?))) {
         link(&directory("basic").join(name), &program);
     }
@@ -64,24 +68,34 @@ pub fn hide_all() {
     for name in BROWSERS {
         with_machine_path("browsers", name);
     }
+    let mut cargo = MACHINE.cargo.clone();
+    if !tier::runs_second_tier() {
+        cargo = directory("cargo-guard").join("cargo");
+        script(&cargo, &tier::cargo_guard(&quoted(&MACHINE.cargo), &quoted(root())));
+        DECLARED.lock().unwrap().push("cargo-guard".to_owned());
+    }
+    // SAFETY: this runs before `main`.
+    unsafe { env::set_var("CARGO", cargo) };
     show_declared();
 }
 
-/// Runs `check` with the tools of a language, if they are installed.
+/// Runs `check` with the tools of a language. For Rust, that only adds Cargo to the few tests of the first tier that may compile with it.
 pub fn with_language(name: &str, check: impl FnOnce(&'static Language)) {
     let language = Language::named(name).unwrap_or_else(|| panic!("{name} is not a language"));
     if name == "rust" {
-        return check(language);
+        if tier::runs_second_tier() || !tier::may_call_cargo() || enter_own_process() {
+            check(language);
+        }
+        return;
     }
+    tier::assert_suite_of(name);
     if !enter_own_process() {
         return;
     }
     let mut names = vec![name];
     for tool in language.tools {
-        match search_machine(|| language.require(tool)) {
-            Ok(found) => offer_tool(tool, &found),
-            Err(missing) => return skip(missing),
-        }
+        let found = search_machine(|| language.require(tool));
+        offer_tool(tool, &found.unwrap_or_else(|missing| panic!("{missing}")));
         names.push(tool.name);
     }
     declare(&names);
@@ -100,9 +114,11 @@ pub fn is_declared(language: &str) -> bool {
     language == "rust" || DECLARED.lock().unwrap().iter().any(|name| name == language)
 }
 
-/// Declares a program for the rest of the test. Returns whether it succeeds with `arguments`; `advice` says how to install it.
+/// Declares a program for the rest of the test. It must succeed with `arguments`; `advice` says how to install it.
+/// Returns whether this process is to run the rest.
 #[must_use]
 pub fn program(name: &str, arguments: &[&str], advice: &str) -> bool {
+    tier::assert_second_tier(name);
     if !enter_own_process() {
         return false;
     }
@@ -111,55 +127,51 @@ pub fn program(name: &str, arguments: &[&str], advice: &str) -> bool {
         declare(&[name]);
         Command::new(name).args(arguments).output().is_ok_and(|output| output.status.success())
     });
-    if !works {
-        skip(format_args!("`{name} {}` does not work; {advice}", arguments.join(" ")));
-    }
-    works
+    assert!(works, "`{name} {}` does not work; {advice}", arguments.join(" "));
+    true
 }
 
-/// Declares `python3` for the rest of the test, and returns whether it is installed.
+/// Declares `python3` for the rest of the test. Returns whether this process is to run the rest.
 #[must_use]
 pub fn python() -> bool {
     program("python3", &["--version"], "install Python")
 }
 
-/// Declares the NATS server for the rest of the test, and returns it if it is installed.
+/// Declares the NATS server for the rest of the test. Returns it if this process is to run the rest.
 pub fn nats() -> Option<Found> {
+    tier::assert_second_tier("the NATS server");
     if !enter_own_process() {
         return None;
     }
-    let found =
-        search_machine(|| glomers_toolchains::nats::require("tests over NATS need")).map_err(skip).ok()?;
+    let found = search_machine(|| glomers_toolchains::nats::require("tests over NATS need"));
+    let found = found.unwrap_or_else(|missing| panic!("{missing}"));
     offer_tool(&glomers_toolchains::nats::SERVER, &found);
     declare(&[glomers_toolchains::nats::SERVER.name]);
     Some(found)
 }
 
-/// The path of Chromium, if it is installed. Only the test starts it, so it never appears on `PATH`.
-pub fn browser() -> Option<&'static str> {
+/// The path of Chromium. Only the test starts it, so it never appears on `PATH`.
+pub(crate) fn browser() -> &'static Path {
     static FOUND: LazyLock<Option<PathBuf>> = LazyLock::new(|| {
         let runs = |script: &PathBuf| Command::new(script).arg("--version").output();
         let mut scripts = BROWSERS.iter().map(|name| directory("browsers").join(name));
         scripts.find(|script| runs(script).is_ok_and(|output| output.status.success()))
     });
-    if FOUND.is_none() {
-        skip("Chromium is not on PATH");
-    }
-    FOUND.as_ref()?.to_str()
+    tier::assert_second_tier("Chromium");
+    FOUND.as_ref().unwrap_or_else(|| panic!("Chromium is not on PATH; {ADVICE}"))
 }
 
-/// Reports that the running test is skipped, or fails it if `CI` is set.
-pub fn skip(reason: impl Display) {
-    assert!(env::var_os("CI").is_none(), "{reason}");
-    let thread = thread::current();
-    // The test harness would capture `eprintln!`.
-    writeln!(std::io::stderr(), "skipped: {}: {reason}", thread.name().unwrap_or("a test"))
-        .expect("stderr is open");
+/// The GOPATH with Debian's Go sources, which must include `package`.
+pub fn go_sources(package: &str) -> PathBuf {
+    tier::assert_second_tier("Debian's Go sources");
+    let sources = root().join("target/go-sources/usr/share/gocode");
+    assert!(sources.join("src").join(package).is_dir(), "{package} is not in target/go-sources; {ADVICE}");
+    sources
 }
 
 /// Whether this process runs only one test, for the test process that started it.
 pub fn is_own_process() -> bool {
-    env::var_os(RUN_VARIABLE).is_some()
+    env::var_os(OWN_PROCESS_VARIABLE).is_some()
 }
 
 /// Returns whether this is the test's own process. If it is not, the first call runs the test in one.
@@ -172,12 +184,18 @@ fn enter_own_process() -> bool {
 }
 
 fn run_in_own_process() {
-    let thread = thread::current();
-    let test = thread.name().expect("declare tools in the test's own thread");
     // A pipe would stay open for as long as any descendant lives.
     let log = tempfile::NamedTempFile::new().unwrap();
     let status = Command::new(env::current_exe().unwrap())
-        .args([test, "--exact", "--include-ignored", "--no-capture", "--quiet", "--color=never"])
+        .args([
+            &tier::test_name(),
+            "--exact",
+            "--include-ignored",
+            "--no-capture",
+            "--quiet",
+            "--color=never",
+        ])
+        .env(OWN_PROCESS_VARIABLE, "1")
         .env(RUN_VARIABLE, &*RUN)
         .env("PATH", &MACHINE.path)
         .env(TOOLCHAINS_VARIABLE, &MACHINE.toolchains)
@@ -189,9 +207,6 @@ fn run_in_own_process() {
     let output = String::from_utf8_lossy(&fs::read(log.path()).unwrap()).into_owned();
     let has_passed = status.success() && output.contains("test result: ok. 1 passed;");
     assert!(has_passed, "the test failed in its own process ({status}):\n{output}");
-    for line in output.lines().filter(|line| line.starts_with("skipped: ")) {
-        writeln!(std::io::stderr(), "{line}").expect("stderr is open");
-    }
     print!("{output}");
 }
 
@@ -227,7 +242,7 @@ fn set_variables(path: OsString, toolchains: &Path) {
 fn directory(name: &str) -> PathBuf {
     let mut hasher = DefaultHasher::new();
     MACHINE.hash(&mut hasher);
-    Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("tools/{:x}/{name}", hasher.finish()))
+    scratch().join(format!("tools/{:x}/{name}", hasher.finish()))
 }
 
 fn on_machine(name: &str) -> Option<PathBuf> {

@@ -1,8 +1,5 @@
 //! A plain NATS client, as a user's program would have. It knows nothing about fragments.
 
-// Each binary includes this file, and needs a part of it.
-#![allow(dead_code)]
-
 use glomers_drivers::cluster::{Access, runtime};
 use serde_json::Value;
 

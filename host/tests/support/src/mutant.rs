@@ -1,6 +1,6 @@
 //! The mutants of the bug bench: plugins of ours with one realistic mistake each. They are patches,
 //! `host/benches/bugs/<plugin>/*.patch`, so that the real code stays clean; each has a scenario beside it that proves it
-//! wrong. Here they are found and built. A test or a bench of the crate `host` includes this file by its path.
+//! wrong. Here they are found and built.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail, ensure};
+
+use crate::{host_executable, root, scratch};
 
 /// Where the profile of mutants differs from that of real plugins. To optimise a component in one piece takes 25 s of
 /// CPU for each mutant of Raft; like this it takes 3 s, and runs take about half as long again.
@@ -37,7 +39,7 @@ pub struct Mutant {
 /// If a patch lacks its two sentences, its scenario, or the flags of its plugin.
 pub fn all() -> Result<Vec<Mutant>> {
     let mut mutants = Vec::new();
-    for folder in list(&project().join("host/benches/bugs"))?.into_iter().filter(|path| path.is_dir()) {
+    for folder in list(&root().join("host/benches/bugs"))?.into_iter().filter(|path| path.is_dir()) {
         let flags = read(&folder.join("flags"))?;
         let flags =
             shlex::split(&flags).with_context(|| format!("{}: a quote is not closed", folder.display()))?;
@@ -93,9 +95,9 @@ impl Mutant {
         if wasm.is_file() && fs::read_to_string(&stamp).is_ok_and(|built_from| built_from == hash) {
             return Ok(wasm);
         }
-        let root = target().join("source");
-        sources.iter().try_for_each(|(path, text)| update(&root.join(path), text))?;
-        fs::rename(self.compile(&root)?, &wasm)?;
+        let copy = target().join("source");
+        sources.iter().try_for_each(|(path, text)| update(&copy.join(path), text))?;
+        fs::rename(self.compile(&copy)?, &wasm)?;
         fs::write(&stamp, hash)?;
         Ok(wasm)
     }
@@ -121,7 +123,7 @@ impl Mutant {
     /// Has `host build` compile it. It is a process of its own so that it gets another target directory: in the usual
     /// one cargo would take the mutant for the real plugin from then on.
     fn compile(&self, root: &Path) -> Result<PathBuf> {
-        let built = Command::new(env!("CARGO_BIN_EXE_host"))
+        let built = Command::new(host_executable())
             .arg("build")
             .arg(root.join("plugins").join(&self.plugin))
             .env("CARGO_TARGET_DIR", target().join("target"))
@@ -152,7 +154,7 @@ fn sources(plugin: &str) -> Result<Sources> {
     let mut sources = Sources::new();
     let mut crates = vec![PathBuf::from("guest-sdk"), Path::new("plugins").join(plugin)];
     crates.extend(
-        list(&project().join("plugins/lib"))?.iter().map(|path| Path::new("plugins/lib").join(name_of(path))),
+        list(&root().join("plugins/lib"))?.iter().map(|path| Path::new("plugins/lib").join(name_of(path))),
     );
     for dir in crates {
         take(&dir.join("Cargo.toml"), &mut sources)?;
@@ -167,7 +169,7 @@ fn sources(plugin: &str) -> Result<Sources> {
 
 /// Adds a file, or all files below a folder.
 fn take(path: &Path, sources: &mut Sources) -> Result<()> {
-    let found = project().join(path);
+    let found = root().join(path);
     if found.is_dir() {
         return list(&found)?.iter().try_for_each(|inner| take(&path.join(name_of(inner)), sources));
     }
@@ -177,7 +179,7 @@ fn take(path: &Path, sources: &mut Sources) -> Result<()> {
 
 /// The project's manifest for this plugin alone. The crates that it depends on are members by themselves.
 fn manifest(plugin: &str) -> Result<String> {
-    let mut manifest: toml::Table = toml::from_str(&read(&project().join("Cargo.toml"))?)?;
+    let mut manifest: toml::Table = toml::from_str(&read(&root().join("Cargo.toml"))?)?;
     let workspace = manifest["workspace"].as_table_mut().context("the workspace is a table")?;
     workspace.insert("members".into(), vec![format!("plugins/{plugin}")].into());
     workspace.remove("exclude");
@@ -206,13 +208,9 @@ fn update(path: &Path, text: &str) -> Result<()> {
     fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
 }
 
-fn project() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the host is in the project")
-}
-
 /// Where everything is built: beside cargo's own directory for tests and benches.
 fn target() -> PathBuf {
-    Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("bugs")
+    scratch().with_file_name("bugs")
 }
 
 /// What is in a folder, in order.
