@@ -172,14 +172,18 @@ def check_for(file: Path) -> Callable[[Path], bool] | None:
     return next((check for name, check in interpreters.items() if name in first_line), None)
 
 
-def project_files() -> list[Path]:
+def tree_files(root: Path) -> list[Path]:
     """Lists the tree against an empty repository, so that .gitignore applies in an export too."""
     with tempfile.TemporaryDirectory() as empty:
-        git = ["git", f"--git-dir={empty}", f"--work-tree={ROOT}"]
+        git = ["git", f"--git-dir={empty}", f"--work-tree={root}", "-C", str(root)]
         subprocess.run([*git, "init", "--quiet"], check=True)
         names = subprocess.check_output([*git, "ls-files", "-z", "--others", "--exclude-standard"], text=True)
+    return [Path(name) for name in names.split("\0") if (root / name).is_file()]
+
+
+def project_files() -> list[Path]:
     exempt = tuple(f"/{name}" for name in exempt_files())
-    return [Path(name) for name in names.split("\0") if Path(name).is_file() and not f"/{name}".endswith(exempt)]
+    return [file for file in tree_files(ROOT) if not f"/{file}".endswith(exempt)]
 
 
 def main() -> None:

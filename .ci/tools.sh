@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Installs the programs that .ci/run needs and that are missing, and adds them to PATH. Source it from Bash, on Debian or Ubuntu.
 # Only the system packages need root. Everything else goes under target, and nothing is compiled.
+# With the argument --all, it also unpacks the sources of etcd and NATS.
 
 ci_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 ci_programs=$ci_root/target/programs
@@ -40,7 +41,8 @@ ci_install_conda_packages() {
     local missing=()
     # .ci/lint.py needs it even if nothing is missing here.
     ci_has micromamba || ci_fail "micromamba is not on PATH; see https://mamba.readthedocs.io to install it" || return
-    ci_has go || missing+=(go-nocgo=1.26.3)
+    # The stored runs of Go servers replay only with the version that recorded them.
+    [ "$(go env GOVERSION 2>/dev/null)" = go1.26.3 ] || missing+=(go-nocgo=1.26.3)
     ci_has mdbook || missing+=(mdbook=0.5.2)
     # .github/workflows/dependencies.yml pins the same version.
     ci_has cargo-deny || missing+=(cargo-deny=0.19.0)
@@ -59,10 +61,12 @@ ci_unpack_debian_packages() {
     local missing=() sources=$ci_root/target/go-sources
     [ -d "$sources/usr/share/gocode/src/github.com/hashicorp/raft" ] ||
         missing+=(golang-github-hashicorp-raft-dev golang-github-coreos-bbolt-dev golang-golang-x-net-dev)
+    [ -d "$sources/usr/share/gocode/src/go.etcd.io/etcd" ] || [ "${1-}" != --all ] ||
+        missing+=(golang-etcd-server-dev golang-github-nats-io-nats-server-dev golang-github-nats-io-go-nats-dev)
     ci_has nats-server || missing+=(nats-server)
     [ ${#missing[@]} -gt 0 ] || return 0
     "$ci_root/plugins/third-party/servers/debian-sources" "$sources" "${missing[@]}" || return
     ci_has nats-server || install -D "$sources/usr/sbin/nats-server" "$ci_programs/usr/sbin/nats-server"
 }
 
-ci_install_system_packages && ci_install_conda_packages && ci_install_npm_packages && ci_unpack_debian_packages
+ci_install_system_packages && ci_install_conda_packages && ci_install_npm_packages && ci_unpack_debian_packages "$@"

@@ -4,12 +4,20 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  # The release workflow calls this one.
+  workflow_call:
+    inputs:
+      all:
+        description: Run every suite
+        type: boolean
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 defaults:
@@ -22,14 +30,12 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
-      - uses: mamba-org/setup-micromamba@v3
-      # .ci/tools.sh installs only missing programs, so it would keep the runner's older Go.
-      - uses: actions/setup-go@v6
         with:
-          go-version: 1.26.3
-          cache: false
+          # The number of commits selects the suite in rotation.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v3
       - run: rustup toolchain install
-      - run: .ci/run
+      - run: .ci/run ${{ (inputs.all || github.event_name == 'schedule') && '--all' || '' }}
 
   # The other test targets depend on Linux or on tools that .ci/tools.sh installs.
   portable:

@@ -32,6 +32,12 @@ jobs:
     needs: version
     uses: ./.github/workflows/notices.yml
 
+  tests:
+    needs: version
+    uses: ./.github/workflows/ci.yml
+    with:
+      all: true
+
   # Each executable is built on its own platform, so that it is run before it is published.
   build:
     needs: notices
@@ -98,7 +104,7 @@ jobs:
 
   github:
     if: github.event_name == 'push'
-    needs: build
+    needs: [build, tests]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

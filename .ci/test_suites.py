@@ -1,0 +1,119 @@
+#!/usr/bin/env python3
+"""Tests the selection of suites on a copy of the checkout, and the recording of passes. It compiles nothing."""
+
+import contextlib
+import io
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+
+import suites
+import tomllib
+from lint import ROOT, tree_files
+from suites import Runner, Suite, Test
+
+CONFIGURATION = tomllib.loads((ROOT / suites.CONFIGURATION).read_text())
+# Stands in for the listing of the built tests.
+LABELS = {Test("languages", f"{name}_tests::example"): f"suite: {name}" for name in CONFIGURATION["suites"]}
+LABELS |= {Test(*line.split()): "suite: modules" for line in CONFIGURATION["every-run"]}
+
+
+class Selection(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.root = Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
+        for file in tree_files(ROOT):
+            (cls.root / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / file, cls.root / file)
+        cls.suites, _ = suites.load(cls.root, LABELS)
+        cls.passes = suites.input_hashes(cls.root, cls.suites)
+
+    def due_after(self, name, text):
+        """The suites that are due while a file has this text. `None` removes the file."""
+        file = self.root / name
+        original = file.read_bytes() if file.exists() else None
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.unlink() if text is None else file.write_text(text)
+        try:
+            current, _ = suites.load(self.root, LABELS)
+            decisions = suites.select(current, suites.input_hashes(self.root, current), self.passes, 0)
+        finally:
+            file.unlink() if original is None else file.write_bytes(original)
+        return {name for name, decision in decisions.items() if decision.runs and "changed" in decision.reason}
+
+    def test_a_change_to_an_sdk_selects_the_suites_that_use_it(self):
+        self.assertEqual(self.due_after("guest-sdk/go/node.go", "changed"), {"go"})
+        self.assertEqual(self.due_after("guest-sdk/c/glomers.c", "changed"), {"c", "cpp"})
+
+    def test_a_new_file_and_a_removed_file_are_changes(self):
+        self.assertEqual(self.due_after("guest-sdk/zig/new.zig", ""), {"zig"})
+        self.assertEqual(self.due_after("host/packaging/install.sh", None), {"packaging"})
+
+    def test_a_change_to_a_test_or_its_fixture_selects_its_suite(self):
+        self.assertEqual(self.due_after("host/tests/languages/nats_tests.rs", ""), {"nats"})
+        self.assertEqual(self.due_after("host/tests/languages/nats_tests/input.json", ""), {"nats"})
+
+    def test_other_files_select_nothing(self):
+        for name in ["README.md", "guest-sdk/gopher.txt", "guest-sdk/python/__pycache__/a.pyc", ".ci/passes.toml"]:
+            self.assertEqual(self.due_after(name, "changed"), set(), name)
+
+    def test_the_code_of_every_language_is_an_input_of_a_suite(self):
+        inputs = tuple(f"{path}/" for suite in self.suites for path in suite.inputs)
+        code = ("guest-sdk/", "plugins/lang/", "host/crates/toolchains/src/", "host/tests/programs/")
+        files = [str(file) for file in tree_files(self.root) if str(file).startswith(code)]
+        self.assertEqual([file for file in files if not f"{file}/".startswith(inputs)], [])
+
+    def test_the_rotation_adds_one_suite_and_reaches_each(self):
+        def running(passes, turn):
+            return {name for name, it in suites.select(self.suites, self.passes, passes, turn).items() if it.runs}
+
+        cycle = [suite.name for suite in self.suites if not suite.nightly]
+        self.assertEqual([running(self.passes, turn) for turn in range(len(cycle))], [{name} for name in cycle])
+        self.assertEqual(running({**self.passes, cycle[0]: "old"}, 0), set(cycle[:2]))
+        self.assertEqual(running({}, 0), set(cycle))
+
+    def test_an_ignored_test_outside_every_suite_is_an_error(self):
+        for label in ["", "too slow", "suite: ", "suite: golang", "suite: go golang"]:
+            with self.assertRaisesRegex(SystemExit, "lost of node needs"):
+                suites.load(self.root, {**LABELS, Test("node", "lost"): label})
+
+    def test_a_suite_without_tests_is_an_error(self):
+        with self.assertRaisesRegex(SystemExit, "`zig` has no test"):
+            suites.load(self.root, {test: label for test, label in LABELS.items() if label != "suite: zig"})
+
+
+class FakeRunner(Runner):
+    """A test passes if its name starts with `good`. A test named `absent` does not run."""
+
+    def test_command(self, target, names):
+        self.calls += names
+        passed = "".join(f"    {name}\n" for name in names if name.startswith("good"))
+        status = int(any(name.startswith("bad") for name in names))
+        return ["sh", "-c", f'printf "\\nsuccesses:\\n\\nsuccesses:\\n{passed}\\ntest result"; exit {status}']
+
+
+class Recording(unittest.TestCase):
+    def test_only_a_suite_whose_tests_and_commands_all_passed_is_recorded(self):
+        root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (root / ".ci").mkdir()
+        good, shared, bad, absent = (Test("t", name) for name in ["good", "good_shared", "bad", "absent"])
+        selected = [
+            Suite("failing", tests=[shared, bad]),
+            Suite("passing", commands=["true"], tests=[good, shared]),
+            Suite("shares-a-failure", tests=[bad]),
+            Suite("incomplete", tests=[absent]),
+            Suite("failing-command", commands=["false", "true"]),
+        ]
+        suites.write_passes(root, {"failing": "old", "left-out": "old", "removed": "old"})
+        runner = FakeRunner(root, selected, {suite.name: "new" for suite in selected} | {"left-out": "new"})
+        runner.calls = []
+        with contextlib.redirect_stdout(io.StringIO()):
+            failed = runner.run_all()
+        self.assertEqual(failed, ["failing", "shares-a-failure", "incomplete", "failing-command"])
+        self.assertEqual(suites.read_passes(root), {"failing": "old", "left-out": "old", "passing": "new"})
+        self.assertEqual(sorted(runner.calls), ["absent", "bad", "good", "good_shared"])
+
+
+if __name__ == "__main__":
+    unittest.main()
