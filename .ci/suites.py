@@ -15,13 +15,13 @@ import sys
 import tempfile
 import threading
 import time
+import tomllib
 import uuid
 from collections.abc import Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-import tomllib
 from lint import ROOT, tree_files
 
 CONFIGURATION = Path(".ci/suites.toml")
@@ -169,8 +169,9 @@ class Runner:
         """Returns whether a command succeeded, its output and its CPU time."""
         # A pipe would stay open for as long as any descendant lives.
         with tempfile.TemporaryFile("w+", errors="replace") as log:
-            streams = {"stdin": subprocess.DEVNULL, "stdout": log.fileno(), "stderr": log.fileno()}
-            child = subprocess.Popen(command, cwd=self.root, env=self.environment, **streams)  # type: ignore[call-overload]
+            child = subprocess.Popen(
+                command, cwd=self.root, env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
             _, status, usage = os.wait4(child.pid, 0)
             child.returncode = status
             log.seek(0)
@@ -194,7 +195,8 @@ class Runner:
             self.passed |= passed
             self.succeeded |= {suite.name} if commands_passed else set()
             for succeeded, output, _ in results:
-                print(re.sub(r"\nsuccesses:\n.*(?=\ntest result)", "", output, flags=re.DOTALL) if succeeded else output)
+                brief = re.sub(r"\nsuccesses:\n.*(?=\ntest result)", "", output, flags=re.DOTALL)
+                print(brief if succeeded else output)
             is_ok = commands_passed and passed >= set(tests)
             print(f"== suite {suite.name}: {'ok' if is_ok else 'FAILED'} ({times})", flush=True)
             self.record()
@@ -227,8 +229,8 @@ def main() -> None:
     if unknown := [name for name in arguments.names if name not in hashes]:
         parser.error(f"there is no suite `{unknown[0]}`; choose from {', '.join(sorted(hashes))}")
     if arguments.all or arguments.names:
-        requested = {suite.name for suite in suites if arguments.all or suite.name in arguments.names}
-        decisions = {name: Decision(name in requested, "requested" if name in requested else "not requested") for name in hashes}
+        decisions = dict.fromkeys(hashes, Decision(False, "it was not requested"))
+        decisions |= dict.fromkeys(hashes if arguments.all else arguments.names, Decision(True, "it was requested"))
         selected = []
     else:
         decisions = select(suites, hashes, read_passes(ROOT), commit_count())

@@ -5,11 +5,11 @@ import contextlib
 import io
 import shutil
 import tempfile
+import tomllib
 import unittest
 from pathlib import Path
 
 import suites
-import tomllib
 from lint import ROOT, tree_files
 from suites import Runner, Suite, Test
 
