@@ -19,8 +19,8 @@ use futures_util::{StreamExt, stream};
 use glomers_drivers::cluster::services::{Consistency, Service};
 use glomers_drivers::cluster::{Access, runtime};
 use glomers_test_support::host_executable;
-use glomers_test_support::process::{self, Process};
-use glomers_test_support::servers::{self, PASSWORD, Servers, USER};
+use glomers_test_support::process::Process;
+use glomers_test_support::servers::{PASSWORD, Servers, USER};
 use tokio::sync::mpsc;
 
 const ROUNDS: usize = 7;

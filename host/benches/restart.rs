@@ -11,9 +11,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use glomers_test_support::host_executable;
-use glomers_test_support::nats_client::{self, Client};
-use glomers_test_support::process::{self, Process, eventually};
-use glomers_test_support::servers::{self, Servers};
+use glomers_test_support::nats_client::Client;
+use glomers_test_support::process::{Process, eventually};
+use glomers_test_support::servers::Servers;
 use serde_json::{Value, json};
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];

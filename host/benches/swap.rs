@@ -7,7 +7,7 @@
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use glomers_test_support::process::{self, Process};
+use glomers_test_support::process::Process;
 use glomers_test_support::{host_executable, root, scratch, unstable};
 use rustix::process::Signal;
 

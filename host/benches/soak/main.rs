@@ -19,7 +19,7 @@ use clap::Parser;
 use glomers_report::store;
 use glomers_simulator::random::{Seed, Stream};
 use glomers_test_support::host_executable;
-use glomers_test_support::promises::{self, Promise};
+use glomers_test_support::promises::Promise;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
