@@ -138,6 +138,8 @@ fn config() -> Config {
     config.wasm_threads(false);
     config.cranelift_nan_canonicalization(true);
     config.relaxed_simd_deterministic(true);
+    // A real node calls `save` in a forked child, which cannot run WebAssembly if traps arrive through Mach ports.
+    config.macos_use_mach_ports(false);
     super::reservation::configure(&mut config);
     config
 }
