@@ -17,7 +17,7 @@
  *     GLOMERS_MIGRATION(VERSION, save, load)
  *
  * Callbacks cannot be handed over, only what they know. So a plugin either waits until none is outstanding, as here, while
- * the host holds requests back for up to 5 s. Or its state says what is under way, and `load` starts that again; the
+ * the host holds requests back for up to 4 s. Or its state says what is under way, and `load` starts that again; the
  * outcomes of the old calls are then dropped. Requests that wait for an answer stay open: the state may contain their ids.
  */
 #ifndef GLOMERS_MIGRATE_H

@@ -23,7 +23,7 @@
  * refuse an older version: the host trusts the result. A state with NaN, an infinity or invalid UTF-8 is refused.
  *
  * Lambdas cannot be handed over, only what they know. So a plugin either waits until none is outstanding, as here, while
- * the host holds requests back for up to 5 s. Or its state says what is under way, and `load` starts that again; the
+ * the host holds requests back for up to 4 s. Or its state says what is under way, and `load` starts that again; the
  * outcomes of the old calls are then dropped. Requests that wait for an answer stay open, and the state may contain them.
  */
 #pragma once

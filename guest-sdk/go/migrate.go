@@ -34,7 +34,7 @@ import (
 // produce, such as an int. To reset a field in a swap, tag it `json:"-"`. Locks, loggers, a [Node] and a [KV] need no tag.
 //
 // A node is swapped when it is at rest: no handler is under way, no goroutine that one has started, and no function waits that
-// was given to [Node.RPC] or [Node.AfterFunc]. Until then requests are held back, for up to 5 s. What never ends has to be
+// was given to [Node.RPC] or [Node.AfterFunc]. Until then requests are held back, for up to 4 s. What never ends has to be
 // started by [Node.Background]. Requests that wait for an answer stay open: a [Message] in the state can be answered by the
 // successor.
 //

@@ -1,5 +1,6 @@
 //! Plugins that are swapped under load, one node after the other, while everything else goes wrong too.
 
+use glomers_test_support::promises::Promise;
 use glomers_test_support::runs::{EVERYTHING, Finished, test, test_with};
 use serde_json::Value;
 
@@ -94,6 +95,22 @@ fn raft_stays_safe_and_keeps_its_votes_and_its_log() {
             );
             assert!(done(&run) > 0, "{workload}, seed {seed}");
         }
+    }
+}
+
+#[test]
+fn without_faults_every_swap_of_a_bundled_plugin_completes_in_silence() {
+    // The workload `queue` needs Python.
+    for Promise { plugin, workload, flags, .. } in
+        Promise::all().into_iter().filter(|it| it.workload != "queue")
+    {
+        let run = test(&format!(
+            "-w {workload} --plugin {plugin} --nemesis swap={plugin} --nemesis-interval 0.3 --time-limit 4 --rate 50 \
+             --latency 20 --seed 1 --no-report {flags}"
+        ));
+        let swaps = run.results()["nodes"]["swaps"].as_array().map_or(0, Vec::len);
+        assert!(swaps > 0 && done(&run) == swaps, "{plugin}: {}{}", run.stdout(), run.stderr());
+        assert!(!run.stdout().contains("was swapped at"), "{plugin}: {}", run.stdout());
     }
 }
 

@@ -73,7 +73,7 @@ impl Subject {
                 plugin: Plugin::clone(plugin),
                 successor: successor.as_deref().cloned(),
                 setup: setup.clone(),
-                protects_swaps: true,
+                swap_model: glomers_runtime::node::SwapModel::Draining,
             }),
             Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),
             Subject::SimulatedProgram { name, program } => {

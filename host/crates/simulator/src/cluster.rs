@@ -52,6 +52,8 @@ pub enum SwapIncident {
     Unverified(String),
     /// The new version crashed, and the previous one took over again.
     RolledBack(Death, Option<TrapCause>),
+    /// The new version crashed, and keeps serving because there is no safe way back.
+    Degraded(Death, Option<TrapCause>),
 }
 
 /// How a node died.

@@ -6,8 +6,8 @@ use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, Timeouts, new_node,
-    take_swap_event,
+    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, Timeouts,
+    new_node, take_swap_event,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
@@ -120,7 +120,7 @@ pub struct SimulatedCluster<'p> {
     /// The plugin that an upgrade installs.
     upgrade: Option<&'p Plugin>,
     setup: Setup,
-    protection: Protection,
+    swap_model: SwapModel,
     /// The incidents that the event loop has not taken yet, with their nodes.
     swap_incidents: Vec<(usize, SwapIncident)>,
     seed: Seed,
@@ -176,9 +176,9 @@ impl Simulated {
     }
 }
 
-/// Makes the nodes verify their swaps and roll back, as real nodes do. It is not a method, which would become released API.
-pub fn protect_swaps(cluster: &mut SimulatedCluster<'_>) {
-    cluster.protection = Protection::Replay;
+/// Selects the rules of swaps. It is not a method, which would become released API.
+pub fn set_swap_model(cluster: &mut SimulatedCluster<'_>, model: SwapModel) {
+    cluster.swap_model = model;
 }
 
 impl<'p> SimulatedCluster<'p> {
@@ -192,7 +192,7 @@ impl<'p> SimulatedCluster<'p> {
             initial: Vec::new(),
             upgrade: None,
             setup,
-            protection: Protection::Legacy,
+            swap_model: SwapModel::Unverified,
             swap_incidents: Vec::new(),
             seed,
             nodes,
@@ -242,6 +242,12 @@ impl<'p> SimulatedCluster<'p> {
                     self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
                     self.busy.push(node);
                 }
+                // The simulator asks for no checks.
+                SwapEvent::Checked { .. } => {}
+                SwapEvent::Degraded { trap, cause } => {
+                    self.swap_incidents.push((node, SwapIncident::Degraded(death(trap), cause)));
+                    self.busy.push(node);
+                }
             }
         }
         let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
@@ -280,6 +286,8 @@ impl Cluster for SimulatedCluster<'_> {
         let successor = self.successor.filter(|_| slot.runs_successor);
         let upgrade = self.upgrade.filter(|_| slot.is_upgraded);
         let initial = self.initial.get(node).copied().flatten();
+        let protection =
+            if self.swap_model == SwapModel::Unverified { Protection::InProcess } else { Protection::Replay };
         let shortage = Watch::start();
         match new_node(
             successor.or(upgrade).or(initial).unwrap_or(self.plugin),
@@ -287,7 +295,7 @@ impl Cluster for SimulatedCluster<'_> {
             self.setup.limits,
             timeouts,
             self.setup.settings.clone(),
-            self.protection,
+            (self.swap_model, protection),
         ) {
             Ok(running) => slot.node = Some(running),
             Err(trap) => {

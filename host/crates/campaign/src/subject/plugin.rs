@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use glomers_runtime::guest::Plugin;
+use glomers_runtime::node::SwapModel;
 use glomers_simulator::Test;
 use glomers_simulator::cluster::Cluster;
-use glomers_simulator::simulated::{Setup, SimulatedCluster, protect_swaps};
+use glomers_simulator::simulated::{Setup, SimulatedCluster, set_swap_model};
 use glomers_toolchains::coverage::{self, Probes};
 
 use super::{Capabilities, Source, Subject};
@@ -40,8 +41,8 @@ pub struct PluginSubject {
     pub successor: Option<Plugin>,
     /// How nodes are set up.
     pub setup: Setup,
-    /// Whether nodes verify their swaps and roll back. It is false for swap model 1.
-    pub protects_swaps: bool,
+    /// The rules of its swaps.
+    pub swap_model: SwapModel,
 }
 
 impl Source for PluginSource {
@@ -66,8 +67,12 @@ impl Source for PluginSource {
         let (plugin, name) = load_plugin(&self.0, nodes, loader)?;
         let successor = spec.successor().map(load_other).transpose()?;
         let setup = Setup { log_level: request.log_level, ..spec.setup() };
-        let protects_swaps = spec.swap_model != Some(1);
-        Ok(Arc::new(PluginSubject { name, plugin, successor, setup, protects_swaps }))
+        let swap_model = match spec.swap_model {
+            Some(1) => SwapModel::Unverified,
+            Some(2) => SwapModel::Verified,
+            _ => SwapModel::Draining,
+        };
+        Ok(Arc::new(PluginSubject { name, plugin, successor, setup, swap_model }))
     }
 }
 
@@ -92,8 +97,8 @@ impl Subject for PluginSubject {
         let (mut setup, nodes) = (self.setup.clone(), &test.options.nodes);
         setup.settings.extend_from_slice(&test.variation.settings);
         let mut cluster = SimulatedCluster::new(&self.plugin, nodes.len(), setup, test.seed);
-        if self.protects_swaps && self.successor.is_some() {
-            protect_swaps(&mut cluster);
+        if self.successor.is_some() {
+            set_swap_model(&mut cluster, self.swap_model);
         }
         Box::new(
             cluster.with_versions(&test.variation.versions, nodes).with_successor(self.successor.as_ref()),

@@ -63,7 +63,7 @@ fn give_back_memory() {
 }
 
 /// The swap model of new runs.
-const SWAP_MODEL: u8 = 2;
+const SWAP_MODEL: u8 = 3;
 
 impl Keeping {
     /// Stores runs of `spec` in `store`, with reports. `file` is the plugin or program under test.

@@ -26,6 +26,13 @@ enum Alarm {
     Timer(u64),
 }
 
+/// A call, a sync or a timer for which the guest waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Wakeup {
+    Call(u64),
+    Timer(u64),
+}
+
 /// An alarm that is due, with the data that the guest needs for it.
 pub(super) enum Due {
     /// A call timed out. Holds the call's ID and its destination.
@@ -191,17 +198,86 @@ impl Calls {
         self.alarms = alarms.into_iter().map(|(deadline_ns, alarm)| (later(deadline_ns), alarm)).collect();
     }
 
-    pub fn next_alarm_ns(&self) -> Option<u64> {
-        self.alarms.first().map(|(deadline, _)| *deadline)
+    /// Opens a call again whose outcome the guest has not handled. It times out at `at_ns`; a sync completes then.
+    pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
+        self.calls.insert(call, Open { deadline_ns: at_ns, kind, dest: u32::MAX });
+        self.alarms
+            .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
+    }
+
+    pub fn forget(&mut self, wakeup: Wakeup) {
+        match wakeup {
+            Wakeup::Call(call) => self.withdraw(call),
+            Wakeup::Timer(timer) => self.cancel_timer(timer),
+        }
+    }
+
+    /// Whether a call or a sync is open.
+    pub fn has_calls(&self) -> bool {
+        !self.calls.is_empty()
+    }
+
+    pub fn has_timers(&self) -> bool {
+        !self.timers.is_empty()
+    }
+
+    /// The open calls and syncs, oldest first.
+    pub fn open_calls(&self) -> Vec<(u64, CallKind)> {
+        let mut calls: Vec<_> = self.calls.iter().map(|(call, open)| (*call, open.kind)).collect();
+        calls.sort_unstable_by_key(|(call, _)| *call);
+        calls
+    }
+
+    /// The pending timers, in the order in which they fire.
+    pub fn timer_ids(&self) -> Vec<u64> {
+        let timer =
+            |(_, alarm): &(u64, Alarm)| if let Alarm::Timer(timer) = alarm { Some(*timer) } else { None };
+        self.alarms.iter().filter_map(timer).collect()
+    }
+
+    pub fn wakeups(&self) -> Vec<Wakeup> {
+        let calls = self.calls.keys().copied().map(Wakeup::Call);
+        calls.chain(self.timers.keys().copied().map(Wakeup::Timer)).collect()
+    }
+
+    /// When the last pending timer fires.
+    pub fn last_timer_ns(&self) -> Option<u64> {
+        self.timers.values().copied().max()
+    }
+
+    /// Names what the oldest open call waits for, if there is one.
+    pub fn describe_open(&self) -> Option<String> {
+        let (_, oldest) = self.calls.iter().min_by_key(|(call, _)| **call)?;
+        let first = match (oldest.kind, self.names.all().get(oldest.dest as usize)) {
+            (CallKind::Sync, _) => "a disk sync".to_owned(),
+            (_, Some(dest)) => format!("a reply from {}", quote(dest)),
+            (_, None) => "the outcome of a call".to_owned(),
+        };
+        Some(match self.calls.len() {
+            1 => first,
+            count => format!("{first}, among {count} open calls"),
+        })
+    }
+
+    #[inline]
+    fn next_alarm(&self, with_timers: bool) -> Option<&(u64, Alarm)> {
+        if with_timers {
+            return self.alarms.first();
+        }
+        self.alarms.iter().find(|(_, alarm)| !matches!(alarm, Alarm::Timer(_)))
+    }
+
+    pub fn next_alarm_ns(&self, with_timers: bool) -> Option<u64> {
+        self.next_alarm(with_timers).map(|(deadline, _)| *deadline)
     }
 
     /// Removes and returns the earliest alarm, if it is due.
-    pub fn pop_due(&mut self, now_ns: u64) -> Option<Due> {
-        let &(deadline, alarm) = self.alarms.first()?;
+    pub fn pop_due(&mut self, now_ns: u64, with_timers: bool) -> Option<Due> {
+        let &(deadline, alarm) = self.next_alarm(with_timers)?;
         if deadline > now_ns {
             return None;
         }
-        self.alarms.pop_first();
+        self.alarms.remove(&(deadline, alarm));
         Some(match alarm {
             Alarm::Call(call) => {
                 let dest = self.names.all().get(self.calls.remove(&call)?.dest as usize);

@@ -169,6 +169,15 @@ impl<E: Environment> Core<E> {
         }
     }
 
+    /// Replies to a pending request with an error of the host.
+    pub(super) fn fail_request(&mut self, request: u64, code: ErrorCode, text: &str) {
+        let Some(request) = self.requests.remove(request).filter(|request| !self.has_expired(request)) else {
+            return;
+        };
+        let posted = self.post(&request.src, &calls::error_body(code.0, text), Stamp::Reply(&request.msg_id));
+        debug_assert!(posted.is_ok(), "an error body is an object");
+    }
+
     /// A copy of the pending calls, timers and requests.
     pub(super) fn outstanding(&self) -> Outstanding {
         Outstanding { calls: self.calls.clone(), requests: self.requests.clone() }

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::calls::Wakeup;
 use crate::guest::{Failure, Guest, Host, Message, Trap};
 
 /// One call into the guest after it has started.
@@ -43,6 +44,15 @@ impl Event<'_> {
     /// Whether it can change the guest's state.
     pub fn is_input(&self) -> bool {
         !matches!(self, Event::Inspect | Event::Save)
+    }
+
+    /// The call or timer whose outcome it is.
+    pub fn wakeup(&self) -> Option<Wakeup> {
+        match self {
+            Event::Reply { call, .. } | Event::Synced(call) => Some(Wakeup::Call(*call)),
+            Event::Timer(timer) => Some(Wakeup::Timer(*timer)),
+            _ => None,
+        }
     }
 
     /// The approximate memory that a stored copy takes.

@@ -31,6 +31,13 @@ impl Inbox {
         true
     }
 
+    /// Removes and returns the messages for which `is_wanted` is true.
+    pub fn extract(&mut self, is_wanted: impl Fn(&Waiting) -> bool) -> Vec<Waiting> {
+        let extracted: Vec<_> = self.messages.extract_if(.., |message| is_wanted(message)).collect();
+        self.bytes -= extracted.iter().map(|message| message.body.len()).sum::<usize>();
+        extracted
+    }
+
     pub fn len(&self) -> usize {
         self.messages.len()
     }

@@ -38,8 +38,8 @@ pub use self::outbox::Outbox;
 use self::recorder::Recorder;
 use self::swap::Versions;
 pub use self::swap::{
-    Handover, Otherwise, Protection, Subprocess, SwapEvent, Swapped, refuse_swap, running_version,
-    take_swap_event,
+    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped, degradation,
+    is_on_probation, known_versions, refuse_swap, running_version, swap_with, take_swap_event,
 };
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
@@ -68,17 +68,17 @@ enum Phase {
     Running,
 }
 
-/// [`Node::new`] with a choice of how swaps are protected. It is not a method, which would become part of the released API.
+/// [`Node::new`] with a choice of the rules and the protection of swaps. It is not a method, which would become part of the released API.
 pub fn new_node<E: Environment>(
     plugin: &Plugin,
     environment: E,
     limits: Limits,
     timeouts: Timeouts,
     settings: Vec<(String, String)>,
-    protection: Protection,
+    (model, protection): (SwapModel, Protection),
 ) -> Result<Node<E>, Trap> {
     let Timeouts { cluster_wait, request_timeout } = timeouts;
-    let versions = Versions::new(plugin, protection);
+    let versions = Versions::new(plugin, model, protection);
     let tape = versions.recording.is_some().then(Box::default);
     let recorder = Recorder { core: Core::new(environment, request_timeout), tape };
     Ok(Node {
@@ -103,7 +103,14 @@ impl<E: Environment> Node<E> {
         timeouts: Timeouts,
         settings: Vec<(String, String)>,
     ) -> Result<Node<E>, Trap> {
-        new_node(plugin, environment, limits, timeouts, settings, Protection::InProcess)
+        new_node(
+            plugin,
+            environment,
+            limits,
+            timeouts,
+            settings,
+            (SwapModel::Draining, Protection::InProcess),
+        )
     }
 
     fn core(&mut self) -> &mut Core<E> {
@@ -177,10 +184,11 @@ impl<E: Environment> Node<E> {
 
     /// The next time at which [`Node::fire`] has work to do, on the same clock as its `now_ns` argument.
     pub fn next_alarm_ns(&mut self) -> Option<u64> {
+        let with_timers = !self.defers_timers();
         let host = &self.guest.host().core;
         let alarm_ns = match &self.phase {
             Phase::Holding(holding) => Some(holding.until_ns),
-            _ => host.calls.next_alarm_ns().into_iter().chain(host.next_expiry_ns()).min(),
+            _ => host.calls.next_alarm_ns(with_timers).into_iter().chain(host.next_expiry_ns()).min(),
         };
         self.swap_deadline_ns().into_iter().chain(alarm_ns).min()
     }
@@ -225,13 +233,16 @@ impl<E: Environment> Node<E> {
         }
         self.set_now(now_ns);
         if matches!(self.phase, Phase::Running) {
-            self.fire_alarms(now_ns)?;
+            self.fire_alarms(now_ns, false)?;
         }
         self.continue_swap(now_ns)
     }
 
-    fn fire_alarms(&mut self, now_ns: u64) -> Result<(), Trap> {
-        while let Some(due) = self.core().calls.pop_due(now_ns) {
+    /// `ends_window` also fires the timers that a swap has deferred.
+    fn fire_alarms(&mut self, now_ns: u64, ends_window: bool) -> Result<(), Trap> {
+        loop {
+            let with_timers = ends_window || !self.defers_timers();
+            let Some(due) = self.core().calls.pop_due(now_ns, with_timers) else { break };
             self.run(match due {
                 Due::Timer(timer) => Event::Timer(timer),
                 Due::Synced(call) => Event::Synced(call),
@@ -324,6 +335,7 @@ impl<E: Environment> Node<E> {
             let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
             // An earlier message may have started a rollback.
             if let Some(pending) = &mut self.versions.pending
+                && pending.is_holding()
                 && fields.in_reply_to.is_none()
                 && pending.held.keep(src, body, *arrived_ns)
             {

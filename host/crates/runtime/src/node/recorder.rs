@@ -4,10 +4,12 @@
 //! effects: it sends, stores and logs nothing.
 
 use std::hash::{BuildHasher, Hash};
+use std::ops::Range;
 
 use rustc_hash::FxBuildHasher;
 use wasmtime::{Result, format_err};
 
+use super::calls::Wakeup;
 use super::core::Core;
 use super::environment::Environment;
 use crate::guest::{
@@ -24,8 +26,7 @@ pub(super) struct Recorder<E> {
 /// The imports that one instance has called since it was created.
 #[derive(Default)]
 pub(super) struct Tape {
-    /// The hash of each import's name and arguments, and its result.
-    imports: Vec<(u64, Value)>,
+    pub imports: Vec<Import>,
     /// The approximate memory that the imports take.
     pub bytes: usize,
     /// The position of the next import during a replay.
@@ -37,6 +38,58 @@ pub(super) struct Tape {
     pub has_written: bool,
     /// The length of `imports` after the last event that ran to its end.
     committed: usize,
+    /// Whether the instance is temporary, so that its log and its assertions are dropped.
+    pub is_muted: bool,
+}
+
+/// A call of an import.
+#[derive(Clone)]
+pub(super) struct Import {
+    pub kind: Kind,
+    /// The hash of its name and arguments.
+    pub arguments: u64,
+    result: Value,
+}
+
+/// What an import does.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Kind {
+    ReadClock,
+    /// Reads the disk, or draws a random number.
+    Read,
+    SetTimer,
+    CancelTimer(u64),
+    /// Opens a call that changes nothing: a read of a service, or a sync.
+    Query,
+    /// Opens a call that may change something.
+    Call,
+    /// Opens a call that sets a key of a service unconditionally.
+    ServiceWrite,
+    Reply,
+    /// Sends a message without a reply, or writes to the disk.
+    Output,
+}
+
+impl Kind {
+    /// Whether it would do harm to repeat it, or to forget that it happened.
+    pub fn is_effect(self) -> bool {
+        matches!(self, Kind::Call | Kind::ServiceWrite | Kind::Reply | Kind::Output)
+    }
+
+    pub fn leaves_the_node(self) -> bool {
+        self.is_effect() || self == Kind::Query
+    }
+}
+
+impl Import {
+    /// The call or timer that it has started.
+    pub fn wakeup(&self) -> Option<Wakeup> {
+        match (self.kind, &self.result) {
+            (Kind::SetTimer, Value::Number(timer)) => Some(Wakeup::Timer(*timer)),
+            (Kind::Query | Kind::Call | Kind::ServiceWrite, Value::Number(call)) => Some(Wakeup::Call(*call)),
+            _ => None,
+        }
+    }
 }
 
 /// An effect that is not in the outbox.
@@ -62,6 +115,7 @@ enum Value {
 
 impl Value {
     fn bytes(&self) -> usize {
+        // Stored schedules depend on when a recording is full, so this leaves out the kind.
         size_of::<(u64, Value)>()
             + match self {
                 Value::Read(Ok(Some(value))) => value.len(),
@@ -111,11 +165,27 @@ import_results!(
 );
 
 impl Tape {
-    /// Keeps the imports and the effects of the current event.
-    pub fn commit(&mut self) {
+    /// Keeps the imports and the effects of the current event. Returns the position of its imports.
+    pub fn commit(&mut self) -> Range<usize> {
         self.has_written |= self.undo.iter().any(|undo| matches!(undo, Undo::Wrote(_)));
         self.undo.clear();
-        self.committed = self.imports.len();
+        std::mem::replace(&mut self.committed, self.imports.len())..self.committed
+    }
+
+    /// A copy of the completed events, without the imports at these ascending positions.
+    pub fn without(&self, omitted: &[Range<usize>]) -> Tape {
+        let (mut imports, mut next) = (Vec::new(), 0);
+        for range in omitted.iter().chain([&(self.committed..self.committed)]) {
+            imports.extend_from_slice(&self.imports[next..range.start]);
+            next = range.end;
+        }
+        Tape {
+            committed: imports.len(),
+            imports,
+            bytes: self.bytes,
+            has_written: self.has_written,
+            ..Tape::default()
+        }
     }
 
     /// Drops the imports of the current event, and replays the others from the first.
@@ -124,41 +194,63 @@ impl Tape {
         self.position = Some(0);
     }
 
-    /// Goes back to recording. Returns whether the replay called exactly the recorded imports.
+    /// Goes back to recording. Returns whether the replay called the recorded imports.
     pub fn end_replay(&mut self) -> bool {
-        self.position.take() == Some(self.imports.len()) && !self.has_diverged
+        let is_complete =
+            |position: usize| self.imports.iter().skip(position).all(|it| it.kind == Kind::ReadClock);
+        self.position.take().is_some_and(is_complete) && !self.has_diverged
     }
 
-    fn pass<T: ImportResult>(&mut self, arguments: u64, import: impl FnOnce() -> Result<T>) -> Result<T> {
-        let Some(position) = &mut self.position else {
+    /// The recorded result of an import. If a replay omits events, a language's runtime may read the clock at other times, so an
+    /// additional reading repeats the last one, and a missing one is skipped.
+    fn recorded(&mut self, position: usize, kind: Kind, arguments: u64) -> Option<&Import> {
+        let (earlier, later) = self.imports.split_at_checked(position)?;
+        let is_same = |import: &Import| import.arguments == arguments;
+        let next = later.iter().position(|import| is_same(import) || import.kind != Kind::ReadClock);
+        match next.filter(|next| is_same(&later[*next])) {
+            Some(next) => {
+                self.position = Some(position + next + 1);
+                Some(&later[next])
+            }
+            None => earlier.iter().rfind(|import| is_same(import)).filter(|_| kind == Kind::ReadClock),
+        }
+    }
+
+    fn pass<T: ImportResult>(
+        &mut self,
+        kind: Kind,
+        arguments: u64,
+        import: impl FnOnce() -> Result<T>,
+    ) -> Result<T> {
+        let Some(position) = self.position else {
             let result = import()?;
             let value = result.to_value();
             self.bytes += value.bytes();
-            self.imports.push((arguments, value));
+            self.imports.push(Import { kind, arguments, result: value });
             return Ok(result);
         };
-        let recorded = self.imports.get(*position).filter(|(recorded, _)| *recorded == arguments);
-        *position += 1;
-        let result = recorded.and_then(|(_, value)| T::from_value(value.clone()));
+        let recorded = self.recorded(position, kind, arguments);
+        let result = recorded.and_then(|import| T::from_value(import.result.clone()));
         self.has_diverged |= result.is_none();
         result.ok_or_else(|| format_err!("the plugin behaved differently in a replay of its events"))
     }
 }
 
 impl<E: Environment> Recorder<E> {
-    fn is_replaying(&self) -> bool {
-        self.tape.as_ref().is_some_and(|tape| tape.position.is_some())
+    fn is_muted(&self) -> bool {
+        self.tape.as_ref().is_some_and(|tape| tape.position.is_some() || tape.is_muted)
     }
 
     #[inline]
     fn import<T: ImportResult>(
         &mut self,
+        kind: Kind,
         arguments: impl Hash,
         import: impl FnOnce(&mut Core<E>) -> Result<T>,
     ) -> Result<T> {
         match &mut self.tape {
             None => import(&mut self.core),
-            Some(tape) => tape.pass(FxBuildHasher.hash_one(arguments), || import(&mut self.core)),
+            Some(tape) => tape.pass(kind, FxBuildHasher.hash_one(arguments), || import(&mut self.core)),
         }
     }
 
@@ -171,39 +263,40 @@ impl<E: Environment> Recorder<E> {
 
     fn open_call(
         &mut self,
+        kind: Kind,
         arguments: impl Hash,
         import: impl FnOnce(&mut Core<E>) -> Result<u64>,
     ) -> Result<u64> {
-        let call = self.import(arguments, import)?;
+        let call = self.import(kind, arguments, import)?;
         self.log_undo(|_| [Undo::OpenedCall(call)]);
         Ok(call)
     }
 
     /// These imports cannot trap. A replay that has diverged is discarded when it ends.
-    fn read_number(&mut self, name: &str, read: impl FnOnce(&mut Core<E>) -> u64) -> u64 {
-        self.import(name, |core| Ok(read(core))).unwrap_or(1)
+    fn read_number(&mut self, kind: Kind, name: &str, read: impl FnOnce(&mut Core<E>) -> u64) -> u64 {
+        self.import(kind, name, |core| Ok(read(core))).unwrap_or(1)
     }
 }
 
 impl<E: Environment> Host for Recorder<E> {
     fn send(&mut self, dest: &str, body: &str) -> Result<()> {
-        self.import(("send", dest, body), |core| core.send(dest, body))
+        self.import(Kind::Output, ("send", dest, body), |core| core.send(dest, body))
     }
 
     fn reply(&mut self, to: u64, body: &str) -> Result<()> {
-        self.import(("reply", to, body), |core| core.reply(to, body))
+        self.import(Kind::Reply, ("reply", to, body), |core| core.reply(to, body))
     }
 
     fn fail(&mut self, to: u64, failure: &Failure) -> Result<()> {
-        self.import(("fail", to, failure.code), |core| core.fail(to, failure))
+        self.import(Kind::Reply, ("fail", to, failure.code), |core| core.fail(to, failure))
     }
 
     fn call(&mut self, dest: &str, body: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(("call", dest, body), |core| core.call(dest, body, timeout_ms))
+        self.open_call(Kind::Call, ("call", dest, body), |core| core.call(dest, body, timeout_ms))
     }
 
     fn set_timer(&mut self, after_ms: u32) -> Result<u64> {
-        let timer = self.import(("set-timer", after_ms), |core| core.set_timer(after_ms))?;
+        let timer = self.import(Kind::SetTimer, ("set-timer", after_ms), |core| core.set_timer(after_ms))?;
         self.log_undo(|_| [Undo::SetTimer(timer)]);
         Ok(timer)
     }
@@ -212,15 +305,17 @@ impl<E: Environment> Host for Recorder<E> {
         self.log_undo(|core| {
             core.calls.timer_deadline_ns(timer).map(|deadline_ns| Undo::CancelledTimer { timer, deadline_ns })
         });
-        self.import(("cancel-timer", timer), |core| core.cancel_timer(timer))
+        self.import(Kind::CancelTimer(timer), ("cancel-timer", timer), |core| core.cancel_timer(timer))
     }
 
     fn kv_read(&mut self, store: Store, key: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(("kv-read", key), |core| core.kv_read(store, key, timeout_ms))
+        self.open_call(Kind::Query, ("kv-read", key), |core| core.kv_read(store, key, timeout_ms))
     }
 
     fn kv_write(&mut self, store: Store, key: &str, value: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(("kv-write", key, value), |core| core.kv_write(store, key, value, timeout_ms))
+        self.open_call(Kind::ServiceWrite, ("kv-write", key, value), |core| {
+            core.kv_write(store, key, value, timeout_ms)
+        })
     }
 
     fn kv_cas(
@@ -232,17 +327,17 @@ impl<E: Environment> Host for Recorder<E> {
         create: bool,
         timeout_ms: u32,
     ) -> Result<u64> {
-        self.open_call(("kv-cas", key, from, to), |core| {
+        self.open_call(Kind::Call, ("kv-cas", key, from, to), |core| {
             core.kv_cas(store, key, from, to, create, timeout_ms)
         })
     }
 
     fn timestamp(&mut self, timeout_ms: u32) -> Result<u64> {
-        self.open_call("timestamp", |core| core.timestamp(timeout_ms))
+        self.open_call(Kind::Query, "timestamp", |core| core.timestamp(timeout_ms))
     }
 
     fn disk_read(&mut self, key: &[u8]) -> Result<Result<Option<Vec<u8>>, DiskError>> {
-        self.import(("disk-read", key), |core| core.disk_read(key))
+        self.import(Kind::Read, ("disk-read", key), |core| core.disk_read(key))
     }
 
     fn disk_scan(
@@ -251,7 +346,7 @@ impl<E: Environment> Host for Recorder<E> {
         end: Option<&[u8]>,
         limit: usize,
     ) -> Result<Result<Entries, DiskError>> {
-        self.import(("disk-scan", start, end, limit), |core| core.disk_scan(start, end, limit))
+        self.import(Kind::Read, ("disk-scan", start, end, limit), |core| core.disk_scan(start, end, limit))
     }
 
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>> {
@@ -263,33 +358,36 @@ impl<E: Environment> Host for Recorder<E> {
             };
             changes.iter().filter_map(previous).collect::<Vec<_>>()
         });
-        self.import(("disk-write", changes.len()), |core| core.disk_write(changes, is_whole))
+        let hash = |Change { key, value }: &Change| FxBuildHasher.hash_one((key, value));
+        let contents: Vec<u64> =
+            if self.tape.is_some() { changes.iter().map(hash).collect() } else { Vec::new() };
+        self.import(Kind::Output, ("disk-write", contents), |core| core.disk_write(changes, is_whole))
     }
 
     fn disk_sync(&mut self) -> Result<u64> {
-        self.open_call("disk-sync", Core::disk_sync)
+        self.open_call(Kind::Query, "disk-sync", Core::disk_sync)
     }
 
     fn assert(&mut self, assertion: &Assertion<'_>) -> Result<()> {
-        if self.is_replaying() { Ok(()) } else { self.core.assert(assertion) }
+        if self.is_muted() { Ok(()) } else { self.core.assert(assertion) }
     }
 }
 
 impl<E: Environment> Surroundings for Recorder<E> {
     fn now_ns(&mut self) -> u64 {
-        self.read_number("now", Surroundings::now_ns)
+        self.read_number(Kind::ReadClock, "now", Surroundings::now_ns)
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
-        self.read_number("wall-clock", Surroundings::wall_clock_ns)
+        self.read_number(Kind::ReadClock, "wall-clock", Surroundings::wall_clock_ns)
     }
 
     fn random(&mut self) -> u64 {
-        self.read_number("random", Surroundings::random)
+        self.read_number(Kind::Read, "random", Surroundings::random)
     }
 
     fn log(&mut self, level: Level, origin: Origin, text: &str) {
-        if !self.is_replaying() {
+        if !self.is_muted() {
             self.core.log(level, origin, text);
         }
     }

@@ -63,16 +63,17 @@ impl Loop<'_> {
             incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
         }
         for (node, incident) in cluster.take_swap_incidents() {
-            match incident {
+            let (mut death, cause, sequel) = match incident {
                 SwapIncident::Unverified(text) => {
                     world.journal.swap_warnings.push((names[node].clone(), world.now_ns, text));
+                    continue;
                 }
-                SwapIncident::RolledBack(mut death, cause) => {
-                    death.reason += " (in the new version; the node rolled back to the old one)";
-                    world.journal.crash_causes.push(cause);
-                    incidents.crashed(&names[node], world.now_ns, death);
-                }
-            }
+                SwapIncident::RolledBack(death, cause) => (death, cause, "rolled back to the old one"),
+                SwapIncident::Degraded(death, cause) => (death, cause, "kept serving, degraded"),
+            };
+            death.reason += &format!(" (in the new version; the node {sequel})");
+            world.journal.crash_causes.push(cause);
+            incidents.crashed(&names[node], world.now_ns, death);
         }
         for (node, call) in syncs {
             self.plan_sync(node, call, cause);

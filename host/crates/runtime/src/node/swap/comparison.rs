@@ -3,7 +3,7 @@
 //! The second state may add fields, reorder arrays (sets have no order), and move a value to a new key. `null`, `[]` and `{}` are
 //! alike, because languages disagree about empty containers. Numbers are compared as they are written, so that rounding is visible.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::hash::BuildHasher;
 
@@ -23,6 +23,10 @@ pub(super) struct Loss {
     description: String,
     /// Whether an integer was rounded to a float, which no plugin does on purpose.
     pub is_rounding: bool,
+    /// Whether the value is gone, or has become empty or zero.
+    pub is_erasure: bool,
+    /// Whether a number has become `null`.
+    pub clears_number: bool,
 }
 
 impl fmt::Display for Loss {
@@ -34,10 +38,11 @@ impl fmt::Display for Loss {
     }
 }
 
-/// What `after` lacks of `before`, or `None` if one of them is not JSON.
-pub(super) fn losses(before: &[u8], after: &[u8]) -> Option<Vec<Loss>> {
+/// What `after` lacks of `before`, or `None` if one of them is not JSON. `uses_shapes` is false only for stored schedules of swap
+/// model 2, which could not match more than about a thousand records that had both moved and gained a field.
+pub(super) fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<Vec<Loss>> {
     let parse = |bytes| serde_json::from_slice::<&RawValue>(bytes).ok().map(RawValue::get);
-    Some(Comparison::of(parse(before)?, parse(after)?, 0))
+    Some(Comparison::of(parse(before)?, parse(after)?, 0, uses_shapes))
 }
 
 /// One level of a JSON value. Members stay text until they are needed.
@@ -82,21 +87,67 @@ fn canonical(scalar: &str) -> String {
     }
 }
 
-/// A hash that is the same for equal values, whatever their order and spelling.
-fn fingerprint(text: &str, depth: usize) -> blake3::Hash {
+/// The keys that occur in some values, at each level.
+#[derive(Default)]
+struct Shape {
+    fields: FxHashMap<String, Shape>,
+    elements: Option<Box<Shape>>,
+}
+
+impl Shape {
+    fn add(&mut self, text: &str, depth: usize) {
+        match Json::parse(text, depth) {
+            Json::Empty | Json::Scalar(_) => {}
+            Json::Array(items) => {
+                items.iter().for_each(|item| self.elements.get_or_insert_default().add(item, depth + 1))
+            }
+            Json::Object(fields) => {
+                fields
+                    .into_iter()
+                    .for_each(|(key, value)| self.fields.entry(key).or_default().add(value, depth + 1));
+            }
+        }
+    }
+}
+
+/// A hash that is the same for equal values, whatever their order and spelling. It leaves out the keys that `shape` lacks.
+fn fingerprint(text: &str, depth: usize, shape: Option<&Shape>) -> blake3::Hash {
     let (tag, mut parts): (u8, Vec<[u8; 32]>) = match Json::parse(text, depth) {
         Json::Empty => (0, Vec::new()),
         Json::Scalar(scalar) => return blake3::hash(canonical(scalar).as_bytes()),
-        Json::Array(items) => (1, items.iter().map(|item| fingerprint(item, depth + 1).into()).collect()),
+        Json::Array(items) => {
+            let shape = shape.and_then(|shape| shape.elements.as_deref());
+            (1, items.iter().map(|item| fingerprint(item, depth + 1, shape).into()).collect())
+        }
         Json::Object(fields) => {
             let field = |(key, value): (&String, &&str)| {
-                blake3::keyed_hash(fingerprint(value, depth + 1).as_bytes(), key.as_bytes()).into()
+                let shape = shape.map_or(Some(None), |shape| shape.fields.get(key).map(Some))?;
+                Some(
+                    blake3::keyed_hash(fingerprint(value, depth + 1, shape).as_bytes(), key.as_bytes())
+                        .into(),
+                )
             };
-            (2, fields.iter().map(field).collect())
+            (2, fields.iter().filter_map(field).collect())
         }
     };
     parts.sort_unstable();
-    blake3::keyed_hash(&[tag; 32], parts.as_flattened())
+    blake3::keyed_hash(&[if parts.is_empty() { 0 } else { tag }; 32], parts.as_flattened())
+}
+
+/// Removes the pairs with equal fingerprints from two sets of indexes, which select from `items` and from `others`.
+fn remove_pairs(
+    (items, unmatched): (&[&str], &mut Vec<usize>),
+    (others, unused): (&[&str], &mut BTreeSet<usize>),
+    fingerprint: impl Fn(&str) -> blake3::Hash,
+) {
+    let mut by_fingerprint = FxHashMap::<blake3::Hash, Vec<usize>>::default();
+    for index in unused.iter().rev() {
+        by_fingerprint.entry(fingerprint(others[*index])).or_default().push(*index);
+    }
+    unmatched.retain(|index| {
+        let other = by_fingerprint.get_mut(&fingerprint(items[*index])).and_then(Vec::pop);
+        other.is_none_or(|other| !unused.remove(&other))
+    });
 }
 
 /// Calls `visit` with the hash of each scalar and empty container. With `keys`, it also gets the keys of objects.
@@ -124,13 +175,14 @@ struct Comparison<'a> {
     displaced: Vec<(Loss, &'a str)>,
     /// Values in places that only the second state has.
     added: Vec<&'a str>,
+    uses_shapes: bool,
 }
 
 impl<'a> Comparison<'a> {
-    fn of(before: &'a str, after: &'a str, depth: usize) -> Vec<Loss> {
-        let mut comparison = Comparison::default();
+    fn of(before: &'a str, after: &'a str, depth: usize, uses_shapes: bool) -> Vec<Loss> {
+        let mut comparison = Comparison { uses_shapes, ..Comparison::default() };
         comparison.compare("", before, after, depth);
-        let Comparison { mut losses, displaced, added } = comparison;
+        let Comparison { mut losses, displaced, added, .. } = comparison;
         let mut available = FxHashMap::<u64, usize>::default();
         for value in added.iter().filter(|_| !displaced.is_empty()) {
             leaves(value, depth, true, &mut |leaf| *available.entry(leaf).or_default() += 1);
@@ -154,6 +206,8 @@ impl<'a> Comparison<'a> {
             path: path.to_owned(),
             description: format!("changes from {} to {}", quote(before), quote(after)),
             is_rounding,
+            is_erasure: is_blank(after, depth) && !is_blank(before, depth),
+            clears_number: after == "null" && before.parse::<f64>().is_ok(),
         };
         match (Json::parse(before, depth), Json::parse(after, depth)) {
             (Json::Empty, Json::Empty) => {}
@@ -192,23 +246,25 @@ impl<'a> Comparison<'a> {
     }
 
     fn compare_arrays(&mut self, path: &str, items: &[&'a str], others: &[&'a str], depth: usize) {
-        let contains = |item, other| Comparison::of(item, other, depth + 1).is_empty();
-        // The elements of the second array that have no counterpart yet, by their fingerprint.
-        let mut unused = FxHashMap::<blake3::Hash, Vec<usize>>::default();
+        let uses_shapes = self.uses_shapes;
+        let losses_of = |item, other| Comparison::of(item, other, depth + 1, uses_shapes);
+        let contains = |item, other| losses_of(item, other).is_empty();
         let is_in_place = |index: usize| items.get(index).is_some_and(|item| others.get(index) == Some(item));
-        for index in (0..others.len()).rev().filter(|index| !is_in_place(*index)) {
-            unused.entry(fingerprint(others[index], depth + 1)).or_default().push(index);
-        }
+        // The elements of each array that have no counterpart yet.
         let mut unmatched: Vec<usize> = (0..items.len()).filter(|index| !is_in_place(*index)).collect();
-        unmatched.retain(|index| {
-            unused.get_mut(&fingerprint(items[*index], depth + 1)).and_then(Vec::pop).is_none()
+        let mut unused: BTreeSet<usize> = (0..others.len()).filter(|index| !is_in_place(*index)).collect();
+        // Ignoring the keys that only the second array has also pairs the elements that have gained a field.
+        let mut shape = Shape::default();
+        unmatched.iter().filter(|_| uses_shapes).for_each(|index| shape.add(items[*index], depth + 1));
+        let shape = uses_shapes.then_some(&shape);
+        remove_pairs((items, &mut unmatched), (others, &mut unused), |text| {
+            fingerprint(text, depth + 1, shape)
         });
-        let mut unused: std::collections::BTreeSet<usize> = unused.into_values().flatten().collect();
         let mut budget = MAX_SEARCH;
-        // An element that has gained a field has another fingerprint. It is usually at the same index.
+        // An element that has changed in another way is usually at the same index.
         for index in unmatched {
             let (item, path) = (items[index], format!("{path}[{index}]"));
-            let in_place = unused.contains(&index).then(|| Comparison::of(item, others[index], depth + 1));
+            let in_place = unused.contains(&index).then(|| losses_of(item, others[index]));
             let is_searched = in_place.as_ref().is_none_or(|losses| !losses.is_empty());
             let limit = if is_searched && item.starts_with(['{', '[']) { budget } else { 0 };
             let candidates = unused.iter().copied().filter(|other| *other != index).take(limit);
@@ -225,8 +281,18 @@ impl<'a> Comparison<'a> {
     }
 }
 
+/// Whether a value is empty or zero.
+fn is_blank(text: &str, depth: usize) -> bool {
+    match Json::parse(text, depth) {
+        Json::Empty => true,
+        Json::Scalar(scalar) => matches!(canonical(scalar).as_str(), "" | "0"),
+        Json::Array(_) | Json::Object(_) => false,
+    }
+}
+
 fn dropped(path: String, value: &str) -> Loss {
-    Loss { path, description: format!("is dropped (it holds {})", quote(value)), is_rounding: false }
+    let description = format!("is dropped (it holds {})", quote(value));
+    Loss { path, description, is_rounding: false, is_erasure: true, clears_number: false }
 }
 
 #[cfg(test)]
@@ -234,7 +300,7 @@ mod tests {
     use super::losses;
 
     fn lost(before: &str, after: &str) -> Vec<String> {
-        losses(before.as_bytes(), after.as_bytes()).unwrap().iter().map(ToString::to_string).collect()
+        losses(before.as_bytes(), after.as_bytes(), true).unwrap().iter().map(ToString::to_string).collect()
     }
 
     #[test]
@@ -271,6 +337,37 @@ mod tests {
             ),
         ] {
             assert_eq!(lost(before, after), [loss], "{before} to {after}");
+        }
+    }
+
+    #[test]
+    fn a_field_can_be_added_to_a_large_set_of_records_but_none_can_change() {
+        let set = |ids: &mut dyn Iterator<Item = u32>, rest: &str| {
+            let records: Vec<_> =
+                ids.map(|id| format!(r#"{{"id":{id},"tags":[{{"n":{id}{rest}}}]{rest}}}"#)).collect();
+            format!("[{}]", records.join(","))
+        };
+        let before = set(&mut (0..3000), "");
+        let after = set(&mut (0..3000).rev(), r#","new":0"#);
+        assert_eq!(lost(&before, &after), [""; 0]);
+        assert_eq!(lost(&before, &after.replace(r#""n":1234,"#, r#""n":1,"#)).len(), 1);
+    }
+
+    #[test]
+    fn a_value_that_becomes_empty_or_zero_is_erased() {
+        for (before, after, is_erasure) in [
+            ("7", "0", true),
+            ("7", "null", true),
+            (r#""a""#, r#""""#, true),
+            ("[1]", "[]", true),
+            ("[1,2]", "[1]", true),
+            (r#"{"a":{}}"#, "{}", true),
+            ("7", "8", false),
+            ("0", "1", false),
+            ("null", "1", false),
+        ] {
+            let found = losses(before.as_bytes(), after.as_bytes(), true).unwrap();
+            assert!(matches!(&found[..], [loss] if loss.is_erasure == is_erasure), "{before} to {after}");
         }
     }
 

@@ -8,8 +8,9 @@ use super::super::outbox::Mark;
 use super::super::recorder::{Recorder, Tape};
 use super::super::{Node, Phase, with_context};
 use super::outcome::Handover;
+use super::probes::Start;
 use super::recording::Recording;
-use super::saving::Protection;
+use super::saving::SwapModel;
 use crate::guest::{Guest, Plugin, Saved};
 
 /// Whose state the new instance loads.
@@ -17,10 +18,35 @@ use crate::guest::{Guest, Plugin, Saved};
 pub(super) enum Direction {
     /// A new version loads the state of the old one.
     Forward,
+    /// The same, but the new instance is discarded afterwards.
+    Check,
     /// The old version loads the state of a new one that has crashed.
     Back,
     /// The old version loads the state that it saved itself, because the new one has not changed it.
     Resume,
+}
+
+/// A harm that a swap would do. The operator can accept each kind after a refusal has named it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Harm {
+    AbandonedWork,
+    LostState,
+    RepeatedInit,
+    /// Background work that waits for a timer would end. That work may still end by itself.
+    LostTimers,
+}
+
+/// Why a new instance did not take over.
+pub(super) struct Refusal {
+    pub reason: String,
+    /// `None` if it cannot take over at all.
+    pub harm: Option<Harm>,
+}
+
+impl Refusal {
+    pub fn failure(reason: impl Into<String>) -> Refusal {
+        Refusal { reason: reason.into(), harm: None }
+    }
 }
 
 /// A completed handover.
@@ -44,39 +70,56 @@ struct Checkpoint {
 }
 
 impl<E: Environment> Node<E> {
-    /// Replaces the guest with an instance of `plugin`, which loads `saved` or starts without state.
+    /// Replaces the guest with an instance of `plugin`, which loads `saved` or starts without state. The `accepted` harms only
+    /// cause a warning.
     pub(super) fn hand_over(
         &mut self,
         plugin: &Plugin,
         saved: Option<Arc<Saved>>,
         direction: Direction,
-    ) -> Result<Installation, String> {
+        accepted: &[Harm],
+    ) -> Result<Installation, Refusal> {
         let is_running = !matches!(self.phase, Phase::Waiting(_));
-        let is_checked = !matches!(self.versions.protection, Protection::Legacy);
-        let (mut successor, checkpoint) = self.begin_instance(plugin, saved.is_none() && is_running)?;
+        let is_checked = self.versions.model != SwapModel::Unverified;
+        let (mut successor, checkpoint) =
+            self.begin_instance(plugin, saved.is_none() && is_running).map_err(Refusal::failure)?;
         let started = if is_running { self.start_instance(&mut successor, saved.as_deref()) } else { Ok(()) };
         let resaved = started.and_then(|()| match saved.is_some() && is_checked {
             true => save_again(&mut successor),
             false => Ok(None),
         });
+        let start = Start::of(&mut successor, checkpoint.outstanding.calls.timer_ids());
         // Verification starts further instances, which need the host. The old guest's instance holds it meanwhile.
         let successor = successor.lend_host(&mut self.guest);
-        let verified = resaved.and_then(|resaved| {
-            let warning = match saved.as_deref().filter(|_| is_checked && direction != Direction::Resume) {
-                Some(saved) => self.verify(saved, resaved.as_ref(), direction)?,
-                None => None,
-            };
+        let verified = resaved.map_err(Refusal::failure).and_then(|resaved| {
+            let Some(saved) = saved.as_deref().filter(|_| is_checked) else { return Ok((resaved, None)) };
+            let warning = self.check(plugin, saved, resaved.as_ref(), &start, direction, accepted)?;
             Ok((resaved, warning))
         });
         let (resaved, warning) = match verified {
             Ok(verified) => verified,
-            Err(reason) => return Err(self.discard_instance(checkpoint, reason)),
+            Err(refusal) => {
+                return Err(match self.discard_instance(checkpoint) {
+                    Ok(()) => refusal,
+                    Err(failure) => Refusal::failure(format!(
+                        "{}; its disk writes remain, because {failure}",
+                        refusal.reason
+                    )),
+                });
+            }
         };
+        let migrated = saved
+            .as_ref()
+            .map(|saved| Handover::Migrated { version: saved.version, bytes: saved.bytes.len() });
+        if direction == Direction::Check {
+            self.discard_instance(checkpoint).map_err(Refusal::failure)?;
+            return Ok(Installation { state: migrated.unwrap_or(Handover::Nothing), warning });
+        }
         self.guest.replace_instance(successor);
         self.versions.running = plugin.clone();
         let host = self.guest.host();
-        let state = match &saved {
-            Some(saved) => Handover::Migrated { version: saved.version, bytes: saved.bytes.len() },
+        let state = match migrated {
+            Some(migrated) => migrated,
             None if is_running => {
                 let reason = "the plugin was swapped without its state";
                 Handover::Lost { requests: host.core.abandon(&checkpoint.outstanding, reason) }
@@ -93,14 +136,56 @@ impl<E: Environment> Node<E> {
         Ok(Installation { state, warning })
     }
 
-    /// Loads a state into a temporary instance of `plugin`, and returns what that instance then saves. It leaves no effects.
+    /// Checks the state and the start of an instance that has loaded `saved`. Returns a warning if there is a doubt.
+    fn check(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        resaved: Option<&Saved>,
+        start: &Start,
+        direction: Direction,
+        accepted: &[Harm],
+    ) -> Result<Option<String>, Refusal> {
+        let judge = |harm: Harm, outcome: Result<Option<String>, String>| match outcome {
+            Err(reason) if accepted.contains(&harm) => Ok(Some(format!("it was forced, although {reason}"))),
+            outcome => outcome.map_err(|reason| Refusal { reason, harm: Some(harm) }),
+        };
+        let mut warnings = Vec::new();
+        if direction != Direction::Resume {
+            warnings.extend(judge(Harm::LostState, self.verify(saved, resaved, start, direction))?);
+        }
+        if self.versions.model == SwapModel::Draining {
+            warnings.extend(judge(Harm::RepeatedInit, self.check_init(plugin, start).map(|()| None))?);
+            // The timers of a version that has crashed need not mean anything to the previous one.
+            if matches!(direction, Direction::Forward | Direction::Check) {
+                warnings
+                    .extend(judge(Harm::LostTimers, self.check_timers(plugin, saved, start).map(|()| None))?);
+            }
+        }
+        Ok((!warnings.is_empty()).then(|| warnings.join("; ")))
+    }
+
+    /// Loads a state into a temporary instance of `plugin`, and returns what that instance then saves.
     pub(super) fn round_trip(&mut self, plugin: &Plugin, saved: &Saved) -> Option<Saved> {
+        self.with_temporary(plugin, Some(saved), |instance| save_again(instance).ok().flatten())
+    }
+
+    /// Passes an instance of `plugin` that has loaded `saved`, or has run `init`, to `inspect`. It leaves no effects.
+    pub(super) fn with_temporary<T>(
+        &mut self,
+        plugin: &Plugin,
+        saved: Option<&Saved>,
+        inspect: impl FnOnce(&mut Guest<Recorder<E>>) -> Option<T>,
+    ) -> Option<T> {
         let (mut instance, checkpoint) = self.begin_instance(plugin, false).ok()?;
-        let resaved =
-            self.start_instance(&mut instance, Some(saved)).and_then(|()| save_again(&mut instance));
+        if let Some(tape) = &mut instance.host().tape {
+            tape.is_muted = self.versions.model == SwapModel::Draining;
+        }
+        let result = self.start_instance(&mut instance, saved).ok().and_then(|()| inspect(&mut instance));
         instance.give_back(&mut self.guest);
-        self.discard_instance(checkpoint, String::new());
-        resaved.ok().flatten()
+        // Only the restoration of an unreadable value can fail.
+        let _ = self.discard_instance(checkpoint);
+        result
     }
 
     /// Creates an instance that takes the guest's host, with a tape of its own. A cold one inherits no requests, calls or timers.
@@ -110,7 +195,7 @@ impl<E: Environment> Node<E> {
         is_cold: bool,
     ) -> Result<(Guest<Recorder<E>>, Checkpoint), String> {
         let host = self.guest.host();
-        let tape = (!matches!(self.versions.protection, Protection::Legacy)).then(Box::default);
+        let tape = (self.versions.model != SwapModel::Unverified).then(Box::default);
         let checkpoint = Checkpoint {
             mark: host.core.begin_event(),
             outstanding: if is_cold { host.core.take_outstanding() } else { host.core.outstanding() },
@@ -119,21 +204,20 @@ impl<E: Environment> Node<E> {
         match self.guest.successor(plugin) {
             Ok(instance) => Ok((instance, checkpoint)),
             Err(trap) => {
-                Err(self.discard_instance(checkpoint, format!("the new plugin cannot start: {trap}")))
+                // An instance that was never created has written nothing.
+                let _ = self.discard_instance(checkpoint);
+                Err(format!("the new plugin cannot start: {trap}"))
             }
         }
     }
 
-    /// Takes back the effects since the checkpoint. Returns `reason`, with any failure to do so.
-    fn discard_instance(&mut self, checkpoint: Checkpoint, reason: String) -> String {
+    /// Takes back the effects since the checkpoint. Fails if the disk cannot be restored.
+    fn discard_instance(&mut self, checkpoint: Checkpoint) -> Result<(), String> {
         let host = self.guest.host();
         let effects = std::mem::replace(&mut host.tape, checkpoint.tape).map(|tape| tape.undo);
         let undone = host.core.undo(effects.unwrap_or_default());
         host.core.restore(checkpoint.mark, checkpoint.outstanding);
-        match undone {
-            Ok(()) => reason,
-            Err(failure) => format!("{reason}; its disk writes remain, because {failure}"),
-        }
+        undone
     }
 
     /// Calls `load`, or `init` if there is no state.

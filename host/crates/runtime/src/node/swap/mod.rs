@@ -1,13 +1,20 @@
 //! Hot swap: replaces the guest of a running node (`migrate` in `wit/node.wit`). The node keeps its name, requests, calls and timers.
 //!
-//! Requests wait until the guest can save its state (`saving`). A new instance loads it (`handover`), and the host checks that all of
-//! it arrived (`verification`). Otherwise the old guest keeps running. The new version is then on probation: the node records its
-//! events (`recording`), so that it can recover the current state after a crash and return it to the old version (`rollback`).
+//! Requests wait until the guest is idle (`drain`, `attempt`) and has saved its state (`saving`). A new instance loads it (`handover`),
+//! and the host checks that all of it arrived (`verification`) and that no other work is lost (`probes`). Otherwise the old guest keeps
+//! running. The new version is then on probation: the node records its events (`recording`), so that it can rebuild the instance after a
+//! crash (`recovery`, `omission`) and return the current state to the old version (`rollback`).
 
+mod attempt;
 mod comparison;
+mod compat;
+mod drain;
 mod handover;
+mod omission;
 mod outcome;
+mod probes;
 mod recording;
+mod recovery;
 mod rollback;
 mod saving;
 mod verification;
@@ -15,12 +22,13 @@ mod verification;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use self::handover::{Baseline, Direction, Installation};
-pub use self::outcome::{Handover, Otherwise, SwapEvent, Swapped};
+use self::drain::Drain;
+use self::handover::{Baseline, Direction, Harm, Installation, Refusal};
+pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
 use self::recording::Recording;
 use self::rollback::{Probation, Rollback};
 use self::saving::Readiness;
-pub use self::saving::{Protection, Subprocess};
+pub use self::saving::{Protection, Subprocess, SwapModel};
 use glomers_protocol::{Body, Envelope};
 
 use super::environment::Environment;
@@ -28,14 +36,12 @@ use super::inbox::Inbox;
 use super::{Node, Phase};
 use crate::guest::{Level, Plugin, Trap};
 
-/// How long a guest may be busy. Maelstrom's clients wait this long (spec §6.3), so the queued requests are useless afterwards.
-const PATIENCE_NS: u64 = 5_000_000_000;
-
 /// The number of events that are kept for a driver that does not take them.
 const MAX_EVENTS: usize = 64;
 
 /// The versions of a node's plugin.
 pub(super) struct Versions {
+    model: SwapModel,
     protection: Protection,
     running: Plugin,
     pub pending: Option<Box<Pending>>,
@@ -45,6 +51,8 @@ pub(super) struct Versions {
     probation: Option<Probation>,
     /// The hash of the last version that was rolled back.
     rejected: Option<blake3::Hash>,
+    /// The hash of the last version that was refused, and the harms that its refusals have named.
+    named_harms: Option<(blake3::Hash, Vec<Harm>)>,
     /// The outcome of the last swap, until the driver takes it.
     outcome: Option<Result<Swapped, String>>,
     events: VecDeque<SwapEvent>,
@@ -53,16 +61,38 @@ pub(super) struct Versions {
 /// A swap or a rollback that waits for the guest.
 pub(super) struct Pending {
     /// The version that was requested. It follows the rollback, if there is one.
-    request: Option<(Plugin, Otherwise)>,
+    request: Option<Request>,
     rollback: Option<Rollback>,
     began_ns: u64,
     /// The requests that arrived meanwhile.
     pub held: Inbox,
+    drain: Drain,
+    /// Whether the next version is known to ignore some open calls.
+    has_probed: bool,
+    /// Whether it is known to drop the pending timers.
+    waits_for_timers: bool,
+}
+
+impl Pending {
+    /// Whether requests wait.
+    pub fn is_holding(&self) -> bool {
+        self.drain.is_holding()
+    }
+}
+
+#[derive(Clone)]
+struct Request {
+    plugin: Plugin,
+    otherwise: Otherwise,
+    options: SwapOptions,
+    /// The harms that the operator has accepted.
+    accepted: Vec<Harm>,
 }
 
 impl Versions {
-    pub fn new(plugin: &Plugin, protection: Protection) -> Versions {
+    pub fn new(plugin: &Plugin, model: SwapModel, protection: Protection) -> Versions {
         Versions {
+            model,
             protection,
             running: plugin.clone(),
             pending: None,
@@ -70,6 +100,7 @@ impl Versions {
             baseline: None,
             probation: None,
             rejected: None,
+            named_harms: None,
             outcome: None,
             events: VecDeque::new(),
         }
@@ -96,6 +127,55 @@ pub fn running_version<E: Environment>(node: &Node<E>) -> blake3::Hash {
     node.versions.running.digest
 }
 
+/// Why the node is degraded: its version has crashed during its probation, and it has not rolled back.
+pub fn degradation<E: Environment>(node: &Node<E>) -> Option<&str> {
+    node.versions.pending.as_ref()?.rollback.as_ref()?.degradation.as_deref()
+}
+
+/// Whether the running version is on probation.
+pub fn is_on_probation<E: Environment>(node: &Node<E>) -> bool {
+    node.versions.probation.is_some()
+}
+
+/// The hashes of the running version, of one that waits to replace it, and of those to which the node can roll back.
+pub fn known_versions<E: Environment>(node: &Node<E>) -> Vec<blake3::Hash> {
+    let Versions { running, pending, probation, .. } = &node.versions;
+    let requested = pending.iter().flat_map(|pending| &pending.request).map(|request| &request.plugin);
+    let fallbacks = probation.iter().flat_map(|probation| &probation.fallbacks);
+    [running].into_iter().chain(requested).chain(fallbacks).map(|plugin| plugin.digest).collect()
+}
+
+/// [`Node::swap`] with options.
+pub fn swap_with<E: Environment>(
+    node: &mut Node<E>,
+    now_ns: u64,
+    plugin: &Plugin,
+    otherwise: Otherwise,
+    options: SwapOptions,
+) -> Result<(), Trap> {
+    node.set_now(now_ns);
+    if options.is_check && node.versions.pending.as_ref().is_some_and(|pending| pending.request.is_some()) {
+        let reason = "another swap is waiting for the plugin to become idle".to_owned();
+        node.versions.report(SwapEvent::Checked { outcome: Err(reason) });
+        return Ok(());
+    }
+    let named =
+        node.versions.named_harms.take().filter(|(hash, _)| options.is_forced && *hash == plugin.digest);
+    let accepted = named.map(|(_, harms)| harms).unwrap_or_default();
+    let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
+    let model = node.versions.model;
+    let pending = node.pending_since(now_ns);
+    pending.request = Some(Request { plugin: plugin.clone(), otherwise, options, accepted });
+    (pending.has_probed, pending.waits_for_timers) = (false, false);
+    // Requests that are waiting already keep their deadline.
+    if !pending.is_holding() {
+        (pending.began_ns, pending.drain) = (now_ns, Drain::holding(now_ns));
+    } else if model != SwapModel::Draining && pending.rollback.is_none() {
+        pending.began_ns = now_ns;
+    }
+    node.continue_swap(now_ns)
+}
+
 /// Logs and reports that a new version cannot be used.
 pub fn refuse_swap<E: Environment>(node: &mut Node<E>, reason: String) {
     node.log(Level::Error, &format!("hot swap failed, so the old plugin keeps running: {reason}"));
@@ -107,13 +187,7 @@ impl<E: Environment> Node<E> {
     /// Swaps the guest for an instance of another plugin, now or as soon as it is ready; [`Node::take_swap`] returns
     /// the outcome. A swap asked for while another one waits takes its place.
     pub fn swap(&mut self, now_ns: u64, plugin: &Plugin, otherwise: Otherwise) -> Result<(), Trap> {
-        self.set_now(now_ns);
-        let pending = self.pending_since(now_ns);
-        pending.request = Some((plugin.clone(), otherwise));
-        if pending.rollback.is_none() {
-            pending.began_ns = now_ns;
-        }
-        self.continue_swap(now_ns)
+        swap_with(self, now_ns, plugin, otherwise, SwapOptions::default())
     }
 
     /// The outcome of the last swap, once: what was done, or why the guest was not swapped.
@@ -122,13 +196,34 @@ impl<E: Environment> Node<E> {
     }
 
     fn pending_since(&mut self, began_ns: u64) -> &mut Pending {
-        let new = || Box::new(Pending { request: None, rollback: None, began_ns, held: Inbox::default() });
-        self.versions.pending.get_or_insert_with(new)
+        self.versions.pending.get_or_insert_with(|| {
+            Box::new(Pending {
+                request: None,
+                rollback: None,
+                began_ns,
+                held: Inbox::default(),
+                drain: Drain::holding(began_ns),
+                has_probed: false,
+                waits_for_timers: false,
+            })
+        })
     }
 
-    /// When a swap that waits is given up.
+    /// When a swap that waits has something to do.
     pub(super) fn swap_deadline_ns(&self) -> Option<u64> {
-        self.versions.pending.as_ref().map(|pending| pending.began_ns.saturating_add(PATIENCE_NS))
+        let pending = self.versions.pending.as_ref()?;
+        match self.versions.model {
+            SwapModel::Draining => pending.drain.next_alarm_ns(),
+            _ => Some(pending.began_ns.saturating_add(compat::PATIENCE_NS)),
+        }
+    }
+
+    /// Whether timers wait for the end of a window, so that they start no new calls while the open ones end.
+    #[inline]
+    pub(super) fn defers_timers(&mut self) -> bool {
+        self.versions.pending.as_ref().is_some_and(|pending| pending.is_holding())
+            && self.versions.model == SwapModel::Draining
+            && self.guest.host().core.calls.has_calls()
     }
 
     /// Keeps a message until the swap is over, if there is one and the message wants an answer.
@@ -136,38 +231,23 @@ impl<E: Environment> Node<E> {
         let Some(pending) = &mut self.versions.pending else { return false };
         let now_ns = self.guest.host().core.now_ns;
         let is_request = fields.msg_id.is_some() && fields.in_reply_to.is_none();
-        is_request && pending.held.keep(&message.src, message.body, now_ns)
+        is_request && pending.is_holding() && pending.held.keep(&message.src, message.body, now_ns)
     }
 
     /// Carries out the swap or rollback that waits, if the guest is ready, or gives it up, if it is too late. Then the queued
     /// messages are delivered to the guest that is running.
     #[inline]
     pub(super) fn continue_swap(&mut self, now_ns: u64) -> Result<(), Trap> {
-        while self.versions.pending.is_some() && self.advance_swap(now_ns)? {}
+        if self.versions.pending.is_none() {
+            return Ok(());
+        }
+        if self.versions.model == SwapModel::Draining {
+            self.note_event_for_swap();
+            while self.attempt(now_ns)? {}
+        } else {
+            while self.advance_old_swap(now_ns)? {}
+        }
         Ok(())
-    }
-
-    /// Returns false if the guest is busy.
-    fn advance_swap(&mut self, now_ns: u64) -> Result<bool, Trap> {
-        let Some(pending) = &self.versions.pending else { return Ok(false) };
-        let waited_ns = now_ns.saturating_sub(pending.began_ns);
-        if pending.rollback.is_some() {
-            return self.advance_rollback(now_ns, waited_ns);
-        }
-        let before = self.guest.host().core.outbox.mark();
-        if let Some((plugin, otherwise)) = self.versions.pending.as_ref().and_then(|p| p.request.clone()) {
-            let installed = match self.readiness(&plugin)? {
-                Readiness::Busy if waited_ns < PATIENCE_NS => return Ok(false),
-                readiness => self.upgrade(&plugin, readiness, otherwise),
-            };
-            self.hold_since(before);
-            match installed {
-                Ok(installation) => self.report_swap(installation, waited_ns),
-                Err(reason) => refuse_swap(self, reason),
-            }
-        }
-        let held = self.versions.pending.take().map(|pending| pending.held).unwrap_or_default();
-        self.deliver(&held).map(|()| true)
     }
 
     fn readiness(&mut self, plugin: &Plugin) -> Result<Readiness, Trap> {
@@ -185,38 +265,45 @@ impl<E: Environment> Node<E> {
     }
 
     /// Installs a requested version, and starts its probation.
-    fn upgrade(
-        &mut self,
-        plugin: &Plugin,
-        readiness: Readiness,
-        otherwise: Otherwise,
-    ) -> Result<Installation, String> {
-        let previous = self.versions.running.clone();
+    fn upgrade(&mut self, request: &Request, readiness: Readiness) -> Result<Installation, Refusal> {
+        let (plugin, otherwise, previous) =
+            (&request.plugin, request.otherwise, self.versions.running.clone());
+        let failure = |reason: &str| Err(Refusal::failure(reason));
         let installed = match readiness {
-            Readiness::Busy => return Err(still_busy("the running plugin")),
+            Readiness::Busy => failure("the running plugin is busy"),
             Readiness::Rejected => {
-                return Err("this file crashed and was rolled back; fix the plugin and build it again".into());
+                failure("this file crashed and was rolled back; fix the plugin and build it again")
             }
-            Readiness::Without => self.hand_over(plugin, None, Direction::Forward),
+            Readiness::Without if request.options.is_check => {
+                Ok(Installation { state: Handover::Nothing, warning: None })
+            }
+            Readiness::Without => self.hand_over(plugin, None, Direction::Forward, &[]),
             Readiness::Never(reason) if otherwise == Otherwise::Refuse => {
-                Err(format!("{reason}; pass --swap-fresh to start the new plugin without the state"))
+                failure(&format!("{reason}; pass --swap-fresh to start the new plugin without the state"))
             }
             Readiness::Never(reason) => self.start_cold(plugin, &reason),
             Readiness::With(saved) => {
-                match self.hand_over(plugin, Some(Arc::new(saved)), Direction::Forward) {
-                    Err(reason) if otherwise == Otherwise::StartCold => self.start_cold(plugin, &reason),
+                let direction = if request.options.is_check { Direction::Check } else { Direction::Forward };
+                match self.hand_over(plugin, Some(Arc::new(saved)), direction, &request.accepted) {
+                    Err(Refusal { reason, harm })
+                        if otherwise == Otherwise::StartCold && harm != Some(Harm::LostTimers) =>
+                    {
+                        self.start_cold(plugin, &reason)
+                    }
                     outcome => outcome,
                 }
             }
         }?;
-        self.begin_probation(previous, otherwise);
+        if !request.options.is_check {
+            self.begin_probation(previous, otherwise);
+        }
         Ok(installed)
     }
 
     /// Installs a plugin without the state, which cannot be handed over for this reason.
-    fn start_cold(&mut self, plugin: &Plugin, reason: &str) -> Result<Installation, String> {
+    fn start_cold(&mut self, plugin: &Plugin, reason: &str) -> Result<Installation, Refusal> {
         self.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
-        self.hand_over(plugin, None, Direction::Forward)
+        self.hand_over(plugin, None, Direction::Forward, &[])
     }
 
     fn report_swap(&mut self, Installation { state, warning }: Installation, waited_ns: u64) {
@@ -229,8 +316,4 @@ impl<E: Environment> Node<E> {
         self.versions.report(SwapEvent::Swapped { text: swapped.to_string(), warning });
         self.versions.outcome = Some(Ok(swapped));
     }
-}
-
-fn still_busy(plugin: &str) -> String {
-    format!("{plugin} was still busy after {} s", PATIENCE_NS / 1_000_000_000)
 }

@@ -16,6 +16,18 @@ pub enum Otherwise {
     StartCold,
 }
 
+/// What an operator asks of one swap.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct SwapOptions {
+    /// Accept the loss, or abandon the work, for which this version was last refused. Any other harm still refuses the swap, so that the
+    /// operator sees it before accepting it.
+    pub is_forced: bool,
+    /// Only report whether the swap would succeed.
+    pub is_check: bool,
+    /// Do not retry after a refusal for being busy.
+    pub is_single_attempt: bool,
+}
+
 /// A step in the history of a node's versions.
 #[derive(Clone, Debug)]
 pub enum SwapEvent {
@@ -28,9 +40,21 @@ pub enum SwapEvent {
     },
     /// The old version keeps running, for this reason.
     Refused(String),
+    /// A check has ended, and the old version keeps running.
+    Checked {
+        /// What a swap would do, or why it would be refused.
+        outcome: Result<String, String>,
+    },
     /// A new version crashed during its probation, and the previous one has taken over again.
     RolledBack {
         /// The crash.
+        trap: Trap,
+        /// The limit that caused it, if one did.
+        cause: Option<TrapCause>,
+    },
+    /// A new version crashed during its probation, and keeps serving because there is no safe way back.
+    Degraded {
+        /// The crash, with the reason why the node cannot roll back.
         trap: Trap,
         /// The limit that caused it, if one did.
         cause: Option<TrapCause>,

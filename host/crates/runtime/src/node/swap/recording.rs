@@ -1,10 +1,12 @@
 //! Records the events of an instance, and replays them to rebuild it after a trap.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
+use super::super::recorder::Tape;
 use super::super::{Node, Phase};
 use super::saving::Protection;
 use crate::guest::{Level, Saved};
@@ -19,7 +21,9 @@ const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
 pub(in crate::node) struct Recording {
     /// The state that it loaded, or `None` if it started with `init`.
     pub(super) start: Option<Arc<Saved>>,
-    events: Vec<Event<'static>>,
+    pub(super) events: Vec<Event<'static>>,
+    /// The position of each event's imports on the tape.
+    pub(super) imports: Vec<Range<usize>>,
     /// The number of events that can have changed the state.
     pub(super) inputs: usize,
     /// The memory of the events and the tape, without inspections.
@@ -32,7 +36,26 @@ impl Recording {
     pub(super) fn new(start: Option<Arc<Saved>>) -> Recording {
         // Verification calls `save` directly after `load`.
         let events = start.iter().map(|_| Event::Save).collect();
-        Recording { start, events, inputs: 0, input_bytes: 0, tape_bytes: 0 }
+        let imports = start.iter().map(|_| 0..0).collect();
+        Recording { start, events, imports, inputs: 0, input_bytes: 0, tape_bytes: 0 }
+    }
+
+    /// A copy of this recording and its tape, with only the events for which `is_kept` is true.
+    pub(super) fn without(&self, tape: &Tape, is_kept: &[bool]) -> (Recording, Tape) {
+        let mut copy =
+            Recording { start: self.start.clone(), events: Vec::new(), imports: Vec::new(), ..*self };
+        let (mut omitted, mut shift) = (Vec::new(), 0);
+        for ((event, imports), is_kept) in self.events.iter().zip(&self.imports).zip(is_kept) {
+            if *is_kept {
+                copy.events.push(event.clone());
+                copy.imports.push(imports.start - shift..imports.end - shift);
+            } else {
+                copy.inputs -= 1;
+                shift += imports.len();
+                omitted.push(imports.clone());
+            }
+        }
+        (copy, tape.without(&omitted))
     }
 }
 
@@ -43,7 +66,7 @@ impl<E: Environment> Node<E> {
         else {
             return;
         };
-        tape.commit();
+        recording.imports.push(tape.commit());
         let is_input = event.is_input();
         if !matches!(event, Event::Inspect) {
             recording.input_bytes += event.bytes() + tape.bytes - recording.tape_bytes;

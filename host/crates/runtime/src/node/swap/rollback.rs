@@ -1,21 +1,16 @@
-//! Probation and rollback: returns to the previous version if a new one crashes.
+//! Probation, and the steps of a rollback: recovers the current state of a version that has crashed, and hands it to the previous one.
 //!
-//! The node takes back the event that crashed, and replays the earlier ones in a fresh instance of the new version. That instance has
-//! the current state, which it hands over as in any swap. The previous version then gets the event that crashed. If a step fails, the
-//! node ends: it never continues with a stale state.
+//! `recovery` decides when these steps run. The node never continues with a stale state.
 
 use std::sync::Arc;
-
-use glomers_protocol::ErrorCode;
 
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
-use super::super::{Node, Phase, calls};
+use super::super::{Node, Phase};
 use super::handover::{Direction, hash};
 use super::outcome::{Otherwise, SwapEvent};
-use super::saving::Readiness;
-use super::{PATIENCE_NS, still_busy};
+use super::saving::{Readiness, SwapModel};
 use crate::guest::{Level, Plugin, Saved, Trap, TrapCause};
 
 /// A probation lasts for at least this time and this many events, unless its recording is full earlier. The second condition
@@ -26,16 +21,13 @@ const PROBATION_EVENTS: usize = 1000;
 /// The number of versions to which a node can return. It has several if versions replace each other during their probation.
 const MAX_FALLBACKS: usize = 4;
 
-/// How often a busy version may crash while its work in flight ends. Each crash costs a replay.
-const MAX_CRASHES: usize = 32;
-
 /// The state that includes every completed event, `None` if the version that crashed is busy, or why there is no such state.
 type CurrentState = Result<Option<(Arc<Saved>, Direction)>, String>;
 
 /// The running version is not confirmed yet.
 pub(super) struct Probation {
     /// The earlier versions, oldest first. Never empty.
-    fallbacks: Vec<Plugin>,
+    pub fallbacks: Vec<Plugin>,
     /// Whether the last fallback saved the state that the running instance loaded.
     is_direct: bool,
     otherwise: Otherwise,
@@ -45,26 +37,33 @@ pub(super) struct Probation {
 /// A rollback that has not completed.
 pub(super) struct Rollback {
     /// The first crash.
-    trap: Trap,
-    cause: Option<TrapCause>,
+    pub trap: Trap,
+    pub cause: Option<TrapCause>,
     /// The events that crashed, which the previous version gets.
-    deferred: Vec<Event<'static>>,
-    crashes: usize,
+    pub deferred: Vec<Event<'static>>,
+    pub crashes: usize,
     /// Whether the guest is the instance that has trapped.
-    needs_replay: bool,
+    pub needs_replay: bool,
+    /// The crash and the reason why the node has not rolled back, once it serves again without having done so.
+    pub degradation: Option<String>,
+    /// Whether that reason may end by itself.
+    pub can_retry: bool,
 }
 
 impl<E: Environment> Node<E> {
     /// Starts the probation of the version that has just replaced `previous`.
     pub(super) fn begin_probation(&mut self, previous: Plugin, otherwise: Otherwise) {
         let running = self.versions.running.digest;
-        let is_direct = previous.digest != running;
-        if is_direct {
-            self.versions.rejected = None;
+        // A degraded node must not return to the version that crashed.
+        let has_crashed =
+            self.versions.pending.as_mut().and_then(|pending| pending.rollback.take()).is_some();
+        if previous.digest != running {
+            self.versions.rejected = has_crashed.then_some(previous.digest);
         }
+        let is_direct = previous.digest != running && !has_crashed;
         let mut fallbacks =
             self.versions.probation.take().map(|earlier| earlier.fallbacks).unwrap_or_default();
-        fallbacks.push(previous);
+        fallbacks.extend((!has_crashed).then_some(previous));
         fallbacks.retain(|fallback| fallback.digest != running);
         if fallbacks.len() > MAX_FALLBACKS {
             // The oldest one is the last that was confirmed.
@@ -103,58 +102,83 @@ impl<E: Environment> Node<E> {
         }
         let (cause, now_ns) = (self.trap_cause(), self.guest.host().core.now_ns);
         let undone = self.undo_event(mark);
+        self.log_further_crash(&trap);
         let pending = self.pending_since(now_ns);
         if pending.rollback.is_none() {
             pending.began_ns = now_ns;
         }
-        let first = Rollback { trap, cause, deferred: Vec::new(), crashes: 0, needs_replay: true };
-        let rollback = pending.rollback.get_or_insert(first);
+        let rollback = pending.rollback.get_or_insert(Rollback {
+            trap,
+            cause,
+            deferred: Vec::new(),
+            crashes: 0,
+            needs_replay: true,
+            degradation: None,
+            can_retry: true,
+        });
         rollback.needs_replay = true;
         rollback.crashes += 1;
-        rollback.deferred.extend(event.is_input().then(|| event.into_owned()));
-        match undone {
-            Ok(()) if rollback.crashes <= MAX_CRASHES => self.advance_rollback(now_ns, 0).map(drop),
-            Ok(()) => Err(self.abandon_rollback(&format!("it crashed {MAX_CRASHES} more times"))),
-            Err(reason) => Err(self.abandon_rollback(&reason)),
+        undone.map_err(|reason| self.abandon_rollback(&reason))?;
+        match self.versions.model {
+            SwapModel::Draining => self.contain(now_ns, event.into_owned()),
+            _ => self.begin_old_rollback(now_ns, event.into_owned()),
         }
     }
 
-    /// Returns false if the version that crashed is still busy.
-    pub(super) fn advance_rollback(&mut self, now_ns: u64, waited_ns: u64) -> Result<bool, Trap> {
-        let Some(Probation { fallbacks, otherwise, .. }) = &self.versions.probation else {
-            return Err(self.abandon_rollback("its probation ended while it was busy"));
-        };
+    /// The version to which the node would roll back.
+    pub(super) fn previous_version(&self) -> Option<Plugin> {
+        self.versions.probation.as_ref()?.fallbacks.last().cloned()
+    }
+
+    /// What a rollback does if the previous version cannot get the state.
+    pub(super) fn fallback_policy(&self) -> Option<Otherwise> {
+        self.versions.probation.as_ref().map(|probation| probation.otherwise)
+    }
+
+    /// Replaces the version that crashed with the previous one. Returns a warning about its state, or why it cannot take over.
+    pub(super) fn install_previous(
+        &mut self,
+        state: Result<(Arc<Saved>, Direction), String>,
+    ) -> Result<Option<String>, String> {
+        let Probation { fallbacks, otherwise, .. } =
+            self.versions.probation.as_ref().ok_or("its probation is over")?;
         let (mut fallbacks, otherwise) = (fallbacks.clone(), *otherwise);
         let previous = fallbacks.pop().expect("a probation has a fallback");
         let (failed, before) = (self.versions.running.digest, self.guest.host().core.outbox.mark());
-        let state = match self.current_state()? {
-            Ok(None) if waited_ns < PATIENCE_NS => return self.fail_deferred_call(),
-            Ok(None) => Err(still_busy("it")),
-            Ok(Some(state)) => Ok(state),
-            Err(reason) => Err(reason),
-        };
         let installed = state.and_then(|(saved, direction)| {
-            let installed = self.hand_over(&previous, Some(saved), direction);
-            installed.map_err(|reason| format!("the swap back to the previous version failed: {reason}"))
+            let installed = self.hand_over(&previous, Some(saved), direction, &[]);
+            installed.map_err(|it| format!("the swap back to the previous version failed: {}", it.reason))
         });
         let installed = match installed {
-            Err(reason) if otherwise == Otherwise::StartCold => self.start_cold(&previous, &reason),
+            Err(reason) if otherwise == Otherwise::StartCold => {
+                self.start_cold(&previous, &reason).map_err(|refusal| refusal.reason)
+            }
             installed => installed,
-        };
-        let warning = installed.map_err(|reason| self.abandon_rollback(&reason))?.warning;
+        }?;
         self.hold_since(before);
         self.set_probation(fallbacks, false, otherwise);
         self.versions.rejected = Some(failed);
+        Ok(installed.warning)
+    }
+
+    /// Ends the rollback, and returns the events that the previous version must get.
+    pub(super) fn report_rollback(&mut self, now_ns: u64, warning: Option<String>) -> Vec<Event<'static>> {
         let pending = self.pending_since(now_ns);
         pending.began_ns = now_ns;
         let Rollback { trap, cause, deferred, .. } = pending.rollback.take().expect("it is in progress");
-        self.log_rollback(&trap, warning);
+        self.log_crash(
+            "the new plugin crashed, so the node rolled back and the old plugin keeps running",
+            &trap,
+        );
+        if let Some(warning) = warning {
+            self.log(Level::Warn, &format!("in the rollback, {warning}"));
+        }
         self.versions.report(SwapEvent::RolledBack { trap, cause });
-        deferred.into_iter().try_for_each(|event| self.run(event)).map(|()| true)
+        deferred
     }
 
     /// Recovers the state for the previous version. An error ends the node.
-    fn current_state(&mut self) -> Result<CurrentState, Trap> {
+    pub(super) fn current_state(&mut self) -> Result<CurrentState, Trap> {
         let (Some(recording), Some(probation)) = (&self.versions.recording, &self.versions.probation) else {
             return Ok(Err("its events were not recorded".to_owned()));
         };
@@ -182,32 +206,19 @@ impl<E: Environment> Node<E> {
         })
     }
 
-    /// A version that is busy may be waiting for the reply that crashed it. It gets a timeout instead, which leaves the outcome open.
-    fn fail_deferred_call(&mut self) -> Result<bool, Trap> {
-        let Some(rollback) = self.rollback() else { return Ok(false) };
-        let is_answered = |event: &mut Event<'_>| matches!(event, Event::Reply { outcome: Ok(_), .. });
-        let Some(Event::Reply { call, .. }) = rollback.deferred.pop_if(is_answered) else { return Ok(false) };
-        let failure = calls::failure(ErrorCode::TIMEOUT, "the plugin crashed on the reply to this call");
-        self.run(Event::Reply { call, outcome: Err(failure) }).map(|()| true)
-    }
-
-    fn rollback(&mut self) -> Option<&mut Rollback> {
+    pub(super) fn rollback(&mut self) -> Option<&mut Rollback> {
         self.versions.pending.as_mut()?.rollback.as_mut()
     }
 
-    fn log_rollback(&mut self, trap: &Trap, warning: Option<String>) {
-        let text = "the new plugin crashed, so the node rolled back and the old plugin keeps running";
-        self.log(Level::Error, &format!("{text}: {}", trap.reason));
+    pub(super) fn log_crash(&mut self, summary: &str, trap: &Trap) {
+        self.log(Level::Error, &format!("{summary}: {}", trap.reason));
         for frame in &trap.frames {
             self.log(Level::Error, &format!("    at {frame}"));
-        }
-        if let Some(warning) = warning {
-            self.log(Level::Warn, &format!("in the rollback, {warning}"));
         }
     }
 
     /// Ends the node with the first crash, and the reason why there is no safe way back.
-    fn abandon_rollback(&mut self, reason: &str) -> Trap {
+    pub(super) fn abandon_rollback(&mut self, reason: &str) -> Trap {
         let Trap { reason: crash, frames } = self.rollback().expect("it is in progress").trap.clone();
         let mark = self.guest.host().core.begin_event();
         self.die(mark, Trap { reason: format!("{crash}; the node cannot roll back: {reason}"), frames })

@@ -13,11 +13,20 @@ use crate::guest::{Saved, Trap};
 /// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why there is none.
 pub type Subprocess = fn(&mut dyn FnMut() -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
 
-/// How a node protects itself during and after a swap. All but `Legacy` verify the state, and roll back a version that crashes.
+/// The rules of a swap. A schedule records their number.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SwapModel {
+    /// Model 1: nothing is verified or rolled back.
+    Unverified,
+    /// Model 2: the state is verified, and a crash is rolled back or ends the node.
+    Verified,
+    /// Model 3, which real nodes have: open calls end first, and a node that cannot roll back is degraded.
+    Draining,
+}
+
+/// How a node survives a failure of `save`.
 #[derive(Clone, Copy, Debug)]
 pub enum Protection {
-    /// Nothing is verified or rolled back. Schedules of swap model 1 replay with this.
-    Legacy,
     /// A trap in `save` ends the node, unless it is on probation.
     InProcess,
     /// The node records all events from its start, and replays them if `save` traps.
@@ -49,7 +58,9 @@ impl<E: Environment> Node<E> {
         let mut result = Ok(None);
         match self.versions.protection {
             Protection::Subprocess(subprocess) => result = self.save_in(subprocess),
-            Protection::Legacy => self.event(|guest| guest.save().map(|saved| result = saved))?,
+            _ if self.versions.model == SwapModel::Unverified => {
+                self.event(|guest| guest.save().map(|saved| result = saved))?
+            }
             Protection::InProcess | Protection::Replay => {
                 let mark = self.guest.host().core.begin_event();
                 result = match self.guest.save_with_headroom() {

@@ -1,12 +1,17 @@
 //! Decides whether a state arrived whole, by comparing it with the state that the new instance saves directly after `load`.
 //!
-//! A difference need not be the new version's fault: `load` may reset a field on purpose. The outgoing version therefore loads its
-//! own state too, as a control. Only the differences that the control does not show refuse the swap.
+//! A difference need not be a loss: `load` may advance a clock, or start background work that counts its messages. The outgoing
+//! version therefore loads its own state too, as a control. A difference that the control also shows is harmless unless it erases a
+//! value. So is any difference from which the outgoing version can restore its state, such as a field that still has its default.
+
+use rustc_hash::FxHashSet;
 
 use super::super::Node;
 use super::super::environment::Environment;
 use super::comparison::{Loss, losses};
 use super::handover::Direction;
+use super::probes::Start;
+use super::saving::SwapModel;
 use crate::guest::Saved;
 
 /// The number of differences that a message names.
@@ -16,7 +21,7 @@ const ADVICE: &str =
     "Keep the old names and types, or increase the state's version and convert the old state";
 
 /// How two states compare.
-enum Difference {
+pub(super) enum Difference {
     /// The second contains the first.
     None,
     /// Both are JSON, and the second lacks these parts.
@@ -25,11 +30,18 @@ enum Difference {
     Bytes,
 }
 
-fn difference(before: &Saved, after: &Saved) -> Difference {
+impl Difference {
+    pub fn paths(&self) -> FxHashSet<&str> {
+        let Difference::Losses(losses) = self else { return FxHashSet::default() };
+        losses.iter().map(|loss| loss.path.as_str()).collect()
+    }
+}
+
+pub(super) fn difference(before: &Saved, after: &Saved, model: SwapModel) -> Difference {
     if before == after {
         return Difference::None;
     }
-    match losses(&before.bytes, &after.bytes) {
+    match losses(&before.bytes, &after.bytes, model == SwapModel::Draining) {
         Some(losses) if losses.is_empty() => Difference::None,
         Some(losses) => Difference::Losses(losses),
         // A binary format grows at its end.
@@ -45,62 +57,100 @@ impl<E: Environment> Node<E> {
         &mut self,
         saved: &Saved,
         resaved: Option<&Saved>,
+        start: &Start,
         direction: Direction,
     ) -> Result<Option<String>, String> {
-        let unverified = |reason: &str| match direction {
-            Direction::Back => Err(format!("the state cannot be verified, because {reason}")),
-            _ => Ok(Some(format!("the state is not verified, because {reason}"))),
+        let Some(resaved) = resaved else {
+            return unverified("the plugin is busy directly after `load`", direction);
         };
-        let Some(resaved) = resaved else { return unverified("the plugin is busy directly after `load`") };
-        let is_converted = resaved.version != saved.version;
+        let model = self.versions.model;
+        if model != SwapModel::Draining {
+            return self.verify_old(saved, resaved, direction);
+        }
         // Another version number announces a conversion, which only its author can check.
-        if is_converted && direction == Direction::Forward {
+        if resaved.version != saved.version {
             return Ok(None);
         }
-        let mut found = difference(saved, resaved);
-        let outgoing = self.versions.running.clone();
-        // The old version drops the fields that the new one added. Nothing is lost if going forward again restores them.
-        if direction == Direction::Back
-            && !matches!(found, Difference::None)
-            && let Some(again) = self.round_trip(&outgoing, resaved)
-        {
-            found = difference(saved, &again);
-        }
+        let found = difference(saved, resaved, model);
         if matches!(found, Difference::None) {
             return Ok(None);
         }
-        let control = self.round_trip(&outgoing, saved).map(|control| difference(saved, &control));
-        match (found, control) {
-            (Difference::Losses(found), control) => {
-                let resets = if let Some(Difference::Losses(resets)) = control { resets } else { Vec::new() };
-                judge(&found, &resets, direction)
+        let outgoing = self.versions.running.clone();
+        let control = self.round_trip(&outgoing, saved).map(|control| difference(saved, &control, model));
+        let judge = |found: Difference, after: &Saved| match found {
+            Difference::None => Ok(None),
+            Difference::Losses(found) => {
+                judge_losses(&found, control.as_ref(), start, direction).map(|()| None)
             }
-            (_, Some(Difference::None)) if !is_permutation(&saved.bytes, &resaved.bytes) => Err(format!(
-                "the state would change: the {} saved bytes differ from the {} that the new plugin saves after \
-                 loading them. {ADVICE}",
-                saved.bytes.len(),
-                resaved.bytes.len()
-            )),
-            _ => unverified("it is not JSON, and `save` returns other bytes than `load` got"),
+            Difference::Bytes => judge_bytes(saved, after, control.as_ref(), direction),
+        };
+        let verdict = judge(found, resaved);
+        let is_restorable = |again: Saved| judge(difference(saved, &again, model), &again) == Ok(None);
+        if verdict != Ok(None) && self.round_trip(&outgoing, resaved).is_some_and(is_restorable) {
+            return Ok(None);
         }
+        verdict
     }
 }
 
-/// Refuses the losses that are not among the `resets` of the control, and warns about the others.
-fn judge(found: &[Loss], resets: &[Loss], direction: Direction) -> Result<Option<String>, String> {
-    let resets: rustc_hash::FxHashSet<&str> = resets.iter().map(|reset| reset.path.as_str()).collect();
-    let is_lost = |loss: &&Loss| loss.is_rounding || !resets.contains(loss.path.as_str());
-    match (found.iter().filter(is_lost).collect::<Vec<_>>().as_slice(), direction) {
-        ([], _) => Ok(Some(format!(
-            "`load` does not restore all of the state, in either version: {}",
-            list(&found.iter().collect::<Vec<_>>())
-        ))),
-        (lost, Direction::Back) => Err(format!("state would be lost: {}", list(lost))),
-        (lost, _) => Err(format!("the new plugin would lose state: {}. {ADVICE}", list(lost))),
+/// A rollback needs certainty, because no operator watches it.
+fn unverified(reason: &str, direction: Direction) -> Result<Option<String>, String> {
+    match direction {
+        Direction::Back => Err(format!("the state cannot be verified, because {reason}")),
+        _ => Ok(Some(format!("the state is not verified, because {reason}"))),
     }
 }
 
-fn list(losses: &[&Loss]) -> String {
+pub(super) fn judge_bytes(
+    saved: &Saved,
+    resaved: &Saved,
+    control: Option<&Difference>,
+    direction: Direction,
+) -> Result<Option<String>, String> {
+    if !matches!(control, Some(Difference::None)) || is_permutation(&saved.bytes, &resaved.bytes) {
+        return unverified("it is not JSON, and `save` returns other bytes than `load` got", direction);
+    }
+    Err(format!(
+        "the state would change: the {} saved bytes differ from the {} that the new plugin saves after \
+         loading them. {ADVICE}",
+        saved.bytes.len(),
+        resaved.bytes.len()
+    ))
+}
+
+/// Refuses the differences that the control does not show, and those that erase a value.
+fn judge_losses(
+    found: &[Loss],
+    control: Option<&Difference>,
+    start: &Start,
+    direction: Direction,
+) -> Result<(), String> {
+    let of_both = control.map(Difference::paths).unwrap_or_default();
+    let (lost, mut erased): (Vec<&Loss>, Vec<&Loss>) =
+        found.iter().partition(|loss| loss.is_rounding || !of_both.contains(loss.path.as_str()));
+    if !lost.is_empty() {
+        return Err(loss_message(&lost, direction));
+    }
+    // A loop that sends in its first tick also clears the time at which that became due.
+    erased.retain(|loss| loss.is_erasure && !(loss.clears_number && start.has_sent));
+    if erased.is_empty() {
+        return Ok(());
+    }
+    Err(format!(
+        "`load` or the start of background work erases state, in both versions: {}. Initialize these values only in \
+         `init`, or leave them out of the saved state",
+        list(&erased)
+    ))
+}
+
+pub(super) fn loss_message(lost: &[&Loss], direction: Direction) -> String {
+    match direction {
+        Direction::Back => format!("state would be lost: {}", list(lost)),
+        _ => format!("the new plugin would lose state: {}. {ADVICE}", list(lost)),
+    }
+}
+
+pub(super) fn list(losses: &[&Loss]) -> String {
     let mut named: Vec<String> = losses.iter().take(MAX_NAMED).map(ToString::to_string).collect();
     if losses.len() > MAX_NAMED {
         named.push("and more".to_owned());

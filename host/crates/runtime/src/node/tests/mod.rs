@@ -2,11 +2,14 @@
 //! `observer` of every event. The clock stands still until a test lets time pass, so nothing here waits.
 
 mod calls;
+mod cluster;
 mod expiry;
 mod holding;
 mod inspect;
+mod recovery;
 mod rollback;
 mod swap;
+mod sweep;
 
 use std::collections::VecDeque;
 use std::sync::OnceLock;
@@ -32,7 +35,9 @@ const INIT_OK: &str = r#"{"src":"n1","dest":"c0","body":{"type":"init_ok","in_re
 const OLD_GUEST: &str = include_str!("guest-0.1.0.wat");
 
 /// A world that a test holds still.
+#[derive(Default)]
 struct World {
+    random: u64,
     now_ns: u64,
     log: String,
     disk: Memory,
@@ -48,7 +53,8 @@ impl Environment for World {
     }
 
     fn random(&mut self) -> u64 {
-        4
+        self.random += 1;
+        self.random
     }
 
     fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {
@@ -91,7 +97,7 @@ impl Driven {
     /// A node that waits for `init`.
     fn new(plugin: &Plugin, timeouts: Timeouts, settings: &[(&str, &str)]) -> Driven {
         let settings = settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned()));
-        let world = World { now_ns: 0, log: String::new(), disk: Memory::default() };
+        let world = World::default();
         let node = Node::new(plugin, world, Limits::default(), timeouts, settings.collect());
         Driven { node: node.expect("the node starts"), sent: VecDeque::new() }
     }

@@ -1,7 +1,11 @@
 //! Rolling back a version that crashes during its probation.
 
-use super::super::{Otherwise, SwapEvent, running_version, take_swap_event};
-use super::{Driven, Plugin, load, puppet, puppet_file, script};
+use std::collections::VecDeque;
+
+use super::super::{
+    Otherwise, Protection, SwapEvent, SwapModel, degradation, new_node, running_version, take_swap_event,
+};
+use super::{Driven, INIT, Limits, Plugin, Timeouts, World, load, puppet, puppet_file, script};
 
 /// The puppet as another file. Its `fragile` deeds panic in this version only.
 fn new_version(number: u8) -> Plugin {
@@ -86,13 +90,40 @@ fn two_bad_versions_in_a_row_are_both_rolled_back() {
 }
 
 #[test]
-fn without_a_safe_way_back_the_node_ends_and_says_why() {
+fn without_a_safe_way_back_the_node_is_degraded_and_says_why() {
     for (kept, reason) in [
         (r#""version":2,"state":"new""#, "version 2 is not known"),
         (r#""refuse":"no room""#, "cannot save its state: no room"),
     ] {
         let mut node = Driven::on_probation();
         node.keep(kept);
+        node.tell("c1", Some(7), CRASH);
+        let text = degradation(&node.node).expect("it is degraded");
+        assert!(text.contains("fragile; the node cannot roll back: ") && text.ends_with(reason), "{text}");
+        node.expect_sent(
+            "c1",
+            r#"{"type":"error","code":13,"text":"the plugin crashed on this request","in_reply_to":7}"#,
+        );
+        node.script(r#"{"do":"send","dest":"n2","body":"{}"}"#);
+        node.expect_sent("n2", "{}");
+    }
+}
+
+#[test]
+fn without_a_safe_way_back_the_node_ends_and_says_why_in_model_2() {
+    for (kept, reason) in [
+        (r#""version":2,"state":"new""#, "version 2 is not known"),
+        (r#""refuse":"no room""#, "cannot save its state: no room"),
+    ] {
+        let rules = (SwapModel::Verified, Protection::InProcess);
+        let node =
+            new_node(puppet(), World::default(), Limits::default(), Timeouts::default(), Vec::new(), rules);
+        let mut node = Driven { node: node.unwrap(), sent: VecDeque::new() };
+        node.say(INIT);
+        node.keep(r#""state":"old""#);
+        node.swap(&new_version(1), Otherwise::Refuse);
+        node.keep(kept);
+        node.sent.clear();
         let trap = node.try_say(&script("c1", Some(7), CRASH)).unwrap_err();
         assert!(trap.reason.contains("fragile; the node cannot roll back: "), "{}", trap.reason);
         assert!(trap.reason.ends_with(reason), "{}", trap.reason);

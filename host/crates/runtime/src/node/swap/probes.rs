@@ -1,0 +1,140 @@
+//! Finds out what a version would do with the work around its state: open calls, timers, and the effects of `init`.
+//!
+//! Each probe runs a temporary instance whose effects are taken back, so it works for any guest, with or without an SDK.
+
+use glomers_protocol::ErrorCode;
+
+use super::super::Node;
+use super::super::calls::{self, CallKind};
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::super::recorder::{Kind, Recorder};
+use super::handover::hash;
+use crate::guest::{Guest, Plugin, Saved};
+
+/// A probe saves the state after each event, so it delivers at most this many.
+const MAX_EVENTS: usize = 256;
+
+/// An ID that no call has, and that every language can hold.
+const UNKNOWN_ID: u64 = 1 << 52;
+
+/// The imports that an instance called in `load`, and the timers that it inherited.
+pub(super) struct Start {
+    timers: Vec<u64>,
+    pub has_sent: bool,
+    /// Whether it set a timer or opened a call, as a background loop does.
+    has_background_work: bool,
+    /// The hashes of its writes to key-value services.
+    writes: Vec<u64>,
+}
+
+impl Start {
+    pub fn of<E: Environment>(instance: &mut Guest<Recorder<E>>, timers: Vec<u64>) -> Start {
+        let imports = instance.host().tape.as_ref().map_or(&[][..], |tape| &tape.imports);
+        let writes = imports.iter().filter(|import| import.kind == Kind::ServiceWrite);
+        Start {
+            timers,
+            has_sent: imports.iter().any(|import| import.kind.is_effect()),
+            has_background_work: imports.iter().any(|import| import.wakeup().is_some()),
+            writes: writes.map(|import| import.arguments).collect(),
+        }
+    }
+}
+
+/// An instance, and the hash of its state if `save` returns the same until something happens.
+struct Probe<'a, E: Environment> {
+    instance: &'a mut Guest<Recorder<E>>,
+    state: Option<Option<blake3::Hash>>,
+}
+
+impl<'a, E: Environment> Probe<'a, E> {
+    /// `unknown` is an event that concerns nothing. It lets the instance finish its start, and shows whether its state is stable.
+    fn new(instance: &'a mut Guest<Recorder<E>>, unknown: &Event<'_>) -> Option<Self> {
+        let mut probe = Probe { instance, state: None };
+        let mut states = [None; 2];
+        for state in &mut states {
+            unknown.deliver(probe.instance).ok()?;
+            *state = probe.save()?;
+        }
+        probe.state = (states[0] == states[1]).then_some(states[1]);
+        Some(probe)
+    }
+
+    /// The hash of the state, which is absent while the instance is busy.
+    fn save(&mut self) -> Option<Option<blake3::Hash>> {
+        Some(self.instance.save_with_headroom().ok()?.ok()?.as_ref().map(hash))
+    }
+
+    /// Whether the event changes the state, or causes an import for which `counts` is true.
+    fn reacts(&mut self, event: &Event<'_>, counts: impl Fn(Kind) -> bool) -> Option<bool> {
+        let before = self.instance.host().tape.as_ref()?.imports.len();
+        event.deliver(self.instance).ok()?;
+        let has_acted =
+            self.instance.host().tape.as_ref()?.imports[before..].iter().any(|it| counts(it.kind));
+        let Some(earlier) = self.state else { return Some(has_acted) };
+        self.state = Some(self.save()?);
+        Some(has_acted || self.state != Some(earlier))
+    }
+}
+
+fn timeout(call: u64) -> Event<'static> {
+    Event::Reply { call, outcome: Err(calls::failure(ErrorCode::TIMEOUT, "no answer in time")) }
+}
+
+impl<E: Environment> Node<E> {
+    /// Whether an instance of `plugin` with this state reacts to the outcome of each open call.
+    pub(super) fn takes_over_calls(&mut self, plugin: &Plugin, saved: &Saved) -> bool {
+        let outcome = |(call, kind)| if kind == CallKind::Sync { Event::Synced(call) } else { timeout(call) };
+        let outcomes: Vec<_> = self.core().calls.open_calls().into_iter().map(outcome).collect();
+        let reacts_to_all = |instance: &mut Guest<Recorder<E>>| {
+            let mut probe = Probe::new(instance, &timeout(UNKNOWN_ID))?;
+            Some(outcomes.iter().all(|event| probe.reacts(event, Kind::leaves_the_node) == Some(true)))
+        };
+        outcomes.len() <= MAX_EVENTS && self.with_temporary(plugin, Some(saved), reacts_to_all) == Some(true)
+    }
+
+    /// Whether an instance of `plugin` with this state starts no background work, and ignores all of these timers.
+    fn drops_timers(&mut self, plugin: &Plugin, saved: &Saved, timers: &[u64]) -> bool {
+        let ignores_all = |instance: &mut Guest<Recorder<E>>| {
+            if Start::of(instance, Vec::new()).has_background_work {
+                return Some(false);
+            }
+            let mut probe = Probe::new(instance, &Event::Timer(UNKNOWN_ID))?;
+            let counts = |kind: Kind| kind.leaves_the_node() || kind == Kind::SetTimer;
+            let mut events = timers.iter().take(MAX_EVENTS).map(|timer| Event::Timer(*timer));
+            Some(events.all(|event| probe.reacts(&event, counts) == Some(false)))
+        };
+        self.with_temporary(plugin, Some(saved), ignores_all) == Some(true)
+    }
+
+    /// Refuses a swap that would end the background work of the running version. If that version does resume it after `load`, the new
+    /// one has dropped it on purpose.
+    pub(super) fn check_timers(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        start: &Start,
+    ) -> Result<(), String> {
+        let timers = &start.timers;
+        let outgoing = self.versions.running.clone();
+        let is_lost = !timers.is_empty()
+            && !start.has_background_work
+            && self.drops_timers(&outgoing, saved, timers)
+            && self.drops_timers(plugin, saved, timers);
+        if is_lost { Err("the background work of the old plugin ends".to_owned()) } else { Ok(()) }
+    }
+
+    /// Refuses a `load` that repeats a write of `init` to a key-value service, which would undo later writes.
+    pub(super) fn check_init(&mut self, plugin: &Plugin, start: &Start) -> Result<(), String> {
+        if start.writes.is_empty() {
+            return Ok(());
+        }
+        let of_init =
+            self.with_temporary(plugin, None, |instance| Some(Start::of(instance, Vec::new()).writes));
+        if !of_init.unwrap_or_default().iter().any(|write| start.writes.contains(write)) {
+            return Ok(());
+        }
+        Err("the new plugin repeats a write of its `init` to a key-value service, which would overwrite later values. \
+             Write the key only if it is missing".to_owned())
+    }
+}

@@ -1,0 +1,186 @@
+//! Refusals with their override, and crashes that repeat, on the plugin `idioms`.
+
+use serde_json::json;
+
+use super::super::{SwapEvent, SwapModel, SwapOptions, degradation, running_version};
+use super::cluster::{Cluster, version};
+
+const FORCED: SwapOptions = SwapOptions { is_forced: true, is_check: false, is_single_attempt: false };
+
+/// One node with the count 1, which has reached the bank.
+fn counting(settings: &[(&str, &str)]) -> Cluster {
+    let mut cluster = Cluster::new(1, SwapModel::Draining, settings);
+    assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
+    cluster.run_until(200);
+    cluster
+}
+
+impl Cluster {
+    #[track_caller]
+    fn expect_swap(&mut self, letter: char) {
+        let event = self.swap(letter, SwapOptions::default());
+        assert!(matches!(event, SwapEvent::Swapped { warning: None, .. }), "{event:?}");
+    }
+
+    #[track_caller]
+    fn expect_refusal(&mut self, letter: char, reason: &str) {
+        let event = self.swap(letter, SwapOptions::default());
+        assert!(matches!(&event, SwapEvent::Refused(text) if text.contains(reason)), "{event:?}");
+    }
+
+    #[track_caller]
+    fn expect_forced(&mut self, letter: char) {
+        let event = self.swap(letter, FORCED);
+        assert!(matches!(event, SwapEvent::Swapped { .. }), "{event:?}");
+        self.expect_version(letter, false);
+    }
+
+    #[track_caller]
+    fn expect_version(&mut self, letter: char, is_degraded: bool) {
+        let node = &self.nodes[0];
+        let state = (running_version(node) == version(letter).digest, degradation(node).is_some());
+        assert_eq!(state, (true, is_degraded), "{}", self.nodes[0].environment().log);
+    }
+
+    /// The count and the number of transfers. No transfer may be half done.
+    #[track_caller]
+    fn read(&mut self) -> [u64; 2] {
+        let reply = self.ask(json!({"type": "read"}));
+        assert_eq!(reply["sum"], 0, "{reply}");
+        ["count", "transfers"].map(|field| reply[field].as_u64().unwrap())
+    }
+}
+
+#[test]
+fn a_handler_without_effects_that_crashes_after_waiting_is_repeated_by_the_old_version() {
+    for through in ["sleep", "read", "sync"] {
+        let mut cluster = counting(&[("crash", "transfer")]);
+        cluster.expect_swap('B');
+        cluster.request_at(cluster.now_ms, 0, json!({"type": "add"}));
+        assert_eq!(cluster.ask(json!({"type": "transfer", "through": through}))["type"], "ok", "{through}");
+        cluster.expect_version('A', false);
+        assert_eq!(cluster.read(), [2, 1], "{through}");
+    }
+}
+
+#[test]
+fn a_handler_that_has_written_is_abandoned_only_with_the_override() {
+    let mut cluster = counting(&[("crash", "transfer")]);
+    cluster.expect_swap('B');
+    assert!(cluster.ask(json!({"type": "transfer", "through": "write_and_sync"})).is_null());
+    cluster.expect_version('B', true);
+    assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
+    cluster.expect_refusal('C', "is still waiting for a disk sync");
+    cluster.expect_forced('C');
+    assert_eq!(cluster.read(), [2, 0]);
+    assert_eq!(cluster.deposits.values().sum::<u64>(), 2);
+}
+
+#[test]
+fn a_node_that_cannot_roll_back_keeps_serving_and_takes_a_corrected_file() {
+    let mut cluster = counting(&[("crash", "add")]);
+    cluster.expect_swap('D');
+    assert_eq!(cluster.read(), [1, 0]);
+    for _ in 0..3 {
+        assert_eq!(cluster.ask(json!({"type": "add"}))["code"], 13);
+        assert_eq!(cluster.read(), [1, 0]);
+    }
+    cluster.expect_version('D', true);
+    assert!(degradation(&cluster.nodes[0]).unwrap().contains("state would be lost: `reads` is dropped"));
+    cluster.expect_swap('C');
+    cluster.expect_version('C', false);
+    cluster.ask(json!({"type": "add"}));
+    assert_eq!(cluster.read(), [2, 0]);
+    cluster.expect_refusal('D', "this file crashed");
+}
+
+#[test]
+fn a_crash_on_the_reply_to_background_work_never_repeats_that_work() {
+    let mut cluster = counting(&[("crash", "flushed")]);
+    cluster.expect_swap('B');
+    cluster.ask(json!({"type": "add"}));
+    cluster.run_until(10_000);
+    assert_eq!((cluster.read(), cluster.deposits.values().sum::<u64>()), ([2, 0], 2));
+    cluster.expect_version('B', true);
+}
+
+#[test]
+fn a_field_can_be_dropped_while_it_has_its_default_and_later_only_with_the_override() {
+    let mut cluster = counting(&[]);
+    cluster.expect_swap('C');
+    cluster.expect_swap('A');
+    cluster.expect_swap('C');
+    cluster.read();
+    // The override needs a refusal first.
+    assert!(
+        matches!(cluster.swap('A', FORCED), SwapEvent::Refused(reason) if reason.contains("`reads` is dropped"))
+    );
+    cluster.expect_forced('A');
+    assert_eq!(cluster.read(), [1, 0]);
+}
+
+#[test]
+fn a_value_that_each_start_erases_refuses_the_swap() {
+    let mut cluster = counting(&[("start", "clears-count")]);
+    cluster.expect_refusal('B', "erases state, in both versions: `count` changes from 1 to 0");
+    assert_eq!(cluster.read(), [1, 0]);
+}
+
+#[test]
+fn a_write_that_each_start_repeats_refuses_the_swap() {
+    let mut cluster = counting(&[("start", "resets-key")]);
+    cluster.expect_refusal('B', "repeats a write of its `init`");
+    assert_eq!(cluster.outputs, ["write"]);
+}
+
+#[test]
+fn a_loop_that_no_version_starts_again_refuses_the_swap() {
+    let mut cluster = counting(&[("start", "no-flush")]);
+    cluster.expect_swap('B');
+    cluster.ask(json!({"type": "heartbeat"}));
+    let began_ms = cluster.now_ms;
+    cluster.expect_refusal('A', "has background work that waits for a timer");
+    assert!(cluster.now_ms - began_ms < 500, "clients wait only until the timer has fired");
+    let heartbeats = cluster.outputs.len();
+    cluster.run_until(cluster.now_ms + 1000);
+    assert_eq!(cluster.outputs.len(), heartbeats + 10);
+    cluster.expect_forced('A');
+}
+
+#[test]
+fn a_swap_that_was_refused_during_an_outage_completes_after_it() {
+    let mut cluster = counting(&[]);
+    cluster.outage_ms = 200..6000;
+    cluster.ask(json!({"type": "add"}));
+    let held = cluster.request_at(cluster.now_ms + 1, 0, json!({"type": "add"}));
+    cluster.expect_refusal('B', "is still waiting for a reply from bank");
+    assert_eq!(cluster.replies[&held].1["type"], "ok");
+    cluster.run_until(7000);
+    cluster.expect_version('B', false);
+    assert_eq!(cluster.deposits.values().sum::<u64>(), 3);
+}
+
+#[test]
+fn a_check_and_a_single_attempt_leave_the_old_version_running() {
+    let mut cluster = counting(&[]);
+    let check = SwapOptions { is_check: true, is_single_attempt: true, ..SwapOptions::default() };
+    assert!(matches!(cluster.swap('B', check), SwapEvent::Checked { outcome: Ok(_) }));
+    cluster.outage_ms = 0..6000;
+    cluster.ask(json!({"type": "add"}));
+    assert!(matches!(cluster.swap('B', SwapOptions { is_check: false, ..check }), SwapEvent::Refused(_)));
+    cluster.run_until(7000);
+    cluster.expect_version('A', false);
+    assert_eq!((cluster.read(), cluster.deposits.values().sum::<u64>()), ([2, 0], 2));
+}
+
+#[test]
+fn an_override_accepts_only_the_harm_that_was_named() {
+    let mut cluster = counting(&[("start", "clears-count")]);
+    cluster.outage_ms = 0..u64::MAX;
+    cluster.ask(json!({"type": "add"}));
+    cluster.expect_refusal('B', "is still waiting for a reply");
+    assert!(
+        matches!(cluster.swap('B', FORCED), SwapEvent::Refused(reason) if reason.contains("erases state"))
+    );
+    cluster.expect_forced('B');
+}
