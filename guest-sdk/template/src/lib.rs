@@ -15,6 +15,7 @@ struct State {
 #[serde(rename_all = "snake_case")]
 enum Request {
     Echo { echo: Json },
+    Count,
 }
 
 /// Replies, in the same format.
@@ -22,6 +23,7 @@ enum Request {
 #[serde(rename_all = "snake_case")]
 enum Response {
     EchoOk { echo: Json },
+    CountOk { count: u64 },
 }
 
 impl Handler for State {
@@ -38,6 +40,11 @@ impl Handler for State {
             Request::Echo { echo } => {
                 node.state().heard += 1;
                 Ok(Response::EchoOk { echo })
+            }
+            Request::Count => {
+                let mut state = node.state();
+                state.heard += 1;
+                Ok(Response::CountOk { count: state.heard })
             }
         }
     }

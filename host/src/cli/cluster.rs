@@ -1,4 +1,6 @@
-//! `host cluster`: who is there.
+//! `host cluster`: the status and the upgrade of a cluster.
+
+mod upgrade;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -7,14 +9,15 @@ use anyhow::{Result, ensure};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand};
 use comfy_table::{Table, presets};
+use glomers_drivers::cluster::names::Names;
 use glomers_drivers::cluster::runtime;
-use glomers_drivers::cluster::status::{self, Report, last_swap};
+use glomers_drivers::cluster::status::{self, Report, is_on_probation, last_swap};
 use glomers_protocol::quote;
 
 use super::nats::Nats;
 use super::terminal::{note, say};
 
-/// Show the status of a cluster that runs over NATS.
+/// Inspect or upgrade a cluster that runs over NATS.
 #[derive(Args)]
 pub(super) struct Arguments {
     #[command(subcommand)]
@@ -24,6 +27,7 @@ pub(super) struct Arguments {
 #[derive(Subcommand)]
 enum Command {
     Status(StatusArguments),
+    Upgrade(upgrade::Arguments),
 }
 
 /// List each node's plugin, last hot swap, uptime, message counts and state.
@@ -41,15 +45,26 @@ struct StatusArguments {
 }
 
 pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
-    let Command::Status(StatusArguments { json, nats }) = arguments.command;
+    match arguments.command {
+        Command::Status(arguments) => show_status(arguments),
+        Command::Upgrade(arguments) => upgrade::run(&arguments),
+    }
+}
+
+fn ensure_found(reports: &[Report], names: &Names) -> Result<()> {
+    let cluster = names.cluster();
+    ensure!(
+        !reports.is_empty(),
+        "no node of the cluster {cluster} is responding; check --cluster and --nats"
+    );
+    Ok(())
+}
+
+fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCode> {
     let names = nats.names();
     let found =
         runtime()?.block_on(async { status::reports(&nats.access().connect().await?, &names).await })?;
-    ensure!(
-        !found.is_empty(),
-        "no node of the cluster {} is responding; check --cluster and --nats",
-        names.cluster()
-    );
+    ensure_found(&found, &names)?;
     let processes = |node: &str| -> Vec<_> { found.iter().filter(|one| one.status.node == node).collect() };
     if json {
         for status in &found {
@@ -94,6 +109,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
 fn row(report: &Report) -> Vec<String> {
     let status = &report.status;
     let [received, sent, lost] = status.messages.map(|count| count.to_string());
+    let probation = if is_on_probation(report) { ", on probation" } else { "" };
     vec![
         status.node.clone(),
         status.plugin.clone(),
@@ -104,7 +120,7 @@ fn row(report: &Report) -> Vec<String> {
         sent,
         lost,
         ByteSize(status.memory as u64).to_string(),
-        last_swap(report).map_or_else(|| "none".to_owned(), |swap| quote(&swap.outcome)),
+        last_swap(report).map_or_else(|| "none".to_owned(), |swap| quote(&swap.outcome)) + probation,
         status.state.as_ref().map(|state| quote(state.get())).unwrap_or_default(),
     ]
 }

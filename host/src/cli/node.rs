@@ -114,7 +114,7 @@ pub(super) struct Running {
     ///
     /// The old version hands its state to the new one. If the new version rejects the state or would lose
     /// part of it, the old one keeps running. If it crashes soon after the swap, the node rolls back. SIGHUP
-    /// triggers a swap with or without this flag.
+    /// triggers a swap with or without this flag, and SIGUSR2 overrides a refusal.
     #[arg(long)]
     watch: bool,
 

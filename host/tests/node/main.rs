@@ -18,5 +18,7 @@ mod sandbox;
 mod services;
 mod startup;
 mod swap;
+mod terminal;
+mod upgrade;
 
 glomers_test_support::prepare_process!();

@@ -341,6 +341,39 @@ fn a_version_that_crashes_is_rolled_back_and_no_id_is_repeated_or_skipped() {
 }
 
 #[test]
+fn a_restart_with_data_does_not_run_the_file_that_was_rolled_back() {
+    const RESTORED: &str = "was rolled back before the restart";
+    let data = tempfile::tempdir().unwrap();
+    let flags = ["--data", data.path().to_str().unwrap()];
+    let mut watched = Watched::unstable('A', &flags);
+    watched.replace_with(&unstable::version('B'));
+    watched.node.expect_logged("swapped the plugin");
+    (2..20).for_each(|number| watched.expect_id(number));
+    assert!(watched.node.finish().stderr.contains("the node rolled back"));
+
+    let mut restarted = Watched::unstable('B', &flags);
+    (2..40).for_each(|number| restarted.expect_id(number));
+    restarted.node.expect_logged(RESTORED);
+    // A corrected file ends this, and so does a start with any other file.
+    restarted.replace("unstable");
+    restarted.node.expect_logged("swapped the plugin with");
+    restarted.node.finish();
+    let stored = fs::read_dir(data.path().join("n1")).unwrap().map(|entry| entry.unwrap().path());
+    assert_eq!(stored.filter(|path| path.extension().is_some_and(|it| it == "wasm")).count(), 0);
+    assert!(!Watched::unstable('A', &flags).node.finish().stderr.contains(RESTORED));
+}
+
+#[test]
+fn sigusr2_overrides_a_refusal() {
+    let mut watched = Watched::unstable('A', &[]);
+    watched.replace("idioms");
+    watched.node.expect_logged("`generated` is dropped (it holds 1)");
+    watched.node.expect_logged("To swap anyway, send SIGUSR2");
+    watched.node.signal(Signal::USR2);
+    watched.node.expect_logged("it was forced, although the new plugin would lose state");
+}
+
+#[test]
 fn a_save_that_crashes_or_loops_leaves_the_node_running() {
     for (letter, reason) in [('E', "`save` crashed: panicked"), ('F', "`save` did not return within 300ms")] {
         let mut watched = Watched::unstable(letter, &["--event-timeout", "300ms"]);

@@ -6,19 +6,21 @@
 //! so a batch costs two system calls.
 
 mod input;
+mod terminal;
 
-use std::io;
+use std::io::{self, IsTerminal};
 use std::ops::Range;
 use std::os::fd::BorrowedFd;
 
-use glomers_protocol::Envelope;
+use glomers_protocol::{Envelope, json};
 use glomers_runtime::guest::{Level, Plugin};
 use glomers_runtime::node::{Environment, Node};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 
 use self::input::{Input, Line};
-use crate::process::{self, Fatal, Stop, finish_syncs, fire, swap};
+use self::terminal::Terminal;
+use crate::process::{self, Fatal, Stop, fallback, finish_syncs, fire, swap};
 
 // The location of these items in the first release.
 #[doc(hidden)]
@@ -39,15 +41,20 @@ pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
 fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Result<End> {
     let mut input = Input::default();
     let mut woken = Woken::Alarm;
+    let mut terminal = io::stdin().is_terminal().then(Terminal::default);
+    if terminal.is_some() {
+        node.log(Level::Info, terminal::HINT);
+    }
     loop {
         let handled = match woken {
-            Woken::Version => swap(node, reload),
+            Woken::Version => swap(node, reload).map(drop),
             _ => Ok(()),
         };
         let handled = handled
             .and_then(|()| finish_syncs(node))
-            .and_then(|()| handle_lines(node, &mut input))
+            .and_then(|()| handle_lines(node, &mut input, reload, &mut terminal))
             .and_then(|()| fire(node));
+        fallback::record(node, reload);
         write_all(rustix::stdio::stdout(), node.outbox().bytes())?;
         node.outbox().clear();
         if let Err((occasion, trap)) = handled {
@@ -90,13 +97,30 @@ fn warn_if_uninitialised(node: &mut Node<Process>) {
 }
 
 /// Passes every complete line to the node. An error holds the trap and describes what the node was doing.
-fn handle_lines(node: &mut Node<Process>, input: &mut Input) -> Result<(), Fatal> {
+fn handle_lines(
+    node: &mut Node<Process>,
+    input: &mut Input,
+    reload: &Reload,
+    terminal: &mut Option<Terminal>,
+) -> Result<(), Fatal> {
     let (mut gathered, mut now_ns) = (0..0, 0);
     while let Some(Line { number, text }) = input.next_line() {
         let message = match text.map(Envelope::parse) {
             Some(Ok(message)) => message,
             Some(Err(reason)) => {
-                node.log(Level::Warn, &format!("input line {number} dropped: {reason}"));
+                let typed = terminal
+                    .as_mut()
+                    .zip(text)
+                    .and_then(|(terminal, text)| terminal.messages(text, node.id()));
+                let Some(lines) = typed else {
+                    node.log(Level::Warn, &format!("input line {number} dropped: {reason}"));
+                    continue;
+                };
+                receive_gathered(node, std::mem::take(&mut gathered))?;
+                for message in lines.iter().filter_map(|line| Envelope::parse(line.as_bytes()).ok()) {
+                    let now_ns = node.environment().now_ns();
+                    receive(node, reload, now_ns, &message, number)?;
+                }
                 continue;
             }
             None => {
@@ -117,9 +141,27 @@ fn handle_lines(node: &mut Node<Process>, input: &mut Input) -> Result<(), Fatal
             continue;
         }
         receive_gathered(node, std::mem::take(&mut gathered))?;
-        node.receive(now_ns, &message).map_err(|trap| (on_line(number, &message.src), trap))?;
+        receive(node, reload, now_ns, &message, number)?;
     }
     receive_gathered(node, gathered)
+}
+
+/// Passes the message on line `number` to the node. The node's name, and so its data directory, is known only from `init`.
+fn receive(
+    node: &mut Node<Process>,
+    reload: &Reload,
+    now_ns: u64,
+    message: &Envelope<'_>,
+    number: u64,
+) -> Result<(), Fatal> {
+    if node.id().is_empty()
+        && message.fields.is("init")
+        && let Some(name) =
+            json::field(message.body, "node_id").and_then(|name| serde_json::from_str::<String>(name).ok())
+    {
+        fallback::restore(node, reload, &name)?;
+    }
+    node.receive(now_ns, message).map_err(|trap| (on_line(number, &message.src), trap))
 }
 
 fn on_line(number: u64, src: &str) -> String {

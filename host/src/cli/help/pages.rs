@@ -159,6 +159,11 @@ pub(super) const PAGES: &[Page] = &[
         ("List the nodes of the cluster named staging", "host cluster status --cluster staging"),
     ])
     .common(&["json", "nats", "cluster"]),
+    Page::new("cluster upgrade", &[
+        ("Check that each node could swap to its plugin file", "host cluster upgrade --check"),
+        ("Swap each node in turn, and watch it for a minute", "host cluster upgrade --watch-for 1m"),
+    ])
+    .common(&["watch-for", "check", "force", "nats", "cluster"]),
 
     Page::new("doctor", &[
         ("Check this installation", "host doctor"),

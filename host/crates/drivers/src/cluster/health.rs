@@ -35,6 +35,8 @@ pub(super) struct Indicators {
     pub syncing_since: Option<Instant>,
     /// The server's refusal of a subscription, which holds until the next connection.
     pub subscription_error: Option<String>,
+    /// Why the plugin is degraded after a crash.
+    pub degradation: Option<String>,
     send_failures: Option<SendFailures>,
     /// The nodes with a different `--nodes`: when each last announced it, and a description.
     conflicts: BTreeMap<String, (Instant, String)>,
@@ -89,6 +91,7 @@ impl Indicators {
             failures.map(|failures| format!("sending keeps failing: {}", failures.reason)),
             self.subscription_error.as_ref().map(|error| format!("the node cannot receive: {error}")),
             self.conflict(),
+            self.degradation.as_ref().map(|reason| format!("the plugin is degraded and needs a corrected file: {reason}")),
         ];
         problems.into_iter().flatten().collect()
     }

@@ -16,6 +16,7 @@ mod serve;
 pub mod services;
 pub mod status;
 mod tls;
+pub mod upgrade;
 mod wire;
 
 use anyhow::Result;

@@ -87,6 +87,11 @@ impl Names {
         format!("{}.host.status.{node}", self.cluster)
     }
 
+    /// Where one node is asked to reload its plugin file.
+    pub(super) fn upgrade(&self, node: &str) -> String {
+        format!("{}.host.upgrade.{node}", self.cluster)
+    }
+
     /// Where nodes announce their `--nodes`.
     pub(super) fn membership(&self) -> String {
         format!("{}.host.membership", self.cluster)

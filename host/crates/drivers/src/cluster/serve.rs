@@ -4,6 +4,7 @@
 //! for an event does not make the servers think that the node is gone.
 
 mod telling;
+mod upgrades;
 
 use std::io::ErrorKind;
 use std::os::fd::BorrowedFd;
@@ -15,12 +16,13 @@ use async_nats::{Client, Event, Message, StatusCode, Subscriber};
 use futures_util::StreamExt;
 use glomers_protocol::{Envelope, is_client};
 use glomers_runtime::guest::{self, Level};
-use glomers_runtime::node::{Environment, Node, running_version, take_swap_event};
+use glomers_runtime::node::{Environment, Node};
 use tokio::io::Interest;
 use tokio::net::UnixStream;
 use tokio::sync::mpsc;
 use tokio::time::sleep_until;
 
+use self::upgrades::OpenOrder;
 use super::access::{Access, Events, server_name};
 use super::health::Health;
 use super::http::Endpoint;
@@ -32,7 +34,7 @@ use super::services::{self, Answer, Services};
 use super::status::{LastSwap, Plugin};
 use super::wire::{self, Wire};
 use super::{Member, Options, namesake};
-use crate::process::{self, End, Fatal, Process, Reload, Stop, finish_syncs, fire, swap};
+use crate::process::{self, End, Fatal, Process, Reload, Stop, fallback, finish_syncs, fire};
 
 /// Messages that are handled before the node looks at its timers again.
 const BATCH: usize = 256;
@@ -85,11 +87,12 @@ pub(super) async fn serve(
     let messages = Inbox::of(subscribe(names.subject(&member.node).expect("a node has a subject")).await?);
     let (all_status, status) =
         (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
+    let orders = subscribe(names.upgrade(&member.node)).await?;
     namesake::watch(&client, &names, &member.node, warn.clone()).await?;
     let (services, answers) = Services::new(&client, &member.cluster, metrics.clone(), &warn);
     let wire = Wire::new(client.clone(), names.clone(), &member.node, &member.nodes, metrics.clone());
     let mut server = Server {
-        inputs: Inputs { messages, all_status, status, answers, events, warnings },
+        inputs: Inputs { messages, all_status, status, orders, answers, events, warnings },
         node,
         names,
         member,
@@ -101,6 +104,7 @@ pub(super) async fn serve(
         reload,
         plugin: options.plugin,
         last_swap: None,
+        order: None,
         began: Instant::now(),
         trouble: String::new(),
     };
@@ -138,6 +142,7 @@ struct Server {
     reload: Reload,
     plugin: Plugin,
     last_swap: Option<LastSwap>,
+    order: Option<OpenOrder>,
     began: Instant,
     /// What was told last of a connection that does not work.
     trouble: String,
@@ -148,6 +153,8 @@ struct Inputs {
     messages: Inbox,
     all_status: Subscriber,
     status: Subscriber,
+    /// Requests for an upgrade.
+    orders: Subscriber,
     answers: mpsc::Receiver<Answer>,
     events: Events,
     /// What goes wrong beside the node.
@@ -158,6 +165,7 @@ enum Woken {
     Message(Message),
     Answer(Answer),
     Asked(Message),
+    Order(Message),
     Connection(Event),
     Warned(String),
     /// There is a new version of the plugin.
@@ -173,6 +181,7 @@ impl Server {
         let mut disk = None;
         let mut ends_at = None;
         let mut handled = self.start();
+        self.report_swaps().await;
         loop {
             self.send().await;
             if let Err((occasion, trap)) = handled {
@@ -210,6 +219,7 @@ impl Server {
     /// Initialises the node. Whoever sends `init` tells this life of it from others.
     fn start(&mut self) -> Result<(), Fatal> {
         let Member { node, nodes, .. } = &self.member;
+        fallback::restore(&mut self.node, &self.reload, node)?;
         let body = serde_json::json!({"type": "init", "node_id": node, "node_ids": nodes}).to_string();
         let client = format!("c{}", getrandom::u32().expect("the operating system has random numbers"));
         self.wire.ignore(&client);
@@ -234,7 +244,7 @@ impl Server {
         let alarm =
             self.node.next_alarm_ns().map(|alarm_ns| Duration::from_nanos(alarm_ns.saturating_sub(now_ns)));
         let alarm = alarm.map(|after| Instant::now() + after).into_iter().chain(ends_at).min();
-        let Inputs { messages, all_status, status, answers, events, warnings } = &mut self.inputs;
+        let Inputs { messages, all_status, status, orders, answers, events, warnings } = &mut self.inputs;
         tokio::select! {
             () = rings(stopped), if ends_at.is_none() => Woken::Stop,
             () = rings(version) => Woken::Version,
@@ -245,6 +255,7 @@ impl Server {
             Some(message) = messages.next() => Woken::Message(message),
             Some(question) = all_status.next() => Woken::Asked(question),
             Some(question) = status.next() => Woken::Asked(question),
+            Some(order) = orders.next() => Woken::Order(order),
             () = async { sleep_until(alarm.expect("it is there").into()).await }, if alarm.is_some() => Woken::Alarm,
         }
     }
@@ -278,16 +289,14 @@ impl Server {
             Woken::Asked(question) => self.tell_status(question).await?,
             Woken::Connection(event) => self.tell_connection(&event),
             Woken::Warned(warning) => self.node.log(Level::Warn, &warning),
-            Woken::Version => swap(&mut self.node, &self.reload)?,
+            Woken::Order(order) => self.take_order(order).await,
+            Woken::Version => self.take_version()?,
             Woken::Alarm | Woken::Stop => {}
         }
         finish_syncs(&mut self.node)?;
         fire(&mut self.node)?;
-        while let Some(event) = take_swap_event(&mut self.node) {
-            self.plugin.set_version(running_version(&self.node));
-            let swap = self.last_swap.insert(LastSwap::of(event));
-            self.metrics.set_version(&self.plugin.version, Some(&swap.outcome));
-        }
+        fallback::record(&mut self.node, &self.reload);
+        self.report_swaps().await;
         Ok(())
     }
 

@@ -65,12 +65,14 @@ pub struct Report {
     /// The outcome of the last hot swap, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
     last_swap: Option<LastSwap>,
+    /// Whether a crash of the running version would be rolled back.
+    on_probation: bool,
 }
 
 /// The outcome of a hot swap.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct LastSwap {
-    /// `swapped`, `unverified`, `refused` or `rolled-back`. It is text, because a newer node may know further outcomes.
+    /// `swapped`, `unverified`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may know further outcomes.
     pub outcome: String,
     /// The details, or the reason for a failure.
     pub text: String,
@@ -81,8 +83,10 @@ impl LastSwap {
         let (outcome, text) = match event {
             SwapEvent::Swapped { text, warning: None } => ("swapped", text),
             SwapEvent::Swapped { warning: Some(warning), .. } => ("unverified", warning),
-            SwapEvent::Refused(reason) => ("refused", reason),
+            SwapEvent::Checked { outcome: Ok(text) } => ("checked", text),
+            SwapEvent::Refused(reason) | SwapEvent::Checked { outcome: Err(reason) } => ("refused", reason),
             SwapEvent::RolledBack { trap, .. } => ("rolled-back", trap.reason),
+            SwapEvent::Degraded { trap, .. } => ("degraded", trap.reason),
         };
         LastSwap { outcome: outcome.to_owned(), text }
     }
@@ -93,9 +97,19 @@ pub fn last_swap(report: &Report) -> Option<&LastSwap> {
     report.last_swap.as_ref()
 }
 
+/// Whether a node's version is on probation.
+pub fn is_on_probation(report: &Report) -> bool {
+    report.on_probation
+}
+
 impl Report {
-    pub(super) fn new(status: Status, problems: Vec<String>, last_swap: Option<LastSwap>) -> Report {
-        Report { status, problems, last_swap }
+    pub(super) fn new(
+        status: Status,
+        problems: Vec<String>,
+        last_swap: Option<LastSwap>,
+        on_probation: bool,
+    ) -> Report {
+        Report { status, problems, last_swap, on_probation }
     }
 
     /// Parses twice, because serde cannot read a raw value through `flatten`.
@@ -105,9 +119,11 @@ impl Report {
             #[serde(default)]
             problems: Vec<String>,
             last_swap: Option<LastSwap>,
+            #[serde(default)]
+            on_probation: bool,
         }
-        let Additions { problems, last_swap } = serde_json::from_slice(payload)?;
-        Ok(Report { status: serde_json::from_slice(payload)?, problems, last_swap })
+        let Additions { problems, last_swap, on_probation } = serde_json::from_slice(payload)?;
+        Ok(Report { status: serde_json::from_slice(payload)?, problems, last_swap, on_probation })
     }
 }
 

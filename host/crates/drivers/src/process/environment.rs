@@ -59,6 +59,10 @@ impl Process {
         Process { started: Instant::now(), log, data, disk: None }
     }
 
+    pub(super) fn data_directory(&self) -> Option<&std::path::Path> {
+        self.data.directory.as_deref()
+    }
+
     /// The disk, if it is in a file and the node has used it.
     pub(crate) fn stored(&mut self) -> Option<&mut Stored> {
         match &mut self.disk {

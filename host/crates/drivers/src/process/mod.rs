@@ -3,6 +3,7 @@
 
 mod disk;
 mod environment;
+pub(crate) mod fallback;
 mod rehearsal;
 mod reload;
 mod stop;
@@ -12,7 +13,7 @@ mod wake;
 mod watch;
 
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Protection, Timeouts, new_node};
+use glomers_runtime::node::{Node, Protection, SwapModel, Timeouts, new_node};
 
 pub use self::disk::has_disk;
 pub use self::environment::{Data, Log, LogFormat, Process};
@@ -49,9 +50,10 @@ pub enum End {
 
 /// Creates a node that waits for `init`. If the plugin traps during startup, reports the trap and returns `None`.
 pub(crate) fn start(plugin: &Plugin, options: Options) -> Option<(Node<Process>, Reload)> {
+    options.reload.files().take_if(|_| options.data.directory.is_none());
     let process = Process::new(options.log, options.data);
-    let protection = Protection::Subprocess(subprocess::run);
-    match new_node(plugin, process, options.limits, options.timeouts, options.settings, protection) {
+    let swaps = (SwapModel::Draining, Protection::Subprocess(subprocess::run));
+    match new_node(plugin, process, options.limits, options.timeouts, options.settings, swaps) {
         Ok(node) => Some((node, options.reload)),
         Err(trap) => {
             Process::new(options.log, Data::default()).report("", "during startup", &trap);

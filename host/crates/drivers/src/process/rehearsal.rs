@@ -41,7 +41,7 @@ fn obstacle(plugin: &Plugin, options: &Options) -> Option<String> {
     match node.swap(0, plugin, Otherwise::Refuse) {
         Ok(()) => match take_swap_event(&mut node)? {
             SwapEvent::Refused(reason) => Some(reason),
-            SwapEvent::Swapped { .. } | SwapEvent::RolledBack { .. } => None,
+            _ => None,
         },
         Err(trap) => Some(format!("it crashed while saving its state: {trap}")),
     }

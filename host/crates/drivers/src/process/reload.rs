@@ -1,23 +1,24 @@
-//! New versions of a plugin's file. A thread of its own waits for changes and for SIGHUP, and compiles: the node's
+//! New versions of a plugin's file. A thread of its own waits for changes and for signals, and compiles: the node's
 //! thread only hears of plugins that are ready to run, and keeps answering meanwhile.
 
 use std::io::{self, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use anyhow::{Context, Result};
 use glomers_runtime::guest::Plugin;
-use glomers_runtime::node::Otherwise;
-use signal_hook::consts::SIGHUP;
+use glomers_runtime::node::{Otherwise, SwapOptions};
+use signal_hook::consts::{SIGHUP, SIGUSR2};
 use signal_hook::iterator::Signals;
 
+use super::fallback::Files;
 use super::wake::Sleeper;
 use super::watch::{self, anchored};
 
@@ -41,47 +42,72 @@ pub struct Reload {
     ready: UnixStream,
     versions: Receiver<Version>,
     is_ready: Arc<AtomicBool>,
+    reason: Sender<Reason>,
+    load: SharedLoad,
+    /// Present if the node has a data directory.
+    files: Mutex<Option<Files>>,
 }
 
-/// A plugin that is ready to run, or why there is none.
-pub(crate) type Version = Result<Plugin>;
+type SharedLoad = Arc<Mutex<Load>>;
+
+fn compile(load: &SharedLoad, contents: &[u8]) -> Result<Plugin> {
+    load.lock().unwrap_or_else(PoisonError::into_inner)(contents)
+}
+
+/// A version of the file.
+pub(crate) struct Version {
+    /// A plugin that is ready to run with the file's contents, or why there is none.
+    pub plugin: Result<(Plugin, Arc<[u8]>)>,
+    pub options: SwapOptions,
+}
 
 /// Why to look at the file.
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Reason {
     /// It may have changed.
     Change,
-    /// SIGHUP: someone wants it read whether it has changed or not.
-    Hangup,
+    /// A signal or a command asks for a swap, whether the file has changed or not.
+    Request(SwapOptions),
 }
 
 impl Reload {
-    /// From now on SIGHUP means: read the file again. It had these contents. To be called by the node's thread.
+    /// From now on SIGHUP and SIGUSR2 mean: read the file again. It had these contents. To be called by the node's thread.
     pub fn on_hangup(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
-        let file = File { path: anchored(path), seen: blake3::hash(contents), load };
-        Reload::start(file, reason, reasons, otherwise)
+        let file =
+            File { path: anchored(path), seen: blake3::hash(contents), load: Arc::new(Mutex::new(load)) };
+        Reload::start(file, contents, reason, reasons, otherwise)
     }
 
     /// The same, and every change of the file means it, too.
     pub fn watch(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
         let change = reason.clone();
-        let file = File { path: anchored(path), seen: blake3::hash(contents), load };
+        let file =
+            File { path: anchored(path), seen: blake3::hash(contents), load: Arc::new(Mutex::new(load)) };
         watch::start(file.path.clone(), move || change.send(Reason::Change).is_ok())
             .with_context(|| format!("cannot watch {}", path.display()))?;
-        Reload::start(file, reason, reasons, otherwise)
+        Reload::start(file, contents, reason, reasons, otherwise)
     }
 
     fn start(
         file: File,
+        contents: &[u8],
         reason: Sender<Reason>,
         reasons: Receiver<Reason>,
         otherwise: Otherwise,
     ) -> Result<Reload> {
-        let mut hangups = Signals::new([SIGHUP])?;
+        let mut hangups = Signals::new([SIGHUP, SIGUSR2])?;
+        let (signalled, load) = (reason.clone(), file.load.clone());
         thread::Builder::new().name("hangup".into()).spawn(move || {
-            for _ in hangups.forever() {
-                if reason.send(Reason::Hangup).is_err() {
+            for signal in hangups.forever() {
+                if signalled
+                    .send(Reason::Request(SwapOptions {
+                        is_forced: signal == SIGUSR2,
+                        ..SwapOptions::default()
+                    }))
+                    .is_err()
+                {
                     return;
                 }
             }
@@ -93,7 +119,30 @@ impl Reload {
         let announcer =
             Announcer { version, announce, is_ready: is_ready.clone(), node: Sleeper::this_thread()? };
         thread::Builder::new().name("reload".into()).spawn(move || file.follow(&reasons, announcer))?;
-        Ok(Reload { otherwise, ready, versions, is_ready })
+        Ok(Reload {
+            otherwise,
+            ready,
+            versions,
+            is_ready,
+            reason,
+            load,
+            files: Mutex::new(Some(Files::new(contents))),
+        })
+    }
+
+    /// Has the file read and compiled, as a signal would.
+    pub(crate) fn request(&self, options: SwapOptions) {
+        // The thread lives as long as this sender.
+        let _ = self.reason.send(Reason::Request(options));
+    }
+
+    /// Compiles another file on this thread.
+    pub(super) fn compile(&self, contents: &[u8]) -> Result<Plugin> {
+        compile(&self.load, contents)
+    }
+
+    pub(super) fn files(&self) -> MutexGuard<'_, Option<Files>> {
+        self.files.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether there is a version. If one comes while the node waits in `read`, it is woken.
@@ -147,23 +196,25 @@ impl Announcer {
 struct File {
     path: PathBuf,
     seen: blake3::Hash,
-    load: Load,
+    load: SharedLoad,
 }
 
 impl File {
     /// Compiles every version, for as long as someone wants to know.
     fn follow(mut self, reasons: &Receiver<Reason>, mut announcer: Announcer) {
         while let Ok(reason) = reasons.recv() {
-            let is_wanted = matches!(reason, Reason::Hangup) || is_wanted_soon(reasons);
-            let Some(version) = self.look(is_wanted) else { continue };
-            if !announcer.tell(version) {
+            let reason = if reason == Reason::Change { settle(reasons) } else { reason };
+            let Some(plugin) = self.look(reason != Reason::Change) else { continue };
+            let options =
+                if let Reason::Request(options) = reason { options } else { SwapOptions::default() };
+            if !announcer.tell(Version { plugin, options }) {
                 return;
             }
         }
     }
 
     /// The file's plugin, if it has changed or is wanted anyway.
-    fn look(&mut self, is_wanted: bool) -> Option<Version> {
+    fn look(&mut self, is_wanted: bool) -> Option<Result<(Plugin, Arc<[u8]>)>> {
         let contents = match fs::read(&self.path) {
             Ok(contents) => contents,
             // Between the old file and the new one there may be none.
@@ -177,20 +228,20 @@ impl File {
             return None;
         }
         self.seen = hash;
-        let plugin = (self.load)(&contents);
+        let plugin = compile(&self.load, &contents).map(|plugin| (plugin, contents.into()));
         Some(plugin.with_context(|| format!("cannot use {}", self.path.display())))
     }
 }
 
-/// Waits until a file that has changed is likely to be whole. True if someone wants it read as it is.
-fn is_wanted_soon(reasons: &Receiver<Reason>) -> bool {
+/// Waits until a file that has changed is likely to be whole. A request ends the wait, and is returned.
+fn settle(reasons: &Receiver<Reason>) -> Reason {
     let began = Instant::now();
     loop {
         let patience = SETTLE.min(MAX_SETTLE.saturating_sub(began.elapsed()));
         match reasons.recv_timeout(patience) {
             Ok(Reason::Change) if !patience.is_zero() => {}
-            Ok(Reason::Change) | Err(_) => return false,
-            Ok(Reason::Hangup) => return true,
+            Ok(Reason::Change) | Err(_) => return Reason::Change,
+            Ok(request) => return request,
         }
     }
 }

@@ -1,27 +1,32 @@
 //! A node's work between messages: it completes disk syncs, fires timers, and swaps its plugin.
 
 use glomers_runtime::guest::Trap;
-use glomers_runtime::node::{Environment, Node, refuse_swap};
+use glomers_runtime::node::{Environment, Node, SwapOptions, refuse_swap, swap_with};
 
 use super::disk::Stored;
 use super::environment::Process;
-use super::reload::Reload;
+use super::fallback;
+use super::reload::{Reload, Version};
 
 /// A description of what the node was doing, and the trap that ended its plugin.
 pub(crate) type Fatal = (String, Trap);
 
-/// Switches to a new version of the plugin, or logs why it cannot.
-pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<(), Fatal> {
-    let plugin = match reload.take() {
-        None => return Ok(()),
-        Some(Ok(plugin)) => plugin,
-        Some(Err(error)) => {
-            refuse_swap(node, format!("{error:#}"));
-            return Ok(());
+/// Switches to a new version of the plugin, or logs why it cannot. Returns the options of that swap, if there was a version.
+pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<SwapOptions>, Fatal> {
+    let Some(Version { plugin, options }) = reload.take() else { return Ok(None) };
+    match plugin {
+        Ok((plugin, contents)) => {
+            if let Some(files) = reload.files().as_mut().filter(|_| !options.is_check) {
+                files.add(node, contents);
+            }
+            let now_ns = node.environment().now_ns();
+            let swapped = swap_with(node, now_ns, &plugin, reload.otherwise, options);
+            swapped.map_err(|trap| ("during a hot swap".to_owned(), trap))?;
+            fallback::record(node, reload);
         }
-    };
-    let now_ns = node.environment().now_ns();
-    node.swap(now_ns, &plugin, reload.otherwise).map_err(|trap| ("during a hot swap".to_owned(), trap))
+        Err(error) => refuse_swap(node, format!("{error:#}")),
+    }
+    Ok(Some(options))
 }
 
 /// Reports completed disk syncs to the node. A disk failure ends the node.

@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use async_nats::{Event, Message, ServerError};
 use glomers_runtime::guest::Level;
+use glomers_runtime::node::is_on_probation;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::{FLUSH, Server};
@@ -81,7 +82,7 @@ impl Server {
             state: state.and_then(|state| RawValue::from_string(state).ok()),
         };
         let problems = self.health.lock().problems(Instant::now());
-        let mut report = Report::new(status, problems, self.last_swap.clone());
+        let mut report = Report::new(status, problems, self.last_swap.clone(), is_on_probation(&self.node));
         let mut text = serde_json::to_vec(&report).expect("it is JSON");
         if text.len() > self.client.max_payload() {
             report.status.state = to_raw_value("the state is larger than the NATS server's max_payload").ok();

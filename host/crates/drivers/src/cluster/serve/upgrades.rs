@@ -1,0 +1,71 @@
+//! The node's side of a rolling upgrade, and the record of its swaps.
+
+use async_nats::Message;
+use glomers_runtime::guest::Level;
+use glomers_runtime::node::{SwapEvent, SwapOptions, degradation, running_version, take_swap_event};
+
+use super::{FLUSH, Server};
+use crate::cluster::status::LastSwap;
+use crate::cluster::upgrade::{Action, Order, Outcome};
+use crate::process::{Fatal, swap};
+
+/// An order that has no outcome yet.
+pub(super) struct OpenOrder {
+    /// The subject for its outcome.
+    reply: String,
+    /// Whether the node has got the file. Earlier outcomes belong to other swaps.
+    has_started: bool,
+}
+
+impl Server {
+    /// Acknowledges an order, and has the file read and compiled.
+    pub(super) async fn take_order(&mut self, message: Message) {
+        let (Ok(Order { upgrade }), Some(inbox)) = (serde_json::from_slice(&message.payload), message.reply)
+        else {
+            return self.node.log(Level::Warn, "ignored a malformed request for an upgrade");
+        };
+        let reply = format!("{inbox}.outcome");
+        let _ = tokio::time::timeout(FLUSH, self.client.publish(inbox, "{}".into())).await;
+        if self.order.is_some() {
+            let text = "another upgrade of this node is in progress".to_owned();
+            return self.send_outcome(reply, LastSwap { outcome: "refused".to_owned(), text }).await;
+        }
+        self.order = Some(OpenOrder { reply, has_started: false });
+        let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
+        // The operator has been told of a refusal, and does not expect a swap afterwards.
+        self.reload.request(SwapOptions { is_forced, is_check, is_single_attempt: true });
+    }
+
+    /// Swaps to the version that has been compiled.
+    pub(super) fn take_version(&mut self) -> Result<(), Fatal> {
+        let options = swap(&mut self.node, &self.reload)?;
+        if let Some(order) = &mut self.order {
+            order.has_started |= options.is_some_and(|options| options.is_single_attempt);
+        }
+        Ok(())
+    }
+
+    /// Passes swaps, refusals and crashes on to the status, the metrics, the health check and an open order.
+    pub(super) async fn report_swaps(&mut self) {
+        while let Some(event) = take_swap_event(&mut self.node) {
+            let is_crash = matches!(event, SwapEvent::RolledBack { .. } | SwapEvent::Degraded { .. });
+            let is_check = matches!(event, SwapEvent::Checked { .. });
+            let swap = LastSwap::of(event);
+            if !is_check {
+                self.plugin.set_version(running_version(&self.node));
+                self.health.lock().degradation = degradation(&self.node).map(str::to_owned);
+                self.metrics.set_version(&self.plugin.version, Some(&swap.outcome));
+                self.last_swap = Some(swap.clone());
+            }
+            if let Some(order) = self.order.take_if(|order| order.has_started && !is_crash) {
+                self.send_outcome(order.reply, swap).await;
+            }
+        }
+    }
+
+    async fn send_outcome(&mut self, subject: String, swap: LastSwap) {
+        let outcome = Outcome { swap, version: self.plugin.version.clone() };
+        let payload = serde_json::to_vec(&outcome).expect("it is JSON");
+        let _ = tokio::time::timeout(FLUSH, self.client.publish(subject, payload.into())).await;
+    }
+}

@@ -1,0 +1,122 @@
+//! Keeps a restarted node from running a file that it has rolled back.
+//!
+//! After a rollback, a node with `--data` stores the version that took over in its directory, under the hash of the rejected file. It
+//! starts with that copy for as long as its file has this hash.
+
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+use blake3::Hash;
+use glomers_protocol::file_name;
+use glomers_runtime::guest::Level;
+use glomers_runtime::node::{Environment, Node, Otherwise, known_versions, running_version};
+
+use super::environment::Process;
+use super::reload::Reload;
+use super::turn::Fatal;
+
+const PREFIX: &str = "instead-of-";
+
+/// The files of the versions that a node runs or may return to.
+pub(super) struct Files {
+    contents: HashMap<Hash, Arc<[u8]>>,
+    /// The file as it was last read.
+    latest: Hash,
+    /// The last version that came from the file and ran.
+    installed: Hash,
+    running: Hash,
+}
+
+impl Files {
+    pub fn new(contents: &[u8]) -> Files {
+        let hash = blake3::hash(contents);
+        Files { contents: [(hash, contents.into())].into(), latest: hash, installed: hash, running: hash }
+    }
+
+    /// Notes that the file has been read again, and forgets the versions that the node no longer needs.
+    pub fn add(&mut self, node: &Node<Process>, contents: Arc<[u8]>) {
+        let known = known_versions(node);
+        self.contents.retain(|hash, _| known.contains(hash));
+        self.latest = blake3::hash(&contents);
+        self.contents.insert(self.latest, contents);
+    }
+}
+
+fn directory(node: &mut Node<Process>, name: &str) -> Option<PathBuf> {
+    Some(node.environment().data_directory()?.join(file_name(name)))
+}
+
+/// Switches a node that waits for `init` to its stored copy, if it has rolled back its file before.
+pub(crate) fn restore(node: &mut Node<Process>, reload: &Reload, name: &str) -> Result<(), Fatal> {
+    let rejected = running_version(node);
+    let Some(path) = directory(node, name).map(|it| it.join(format!("{PREFIX}{rejected}.wasm"))) else {
+        return Ok(());
+    };
+    let loaded = match fs::read(&path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        read => {
+            read.map_err(anyhow::Error::from).and_then(|contents| Ok((reload.compile(&contents)?, contents)))
+        }
+    };
+    let summary = "this plugin file crashed and was rolled back before the restart";
+    let (plugin, contents) = match loaded {
+        Ok(loaded) => loaded,
+        Err(error) => {
+            node.log(Level::Warn, &format!("{summary}, but {} cannot replace it: {error:#}", path.display()));
+            return Ok(());
+        }
+    };
+    let text = format!(
+        "{summary}, so the node runs {}; correct the file, or send SIGHUP to try it again",
+        path.display()
+    );
+    node.log(Level::Warn, &text);
+    if let Some(files) = &mut *reload.files() {
+        files.running = blake3::hash(&contents);
+        files.contents.insert(files.running, contents.into());
+    }
+    let now_ns = node.environment().now_ns();
+    node.swap(now_ns, &plugin, Otherwise::Refuse).map_err(|trap| ("during startup".to_owned(), trap))
+}
+
+/// Stores the running version after a rollback, and removes it after the next swap.
+pub(crate) fn record(node: &mut Node<Process>, reload: &Reload) {
+    if node.environment().data_directory().is_none() {
+        return;
+    }
+    let (running, mut files) = (running_version(node), reload.files());
+    let Some(files) = files.as_mut().filter(|files| files.running != running) else { return };
+    files.running = running;
+    if running == files.latest {
+        files.installed = running;
+    }
+    let name = node.id().to_owned();
+    let Some(directory) = directory(node, &name).filter(|_| !name.is_empty()) else { return };
+    let copy = files.contents.get(&running).filter(|_| running != files.installed);
+    if let Err(error) = replace_copy(&directory, files.installed, copy.map(|contents| &**contents)) {
+        let text = format!("cannot record the running version in {}: {error}", directory.display());
+        node.log(Level::Warn, &format!("{text}; a restart may run another one"));
+    }
+}
+
+/// Leaves only this copy in the directory, or none.
+fn replace_copy(directory: &Path, rejected: Hash, contents: Option<&[u8]>) -> io::Result<()> {
+    let path = directory.join(format!("{PREFIX}{rejected}.wasm"));
+    if let Some(contents) = contents {
+        fs::create_dir_all(directory)?;
+        let file = tempfile::NamedTempFile::new_in(directory)?;
+        fs::write(&file, contents)?;
+        file.as_file().sync_all()?;
+        file.persist(&path)?;
+        fs::File::open(directory)?.sync_all()?;
+    }
+    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
+        let is_current = contents.is_some() && entry.path() == path;
+        if entry.file_name().to_string_lossy().starts_with(PREFIX) && !is_current {
+            fs::remove_file(entry.path())?;
+        }
+    }
+    Ok(())
+}
