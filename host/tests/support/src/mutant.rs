@@ -182,6 +182,7 @@ fn manifest(plugin: &str) -> Result<String> {
     let mut manifest: toml::Table = toml::from_str(&read(&root().join("Cargo.toml"))?)?;
     let workspace = manifest["workspace"].as_table_mut().context("the workspace is a table")?;
     workspace.insert("members".into(), vec![format!("plugins/{plugin}")].into());
+    workspace.remove("default-members");
     workspace.remove("exclude");
     let mut profile = manifest["profile"]["plugin"].as_table().context("a profile is a table")?.clone();
     profile.extend(toml::from_str::<toml::Table>(PROFILE)?);
