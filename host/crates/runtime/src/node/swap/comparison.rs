@@ -27,6 +27,8 @@ pub(super) struct Loss {
     pub is_erasure: bool,
     /// Whether a number has become `null`.
     pub clears_number: bool,
+    /// Whether the value in the first state is empty, zero or false.
+    pub was_blank: bool,
 }
 
 impl fmt::Display for Loss {
@@ -208,6 +210,7 @@ impl<'a> Comparison<'a> {
             is_rounding,
             is_erasure: is_blank(after, depth) && !is_blank(before, depth),
             clears_number: after == "null" && before.parse::<f64>().is_ok(),
+            was_blank: before == "false" || is_blank(before, depth),
         };
         match (Json::parse(before, depth), Json::parse(after, depth)) {
             (Json::Empty, Json::Empty) => {}
@@ -292,7 +295,8 @@ fn is_blank(text: &str, depth: usize) -> bool {
 
 fn dropped(path: String, value: &str) -> Loss {
     let description = format!("is dropped (it holds {})", quote(value));
-    Loss { path, description, is_rounding: false, is_erasure: true, clears_number: false }
+    let was_blank = value == "false" || is_blank(value, 0);
+    Loss { path, description, is_rounding: false, is_erasure: true, clears_number: false, was_blank }
 }
 
 #[cfg(test)]

@@ -152,7 +152,7 @@ impl<E: Environment> Node<E> {
         };
         let mut warnings = Vec::new();
         if direction != Direction::Resume {
-            warnings.extend(judge(Harm::LostState, self.verify(saved, resaved, start, direction))?);
+            warnings.extend(judge(Harm::LostState, self.verify(plugin, saved, resaved, start, direction))?);
         }
         if self.versions.model == SwapModel::Draining {
             warnings.extend(judge(Harm::RepeatedInit, self.check_init(plugin, start).map(|()| None))?);

@@ -2,7 +2,7 @@
 //!
 //! A difference need not be a loss: `load` may advance a clock, or start background work that counts its messages. The outgoing
 //! version therefore loads its own state too, as a control. A difference that the control also shows is harmless unless it erases a
-//! value. So is any difference from which the outgoing version can restore its state, such as a field that still has its default.
+//! value. So is dropping a field that the outgoing version can restore, if the field is blank or the node returns to an earlier version.
 
 use rustc_hash::FxHashSet;
 
@@ -12,7 +12,7 @@ use super::comparison::{Loss, losses};
 use super::handover::Direction;
 use super::probes::Start;
 use super::saving::SwapModel;
-use crate::guest::Saved;
+use crate::guest::{Plugin, Saved};
 
 /// The number of differences that a message names.
 const MAX_NAMED: usize = 3;
@@ -55,6 +55,7 @@ impl<E: Environment> Node<E> {
     /// was busy. Returns a warning if there is a doubt, and an error if the handover must be refused.
     pub(super) fn verify(
         &mut self,
+        incoming: &Plugin,
         saved: &Saved,
         resaved: Option<&Saved>,
         start: &Start,
@@ -84,9 +85,18 @@ impl<E: Environment> Node<E> {
             }
             Difference::Bytes => judge_bytes(saved, after, control.as_ref(), direction),
         };
+        // A new version that renames a field would otherwise replace an unchanged initial value, such as a balance, with zero.
+        let mut earlier = self.versions.probation.iter().flat_map(|probation| &probation.fallbacks);
+        let of_both = control.as_ref().map(Difference::paths).unwrap_or_default();
+        let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
+        let may_drop_defaults = earlier.any(|plugin| plugin.digest == incoming.digest)
+            || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
         let verdict = judge(found, resaved);
         let is_restorable = |again: Saved| judge(difference(saved, &again, model), &again) == Ok(None);
-        if verdict != Ok(None) && self.round_trip(&outgoing, resaved).is_some_and(is_restorable) {
+        if verdict != Ok(None)
+            && may_drop_defaults
+            && self.round_trip(&outgoing, resaved).is_some_and(is_restorable)
+        {
             return Ok(None);
         }
         verdict
