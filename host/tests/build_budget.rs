@@ -143,17 +143,17 @@ fn no_test_and_no_macro_is_optimized() {
 }
 
 #[test]
-fn the_unit_tests_of_each_crate_of_the_host_are_in_the_first_tier() {
+fn the_tests_of_each_crate_of_the_host_are_in_the_first_tier() {
     let graph = Graph::of(&["test"]);
     let tests = graph.units.iter().filter(|unit| unit.mode == "test");
     let tested: BTreeSet<_> = tests.map(|unit| unit.target.src_path.canonicalize().unwrap()).collect();
     let crates = fs::read_dir(root().join("host/crates")).unwrap().map(|entry| entry.unwrap().path());
-    for library in crates.filter_map(|path| path.join("src/lib.rs").canonicalize().ok()) {
-        assert!(
-            tested.contains(&library),
-            "add {} to `default-members` or host/tests/unit",
-            library.display()
-        );
+    let sources = crates.flat_map(|path| {
+        let tests = fs::read_dir(path.join("tests")).into_iter().flatten().map(|entry| entry.unwrap().path());
+        tests.filter(|test| test.is_file()).chain([path.join("src/lib.rs")])
+    });
+    for source in sources.filter_map(|source| source.canonicalize().ok()) {
+        assert!(tested.contains(&source), "add {} to `default-members` or host/tests/unit", source.display());
     }
 }
 
