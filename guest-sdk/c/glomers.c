@@ -12,6 +12,7 @@
 #include "contract.h"
 #include "internal.h"
 #include "json_limits.h"
+#include "migrate.h"
 
 /* ---- What waits for an event ---- */
 
@@ -22,6 +23,8 @@ typedef struct waiting {
         void (*fire)(void *data);
     } callback;
     void *data;
+    bool is_from_start;
+    uint32_t milliseconds; /* of a timer */
     struct waiting *next;
 } waiting;
 
@@ -29,13 +32,16 @@ typedef struct waiting {
 enum { BUCKETS = 256 };
 static waiting *calls[BUCKETS];
 static waiting *timers[BUCKETS];
-static size_t outstanding;
+static size_t outstanding; /* not counting those from the start hook */
+
+/* Whether the code that is running belongs to the start hook. A callback belongs to the code that added it. */
+static bool is_from_start;
 
 static waiting *wait_for(waiting **table, uint64_t id, void *data) {
     waiting *entry = malloc(sizeof *entry);
     if (entry == NULL) abort();
-    *entry = (waiting){.id = id, .data = data, .next = table[id % BUCKETS]};
-    outstanding++;
+    *entry = (waiting){.id = id, .data = data, .is_from_start = is_from_start, .next = table[id % BUCKETS]};
+    outstanding += !is_from_start;
     return table[id % BUCKETS] = entry;
 }
 
@@ -45,7 +51,7 @@ static waiting *take(waiting **table, uint64_t id) {
         if ((*link)->id == id) {
             waiting *entry = *link;
             *link = entry->next;
-            outstanding--;
+            outstanding -= !entry->is_from_start;
             return entry;
         }
     }
@@ -54,6 +60,24 @@ static waiting *take(waiting **table, uint64_t id) {
 
 void glomers_expect(uint64_t call, glomers_then *then, void *data) {
     wait_for(calls, call, data)->callback.then = then;
+}
+
+contract_tasks *glomers_list_tasks(void) {
+    /* The host reads it after the return, so it is kept until the next call. */
+    static contract_tasks listed;
+    while (listed.count > 0) free(listed.tasks[--listed.count].name.bytes);
+    size_t room = 0;
+    for (size_t bucket = 0; bucket < 2 * BUCKETS; bucket++) {
+        bool is_timer = bucket < BUCKETS;
+        for (waiting *entry = (is_timer ? timers : calls)[bucket % BUCKETS]; entry != NULL; entry = entry->next) {
+            if (listed.count == room) listed.tasks = realloc(listed.tasks, (room = 2 * room + 16) * sizeof *listed.tasks);
+            char *name;
+            int length = is_timer ? asprintf(&name, "a timer of %u ms", (unsigned)entry->milliseconds) : asprintf(&name, "a call");
+            if (listed.tasks == NULL || length < 0) abort();
+            listed.tasks[listed.count++] = (contract_task){{name, (size_t)length}, entry->is_from_start};
+        }
+    }
+    return &listed;
 }
 
 /* ---- Events in ---- */
@@ -80,11 +104,22 @@ contract_started *glomers_started(const char *reason) {
     return &started;
 }
 
+/* For plugins without background work. */
+__attribute__((weak)) void glomers_on_start(const glomers_context *context) { (void)context; }
+
+contract_started *glomers_finish_start(const glomers_context *context, const char *reason) {
+    is_from_start = true;
+    if (reason == NULL) glomers_on_start(context);
+    is_from_start = false;
+    return glomers_started(reason);
+}
+
 contract_started *contract_init(char *node_id, size_t node_id_length, contract_string *node_ids, size_t node_count,
                                 contract_setting *settings, size_t setting_count) {
     (void)node_id_length;
     contract_declare_all();
-    return glomers_started(glomers_init(glomers_take_context(node_id, node_ids, node_count, settings, setting_count)));
+    const glomers_context *context = glomers_take_context(node_id, node_ids, node_count, settings, setting_count);
+    return glomers_finish_start(context, glomers_init(context));
 }
 
 static const glomers_handler *handler_for(const char *type) {
@@ -138,7 +173,9 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
 static void settle(uint64_t call, const glomers_outcome *outcome) {
     waiting *entry = take(calls, call);
     if (entry == NULL) return;
+    is_from_start = entry->is_from_start;
     if (entry->callback.then != NULL) entry->callback.then(outcome, entry->data);
+    is_from_start = false;
     free(entry);
 }
 
@@ -164,7 +201,9 @@ void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintp
 void contract_on_timer(uint64_t timer) {
     waiting *entry = take(timers, timer);
     if (entry == NULL) return;
+    is_from_start = entry->is_from_start;
     entry->callback.fire(entry->data);
+    is_from_start = false;
     free(entry);
 }
 
@@ -249,7 +288,9 @@ void glomers_timestamp(uint32_t timeout_ms, glomers_then *then, void *data) {
 
 uint64_t glomers_after(uint32_t milliseconds, void (*fire)(void *data), void *data) {
     uint64_t timer = contract_set_timer(milliseconds);
-    wait_for(timers, timer, data)->callback.fire = fire;
+    waiting *entry = wait_for(timers, timer, data);
+    entry->callback.fire = fire;
+    entry->milliseconds = milliseconds;
     return timer;
 }
 

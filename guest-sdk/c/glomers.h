@@ -69,8 +69,12 @@ typedef struct {
     size_t setting_count;
 } glomers_context;
 
-/* Starts the node. Returns NULL, or the reason why it cannot start. */
+/* Runs once, when the node starts. Returns NULL, or the reason why it cannot start. */
 const char *glomers_init(const glomers_context *context);
+
+/* Optional: the start hook. It runs after glomers_init, and again in the new version after each hot swap, so it must not
+ * reset the state. Start background work here. A swap drops its callbacks and theirs, so keep their data in the state. */
+void glomers_on_start(const glomers_context *context);
 
 /*
  * Optional. A client waits 5 s for an answer and must not be sent one after that. So the host forgets a request after 4.9 s
@@ -114,7 +118,7 @@ cJSON *glomers_body(const char *type);
 /* Whether a value is written as an integer that `valuedouble` holds exactly: its magnitude is below 2^53. */
 bool glomers_is_safe_integer(const cJSON *value);
 
-/* Makes the SDK refuse a message with NUL in a string (error 12), which cJSON would truncate. Call it in `glomers_init`,
+/* Makes the SDK refuse a message with NUL in a string (error 12), which cJSON would truncate. Call it in the start hook,
  * unless the plugin reads such strings from the message's `text`. */
 void glomers_refuse_nul(void);
 
@@ -159,7 +163,7 @@ void glomers_timestamp(uint32_t timeout_ms, glomers_then *then, void *data);
 uint64_t glomers_after(uint32_t milliseconds, void (*fire)(void *data), void *data);
 void glomers_cancel(uint64_t timer);
 
-/* How many callbacks are waiting for the outcome of a call or for a timer. */
+/* How many callbacks are waiting for the outcome of a call or for a timer, not counting the work of the start hook. */
 size_t glomers_outstanding(void);
 
 /* The monotonic clock, in nanoseconds, and 64 random bits. In the bench both are simulated. */

@@ -84,7 +84,7 @@ contract_started *glomers_load_state(uint32_t version, glomers_load *load, char 
     if (state == NULL) return glomers_started("its state cannot be read: it is not JSON, or it is nested too deeply");
     const glomers_context *context = glomers_take_context(node_id, node_ids, node_count, settings, setting_count);
     contract_declare_all();
-    contract_started *started = glomers_started(load(context, saved_version, state));
+    contract_started *started = glomers_finish_start(context, load(context, saved_version, state));
     cJSON_Delete(state);
     free(bytes);
     return started;

@@ -17,8 +17,8 @@
  *     GLOMERS_MIGRATION(VERSION, save, load)
  *
  * Callbacks cannot be handed over, only what they know. So a plugin either waits until none is outstanding, as here, while
- * the host holds requests back for up to 4 s. Or its state says what is under way, and `load` starts that again; the
- * outcomes of the old calls are then dropped. Requests that wait for an answer stay open: the state may contain their ids.
+ * the host holds requests back for up to 4 s. Or its state describes that work, and the start hook starts it again; a swap
+ * is refused if it adds too few callbacks. Requests that wait for an answer stay open: the state may contain their ids.
  */
 #ifndef GLOMERS_MIGRATE_H
 #define GLOMERS_MIGRATE_H
@@ -37,6 +37,7 @@ typedef const char *glomers_load(const glomers_context *context, uint32_t versio
 /* `version` is to be increased whenever the form of the saved state changes. */
 #define GLOMERS_MIGRATION(version, save, load)                                                                         \
     contract_saving *contract_save(void) { return glomers_save_state(version, save); }                                 \
+    contract_tasks *contract_pending(void) { return glomers_list_tasks(); }                                            \
     contract_started *contract_load(char *node_id, size_t node_id_length, contract_string *node_ids,                   \
                                     size_t node_count, contract_setting *settings, size_t setting_count,               \
                                     uint32_t saved_version, char *bytes, size_t length) {                              \
@@ -55,6 +56,7 @@ bool glomers_get_int64(const cJSON *value, int64_t *number);
 bool glomers_get_uint64(const cJSON *value, uint64_t *number);
 
 /* What the macro uses. */
+contract_tasks *glomers_list_tasks(void);
 contract_saving *glomers_save_state(uint32_t version, glomers_save *save);
 contract_started *glomers_load_state(uint32_t version, glomers_load *load, char *node_id, contract_string *node_ids,
                                      size_t node_count, contract_setting *settings, size_t setting_count,

@@ -3,6 +3,7 @@
 #include "glomers.hpp"
 
 #include <cstdlib>
+#include <deque>
 #include <unordered_map>
 
 #include "internal.hpp"
@@ -11,13 +12,45 @@
 namespace glomers {
 namespace {
 
-std::unordered_map<std::uint64_t, Then> calls;
-std::unordered_map<std::uint64_t, std::function<void()>> timers;
+/* Whether the code that is running belongs to the start hook. A lambda belongs to the code that added it. */
+bool is_from_start = false;
 
-void settle(std::uint64_t call, const Outcome &outcome) {
-    auto found = calls.extract(call);
-    if (!found.empty() && found.mapped()) found.mapped()(outcome);
-}
+/* The number of lambdas that wait and do not belong to the start hook. */
+std::size_t awaited = 0;
+
+/* The lambdas that wait, by the IDs of their calls or timers. */
+template <typename... Event> struct Waiting {
+    struct Entry {
+        std::function<void(Event...)> lambda;
+        bool is_from_start;
+        std::uint32_t milliseconds;
+    };
+    std::unordered_map<std::uint64_t, Entry> entries;
+
+    void add(std::uint64_t id, std::function<void(Event...)> lambda, std::uint32_t milliseconds = 0) {
+        awaited += !is_from_start;
+        entries.emplace(id, Entry{std::move(lambda), is_from_start, milliseconds});
+    }
+
+    auto take(std::uint64_t id) {
+        auto found = entries.extract(id);
+        awaited -= !found.empty() && !found.mapped().is_from_start;
+        return found;
+    }
+
+    void run(std::uint64_t id, Event... event) {
+        auto found = take(id);
+        if (found.empty() || !found.mapped().lambda) return;
+        is_from_start = found.mapped().is_from_start;
+        found.mapped().lambda(event...);
+        is_from_start = false;
+    }
+};
+
+Waiting<const Outcome &> calls;
+Waiting<> timers;
+
+void settle(std::uint64_t call, const Outcome &outcome) { calls.run(call, outcome); }
 
 constexpr const char *unrepresentable = "is nested too deeply, or has a lone surrogate or a number out of range";
 
@@ -29,7 +62,33 @@ json parse_within(const std::string &text, int max_depth) {
 
 } // namespace
 
-void expect(std::uint64_t call, Then then) { calls.emplace(call, std::move(then)); }
+void expect(std::uint64_t call, Then then) { calls.add(call, std::move(then)); }
+
+contract_tasks *detail::list_tasks() {
+    /* The host reads them after the return, so they are kept until the next call. */
+    static std::deque<std::string> names;
+    static std::vector<contract_task> tasks;
+    static contract_tasks listed;
+    names.clear();
+    tasks.clear();
+    auto add = [](std::string name, bool is_of_start) {
+        std::string &kept = names.emplace_back(std::move(name));
+        tasks.push_back({{kept.data(), kept.size()}, is_of_start});
+    };
+    for (const auto &[id, timer] : timers.entries) {
+        add("a timer of " + std::to_string(timer.milliseconds) + " ms", timer.is_from_start);
+    }
+    for (const auto &[id, call] : calls.entries) add("a call", call.is_from_start);
+    listed = {tasks.data(), tasks.size()};
+    return &listed;
+}
+
+contract_started *finish_start(const Context &context, std::string reason) {
+    is_from_start = true;
+    if (reason.empty() && the_plugin().on_start) the_plugin().on_start(context);
+    is_from_start = false;
+    return started(std::move(reason));
+}
 
 Plugin &the_plugin() {
     static Plugin plugin = glomers::plugin();
@@ -112,16 +171,16 @@ void timestamp(std::uint32_t timeout_ms, Then then) { expect(contract_timestamp(
 
 std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire) {
     std::uint64_t timer = contract_set_timer(milliseconds);
-    timers.emplace(timer, std::move(fire));
+    timers.add(timer, std::move(fire), milliseconds);
     return timer;
 }
 
 void cancel(std::uint64_t timer) {
     contract_cancel_timer(timer);
-    timers.erase(timer);
+    timers.take(timer);
 }
 
-std::size_t outstanding() { return calls.size() + timers.size(); }
+std::size_t outstanding() { return awaited; }
 
 std::uint64_t now() { return contract_now(); }
 
@@ -159,7 +218,7 @@ contract_started *contract_init(char *node_id, size_t node_id_length, contract_s
     Context context = take_context(node_id, node_id_length, node_ids, node_count, settings, setting_count);
     contract_declare_all();
     Plugin &plugin = the_plugin();
-    return started(plugin.init ? plugin.init(context) : "");
+    return finish_start(context, plugin.init ? plugin.init(context) : "");
 }
 
 void contract_on_message(char *src, size_t src_length, int32_t has_request, uint64_t request, char *body,
@@ -197,10 +256,7 @@ void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintp
     }
 }
 
-void contract_on_timer(uint64_t timer) {
-    auto found = timers.extract(timer);
-    if (!found.empty()) found.mapped()();
-}
+void contract_on_timer(uint64_t timer) { timers.run(timer); }
 
 void contract_on_expired(uint64_t request) {
     if (the_plugin().expired) the_plugin().expired(Request(true, request));

@@ -91,7 +91,7 @@ struct Context {
 };
 
 struct Plugin {
-    /* Called first. Returns the reason why the node cannot start, or an empty string. */
+    /* Runs once, when the node starts. Returns the reason why the node cannot start, or an empty string. */
     std::function<std::string(const Context &)> init;
     /* One handler for each type of message. Any other type is refused with error 10, not supported. */
     std::map<std::string, std::function<void(const Message &)>> on;
@@ -100,6 +100,9 @@ struct Plugin {
      * may take that long should answer earlier, with the code `timeout` if the outcome is not known; `after` tells it
      * when. */
     std::function<void(const Request &)> expired;
+    /* The start hook. It runs after `init`, and again in the new version after each hot swap, so it must not reset the state.
+     * Start background work here. A swap drops its lambdas and theirs, so keep their data in the state. */
+    std::function<void(const Context &)> on_start = nullptr;
 };
 
 /* What a plugin defines. Called once. */
@@ -157,7 +160,7 @@ void timestamp(std::uint32_t timeout_ms, Then then);
 std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire);
 void cancel(std::uint64_t timer);
 
-/* How many lambdas are waiting for the outcome of a call or for a timer. */
+/* How many lambdas are waiting for the outcome of a call or for a timer, not counting the work of the start hook. */
 std::size_t outstanding();
 
 /* The monotonic clock, in nanoseconds, and 64 random bits. In the bench both are simulated. */
@@ -182,6 +185,7 @@ template <int kind, Literal name> GLOMERS_LISTED inline contract_assertion asser
 
 void tell(contract_assertion &assertion, bool holds, const json &details);
 contract_string *shown(const json &state);
+contract_tasks *list_tasks();
 
 template <int kind, Literal name> void check(bool holds, const json &details) {
     if (contract_is_news(&assertion<kind, name>, holds)) tell(assertion<kind, name>, holds, details);

@@ -18,6 +18,9 @@ Context take_context(char *node_id, std::size_t node_id_length, contract_string 
 /* The result of a start that succeeded (an empty reason) or failed. */
 contract_started *started(std::string reason);
 
+/* Runs the start hook unless `init` or `load` has failed for a reason, and returns their result. */
+contract_started *finish_start(const Context &context, std::string reason);
+
 /* A plugin's own strings may not be UTF-8. That must not end the node. */
 std::string text_of(const json &value);
 

@@ -68,7 +68,7 @@ contract_started *loaded(std::uint32_t version, Load *load, char *node_id, std::
     Context context = take_context(node_id, node_id_length, node_ids, node_count, settings, setting_count);
     contract_declare_all();
     the_plugin();
-    return started(load(context, saved_version, state));
+    return finish_start(context, load(context, saved_version, state));
 }
 
 } // namespace glomers::detail

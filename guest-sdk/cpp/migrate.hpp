@@ -23,8 +23,8 @@
  * refuse an older version: the host trusts the result. A state with NaN, an infinity or invalid UTF-8 is refused.
  *
  * Lambdas cannot be handed over, only what they know. So a plugin either waits until none is outstanding, as here, while
- * the host holds requests back for up to 4 s. Or its state says what is under way, and `load` starts that again; the
- * outcomes of the old calls are then dropped. Requests that wait for an answer stay open, and the state may contain them.
+ * the host holds requests back for up to 4 s. Or its state describes that work, and the start hook starts it again; a swap
+ * is refused if it adds too few lambdas. Requests that wait for an answer stay open, and the state may contain them.
  */
 #pragma once
 
@@ -34,6 +34,7 @@
 
 #define GLOMERS_MIGRATION(version, save, load)                                                                         \
     contract_saving *contract_save() { return ::glomers::detail::saved(version, save()); }                             \
+    contract_tasks *contract_pending() { return ::glomers::detail::list_tasks(); }                                     \
     contract_started *contract_load(char *node_id, size_t node_id_length, contract_string *node_ids,                   \
                                     size_t node_count, contract_setting *settings, size_t setting_count,               \
                                     uint32_t saved_version, char *bytes, size_t length) {                              \

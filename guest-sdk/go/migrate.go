@@ -1,9 +1,11 @@
 package glomers
 
 import (
+	"container/list"
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"sync/atomic"
 )
 
@@ -34,8 +36,8 @@ import (
 // produce, such as an int. To reset a field in a swap, tag it `json:"-"`. Locks, loggers, a [Node] and a [KV] need no tag.
 //
 // A node is swapped when it is at rest: no handler is under way, no goroutine that one has started, and no function waits that
-// was given to [Node.RPC] or [Node.AfterFunc]. Until then requests are held back, for up to 4 s. What never ends has to be
-// started by [Node.Background]. Requests that wait for an answer stay open: a [Message] in the state can be answered by the
+// was given to [Node.RPC] or [Node.AfterFunc]. Until then requests are held back, for up to 4 s. Start work that never ends in
+// [Node.OnStart]. Requests that wait for an answer stay open: a [Message] in the state can be answered by the
 // successor.
 //
 // No other goroutine runs while the state is saved, so it needs no lock.
@@ -55,36 +57,71 @@ type Converter interface {
 // ErrUnknownVersion is what a [Converter] returns for a form that it does not know.
 var ErrUnknownVersion = errors.New("unknown version")
 
-// Background runs a function in a goroutine for what the node does by itself, such as gossip, however long that takes. If the
-// node has not started yet, the function waits until it has: until its handler for "init" has returned, or until it has the
-// state of its predecessor.
+// OnStart adds a start hook. It runs when the handler for "init" has returned, and again in the new version after each swap,
+// so it must not reset the state. It is for main, before [Node.Run].
 //
-// When the plugin is swapped, the goroutine ends where it waits. The successor's main starts its own, and what those have to
-// know belongs in the state.
+// Start the node's background work here, with go statements or [Node.Background]. A swap ends those goroutines where they
+// wait, so keep their data in the state.
+//
+//	n.OnStart(func() {
+//		for _, peer := range n.Peers() {
+//			go gossip(n, peer)
+//		}
+//	})
+func (n *Node) OnStart(fn func()) {
+	n.start(resident{fn: fn, isFromStart: !n.hasBegun, isHook: true})
+}
+
+// Background runs a function in a goroutine that a swap ends where it waits, instead of waiting for it. If the node has not
+// started yet, the function waits until it has, as a start hook does.
+//
+// If a handler calls it, then a start hook must start that work again from the state. Otherwise the swap is refused.
 func (n *Node) Background(fn func()) {
+	n.start(resident{fn: fn, isFromStart: !n.hasBegun})
+}
+
+// resident is the function of a goroutine that a swap does not wait for.
+type resident struct {
+	fn          func()
+	isFromStart bool
+	isHook      bool // Its goroutines are residents too, once it has returned.
+}
+
+func (n *Node) start(task resident) {
 	if !n.hasStarted {
-		n.background = append(n.background, fn)
+		n.background = append(n.background, task)
 		return
 	}
-	residents.Add(1)
+	residents.mu.Lock()
+	entry := residents.running.PushBack(task)
+	residents.mu.Unlock()
 	go func() {
-		defer residents.Add(-1)
-		fn()
+		defer func() {
+			residents.mu.Lock()
+			defer residents.mu.Unlock()
+			residents.running.Remove(entry)
+			if task.isHook && task.isFromStart {
+				residents.hooks = append(residents.hooks, goroutineID())
+			}
+		}()
+		task.fn()
 	}()
 }
 
-// startBackground begins what was asked for before the node knew who it is.
+// startBackground starts the functions that were added before the node started.
 func (n *Node) startBackground() {
 	n.hasStarted = true
-	for _, fn := range n.background {
-		n.Background(fn)
+	for _, task := range n.background {
+		n.start(task)
 	}
 	n.background = nil
 }
 
-var (
-	// residents counts the goroutines that may be ended where they wait.
-	residents atomic.Int64
-	// promised counts the functions that will be called when an event comes. A successor could not call them.
-	promised atomic.Int64
-)
+var residents struct {
+	mu      sync.Mutex
+	running list.List // of resident
+	hooks   []string  // the goroutines of the start hooks that have returned
+}
+
+// promised counts the functions that will be called when an event comes. A successor could not call them.
+var promised atomic.Int64

@@ -3,7 +3,6 @@ package glomers
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"unsafe"
 )
@@ -51,12 +50,6 @@ func onLoad(
 	state := []byte(textAt(savedAt, savedLength))
 	clearArena()
 	return start(id, ids, pairs, func() error { return running.load(int(version), state) })
-}
-
-// isAtRest tells whether nothing is under way that a successor would not know of. Besides residents there are then the
-// goroutine that handles events, main, and workers without work.
-func isAtRest() bool {
-	return promised.Load() == 0 && int64(runtime.NumGoroutine()) == 2+residents.Load()+int64(idleWorkers())
 }
 
 // recordDefaults notes what main has put into the state, before the node starts.

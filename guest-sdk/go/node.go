@@ -56,8 +56,9 @@ type Node struct {
 	version  int
 	defaults defaults
 
+	hasBegun   bool // whether main has called Run
 	hasStarted bool
-	background []func() // to be run when it has started
+	background []resident // to be run when it has started
 }
 
 // HandlerFunc handles one message. An *[RPCError] becomes the answer, and so does a context's deadline (error 0); any
@@ -88,7 +89,7 @@ func (n *Node) Run() error {
 	if running != nil {
 		return errors.New("a node is already running")
 	}
-	running = n
+	running, n.hasBegun = n, true
 	newWait[struct{}]().begin()
 	return nil
 }

@@ -2,8 +2,8 @@
 import { milliseconds, object } from './arguments.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { parse } from './json.js';
+import { AWAITED, START, owner } from './owner.js';
 import { Promise } from './promise.js';
-import { isResident } from './resident.js';
 
 /**
  * How to wait for the outcome of a call.
@@ -24,13 +24,18 @@ export function outcomeOf(start, how = {}) {
   const { timeoutMs = 1000, asText = false } = object(how, 'the options of a call');
   return new Promise((resolve, reject) => {
     const call = start(milliseconds(timeoutMs, 'timeoutMs'));
-    waiting.set(call, { resolve, reject, asText, isResident });
+    waiting.set(call, { resolve, reject, asText, owner });
   });
 }
 
 /** Whether a call is outstanding that has to be over before a swap. */
 export function isWaiting() {
-  return [...waiting.values()].some((call) => !call.isResident);
+  return [...waiting.values()].some((call) => call.owner === AWAITED);
+}
+
+/** The open calls, as tasks of the contract. */
+export function callTasks() {
+  return Array.from(waiting.values(), (call) => ({ name: 'a call', isFromStart: call.owner === START }));
 }
 
 /** Takes the outcome of a call. One that a predecessor made means nothing here. */

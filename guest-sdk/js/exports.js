@@ -1,18 +1,18 @@
 /** The exports of the contract. Each event runs until everything waits for another one. */
-import { settle } from './calls.js';
+import { callTasks, settle } from './calls.js';
 import { describe, log } from './console.js';
 import { connect } from './contract.js';
 import { RpcError } from './errors.js';
 import { warnOfFrozenValues } from './frozen.js';
 import { resume, save, startFresh } from './migrate.js';
 import { expire, receive, state } from './node.js';
+import { AWAITED, enter } from './owner.js';
 import { Promise, runJobs } from './promise.js';
-import { enter } from './resident.js';
-import { fire } from './timers.js';
+import { fire, timerTasks } from './timers.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */
 function run(event) {
-  enter(false);
+  enter(AWAITED);
   try {
     event();
     runJobs();
@@ -94,5 +94,11 @@ export const migrate = {
 
   load(context, saved) {
     begin(() => resume(context, saved));
+  },
+};
+
+export const tasks = {
+  pending() {
+    return [...timerTasks(), ...callTasks()];
   },
 };

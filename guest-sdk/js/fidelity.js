@@ -7,6 +7,8 @@
  * The notes follow the JSON text as one line of spaces and tabs, so every other SDK and release reads the state as before.
  */
 
+/** @typedef {[notes: Note[], fields: string[][], hasOnlyDoubles: boolean]} Attachment */
+
 /** @typedef {(string | null)[]} Path Names of members. `null` stands for all members or elements. */
 
 /** @typedef {[path: Path, kind: string, becomes: string, count: number]} Note Values that JSON turns into another type. */
@@ -25,6 +27,9 @@ const MAX_LISTED_LENGTH = 1000;
 /** JSON.stringify allows more, but a successor could not parse it. This also ends the walk through a cycle. */
 const MAX_DEPTH = 544;
 
+/** The depth to which `isPlain` looks. It repeats its walk at each level above a value that is not plain. */
+const MAX_PLAIN_DEPTH = 4;
+
 /** Stands for `undefined` in an array, which becomes null. As the value of a member, it is the same as no member. */
 const HOLE = Symbol('undefined');
 
@@ -33,6 +38,9 @@ const OPAQUE = [WeakMap, WeakSet, ArrayBuffer, DataView, Error];
 
 /** The declaration of a private instance field, as esbuild prints it. */
 const PRIVATE_FIELD = /^\s*(#[^\s=;(]+)(?: =|;)/m;
+
+/** Counts the `JSON.rawJSON` objects that `notesOn` has seen. */
+export const rawValues = { count: 0 };
 
 /**
  * The notes on all values at a path, and below them. Throws if something cannot be saved at all.
@@ -50,7 +58,7 @@ export function notesOn(values, path, notes = []) {
   const containers = [];
   let isCollection = false;
   for (const value of values) {
-    if (typeof value === 'string' || Number.isFinite(value)) continue;
+    if (isPlain(value, MAX_PLAIN_DEPTH)) continue;
     const kind = kindOf(value);
     const written = kind === undefined ? value : writtenFor(value);
     if (kind !== undefined) {
@@ -64,6 +72,7 @@ export function notesOn(values, path, notes = []) {
       }
       note[3]++;
     }
+    if (isRawJson(written)) rawValues.count++;
     if (!isContainer(written)) continue;
     containers.push(written);
     if (isList(written)) refuseProperties(written, path);
@@ -80,11 +89,12 @@ export function notesOn(values, path, notes = []) {
  * The whitespace that carries notes behind a JSON text.
  * @param {Note[]} notes
  * @param {string[][]} fields the fields that this version starts with
+ * @param {boolean} hasOnlyDoubles
  * @returns {string}
  */
-export function attach(notes, fields) {
-  if (notes.length === 0 && fields.length === 0) return '';
-  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes, fields]));
+export function attach(notes, fields, hasOnlyDoubles) {
+  if (notes.length === 0 && fields.length === 0 && !hasOnlyDoubles) return '';
+  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes, fields, ...(hasOnlyDoubles ? [true] : [])]));
   const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
   return `\n${bits.replaceAll('0', ' ').replaceAll('1', '\t')}`;
 }
@@ -92,16 +102,16 @@ export function attach(notes, fields) {
 /**
  * The notes and fields behind a saved state. Another SDK's notes, and ordinary whitespace, count as none.
  * @param {string} text
- * @returns {[Note[], string[][]]}
+ * @returns {Attachment}
  */
 export function attachedTo(text) {
   const bits = text.slice(text.trimEnd().length + 1).replaceAll(' ', '0').replaceAll('\t', '1');
   const bytes = Uint8Array.from(bits.match(/[01]{8}/g) ?? [], (byte) => Number.parseInt(byte, 2));
   try {
-    const [language, notes, fields] = JSON.parse(new TextDecoder().decode(bytes));
-    return language === LANGUAGE ? [notes, fields] : [[], []];
+    const [language, notes, fields, hasOnlyDoubles = false] = JSON.parse(new TextDecoder().decode(bytes));
+    return language === LANGUAGE ? [notes, fields, hasOnlyDoubles] : [[], [], false];
   } catch {
-    return [[], []];
+    return [[], [], false];
   }
 }
 
@@ -121,6 +131,29 @@ export function firstLoss(state, notes) {
     }
   }
   return undefined;
+}
+
+/**
+ * Whether JSON certainly brings a value back as it is. Most of a large state is like that, and this is much faster than notes.
+ * @param {any} value
+ * @param {number} depth
+ * @returns {boolean}
+ */
+function isPlain(value, depth) {
+  if (typeof value !== 'object') return typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value);
+  if (value === null) return true;
+  if (depth === 0 || value.toJSON !== undefined) return false;
+  const prototype = Object.getPrototypeOf(value);
+  if (prototype !== Object.prototype && prototype !== Array.prototype) return false;
+  const members = prototype === Array.prototype && value.length > MAX_LISTED_LENGTH ? value : Object.values(value);
+  // The lengths differ if an array has holes or named properties.
+  if (prototype === Array.prototype && members.length !== value.length) return false;
+  for (let index = 0; index < members.length; index++) {
+    const member = members[index];
+    if (typeof member === 'string' || (typeof member === 'number' && member - member === 0)) continue;
+    if (!isPlain(member, depth - 1)) return false;
+  }
+  return true;
 }
 
 /**

@@ -11,6 +11,9 @@ export const MAX_REQUEST_DEPTH = 512;
 /** Matches every text with a number that a double might alter. */
 const SUSPECT_NUMBER = /\d[.eE]|\d{16}/;
 
+/** The length from which a saved state takes the quicker paths. */
+export const LARGE_STATE = 100_000;
+
 let keepsNumbers = false;
 
 /**
@@ -31,6 +34,18 @@ export function useExactNumbers() {
 export function parse(text, maxDepth = MAX_DEPTH) {
   if (isTooDeep(text, maxDepth)) throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'nested too deeply');
   return keepsNumbers && SUSPECT_NUMBER.test(text) ? JSON.parse(text, keepNumber) : JSON.parse(text);
+}
+
+/**
+ * The same for a saved state. If it is large, the scans of `parse` would take longer than parsing it. A depth that exhausts the
+ * stack then traps, which also refuses the swap.
+ * @param {string} text
+ * @param {boolean} hasOnlyDoubles whether it is known that no number needs `useExactNumbers`
+ * @returns {any}
+ */
+export function parseState(text, hasOnlyDoubles) {
+  if (text.length < LARGE_STATE) return parse(text);
+  return keepsNumbers && !hasOnlyDoubles ? JSON.parse(text, keepNumber) : JSON.parse(text);
 }
 
 /**

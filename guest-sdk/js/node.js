@@ -6,7 +6,8 @@ import { log, picture } from './console.js';
 import { host, oracle } from './contract.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { MAX_REQUEST_DEPTH, parse, stringifyBody } from './json.js';
-import { residently } from './resident.js';
+import { RESIDENT, START, owner, runAs } from './owner.js';
+import { Promise } from './promise.js';
 
 /** The last request of a client that the host has forgotten. It forgets them in the order of their numbers. */
 let expiredUntil = 0n;
@@ -82,6 +83,9 @@ let show = () => null;
 /** What was given to `node.migrate`. */
 export let migration;
 
+/** The functions that were given to `node.onStart`. */
+const startHooks = [];
+
 export const node = {
   /** This node's name. */
   id: '',
@@ -106,7 +110,7 @@ export const node = {
    * body of the answer; `undefined` means none, or one that comes later by `message.reply`. An {@link RpcError} that it
    * throws is answered as such; any other error ends the node. A type without a handler is refused with error 10.
    *
-   * `init` is for the start of the node and gets no message. An error there ends the node, with its text as the reason.
+   * `init` is for the node's first start and gets no message. An error there ends the node, with its text as the reason.
    * @param {string} type
    * @param {(message: Message) => object | void | Promise<object | void>} handler
    */
@@ -114,6 +118,17 @@ export const node = {
     string(type, 'a message type');
     callable(handler, `the handler of ${type}`);
     handlers.set(type, { type, handle: handler, stack: new Error().stack });
+  },
+
+  /**
+   * Adds a start hook. It runs when `init` has finished, and again in the new version after each hot swap, so it must not
+   * reset the state. Start background work here, such as `setInterval(gossip, 200)`.
+   *
+   * Without a start hook, a swap runs `init` again before `load`. That form is deprecated, because it repeats effects.
+   * @param {() => unknown} hook
+   */
+  onStart(hook) {
+    startHooks.push(callable(hook, 'the start hook'));
   },
 
   /**
@@ -127,17 +142,17 @@ export const node = {
 
   /**
    * Lets the plugin be swapped while the node runs, for another version or another algorithm that understands its state.
-   * `save` returns the state, anything that JSON can hold; maps and sets become arrays. The successor starts as usual,
-   * with `init`, and `load` gets the state. `version` counts the forms of the state: increase it when older ones can no
+   * `save` returns the state, anything that JSON can hold; maps and sets become arrays. In the successor, `load` gets
+   * the state, and then the start hook runs. `version` counts the forms of the state: increase it when older ones can no
    * longer be loaded as they are. `convert` makes today's form of another one, or returns `undefined` if it does not know
    * it; then the old plugin keeps running.
    *
    * `load` gets plain JSON values. It must convert maps, sets, dates, class instances and infinities back, as in
    * `new Map(saved.offsets)`, or the swap is refused. A class with private fields needs a `toJSON` method. `save` must
-   * change nothing: it is also called after `init` and after `load`, to detect a renamed field.
+   * change nothing: it is also called at the start and after `load`, to detect a renamed field.
    *
-   * The swap waits until what messages have set off is over: handlers, calls and timers. Intervals, what `init` has started,
-   * and what {@link node.resident} runs end with the plugin, so what they must not forget belongs in the state.
+   * The swap waits for handlers, and for their calls and timeouts. It ends the work of the start hook, so keep that work's data
+   * in the state. It also ends other intervals and {@link node.resident} work, but only if the new version starts as many.
    * @param {{ version: number, save: () => unknown, load: (state: any) => void,
    *   convert?: (state: any, version: number) => unknown }} how
    */
@@ -148,8 +163,15 @@ export const node = {
     migration = how;
   },
 
-  /** Runs work that a swap need not wait for, because `load` starts it again: see {@link node.migrate}. */
-  resident: residently,
+  /**
+   * Runs work that a swap need not wait for, because the start hook or `load` starts it again: see {@link node.migrate}.
+   * @template T
+   * @param {() => T} work
+   * @returns {T}
+   */
+  resident(work) {
+    return runAs(owner === START ? START : RESIDENT, work);
+  },
 
   /** Sends a message that expects no answer, and may be lost. */
   send(dest, body) {
@@ -177,14 +199,29 @@ export const node = {
 
 const nameOf = (dest) => string(dest, 'the destination of a message');
 
-/** Starts the node. Returns what the handler of `init` returns. */
-export function start({ nodeId, nodeIds, settings }) {
+/** Tells the node who it is. */
+export function identify({ nodeId, nodeIds, settings }) {
   node.id = nodeId;
   node.nodes = nodeIds;
   node.peers = nodeIds.filter((name) => name !== nodeId);
   node.settings = new Map(settings);
   declareExpectations();
-  return residently(() => handlers.get('init')?.handle());
+}
+
+/** Whether `init` runs only once. */
+export function hasStartHook() {
+  return startHooks.length > 0;
+}
+
+/** Returns what the handler of `init` returns. Without a start hook, that handler takes its place. */
+export function runInit() {
+  const init = () => handlers.get('init')?.handle();
+  return hasStartHook() ? init() : runAs(START, init);
+}
+
+/** Returns a promise that is rejected if a hook fails. */
+export function runStartHooks() {
+  return runAs(START, () => Promise.all(startHooks.map((hook) => hook())));
 }
 
 /** What the node shows of its state, as JSON. */

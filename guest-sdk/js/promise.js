@@ -3,7 +3,7 @@
  * queue of the engine's own promises once the component is built; so `host build` turns async functions into generators
  * that wait for these.
  */
-import { enter, isResident } from './resident.js';
+import { enter, owner } from './owner.js';
 
 let jobs = [];
 
@@ -11,8 +11,8 @@ let jobs = [];
 const unhandled = new Set();
 
 /** Has a job run at the end of the event, as part of the work that runs now unless told otherwise. */
-export function queueJob(job, resident = isResident) {
-  jobs.push({ job, resident });
+export function queueJob(job, jobOwner = owner) {
+  jobs.push({ job, jobOwner });
 }
 
 /**
@@ -22,8 +22,8 @@ export function queueJob(job, resident = isResident) {
 export function runJobs() {
   // The array grows meanwhile.
   for (let next = 0; next < jobs.length; next++) {
-    const { job, resident } = jobs[next];
-    enter(resident);
+    const { job, jobOwner } = jobs[next];
+    enter(jobOwner);
     job();
   }
   jobs = [];
@@ -41,7 +41,7 @@ function settle(promise, state, value) {
   promise._state = state;
   promise._value = value;
   promise._reactions = undefined;
-  for (const reaction of reactions) queueJob(() => react(promise, reaction), reaction.isResident);
+  for (const reaction of reactions) queueJob(() => react(promise, reaction), reaction.owner);
   if (state === REJECTED && reactions.length === 0) unhandled.add(promise);
 }
 
@@ -111,7 +111,7 @@ class Promise {
 
   then(onFulfilled, onRejected) {
     const derived = new Promise(nothing);
-    const reaction = { derived, onFulfilled, onRejected, isResident };
+    const reaction = { derived, onFulfilled, onRejected, owner };
     if (this._state === PENDING) this._reactions.push(reaction);
     else queueJob(() => react(this, reaction));
     if (this._state === REJECTED) unhandled.delete(this);

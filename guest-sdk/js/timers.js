@@ -1,8 +1,9 @@
 /** The usual timers, on the host's. */
 import { callable, milliseconds } from './arguments.js';
 import { host } from './contract.js';
+import { AWAITED, START, enter, owner } from './owner.js';
+import { authored } from './places.js';
 import { Promise } from './promise.js';
-import { enter, isResident } from './resident.js';
 
 const running = new Map();
 
@@ -11,7 +12,9 @@ class Timer {
     this.afterMs = afterMs;
     this.callback = callback;
     this.isRepeated = isRepeated;
-    this.isResident = isResident;
+    this.owner = owner;
+    // Only intervals are rare enough to afford this.
+    this.stack = isRepeated ? new Error().stack : undefined;
     this.start();
   }
 
@@ -28,7 +31,7 @@ class Timer {
   fire() {
     running.delete(this.id);
     if (this.isRepeated) this.start();
-    enter(this.isResident);
+    enter(this.owner);
     this.callback();
   }
 }
@@ -40,7 +43,16 @@ export function fire(id) {
 
 /** Whether a timer runs that has to fire before a swap. One that is repeated would never be over. */
 export function isWaiting() {
-  return [...running.values()].some((timer) => !timer.isResident && !timer.isRepeated);
+  return [...running.values()].some((timer) => timer.owner === AWAITED && !timer.isRepeated);
+}
+
+/** The pending timers, as tasks of the contract. */
+export function timerTasks() {
+  return Array.from(running.values(), ({ afterMs, stack, owner }) => {
+    const place = authored(stack ?? '').split('\n')[0].trim();
+    const name = stack === undefined ? `a timer of ${afterMs} ms` : `the interval of ${afterMs} ms ${place}`.trimEnd();
+    return { name, isFromStart: owner === START };
+  });
 }
 
 /**

@@ -1,16 +1,18 @@
-/** Text to bytes and back. The engine has no TextEncoder. */
+/* Converts between text and UTF-8. The engine has no TextEncoder, and these functions of it are much faster than a loop. */
 
+/**
+ * @param {string} text
+ * @returns {Uint8Array}
+ */
 export function encode(text) {
-  return Uint8Array.from(unescape(encodeURIComponent(text)), (letter) => letter.charCodeAt(0));
+  return Uint8Array.fromBase64(btoa(unescape(encodeURIComponent(text))));
 }
 
-/** Throws when the bytes are no UTF-8. */
+/**
+ * Throws if the bytes are not UTF-8.
+ * @param {Uint8Array} bytes
+ * @returns {string}
+ */
 export function decode(bytes) {
-  // More arguments would not fit on the engine's stack.
-  const MAX_ARGUMENTS = 8192;
-  let letters = '';
-  for (let at = 0; at < bytes.length; at += MAX_ARGUMENTS) {
-    letters += String.fromCharCode(...bytes.slice(at, at + MAX_ARGUMENTS));
-  }
-  return decodeURIComponent(escape(letters));
+  return decodeURIComponent(escape(atob(bytes.toBase64())));
 }

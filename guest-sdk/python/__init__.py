@@ -22,10 +22,12 @@ what needs sockets, threads or processes does not, and `time.sleep` raises an er
 a time. `print` and `logging` go to the node's log; `time` and `random` are the host's, so the same seed gives the same
 run.
 
+`on_init` runs once. Spawn background tasks in `on_start`, which also runs after each hot swap.
+
 What a node must not forget when it crashes belongs on its disk:
 
-    @node.on_start
-    def start():
+    @node.on_init
+    def init():
         global value
         value = disk.read("value", default=0)
 
@@ -51,7 +53,7 @@ Three more things help to test a node:
         value = saved["value"]
 
 Modules are imported when the component is built, and there are no files later: put every `import` at the top. There is no
-node yet either: what needs one, such as its disk, belongs in `on_start`. So do random values and the time: at the top
+node yet either: what needs one, such as its disk, belongs in `on_init`. So do random values and the time: at the top
 level they are the same on every node, and a node logs a warning with each line that took one. To use a pure-Python package, list it in
 `requirements.txt` or install it in the project's `.venv`. Python draws its hash seed at build time, so a set of strings may
 have a different order in another build: sort it where the order matters.

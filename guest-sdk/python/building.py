@@ -13,7 +13,7 @@ class NotRunning(RuntimeError):
 
 
 def _refuse(*_: Any) -> Any:
-    raise NotRunning("no node runs while modules are imported: move this call into a `node.on_start` function or a handler")
+    raise NotRunning("no node runs while modules are imported: move this call into a `node.on_init` function or a handler")
 
 
 _ask = componentize_py_runtime.call_import

@@ -8,14 +8,14 @@ from contextlib import contextmanager
 import plugin
 from componentize_py_types import Err, Result
 from wit_world import exports
-from wit_world.exports import migrate
+from wit_world.exports import migrate, tasks
 from wit_world.imports import types
 
 from . import assertions, building
 from .calls import settle
 from .errors import summary
 from .log import logger, printable
-from .loop import loop
+from .loop import Owner, loop
 from .migration import Refused
 from .node import node
 
@@ -87,6 +87,13 @@ class Migrate(exports.Migrate):
         with may_refuse("the saved state cannot be loaded"):
             node.resume(context, saved.bytes, saved.version)
         loop.turn()
+
+
+class Tasks(exports.Tasks):
+    """Interface `tasks`."""
+
+    def pending(self) -> list[tasks.Task]:
+        return [tasks.Task(printable(name), owner is Owner.START) for name, owner in loop.pending()]
 
 
 def read_sources(directory: str) -> None:

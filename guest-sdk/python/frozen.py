@@ -70,6 +70,6 @@ def stop() -> None:
 def warnings() -> list[str]:
     """A warning for each recorded line."""
     return [
-        f"{line}: the top level takes {taken} during the build, so all nodes have the same value; move it into `node.on_start`"
+        f"{line}: the top level takes {taken} during the build, so all nodes have the same value; move it into `node.on_init`"
         for line, taken in _lines.items()
     ]

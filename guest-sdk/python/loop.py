@@ -4,8 +4,9 @@ host delivers an event, and when that returns, every task waits for another one.
 import asyncio
 import time
 from collections import deque
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from contextvars import Context, ContextVar
+from enum import Enum, auto
 from math import ceil
 from typing import Any
 
@@ -21,8 +22,19 @@ def milliseconds(seconds: float) -> int:
     return min(max(ceil(round(seconds * 1000, 3)), 0), _MAX_MS)
 
 
-is_resident: ContextVar[bool] = ContextVar("is_resident", default=False)
-"""Whether what runs, and so the tasks that it starts, may be cut off by a swap. See `Node.on_save`."""
+class Owner(Enum):
+    """What a swap does with a task or a timer. See `Node.on_save`."""
+
+    AWAITED = auto()
+    """It waits for the work of a handler, and of `on_init`."""
+    RESIDENT = auto()
+    """It ends such work, if the new version starts as much."""
+    START = auto()
+    """It ends the work of `on_start` and `on_load`, which run again."""
+
+
+owner: ContextVar[Owner] = ContextVar("owner", default=Owner.AWAITED)
+"""The owner of the code that is running, and so of the tasks that it starts."""
 
 
 class Timer(asyncio.TimerHandle):
@@ -57,8 +69,18 @@ class HostLoop(asyncio.AbstractEventLoop):
             self._ready.append(handle)
 
     def is_at_rest(self) -> bool:
-        """Whether all tasks that wait are resident."""
-        return all(task.get_context().get(is_resident, False) for task in self._tasks)
+        """Whether a swap need not wait for any task or callback."""
+        return all(work_owner is not Owner.AWAITED for _, work_owner in self.pending())
+
+    def pending(self) -> Iterator[tuple[str, Owner]]:
+        """The name and the owner of each task, and of each timer that is not a task's sleep or timeout."""
+        for task in self._tasks:
+            name = getattr(task.get_coro(), "__qualname__", "a task")
+            yield "a handler" if name == "Node.handle" else name, task.get_context().get(owner, Owner.AWAITED)
+        for timer in self._timers.values():
+            if not str(getattr(timer._callback, "__module__", "")).startswith("asyncio."):
+                name = getattr(timer._callback, "__qualname__", "a callback")
+                yield name, timer.get_context().get(owner, Owner.AWAITED)
 
     def time(self) -> float:
         return host.now() / 1e9

@@ -15,7 +15,7 @@ from .body import MAX_DEPTH, MAX_STORED_DEPTH, Body, decode, encode_body, pictur
 from .calls import DEFAULT_TIMEOUT, outcome
 from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
-from .loop import is_resident, loop, milliseconds
+from .loop import Owner, loop, milliseconds, owner
 from .migration import Convert, Load, Migration, Save
 
 
@@ -45,7 +45,7 @@ class Node:
     """This node. There is one, `glomers.node`."""
 
     id: str
-    """Its name. Like what follows, it is known from `on_start` on."""
+    """Its name. Like what follows, it is known from `on_init` on."""
     ids: list[str]
     """All nodes, this one included, in the same order everywhere."""
     peers: list[str]
@@ -55,6 +55,7 @@ class Node:
 
     def __init__(self) -> None:
         self._handlers: dict[str, Handler] = {}
+        self._init: Callable[[], None] | None = None
         self._start: Callable[[], None] | None = None
         self._state: Callable[[], Any] | None = None
         self._migration = Migration()
@@ -78,9 +79,17 @@ class Node:
 
         return register
 
+    def on_init(self, init: Callable[[], None]) -> Callable[[], None]:
+        """Makes a function run once, before the first message. If it raises, the node does not start. It cannot await anything,
+        but `spawn` what does."""
+        self._init = at_once("on_init", init, "; `node.spawn` runs a coroutine")
+        return init
+
     def on_start(self, start: Callable[[], None]) -> Callable[[], None]:
-        """Makes a function run before the first message. If it raises, the node does not start. It cannot await anything, but
-        `spawn` what does."""
+        """Makes a function the start hook, which spawns the background work. It runs after `on_init`, and again in the new
+        version after `on_load`, so it must not reset the state. If it raises, the node does not start.
+
+        In a plugin without `on_init`, it runs before `on_load`, and may set initial values."""
         self._start = at_once("on_start", start, "; `node.spawn` runs a coroutine")
         return start
 
@@ -96,10 +105,10 @@ class Node:
         becomes a sorted list, a tuple a list, and a key a string. `on_load` must convert these back, or the swap is
         refused; only tuples inside a list or a dict are restored without that. The version counts the forms of the
         state: increase it when older ones can no longer be loaded as they are. The function must change nothing: it is
-        also called after `on_start` and after `on_load`, to detect a renamed field.
+        also called at the start and after `on_load`, to detect a renamed field.
 
-        The swap waits until all tasks are over, those of handlers and those they have started. What `on_start` has
-        started and what was spawned as resident ends with the plugin, so what it must not forget belongs in the state."""
+        The swap waits until all tasks are over, those of handlers and those they have started. It ends the tasks of `on_start`,
+        so keep their data in the state. It also ends resident tasks, but only if the new version starts as many."""
 
         def register(save: Save) -> Save:
             self._migration.version, self._migration.save = version, at_once("on_save", save)
@@ -108,8 +117,8 @@ class Node:
         return register
 
     def on_load(self, load: Load) -> Load:
-        """Makes a function take over the state that a predecessor saved. The node has started as usual then, with
-        `on_start`. If it raises, the old plugin keeps running."""
+        """Makes a function take over the state that a predecessor saved. It runs in place of `on_init`.
+        If it raises, the old plugin keeps running."""
         self._migration.load = at_once("on_load", load, "; `node.spawn` runs a coroutine")
         return load
 
@@ -136,10 +145,10 @@ class Node:
 
     def spawn(self, coroutine: Coroutine[Any, Any, None], *, resident: bool = False) -> asyncio.Task[None]:
         """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged. A swap does not
-        wait for one that is resident, because `on_load` starts it again: see `on_save`."""
+        wait for one that is resident, because `on_start` or `on_load` starts it again: see `on_save`."""
         context = copy_context()
-        if resident:
-            context.run(is_resident.set, True)
+        if resident and owner.get() is Owner.AWAITED:
+            context.run(owner.set, Owner.RESIDENT)
         task = loop.create_task(coroutine, eager_start=True, context=context)
         if task.done() and not task.cancelled() and (error := task.exception()) is not None:
             # It refers to the frames that have called this one, and they may keep the task: asyncio would log it late or never.
@@ -148,25 +157,36 @@ class Node:
 
     # ---- What the host tells ----
 
-    def start(self, context: types.Context) -> None:
+    def _identify(self, context: types.Context) -> None:
         """Learns who it is."""
         declare()
         for warning in frozen.warnings():
             logger.warning(warning)
         self.id, self.ids, self.settings = context.node_id, context.node_ids, context.settings
         self.peers = [name for name in self.ids if name != self.id]
-        if self._start is not None:
-            _residently(self._start)
 
     def start_fresh(self, context: types.Context) -> None:
         """Starts without a predecessor."""
-        self.start(context)
-        self._migration.record_fields()
+        self._start_around(context, self._initialize)
 
     def resume(self, context: types.Context, saved: bytes, version: int) -> None:
         """Starts with the state of a predecessor."""
-        self.start(context)
-        _residently(self._migration.take_over, saved, version)
+        self._start_around(context, lambda: _run_as_start(lambda: self._migration.take_over(saved, version)))
+
+    def _initialize(self) -> None:
+        self._migration.record_fields()
+        if self._init is not None:
+            self._init()
+
+    def _start_around(self, context: types.Context, set_state: Callable[[], None]) -> None:
+        """Runs the start hook after `set_state`, or before it in a plugin without `on_init`."""
+        self._identify(context)
+        if self._init is not None:
+            set_state()
+        if self._start is not None:
+            _run_as_start(self._start)
+        if self._init is None:
+            set_state()
 
     def save(self) -> tuple[int, bytes] | None:
         """What a successor has to know, and the version of its form. `None` means not yet."""
@@ -235,10 +255,10 @@ def checked(name: str) -> str:
     return name
 
 
-def _residently(work: Callable[..., None], *arguments: Any) -> None:
+def _run_as_start(work: Callable[[], None]) -> None:
     context = copy_context()
-    context.run(is_resident.set, True)
-    context.run(work, *arguments)
+    context.run(owner.set, Owner.START)
+    context.run(work)
 
 
 node = Node()

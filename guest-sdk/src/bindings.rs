@@ -1,13 +1,14 @@
-//! The contracts' types, imports and exports: what every plugin has, and what `export!` adds; and the same for workloads.
+//! The types, imports and exports of plugins and workloads.
 //!
-//! `wit-bindgen` made them of `wit/`. They are kept so that a plugin's first build need not compile it, which took longer than all the
-//! rest. After a change in `wit/`, `GLOMERS_BINDINGS=write cargo test --test bindings` makes them anew.
+//! `wit-bindgen` generates them from `wit/`. They are committed, because compiling it took longer than the rest of a plugin's first
+//! build. After a change in `wit/`, run `GLOMERS_BINDINGS=write cargo test --test bindings`.
 
 #![allow(missing_docs, clippy::all)]
 
 pub mod inspection;
 pub mod migration;
 pub mod plugin;
+pub mod task_list;
 
 #[cfg(feature = "workload")]
 pub mod judging;

@@ -2,6 +2,7 @@
 //! is delivered, and `run` polls until every task waits.
 
 use std::collections::VecDeque;
+use std::panic::Location;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -14,6 +15,17 @@ pub(crate) type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// `Send`, which lets the compiler reject a state guard held across an `await`.
 pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// What a hot swap does with a task.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Lifetime {
+    /// The swap waits for it.
+    Transient,
+    /// The swap drops it at any `await`.
+    Resident,
+    /// The same, and the start hook spawns it again.
+    FromStart,
 }
 
 /// All tasks of a node, polled in the order in which they were woken.
@@ -35,7 +47,9 @@ struct Slots {
 /// left over from an earlier task causes a needless poll of the present one, which every future has to tolerate.
 struct Slot {
     task: Option<Task>,
-    is_resident: bool,
+    lifetime: Lifetime,
+    /// Where it was spawned. A handler has no such place.
+    origin: Option<&'static Location<'static>>,
     /// Absent while the task is polled.
     waker: Option<Waker>,
     queued: Arc<SlotWaker>,
@@ -62,11 +76,11 @@ impl Wake for SlotWaker {
 }
 
 impl Executor {
-    /// Adds a task, to be polled by the next [`run`](Self::run) or by the one in progress. A resident task may run as
-    /// long as the node, and may be dropped at any `await`.
-    pub(crate) fn spawn(&self, task: Task, is_resident: bool) {
+    /// Adds a task, to be polled by the next [`run`](Self::run) or by the one in progress.
+    #[track_caller]
+    pub(crate) fn spawn(&self, task: Task, lifetime: Lifetime) {
         let mut slots = lock(&self.slots);
-        let place = slots.place(&self.ready, is_resident);
+        let place = slots.place(&self.ready, lifetime, Some(Location::caller()));
         let slot = &mut slots.all[place];
         slot.task = Some(task);
         slot.queued.wake_by_ref();
@@ -74,7 +88,7 @@ impl Executor {
 
     /// Adds a task that is not a resident and polls it at once, then those that are woken until none is left.
     pub(crate) fn run_with(&self, task: Task) {
-        let place = lock(&self.slots).place(&self.ready, false);
+        let place = lock(&self.slots).place(&self.ready, Lifetime::Transient, None);
         self.poll(place, task);
         self.run();
     }
@@ -95,7 +109,7 @@ impl Executor {
         let mut slots = lock(&self.slots);
         slots.all[place].waker = Some(waker);
         if finished {
-            slots.transient -= usize::from(!slots.all[place].is_resident);
+            slots.transient -= usize::from(slots.all[place].lifetime == Lifetime::Transient);
             slots.free.push(place);
         } else {
             slots.all[place].task = Some(task);
@@ -105,6 +119,17 @@ impl Executor {
     /// Whether every task is a resident.
     pub(crate) fn is_at_rest(&self) -> bool {
         lock(&self.slots).transient == 0
+    }
+
+    /// The name and the lifetime of each task that waits.
+    #[cfg(target_arch = "wasm32")]
+    pub(crate) fn tasks(&self) -> Vec<(String, Lifetime)> {
+        let slots = lock(&self.slots);
+        let waiting = slots.all.iter().filter(|slot| slot.task.is_some());
+        let name = |at: &Location<'_>| format!("the task from {}:{}", at.file(), at.line());
+        waiting
+            .map(|slot| (slot.origin.map_or_else(|| "a handler".to_owned(), name), slot.lifetime))
+            .collect()
     }
 
     /// Drops every task, and with them the handles to the node that they hold.
@@ -128,15 +153,20 @@ impl Executor {
 
 impl Slots {
     /// A free slot for a task.
-    fn place(&mut self, ready: &Arc<ReadyQueue>, is_resident: bool) -> usize {
-        self.transient += usize::from(!is_resident);
+    fn place(
+        &mut self,
+        ready: &Arc<ReadyQueue>,
+        lifetime: Lifetime,
+        origin: Option<&'static Location<'static>>,
+    ) -> usize {
+        self.transient += usize::from(lifetime == Lifetime::Transient);
         if let Some(place) = self.free.pop() {
-            self.all[place].is_resident = is_resident;
+            (self.all[place].lifetime, self.all[place].origin) = (lifetime, origin);
             return place;
         }
         let slot = self.all.len();
         let queued = Arc::new(SlotWaker { slot, queued: AtomicBool::new(false), ready: ready.clone() });
-        self.all.push(Slot { task: None, is_resident, waker: Some(queued.clone().into()), queued });
+        self.all.push(Slot { task: None, lifetime, origin, waker: Some(queued.clone().into()), queued });
         slot
     }
 }
@@ -162,7 +192,7 @@ mod tests {
                         yield_once().await;
                     }
                 }),
-                false,
+                Lifetime::Transient,
             );
         }
         executor.run();
@@ -181,7 +211,7 @@ mod tests {
                 lock(&trace).push_str(name);
             })
         };
-        executor.spawn(step("a"), false);
+        executor.spawn(step("a"), Lifetime::Transient);
         executor.run_with(step("b"));
         assert_eq!(*lock(&trace), "baba");
         assert!(executor.is_at_rest());
@@ -198,7 +228,7 @@ mod tests {
                 cx.waker().wake_by_ref();
                 if counted.fetch_add(1, Ordering::Relaxed) == 1 { Poll::Ready(()) } else { Poll::Pending }
             })),
-            false,
+            Lifetime::Transient,
         );
         executor.run();
         assert_eq!(polls.load(Ordering::Relaxed), 2);
@@ -214,7 +244,7 @@ mod tests {
                 *lock(&keep) = Some(cx.waker().clone());
                 Poll::Ready(())
             })),
-            false,
+            Lifetime::Transient,
         );
         executor.run();
         lock(&kept).take().expect("the task kept its waker").wake();

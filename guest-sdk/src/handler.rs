@@ -30,7 +30,8 @@ pub trait Handler: Sized + Send + 'static {
         Ok(())
     }
 
-    /// Starts the node's background tasks, with [`Node::spawn`]. Called once, after [`open`](Self::open).
+    /// The start hook: starts the node's background tasks, with [`Node::spawn`]. It runs after [`open`](Self::open), and again in
+    /// the new version after each [hot swap](crate::migrate), so it must not reset the state.
     fn start(node: &Node<Self>) {
         let _ = node;
     }

@@ -23,7 +23,7 @@ impl<S: Handler> Instance<S> {
         let state = S::init(&context)?;
         let instance = Instance { node: Node::new(Runtime::new(host, context), state) };
         let node = &instance.node;
-        instance.enter().start(|| S::open(node).map(|()| S::start(node)))?;
+        instance.enter().start(|| S::open(node), || S::start(node))?;
         Ok(instance)
     }
 
@@ -35,10 +35,7 @@ impl<S: Handler> Instance<S> {
         let runtime = Runtime::new(host, context);
         let state = migrate::load(&runtime, saved)?;
         let instance = Instance { node: Node::new(runtime, state) };
-        instance.enter().start(|| {
-            S::resume(&instance.node);
-            Ok(())
-        })?;
+        instance.enter().start(|| Ok(()), || S::resume(&instance.node))?;
         Ok(instance)
     }
 

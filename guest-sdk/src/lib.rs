@@ -226,7 +226,10 @@ macro_rules! export {
 #[macro_export]
 macro_rules! __export {
     (inspect: $handler:ty) => { $crate::__export!(inspection: $handler, $crate::Inspect, export_inspection); };
-    (migrate: $handler:ty) => { $crate::__export!(migration: $handler, $crate::Migrate, export_migration); };
+    (migrate: $handler:ty) => {
+        $crate::__export!(migration: $handler, $crate::Migrate, export_migration);
+        $crate::__export!(task_list: $handler, $crate::Migrate, export_task_list);
+    };
     ($module:ident: $handler:ty, $trait:path, $export:ident) => {
         const _: () = {
             const fn is_fit<S: $trait>() {}

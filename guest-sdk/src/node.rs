@@ -192,6 +192,7 @@ impl<S> Node<S> {
     ///
     /// A [hot swap](crate::migrate) waits for the task to finish, unless the task was spawned in
     /// [`Handler::start`](crate::Handler::start), which makes it a [resident task](Node::spawn_resident).
+    #[track_caller]
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn(task);
     }
@@ -199,6 +200,7 @@ impl<S> Node<S> {
     /// Runs a resident task: a background task that a [hot swap](crate::migrate) drops at its current `await` instead
     /// of waiting for it. Its work must be derivable from the state, so that
     /// [`Migrate::resume`](crate::Migrate::resume) can start it again.
+    #[track_caller]
     pub fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn_resident(task);
     }

@@ -1,7 +1,7 @@
 //! What a node's handles and futures share: its host, its tasks, and the outcomes that they wait for.
 
 use std::pin::Pin;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::task::{self, Poll};
 use std::time::Duration;
@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, ErrorCode, Result};
-use crate::executor::{Executor, lock};
+use crate::executor::{Executor, Lifetime, lock};
 use crate::host::{CallId, Context, Host, Incoming, Level, Operation, Outcome, RequestId, TimerId};
 use crate::mailbox::Mailbox;
 use crate::message::to_body;
@@ -45,8 +45,8 @@ pub(crate) struct Runtime {
     pub(crate) executor: Executor,
     pub(crate) calls: Mailbox<Outcome>,
     pub(crate) timers: Mailbox<()>,
-    /// Whether the node is starting. Tasks that are spawned during the start are resident.
-    is_starting: AtomicBool,
+    /// The lifetime of the tasks that are spawned now.
+    lifetime: Mutex<Lifetime>,
     /// Unanswered client requests up to this ID have expired. One ID suffices, because requests expire in arrival
     /// order.
     expired_until: AtomicU64,
@@ -67,7 +67,7 @@ impl Runtime {
             executor: Executor::default(),
             calls: Mailbox::default(),
             timers: Mailbox::default(),
-            is_starting: AtomicBool::new(false),
+            lifetime: Mutex::new(Lifetime::Transient),
             expired_until: AtomicU64::new(0),
             buffer: Mutex::default(),
             output_bytes: AtomicU64::new(0),
@@ -76,23 +76,30 @@ impl Runtime {
         })
     }
 
-    /// Runs the node's startup code. The tasks that it spawns are resident.
-    pub(crate) fn start(&self, start: impl FnOnce() -> Result<()>) -> Result<()> {
-        self.is_starting.store(true, Ordering::Relaxed);
-        start()?;
-        self.is_starting.store(false, Ordering::Relaxed);
+    /// Runs the node's startup code: first the part that runs only once, and then the start hook. The tasks of both are resident.
+    pub(crate) fn start(&self, once: impl FnOnce() -> Result<()>, hook: impl FnOnce()) -> Result<()> {
+        *lock(&self.lifetime) = Lifetime::Resident;
+        once()?;
+        *lock(&self.lifetime) = Lifetime::FromStart;
+        hook();
+        *lock(&self.lifetime) = Lifetime::Transient;
         self.executor.run();
         Ok(())
     }
 
     /// Adds a task, which is resident if the node is starting.
+    #[track_caller]
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.executor.spawn(Box::pin(task), self.is_starting.load(Ordering::Relaxed));
+        let lifetime = *lock(&self.lifetime);
+        self.executor.spawn(Box::pin(task), lifetime);
     }
 
     /// Adds a resident task, which a hot swap may drop at any `await`.
+    #[track_caller]
     pub(crate) fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
-        self.executor.spawn(Box::pin(task), true);
+        let is_from_start = *lock(&self.lifetime) == Lifetime::FromStart;
+        self.executor
+            .spawn(Box::pin(task), if is_from_start { Lifetime::FromStart } else { Lifetime::Resident });
     }
 
     /// Records that a client's request has expired.

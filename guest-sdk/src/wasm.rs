@@ -10,7 +10,9 @@ use crate::bindings::migration::exports::glomers::node::migrate;
 use crate::bindings::plugin::exports::glomers::node::{batch, events, expiry, node};
 use crate::bindings::plugin::glomers::node::types::{Context as Introduction, Failure};
 use crate::bindings::plugin::glomers::node::{disk, host as imports, kv, oracle};
+use crate::bindings::task_list::exports::glomers::node::tasks;
 use crate::error::Error;
+use crate::executor::Lifetime;
 use crate::handler::Handler;
 use crate::host::{
     CallId, Change, Context, DiskError, Entry, Host, Incoming, Level, Operation, Outcome, RequestId, Store,
@@ -144,6 +146,16 @@ impl<S: Migrate> migrate::Guest for Component<S> {
     fn load(context: Introduction, saved: migrate::Saved) -> Result<(), String> {
         let saved = Saved { version: saved.version, bytes: saved.bytes };
         begin(context, |context| Instance::<S>::load(Imports, context, &saved))
+    }
+}
+
+impl<S: Handler> tasks::Guest for Component<S> {
+    fn pending() -> Vec<tasks::Task> {
+        let task = |(name, lifetime): (String, _)| tasks::Task {
+            name,
+            is_from_start: lifetime == Lifetime::FromStart,
+        };
+        instance_of::<S>().node().runtime().executor.tasks().into_iter().map(task).collect()
     }
 }
 

@@ -120,6 +120,12 @@ pub const Saving = extern struct {
     },
 };
 
+/// `task` in memory.
+pub const Task = extern struct { name: String, is_from_start: bool };
+
+/// `list<task>` in memory.
+pub const Tasks = extern struct { tasks: [*]const Task, count: usize };
+
 /// The address of a string. That of an empty slice may lie anywhere, but the host wants it to lie in memory.
 pub fn address(text: []const u8) [*]const u8 {
     return if (text.len == 0) "" else text.ptr;

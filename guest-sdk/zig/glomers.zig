@@ -34,6 +34,13 @@
 //!         _ = node.waiting.swapRemove(request.id.?);
 //!     }
 //!
+//! `init` runs once. The start hook runs after it, and again in the new version after each hot swap, so it must not reset the
+//! state. Start background work there. A swap drops its callbacks and theirs, so keep their data in the state.
+//!
+//!     pub fn onStart(node: *Node, _: glomers.Context) !void {
+//!         _ = glomers.after(200, node, gossip);
+//!     }
+//!
 //! What `inspect` returns, if it is declared, is shown to people and tests (`host converse`, `host test`), best an object:
 //!
 //!     pub fn inspect(node: *const Node) glomers.Json {
@@ -68,8 +75,8 @@
 //!     };
 //!
 //! Callbacks cannot be handed over, only what they know. So a node either waits until none is outstanding, as here, while
-//! the host holds requests back for up to 5 s. Or its state says what is under way, and `load` starts that again; the
-//! outcomes of the old calls are then dropped. Requests that wait for an answer stay open: the state may contain their ids.
+//! the host holds requests back for up to 4 s. Or its state describes that work, and the start hook starts it again; a swap
+//! is refused if it adds too few callbacks. Requests that wait for an answer stay open: the state may contain their ids.
 
 const std = @import("std");
 
@@ -252,12 +259,13 @@ pub fn after(milliseconds: u32, context: anytype, comptime fire: fn (@TypeOf(con
             return @call(.never_inline, fire, .{given});
         }
     }.then);
+    timers.by_id.get(id).?.milliseconds = milliseconds;
     return .{ .id = id };
 }
 
-/// How many callbacks are waiting for the outcome of a call or for a timer.
+/// How many callbacks are waiting for the outcome of a call or for a timer, not counting the work of the start hook.
 pub fn outstanding() usize {
-    return calls.by_id.count() + timers.by_id.count();
+    return calls.awaited + timers.awaited;
 }
 
 /// The monotonic clock, in nanoseconds. In the bench it is simulated.
@@ -291,6 +299,7 @@ pub const frame = struct {
     pub const exhausted = memory.exhausted;
     pub const firstLoss = @import("fidelity.zig").firstLoss;
     pub const is_loading = &memory.is_loading;
+    pub const is_from_start = &@import("waiting.zig").is_from_start;
     pub const waiting_calls = &calls;
     pub const waiting_timers = &timers;
 };

@@ -75,7 +75,8 @@ export fn @"glomers:node/node@0.1.1#init"(
     defer frame.endEvent();
     frame.declareAssertions();
     const context = this.contextOf(node_id[0..node_id_len], node_ids[0..node_count], settings[0..setting_count]);
-    return this.started(if (@call(.never_inline, Node.init, .{ nodeFor(Node.init), context })) null else |err| @errorName(err));
+    @call(.never_inline, Node.init, .{ nodeFor(Node.init), context }) catch |err| return this.started(@errorName(err));
+    return this.finishStart(context);
 }
 
 export fn @"glomers:node/node@0.1.1#on-message"(

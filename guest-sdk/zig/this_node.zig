@@ -16,6 +16,15 @@ pub fn started(failure: ?[]const u8) *const abi.Started {
     return &of.result;
 }
 
+/// Runs the start hook after `init` or `load`, and returns the result of the start.
+pub fn finishStart(context: glomers.Context) *const abi.Started {
+    if (!@hasDecl(Node, "onStart")) return started(null);
+    glomers.frame.is_from_start.* = true;
+    defer glomers.frame.is_from_start.* = false;
+    @call(.never_inline, Node.onStart, .{ &node, context }) catch |err| return started(@errorName(err));
+    return started(null);
+}
+
 /// A copy that lives as long as the node.
 pub fn contextOf(node_id: []const u8, node_ids: []const abi.String, settings: []const abi.Setting) glomers.Context {
     return copyContext(node_id, node_ids, settings) catch glomers.frame.exhausted();

@@ -4,6 +4,9 @@ const std = @import("std");
 
 const memory = @import("memory.zig");
 
+/// Whether the code that is running belongs to the start hook. A callback belongs to the code that added it.
+pub var is_from_start: bool = false;
+
 /// Callbacks by the ids of calls or timers. `Event` is what they are called with.
 pub fn Waiting(comptime Event: type) type {
     return struct {
@@ -12,10 +15,15 @@ pub fn Waiting(comptime Event: type) type {
         /// In order of insertion, except that the last one takes the place of one that is removed: so the order does not
         /// depend on the ids.
         by_id: std.array_hash_map.Auto(u64, *Callback) = .empty,
+        /// The number of those that do not belong to the start hook.
+        awaited: usize = 0,
 
         const Callback = struct {
             run: *const fn (*Callback, Event) anyerror!void,
             drop: *const fn (*Callback) void,
+            is_from_start: bool = false,
+            /// Of a timer.
+            milliseconds: u32 = 0,
         };
 
         /// Keeps a copy of the context until the event comes.
@@ -48,20 +56,30 @@ pub fn Waiting(comptime Event: type) type {
             };
             const bound = memory.gpa.create(Bound) catch memory.exhausted();
             bound.* = .{ .context = context };
+            bound.callback.is_from_start = is_from_start;
+            table.awaited += @intFromBool(!is_from_start);
             table.by_id.put(memory.gpa, id, &bound.callback) catch memory.exhausted();
         }
 
         /// Runs the callback of an id, if there is one. It belongs to no request that could be refused, so an error ends
         /// the node.
         pub fn settle(table: *Table, id: u64, event: Event) void {
-            const entry = table.by_id.fetchSwapRemove(id) orelse return;
-            entry.value.run(entry.value, event) catch |err|
+            const callback = table.take(id) orelse return;
+            is_from_start = callback.is_from_start;
+            defer is_from_start = false;
+            callback.run(callback, event) catch |err|
                 std.debug.panic("a callback returned error.{s}", .{@errorName(err)});
         }
 
         pub fn forget(table: *Table, id: u64) void {
-            const entry = table.by_id.fetchSwapRemove(id) orelse return;
-            entry.value.drop(entry.value);
+            const callback = table.take(id) orelse return;
+            callback.drop(callback);
+        }
+
+        fn take(table: *Table, id: u64) ?*Callback {
+            const entry = table.by_id.fetchSwapRemove(id) orelse return null;
+            table.awaited -= @intFromBool(!entry.value.is_from_start);
+            return entry.value;
         }
     };
 }

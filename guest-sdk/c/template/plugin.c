@@ -30,12 +30,23 @@ static void on_echo(const glomers_message *message) {
     glomers_reply(message->request, reply);
 }
 
-const glomers_handler glomers_handlers[] = {{"echo", on_echo}, {0}};
+static void on_count(const glomers_message *message) {
+    cJSON *reply = glomers_body("count_ok");
+    cJSON_AddItemToObject(reply, "count", glomers_create_uint64(++heard));
+    glomers_reply(message->request, reply);
+}
+
+const glomers_handler glomers_handlers[] = {{"echo", on_echo}, {"count", on_count}, {0}};
 
 const char *glomers_init(const glomers_context *context) {
-    glomers_refuse_nul();
     glomers_log(GLOMERS_INFO, "%s is one of %zu nodes", context->node_id, context->node_count);
     return NULL;
+}
+
+/* The start hook also runs after each hot swap. Start timers and other background work here. */
+void glomers_on_start(const glomers_context *context) {
+    (void)context;
+    glomers_refuse_nul();
 }
 
 /* A hot swap passes the state to the new plugin. Save and load every variable that you add. To rename or remove a field,
@@ -50,9 +61,8 @@ static cJSON *save(void) {
 }
 
 static const char *load(const glomers_context *context, uint32_t version, const cJSON *saved) {
+    (void)context;
     if (version != VERSION) return "its state has an older version, which `load` does not convert";
-    const char *failure = glomers_init(context);
-    if (failure != NULL) return failure;
     if (!glomers_get_uint64(cJSON_GetObjectItemCaseSensitive(saved, "heard"), &heard)) return "its state lacks `heard`";
     return NULL;
 }

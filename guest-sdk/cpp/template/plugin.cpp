@@ -28,10 +28,9 @@ static std::optional<json> save() {
     return json{{"heard", heard}};
 }
 
-static std::string load(const Context &context, std::uint32_t version, const json &saved) {
+static std::string load(const Context &, std::uint32_t version, const json &saved) {
     if (version != state_version) return "its state has an older version, which `load` does not convert";
     if (!saved.is_object()) return "its state is not an object";
-    if (std::string failure = init(context); !failure.empty()) return failure;
     heard = saved.value("heard", heard);
     return "";
 }
@@ -41,12 +40,17 @@ GLOMERS_MIGRATION(state_version, save, load)
 Plugin glomers::plugin() {
     Plugin plugin;
     plugin.init = init;
+    /* The start hook also runs after each hot swap. Start timers and other background work here. */
+    plugin.on_start = [](const Context &) {};
     /* Add one handler for each message type. Calls, timers and the key-value services take lambdas. */
     plugin.on["echo"] = [](const Message &message) {
         if (!message.body.contains("echo")) return message.request.fail(malformed_request, "missing field `echo`");
         heard++;
         sometimes<"a node hears more than one echo">(heard > 1);
         message.request.reply({{"type", "echo_ok"}, {"echo", message.body["echo"]}});
+    };
+    plugin.on["count"] = [](const Message &message) {
+        message.request.reply({{"type", "count_ok"}, {"count", ++heard}});
     };
     return plugin;
 }

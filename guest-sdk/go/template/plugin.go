@@ -27,6 +27,9 @@ func main() {
 		return nil
 	})
 
+	// The start hook also runs after each hot swap. Start background goroutines here.
+	n.OnStart(func() {})
+
 	// Add one handler for each message type. Calls, the key-value services and n.Sleep block only their goroutine.
 	n.Handle("echo", func(msg glomers.Message) error {
 		var body struct{ Echo json.RawMessage }
@@ -38,6 +41,10 @@ func main() {
 		}
 		heardAgain.Check(atomic.AddInt64(&state.Heard, 1) > 1)
 		return n.Reply(msg, map[string]any{"type": "echo_ok", "echo": body.Echo})
+	})
+
+	n.Handle("count", func(msg glomers.Message) error {
+		return n.Reply(msg, map[string]any{"type": "count_ok", "count": atomic.AddInt64(&state.Heard, 1)})
 	})
 
 	if err := n.Run(); err != nil {

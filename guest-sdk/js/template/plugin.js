@@ -16,6 +16,9 @@ node.on('init', () => {
   console.log(`${node.id} is one of ${node.nodes.length} nodes`);
 });
 
+// The start hook also runs after each hot swap. Start intervals and other background work here.
+node.onStart(() => {});
+
 // Add one handler for each message type. Its return value is the reply. Calls, timers and the key-value services
 // return promises, so a handler that uses them must be an async function.
 node.on('echo', ({ body }) => {
@@ -24,6 +27,8 @@ node.on('echo', ({ body }) => {
   hearsMore(heard > 1);
   return { type: 'echo_ok', echo: body.echo };
 });
+
+node.on('count', () => ({ type: 'count_ok', count: ++heard }));
 
 // The state that reports and invariants see, and the state that a hot swap passes to the new plugin.
 node.inspect(() => ({ heard }));

@@ -8,9 +8,14 @@ heard = 0
 """The node's state."""
 
 
+@node.on_init
+def init() -> None:
+    logging.info("%s is one of %d nodes", node.id, len(node.ids))
+
+
 @node.on_start
 def start() -> None:
-    logging.info("%s is one of %d nodes", node.id, len(node.ids))
+    """The start hook also runs after each hot swap. Start background tasks here, with `node.spawn`."""
 
 
 # Add one coroutine for each message type. It can await calls, timers and the key-value services.
@@ -20,6 +25,13 @@ async def echo(message: Message) -> dict:
     heard += 1
     sometimes(heard > 1, "a node hears more than one echo")
     return {"type": "echo_ok", "echo": message.body["echo"]}
+
+
+@node.handler("count")
+async def count(message: Message) -> dict:
+    global heard
+    heard += 1
+    return {"type": "count_ok", "count": heard}
 
 
 # The state that reports and invariants see, and the state that a hot swap passes to the new plugin.

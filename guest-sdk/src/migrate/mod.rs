@@ -59,8 +59,8 @@
 //!
 //! A node is swapped when it is at rest: no handler is in progress, and no task that a handler spawned. Only resident
 //! tasks may still be waiting, which are those spawned in [`Handler::start`] or by [`Node::spawn_resident`]. The swap
-//! drops them, and [`Migrate::resume`] starts their replacements. So keep anything that must survive a swap in the
-//! state, not in a task. Requests whose replies were [deferred](crate::Origin::defer) stay open, because a
+//! drops them, and [`Migrate::resume`] starts their replacements; if it starts too few, the swap is refused. So keep
+//! anything that must survive a swap in the state, not in a task. Requests whose replies were [deferred](crate::Origin::defer) stay open, because a
 //! [`Deferred`](crate::Deferred) in the state is saved with it.
 //!
 //! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a `Some(None)`. To

@@ -14,6 +14,9 @@ pub fn init(node: *Node, context: glomers.Context) !void {
     std.log.info("{s} is one of {d} nodes", .{ context.node_id, context.node_ids.len });
 }
 
+/// The start hook also runs after each hot swap. Start timers and other background work here.
+pub fn onStart(_: *Node, _: glomers.Context) !void {}
+
 /// The state that reports, invariants and tests see.
 pub fn inspect(node: *const Node) glomers.Json {
     return .of(.{ .heard = node.heard });
@@ -31,11 +34,10 @@ pub const migration = struct {
         return .{ .heard = node.heard };
     }
 
-    pub fn load(node: *Node, context: glomers.Context, saved_version: u32, state: glomers.Json) !void {
+    pub fn load(node: *Node, _: glomers.Context, saved_version: u32, state: glomers.Json) !void {
         if (saved_version != version) return error.UnknownVersion;
         const saved = try state.parse(Saved);
-        try node.init(context);
-        node.heard = saved.heard;
+        node.* = .{ .heard = saved.heard };
     }
 };
 
@@ -45,5 +47,10 @@ pub const on = struct {
         node.heard += 1;
         glomers.sometimes(node.heard > 1, "a node hears more than one echo", .{});
         message.request.reply(.{ .type = "echo_ok", .echo = body.echo });
+    }
+
+    pub fn count(node: *Node, message: glomers.Message, _: struct {}) !void {
+        node.heard += 1;
+        message.request.reply(.{ .type = "count_ok", .count = node.heard });
     }
 };

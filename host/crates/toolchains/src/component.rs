@@ -15,8 +15,13 @@ pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workloa
 const PACKAGE: &str = "glomers:node/";
 
 /// What adds an optional interface to a module's world: an export of it.
-const OPTIONAL: [(&str, &str); 4] =
-    [("batch", "batching"), ("expiry", "expirable"), ("inspect", "inspectable"), ("migrate", "migratable")];
+const OPTIONAL: [(&str, &str); 5] = [
+    ("batch", "batching"),
+    ("expiry", "expirable"),
+    ("inspect", "inspectable"),
+    ("migrate", "migratable"),
+    ("tasks", "task-listing"),
+];
 
 /// The world that [`with_whole_world`] adds.
 pub(super) const WHOLE_WORLD: &str = "whole";
@@ -31,8 +36,8 @@ pub(super) fn with_whole_world(contract: &str, is_exported: impl Fn(&str) -> boo
 }
 
 /// Makes a component of a core module that exports a world of the contract (`responder` or `plugin`) by the canonical
-/// ABI: `glomers:node/node@0.1.1#init` and so on. A module that exports functions of `batch`, `expiry`, `inspect` or
-/// `migrate` gets the world of that interface added. Imports of WASI preview 1 are bridged to WASI 0.2; imports of the world that
+/// ABI: `glomers:node/node@0.1.1#init` and so on. A module that exports functions of an optional interface, such as
+/// `migrate`, gets the world of that interface added. Imports of WASI preview 1 are bridged to WASI 0.2; imports of the world that
 /// the module does not use are left out. Errors name the first function that is missing or has the wrong type.
 pub fn componentize(module: &[u8], world: &str) -> Result<Vec<u8>> {
     let mut resolve = Resolve::default();

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use wasmtime::Result;
 use wasmtime::component::InstancePre;
 
-use super::types::{Answers, Context, Entry, Failure, Message, Saved};
+use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task};
 use crate::sandbox::{Contract, Rejected};
 
 /// The WIT package and version that this host implements for nodes.
@@ -21,6 +21,7 @@ pub(super) struct Exports {
     pub expiry: Option<String>,
     pub inspect: Option<String>,
     pub migrate: Option<String>,
+    pub tasks: Option<String>,
 }
 
 impl From<BTreeMap<String, String>> for Exports {
@@ -32,6 +33,7 @@ impl From<BTreeMap<String, String>> for Exports {
             expiry: names.remove("expiry"),
             inspect: names.remove("inspect"),
             migrate: names.remove("migrate"),
+            tasks: names.remove("tasks"),
         }
     }
 }
@@ -57,6 +59,9 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
     if let Some(migrate) = &exports.migrate {
         CONTRACT.check_export::<T, (), (Result<Option<Saved>, String>,)>(pre, migrate, "save")?;
         CONTRACT.check_export::<T, (Context<'_>, &Saved), (Result<(), String>,)>(pre, migrate, "load")?;
+    }
+    if let Some(tasks) = &exports.tasks {
+        CONTRACT.check_export::<T, (), (Vec<Task>,)>(pre, tasks, "pending")?;
     }
     Ok(())
 }

@@ -3,13 +3,13 @@
 
 use std::any::Any;
 
-use wasmtime::component::{Instance, TypedFunc};
+use wasmtime::component::{ComponentNamedList, Instance, Lift, TypedFunc};
 use wasmtime::{Result, Store};
 
 use super::contract::Exports;
 use super::host::Host;
 use super::plugin::Plugin;
-use super::types::{Answers, Context, Entry, Failure, Message, Saved};
+use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task};
 use crate::sandbox::{Limits, Running, State, Trap, TrapCause, function};
 
 /// How many times the memory limit `save` may use in addition. A buffer that grows by doubling can take three times its contents.
@@ -32,6 +32,7 @@ struct Functions {
     on_expired: Option<TypedFunc<(u64,), ()>>,
     state: Option<TypedFunc<(), (String,)>>,
     migrate: Option<Migrate>,
+    tasks: Option<TypedFunc<(), (Vec<Task>,)>>,
 }
 
 type OnMessages = TypedFunc<(&'static str, &'static [Entry]), (Answers,)>;
@@ -95,6 +96,12 @@ impl<H: Host> Guest<H> {
         self
     }
 
+    /// The reverse of [`Guest::lend_host`].
+    pub(crate) fn borrow_host(mut self, predecessor: &mut Guest<H>) -> Guest<H> {
+        self.host = predecessor.host.take();
+        self
+    }
+
     /// Ends this instance, and continues with a successor that has lent it the host.
     pub(crate) fn replace_instance(&mut self, successor: Guest<H>) {
         *self = Guest { host: self.host.take(), ..successor };
@@ -120,13 +127,29 @@ impl<H: Host> Guest<H> {
     /// [`Guest::save`] with room for the serialized copy of the state, which may exceed the memory limit.
     pub(crate) fn save_with_headroom(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
         let Some(Migrate { save, .. }) = self.functions.migrate else { return Ok(Ok(None)) };
+        self.call_with_headroom(save)
+    }
+
+    pub(crate) fn lists_tasks(&self) -> bool {
+        self.functions.tasks.is_some()
+    }
+
+    /// `tasks.pending`. A guest that does not export it has none.
+    pub(crate) fn tasks(&mut self) -> Result<Vec<Task>, Trap> {
+        self.functions.tasks.map_or(Ok(Vec::new()), |tasks| self.call_with_headroom(tasks))
+    }
+
+    fn call_with_headroom<R>(&mut self, function: TypedFunc<(), (R,)>) -> Result<R, Trap>
+    where
+        (R,): ComponentNamedList + Lift,
+    {
         let headroom = self.running.limits().memory_bytes.saturating_mul(SAVE_HEADROOM);
         self.enter(|store| {
             // wasmtime's own limit on the size of a result is 128 MiB.
             let result_limit = store.hostcall_fuel();
             store.set_hostcall_fuel(usize::MAX);
             store.data_mut().set_memory_headroom(headroom);
-            let result = save.call(&mut *store, ());
+            let result = function.call(&mut *store, ());
             store.data_mut().set_memory_headroom(0);
             store.set_hostcall_fuel(result_limit);
             result.map(|(result,)| result)
@@ -253,6 +276,11 @@ impl Functions {
             on_expired,
             state,
             migrate,
+            tasks: exports
+                .tasks
+                .as_ref()
+                .map(|tasks| function(instance, store, tasks, "pending"))
+                .transpose()?,
         })
     }
 }

@@ -14,6 +14,7 @@ mod types;
 pub use host::Host;
 pub use instance::Guest;
 pub use plugin::Plugin;
+pub(crate) use types::Task;
 pub use types::{
     Answer, Answers, Assertion, Change, Claim, Context, DiskError, Entries, Entry, Failure, Message, Saved,
     Store,

@@ -110,3 +110,13 @@ pub struct Saved {
     /// The serialized state.
     pub bytes: Vec<u8>,
 }
+
+/// Unfinished work of a guest: `tasks.task`.
+#[derive(Clone, Debug, ComponentType, Lift)]
+#[component(record)]
+pub(crate) struct Task {
+    pub name: String,
+    /// Whether it belongs to the start hook.
+    #[component(name = "is-from-start")]
+    pub is_from_start: bool,
+}

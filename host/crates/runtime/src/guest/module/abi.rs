@@ -104,7 +104,9 @@ pub(super) struct Abi {
 impl Abi {
     pub fn at(version: &str) -> Abi {
         let mut resolve = Resolve::default();
-        let text = format!("{WIT}\nworld everything {{ include full-plugin; include batching; }}\n");
+        let text = format!(
+            "{WIT}\nworld everything {{ include full-plugin; include batching; include task-listing; }}\n"
+        );
         let package = resolve.push_str("node.wit", &text).expect("the contract parses");
         let world = &resolve.worlds[resolve.packages[package].worlds["everything"]];
         let imports =
