@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use glomers_protocol::{Body, ErrorCode, Names, json, quote, write_error_body};
 use rustc_hash::FxBuildHasher;
 
+use super::backoffs::{Backoffs, Identity};
 use crate::guest::Failure;
 
 /// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at little memory.
@@ -35,8 +36,8 @@ pub(super) enum Wakeup {
 
 /// An alarm that is due, with the data that the guest needs for it.
 pub(super) enum Due {
-    /// A call timed out. Holds the call's ID and its destination.
-    Unanswered(u64, String),
+    /// A call timed out. Holds the call's ID.
+    Unanswered(u64, Identity),
     /// A disk sync has completed.
     Synced(u64),
     /// A timer fires.
@@ -67,6 +68,14 @@ struct Open {
     kind: CallKind,
     /// The index of the destination's interned name; see [`MAX_NAMES`].
     dest: u32,
+    /// The hash of its arguments.
+    digest: u64,
+}
+
+impl Open {
+    fn identity(&self) -> Identity {
+        Identity { dest: self.dest, digest: self.digest }
+    }
 }
 
 /// All outstanding calls and timers. IDs are assigned in increasing order and never reused.
@@ -78,6 +87,7 @@ pub(super) struct Calls {
     alarms: BTreeSet<(u64, Alarm)>,
     calls_given: u64,
     timers_given: u64,
+    pub backoffs: Backoffs,
 }
 
 /// How many call IDs an incarnation of a node can use before they could collide with those of the next incarnation.
@@ -110,9 +120,22 @@ impl Calls {
             true => self.names.number(dest),
             false => self.names.known(dest).unwrap_or(u32::MAX),
         };
-        self.calls.insert(call, Open { deadline_ns, kind, dest });
+        self.calls.insert(call, Open { deadline_ns, kind, dest, digest: 0 });
         self.alarms.insert((deadline_ns, Alarm::Call(call)));
         Ok(call)
+    }
+
+    pub fn set_digest(&mut self, call: u64, digest: u64) {
+        self.calls.entry(call).and_modify(|open| open.digest = digest);
+    }
+
+    pub fn destination(&self, call: Identity) -> &str {
+        self.names.all().get(call.dest as usize).map_or("its receiver", String::as_str)
+    }
+
+    /// The ID of the newest timer.
+    pub fn newest_timer(&self) -> u64 {
+        self.timers_given
     }
 
     /// Opens a call for a disk sync. It has no timeout.
@@ -131,14 +154,14 @@ impl Calls {
     }
 
     /// Closes a call because its answer is here; `None` if there is no such call (any more).
-    pub fn close(&mut self, call: u64) -> Option<CallKind> {
+    pub fn close(&mut self, call: u64) -> Option<(CallKind, Identity)> {
         // A message cannot complete a disk sync, even if its `in_reply_to` matches the sync's ID.
         if self.calls.get(&call).is_none_or(|open| open.kind == CallKind::Sync) {
             return None;
         }
-        let Open { deadline_ns, kind, .. } = self.calls.remove(&call)?;
-        self.alarms.remove(&(deadline_ns, Alarm::Call(call)));
-        Some(kind)
+        let open = self.calls.remove(&call)?;
+        self.alarms.remove(&(open.deadline_ns, Alarm::Call(call)));
+        Some((open.kind, open.identity()))
     }
 
     /// Starts a timer. Zero counts as one millisecond, so that no chain of timers can stop time.
@@ -200,7 +223,7 @@ impl Calls {
 
     /// Opens a call again whose outcome the guest has not handled. It times out at `at_ns`; a sync completes then.
     pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
-        self.calls.insert(call, Open { deadline_ns: at_ns, kind, dest: u32::MAX });
+        self.calls.insert(call, Open { deadline_ns: at_ns, kind, dest: u32::MAX, digest: 0 });
         self.alarms
             .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
     }
@@ -238,6 +261,13 @@ impl Calls {
     pub fn wakeups(&self) -> Vec<Wakeup> {
         let calls = self.calls.keys().copied().map(Wakeup::Call);
         calls.chain(self.timers.keys().copied().map(Wakeup::Timer)).collect()
+    }
+
+    pub fn first_timer_ns(&self) -> Option<u64> {
+        self.alarms
+            .iter()
+            .find(|(_, alarm)| matches!(alarm, Alarm::Timer(_)))
+            .map(|(deadline_ns, _)| *deadline_ns)
     }
 
     /// When the last pending timer fires.
@@ -279,10 +309,7 @@ impl Calls {
         }
         self.alarms.remove(&(deadline, alarm));
         Some(match alarm {
-            Alarm::Call(call) => {
-                let dest = self.names.all().get(self.calls.remove(&call)?.dest as usize);
-                Due::Unanswered(call, dest.map_or("its receiver", String::as_str).to_owned())
-            }
+            Alarm::Call(call) => Due::Unanswered(call, self.calls.remove(&call)?.identity()),
             Alarm::Sync(call) => {
                 self.calls.remove(&call);
                 Due::Synced(call)

@@ -20,9 +20,10 @@ pub(super) enum Event<'a> {
     Synced(u64),
     Timer(u64),
     Expired(u64),
-    /// These two must not change the state, but they can change the guest's memory, so a replay repeats them.
+    /// These three must not change the state, but they can change the guest's memory, so a replay repeats them.
     Inspect,
     Save,
+    ListTasks,
 }
 
 impl Event<'_> {
@@ -38,12 +39,13 @@ impl Event<'_> {
             Event::Expired(request) => guest.on_expired(*request),
             Event::Inspect => guest.state().map(drop),
             Event::Save => guest.save_with_headroom().map(drop),
+            Event::ListTasks => guest.tasks().map(drop),
         }
     }
 
     /// Whether it can change the guest's state.
     pub fn is_input(&self) -> bool {
-        !matches!(self, Event::Inspect | Event::Save)
+        !matches!(self, Event::Inspect | Event::Save | Event::ListTasks)
     }
 
     /// The call or timer whose outcome it is.
@@ -78,6 +80,7 @@ impl Event<'_> {
             Event::Expired(request) => Event::Expired(request),
             Event::Inspect => Event::Inspect,
             Event::Save => Event::Save,
+            Event::ListTasks => Event::ListTasks,
         }
     }
 }

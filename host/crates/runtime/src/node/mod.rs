@@ -3,6 +3,7 @@
 //! random source. A driver supplies the clock and the randomness as an [`Environment`], so the same code runs under
 //! `stdio` in real time and in the simulator in virtual time.
 
+mod backoffs;
 mod batch;
 mod calls;
 mod core;
@@ -24,6 +25,7 @@ use std::time::Duration;
 
 use glomers_protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
 
+use self::backoffs::Identity;
 use self::batch::Batch;
 use self::calls::Due;
 use self::core::Core;
@@ -36,12 +38,13 @@ pub use self::inspection::SHOWING;
 use self::outbox::Mark;
 pub use self::outbox::Outbox;
 use self::recorder::Recorder;
-use self::swap::Versions;
 pub use self::swap::{
-    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped, degradation,
-    is_on_probation, known_versions, refuse_swap, running_version, swap_with, take_swap_event,
+    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
+    crash_next_event, degradation, is_on_probation, known_versions, refuse_swap, rejected_version,
+    running_version, swap_with, take_swap_event,
 };
-use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
+use self::swap::{Standby, Versions};
+use crate::guest::{Failure, Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
 /// A node of a cluster: a guest and the bookkeeping around it.
@@ -55,6 +58,7 @@ pub struct Node<E: Environment> {
     /// Messages to deliver to the guest in one call.
     batch: Batch,
     versions: Versions,
+    standby: Standby<E>,
     /// Whether the guest's state exceeded the size limit of `inspect`. Finding that out is slow, so it is not retried.
     is_too_large: bool,
     has_trapped_in_inspect: bool,
@@ -89,6 +93,7 @@ pub fn new_node<E: Environment>(
         phase: Phase::Waiting(Inbox::default()),
         batch: Batch::default(),
         versions,
+        standby: Standby::default(),
         is_too_large: false,
         has_trapped_in_inspect: false,
     })
@@ -243,14 +248,14 @@ impl<E: Environment> Node<E> {
         loop {
             let with_timers = ends_window || !self.defers_timers();
             let Some(due) = self.core().calls.pop_due(now_ns, with_timers) else { break };
-            self.run(match due {
-                Due::Timer(timer) => Event::Timer(timer),
-                Due::Synced(call) => Event::Synced(call),
-                Due::Unanswered(call, dest) => {
-                    let text = format!("no answer from {dest} in time");
-                    Event::Reply { call, outcome: Err(calls::failure(ErrorCode::TIMEOUT, &text)) }
+            match due {
+                Due::Timer(timer) => self.run(Event::Timer(timer))?,
+                Due::Synced(call) => self.run(Event::Synced(call))?,
+                Due::Unanswered(call, identity) => {
+                    let text = format!("no answer from {} in time", self.core().calls.destination(identity));
+                    self.run_outcome(call, identity, Err(calls::failure(ErrorCode::TIMEOUT, &text)))?;
                 }
-            })?;
+            }
         }
         // Requests expire after the timers have fired, because a timer may still reply at the last moment.
         while let Some(request) = self.core().forget_expired() {
@@ -375,14 +380,36 @@ impl<E: Environment> Node<E> {
 
     /// Delivers a reply as the outcome of its call. Drops the reply if that call is not open.
     fn deliver_reply(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) -> Result<(), Trap> {
-        let Some(kind) = self.core().calls.close(call) else {
+        let Some((kind, identity)) = self.core().calls.close(call) else {
             self.log(
                 Level::Debug,
                 &format!("dropped a late or unexpected reply from {src}: in_reply_to {call}"),
             );
             return Ok(());
         };
-        self.run(Event::Reply { call, outcome: kind.outcome(body, fields).map(Into::into) })
+        self.run_outcome(call, identity, kind.outcome(body, fields))
+    }
+
+    /// Delivers the outcome of a call, and notes whether the guest may repeat that call later.
+    fn run_outcome(
+        &mut self,
+        call: u64,
+        identity: Identity,
+        outcome: Result<&str, Failure>,
+    ) -> Result<(), Trap> {
+        let has_failed =
+            outcome.as_ref().is_err_and(|failure| failure.code != ErrorCode::KEY_DOES_NOT_EXIST.0);
+        let (mark, newest_timer) = (self.core().outbox.mark(), self.core().calls.newest_timer());
+        self.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
+        let Core { calls, outbox, now_ns, .. } = self.core();
+        if has_failed && calls.has_timers() && outbox.bytes_since(mark) == 0 {
+            let new_timers = newest_timer + 1..=calls.newest_timer();
+            let wakes_ns = new_timers.filter_map(|timer| calls.timer_deadline_ns(timer)).max();
+            calls.backoffs.fail(identity, *now_ns, wakes_ns);
+        } else {
+            calls.backoffs.settle(identity);
+        }
+        Ok(())
     }
 
     /// Sets the time of the next event. The time does not advance in [`Phase::Holding`].
@@ -433,14 +460,11 @@ impl<E: Environment> Node<E> {
     /// Delivers an event. If it traps, the node rolls back or ends.
     #[inline]
     fn run(&mut self, event: Event<'_>) -> Result<(), Trap> {
-        let mark = self.core().begin_event();
-        if let Err(trap) = event.deliver(&mut self.guest) {
-            return self.recover(mark, trap, event);
-        }
         if self.versions.recording.is_some() {
-            self.record(event);
+            return self.run_recorded(event);
         }
-        Ok(())
+        let mark = self.core().begin_event();
+        event.deliver(&mut self.guest).map_err(|trap| self.die(mark, trap))
     }
 
     /// Runs a call into the guest that is never rolled back.

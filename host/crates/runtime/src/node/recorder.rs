@@ -40,6 +40,10 @@ pub(super) struct Tape {
     committed: usize,
     /// Whether the instance is temporary, so that its log and its assertions are dropped.
     pub is_muted: bool,
+    /// How far the clocks of a temporary instance are ahead. If they are, its writes do not reach the disk.
+    pub ahead_ns: u64,
+    /// Whether a temporary instance sees an empty disk.
+    pub hides_disk: bool,
 }
 
 /// A call of an import.
@@ -188,17 +192,21 @@ impl Tape {
         }
     }
 
-    /// Drops the imports of the current event, and replays the others from the first.
-    pub fn begin_replay(&mut self) {
+    /// Drops the imports of the current event, and replays the others from this position.
+    pub fn begin_replay(&mut self, position: usize) {
         self.imports.truncate(self.committed);
-        self.position = Some(0);
+        self.position = Some(position);
     }
 
-    /// Goes back to recording. Returns whether the replay called the recorded imports.
-    pub fn end_replay(&mut self) -> bool {
-        let is_complete =
-            |position: usize| self.imports.iter().skip(position).all(|it| it.kind == Kind::ReadClock);
-        self.position.take().is_some_and(is_complete) && !self.has_diverged
+    /// Goes back to recording. Returns the position that the replay has reached, unless it has called other imports.
+    pub fn end_replay(&mut self) -> Option<usize> {
+        let has_diverged = std::mem::take(&mut self.has_diverged);
+        self.position.take().filter(|_| !has_diverged)
+    }
+
+    /// Whether a replay that has reached this position has called all imports that matter.
+    pub fn ends_at(&self, position: usize) -> bool {
+        self.imports.iter().skip(position).all(|import| import.kind == Kind::ReadClock)
     }
 
     /// The recorded result of an import. If a replay omits events, a language's runtime may read the clock at other times, so an
@@ -241,6 +249,14 @@ impl<E: Environment> Recorder<E> {
         self.tape.as_ref().is_some_and(|tape| tape.position.is_some() || tape.is_muted)
     }
 
+    fn ahead_ns(&self) -> u64 {
+        self.tape.as_ref().map_or(0, |tape| tape.ahead_ns)
+    }
+
+    fn hides_disk(&self) -> bool {
+        self.tape.as_ref().is_some_and(|tape| tape.hides_disk)
+    }
+
     #[inline]
     fn import<T: ImportResult>(
         &mut self,
@@ -267,7 +283,12 @@ impl<E: Environment> Recorder<E> {
         arguments: impl Hash,
         import: impl FnOnce(&mut Core<E>) -> Result<u64>,
     ) -> Result<u64> {
-        let call = self.import(kind, arguments, import)?;
+        let digest = FxBuildHasher.hash_one(arguments);
+        let open = |core: &mut Core<E>| import(core).inspect(|call| core.calls.set_digest(*call, digest));
+        let call = match &mut self.tape {
+            None => open(&mut self.core),
+            Some(tape) => tape.pass(kind, digest, || open(&mut self.core)),
+        }?;
         self.log_undo(|_| [Undo::OpenedCall(call)]);
         Ok(call)
     }
@@ -337,6 +358,9 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn disk_read(&mut self, key: &[u8]) -> Result<Result<Option<Vec<u8>>, DiskError>> {
+        if self.hides_disk() {
+            return Ok(Ok(None));
+        }
         self.import(Kind::Read, ("disk-read", key), |core| core.disk_read(key))
     }
 
@@ -346,10 +370,16 @@ impl<E: Environment> Host for Recorder<E> {
         end: Option<&[u8]>,
         limit: usize,
     ) -> Result<Result<Entries, DiskError>> {
+        if self.hides_disk() {
+            return Ok(Ok(Entries::default()));
+        }
         self.import(Kind::Read, ("disk-scan", start, end, limit), |core| core.disk_scan(start, end, limit))
     }
 
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>> {
+        if self.ahead_ns() > 0 {
+            return Ok(Ok(()));
+        }
         self.log_undo(|core| {
             // Without a disk, the write traps and has no effect.
             let previous = |Change { key, .. }: &Change| {
@@ -365,7 +395,10 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn disk_sync(&mut self) -> Result<u64> {
-        self.open_call(Kind::Query, "disk-sync", Core::disk_sync)
+        let is_ahead = self.ahead_ns() > 0;
+        self.open_call(Kind::Query, "disk-sync", |core| {
+            if is_ahead { core.calls.open_sync() } else { core.disk_sync() }
+        })
     }
 
     fn assert(&mut self, assertion: &Assertion<'_>) -> Result<()> {
@@ -375,11 +408,12 @@ impl<E: Environment> Host for Recorder<E> {
 
 impl<E: Environment> Surroundings for Recorder<E> {
     fn now_ns(&mut self) -> u64 {
-        self.read_number(Kind::ReadClock, "now", Surroundings::now_ns)
+        self.read_number(Kind::ReadClock, "now", Surroundings::now_ns).saturating_add(self.ahead_ns())
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
         self.read_number(Kind::ReadClock, "wall-clock", Surroundings::wall_clock_ns)
+            .saturating_add(self.ahead_ns())
     }
 
     fn random(&mut self) -> u64 {

@@ -1,42 +1,17 @@
 //! Attempts the swap or the rollback that waits, and decides what happens if the guest is not ready.
 
-use std::fmt;
-
 use glomers_protocol::{Body, is_client};
 
 use super::super::environment::Environment;
 use super::super::inbox::Waiting;
 use super::super::{Node, Phase};
-use super::drain::{Drain, Occasion, PATIENCE_NS};
+use super::drain::{Drain, Occasion};
 use super::handover::{Harm, Installation, Refusal};
 use super::outcome::{SwapEvent, Swapped};
 use super::saving::{Protection, Readiness};
+use super::unfinished::Obstacle;
 use super::{Request, refuse_swap};
-use crate::guest::{Plugin, Saved, Trap};
-
-/// Why the guest cannot be replaced yet.
-pub(super) enum Obstacle {
-    /// `save` says so.
-    Busy,
-    /// Calls are open that the next version would ignore. The text names their destinations.
-    Calls(String),
-    /// Timers are pending that the next version would neither take over nor replace.
-    Timers,
-}
-
-impl fmt::Display for Obstacle {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Obstacle::Busy => write!(f, "was still busy after {} s", PATIENCE_NS / 1_000_000_000),
-            Obstacle::Calls(destinations) => write!(f, "is still waiting for {destinations}"),
-            Obstacle::Timers => write!(
-                f,
-                "has background work that waits for a timer, and `load` does not start it again; start that work where \
-                 it also runs after a swap, and not only in the handler for `init`"
-            ),
-        }
-    }
-}
+use crate::guest::Trap;
 
 impl<E: Environment> Node<E> {
     /// Makes one attempt, if one is due. Returns whether another may follow at once.
@@ -54,13 +29,16 @@ impl<E: Environment> Node<E> {
         match (occasion, request) {
             (Occasion::Event, _) => return Ok(self.swap_deadline_ns().is_some_and(|at_ns| at_ns <= now_ns)),
             (Occasion::EndOfWindow, _) => self.end_window(now_ns)?,
-            (Occasion::Deadline, None) => self.give_up_rollback(now_ns, &format!("it {obstacle}"), true)?,
+            (Occasion::Deadline, None) => {
+                let reason = format!("it {}", self.describe(&obstacle)?);
+                self.give_up_rollback(now_ns, &reason, true)?;
+            }
             (Occasion::Deadline, Some(request)) => {
                 let is_retried = !request.options.is_single_attempt;
                 let sequel = if is_retried { ". The node swaps when that has ended" } else { "" };
                 let harm =
                     if matches!(obstacle, Obstacle::Timers) { Harm::LostTimers } else { Harm::AbandonedWork };
-                let reason = format!("the running plugin {obstacle}{sequel}");
+                let reason = format!("the running plugin {}{sequel}", self.describe(&obstacle)?);
                 self.refuse_request(&request, Refusal { reason, harm: Some(harm) });
                 self.pending_since(now_ns).request.take_if(|_| !is_retried);
                 self.end_hold(Drain::retrying(now_ns))?;
@@ -78,11 +56,23 @@ impl<E: Environment> Node<E> {
     ) -> Result<Option<Obstacle>, Trap> {
         let plugin = &request.plugin;
         let may_abandon = request.accepted.contains(&Harm::AbandonedWork) && occasion == Occasion::Deadline;
+        let abandoned = if may_abandon { self.obstacle_before_save(Occasion::Event)? } else { None };
+        // Abandoned work takes its timers with it.
+        let with_timers;
+        let request = if may_abandon {
+            with_timers = Request {
+                accepted: [&request.accepted[..], &[Harm::LostTimers]].concat(),
+                ..request.clone()
+            };
+            &with_timers
+        } else {
+            request
+        };
         let must_drain = !may_abandon
             && self.guest.can_migrate()
             && plugin.can_migrate()
             && self.versions.rejected != Some(plugin.digest);
-        if must_drain && let Some(obstacle) = self.obstacle_before_save(occasion) {
+        if must_drain && let Some(obstacle) = self.obstacle_before_save(occasion)? {
             return Ok(Some(obstacle));
         }
         let mut readiness = self.readiness(plugin)?;
@@ -92,13 +82,13 @@ impl<E: Environment> Node<E> {
         match &readiness {
             Readiness::Busy => return Ok(Some(self.calls_obstacle().unwrap_or(Obstacle::Busy))),
             Readiness::With(saved) if must_drain => {
-                if let Some(obstacle) = self.ignored_calls(plugin, saved) {
+                if let Some(obstacle) = self.obstacle_after_save(plugin, saved)? {
                     return Ok(Some(obstacle));
                 }
             }
             _ => {}
         }
-        let (before, abandoned) = (self.core().outbox.mark(), self.calls_obstacle().filter(|_| may_abandon));
+        let before = self.core().outbox.mark();
         let installed = self.upgrade(request, readiness);
         self.hold_since(before);
         let waited_ns = now_ns.saturating_sub(self.pending_since(now_ns).began_ns);
@@ -111,42 +101,21 @@ impl<E: Environment> Node<E> {
             Ok(mut installation) => {
                 let abandoned =
                     abandoned.map(|obstacle| format!("it was forced while the old plugin {obstacle}"));
-                installation.warning = installation.warning.or(abandoned);
+                installation.warning = abandoned
+                    .into_iter()
+                    .chain(installation.warning)
+                    .reduce(|one, other| format!("{one}; {other}"));
                 self.report_swap(installation, waited_ns);
             }
             Err(Refusal { harm: Some(Harm::LostTimers), .. }) => {
-                let last_timer_ns = self.core().calls.last_timer_ns().unwrap_or(now_ns);
-                let pending = self.pending_since(now_ns);
-                pending.waits_for_timers = true;
-                pending.drain.wait_only_until(now_ns, last_timer_ns);
+                self.findings().drops_timers = true;
+                self.wait_only_for_timers();
                 return Ok(Some(Obstacle::Timers));
             }
             Err(refusal) => self.refuse_request(request, refusal),
         }
         self.pending_since(now_ns).request = None;
         self.end_hold(Drain::retrying(now_ns)).map(|()| None)
-    }
-
-    /// An obstacle that is known without asking the guest. Open calls are probed once early, and again at the deadline.
-    pub(super) fn obstacle_before_save(&mut self, occasion: Occasion) -> Option<Obstacle> {
-        let pending = self.versions.pending.as_ref()?;
-        if pending.waits_for_timers && self.guest.host().core.calls.has_timers() {
-            return Some(Obstacle::Timers);
-        }
-        let may_probe =
-            occasion == Occasion::Deadline || occasion == Occasion::EndOfWindow && !pending.has_probed;
-        self.calls_obstacle().filter(|_| !may_probe)
-    }
-
-    /// The open calls, unless `plugin` takes them over with this state.
-    pub(super) fn ignored_calls(&mut self, plugin: &Plugin, saved: &Saved) -> Option<Obstacle> {
-        let obstacle = self.calls_obstacle()?;
-        self.versions.pending.as_mut()?.has_probed = true;
-        (!self.takes_over_calls(plugin, saved)).then_some(obstacle)
-    }
-
-    pub(super) fn calls_obstacle(&mut self) -> Option<Obstacle> {
-        self.core().calls.describe_open().map(Obstacle::Calls)
     }
 
     fn refuse_request(&mut self, request: &Request, Refusal { mut reason, harm }: Refusal) {

@@ -5,11 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::hash::BuildHasher;
+use std::hash::{BuildHasher, Hash};
 
 use glomers_protocol::quote;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use serde_json::value::RawValue;
+
+/// The first character of a field that changes on purpose, and is not compared.
+pub(super) const CHANGES: char = '~';
 
 /// Deeper values must be equal as text. This bounds the recursion.
 const MAX_DEPTH: usize = 128;
@@ -25,10 +28,17 @@ pub(super) struct Loss {
     pub is_rounding: bool,
     /// Whether the value is gone, or has become empty or zero.
     pub is_erasure: bool,
-    /// Whether a number has become `null`.
-    pub clears_number: bool,
+    /// Whether a number has become `null`, or a flag has become false.
+    pub clears_mark: bool,
     /// Whether the value in the first state is empty, zero or false.
     pub was_blank: bool,
+}
+
+impl Loss {
+    /// Whether another value has taken its place.
+    pub fn is_replacement(&self) -> bool {
+        !self.is_erasure && !self.is_rounding
+    }
 }
 
 impl fmt::Display for Loss {
@@ -41,7 +51,7 @@ impl fmt::Display for Loss {
 }
 
 /// What `after` lacks of `before`, or `None` if one of them is not JSON. `uses_shapes` is false only for stored schedules of swap
-/// model 2, which could not match more than about a thousand records that had both moved and gained a field.
+/// model 2, which compares every field, and cannot match more than about a thousand records that have both moved and gained one.
 pub(super) fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<Vec<Loss>> {
     let parse = |bytes| serde_json::from_slice::<&RawValue>(bytes).ok().map(RawValue::get);
     Some(Comparison::of(parse(before)?, parse(after)?, 0, uses_shapes))
@@ -106,6 +116,7 @@ impl Shape {
             Json::Object(fields) => {
                 fields
                     .into_iter()
+                    .filter(|(key, _)| !key.starts_with(CHANGES))
                     .for_each(|(key, value)| self.fields.entry(key).or_default().add(value, depth + 1));
             }
         }
@@ -137,12 +148,12 @@ fn fingerprint(text: &str, depth: usize, shape: Option<&Shape>) -> blake3::Hash 
 }
 
 /// Removes the pairs with equal fingerprints from two sets of indexes, which select from `items` and from `others`.
-fn remove_pairs(
-    (items, unmatched): (&[&str], &mut Vec<usize>),
-    (others, unused): (&[&str], &mut BTreeSet<usize>),
-    fingerprint: impl Fn(&str) -> blake3::Hash,
+fn remove_pairs<'a, F: Eq + Hash>(
+    (items, unmatched): (&[&'a str], &mut Vec<usize>),
+    (others, unused): (&[&'a str], &mut BTreeSet<usize>),
+    fingerprint: impl Fn(&'a str) -> F,
 ) {
-    let mut by_fingerprint = FxHashMap::<blake3::Hash, Vec<usize>>::default();
+    let mut by_fingerprint = FxHashMap::<F, Vec<usize>>::default();
     for index in unused.iter().rev() {
         by_fingerprint.entry(fingerprint(others[*index])).or_default().push(*index);
     }
@@ -209,7 +220,8 @@ impl<'a> Comparison<'a> {
             description: format!("changes from {} to {}", quote(before), quote(after)),
             is_rounding,
             is_erasure: is_blank(after, depth) && !is_blank(before, depth),
-            clears_number: after == "null" && before.parse::<f64>().is_ok(),
+            clears_mark: after == "null" && before.parse::<f64>().is_ok()
+                || (before, after) == ("true", "false"),
             was_blank: before == "false" || is_blank(before, depth),
         };
         match (Json::parse(before, depth), Json::parse(after, depth)) {
@@ -241,6 +253,9 @@ impl<'a> Comparison<'a> {
         for (key, value) in fields {
             match others.remove(&key) {
                 Some(other) if other == value => {}
+                _ if self.uses_shapes && key.starts_with(CHANGES) => {}
+                // The new version may be the first to declare it.
+                None if self.uses_shapes && others.remove(&format!("{CHANGES}{key}")).is_some() => {}
                 Some(other) => self.compare(&format!("{path}.{key}"), value, other, depth + 1),
                 None => self.displaced.push((dropped(format!("{path}.{key}"), value), value)),
             }
@@ -256,6 +271,10 @@ impl<'a> Comparison<'a> {
         // The elements of each array that have no counterpart yet.
         let mut unmatched: Vec<usize> = (0..items.len()).filter(|index| !is_in_place(*index)).collect();
         let mut unused: BTreeSet<usize> = (0..others.len()).filter(|index| !is_in_place(*index)).collect();
+        if uses_shapes {
+            // The elements of a hash set have only moved.
+            remove_pairs((items, &mut unmatched), (others, &mut unused), |text| text);
+        }
         // Ignoring the keys that only the second array has also pairs the elements that have gained a field.
         let mut shape = Shape::default();
         unmatched.iter().filter(|_| uses_shapes).for_each(|index| shape.add(items[*index], depth + 1));
@@ -296,7 +315,7 @@ fn is_blank(text: &str, depth: usize) -> bool {
 fn dropped(path: String, value: &str) -> Loss {
     let description = format!("is dropped (it holds {})", quote(value));
     let was_blank = value == "false" || is_blank(value, 0);
-    Loss { path, description, is_rounding: false, is_erasure: true, clears_number: false, was_blank }
+    Loss { path, description, is_rounding: false, is_erasure: true, clears_mark: false, was_blank }
 }
 
 #[cfg(test)]
@@ -315,6 +334,8 @@ mod tests {
             (r#"{"a":null,"b":[],"c":{}}"#, r#"{"a":[],"b":null,"c":{"new":0}}"#),
             (r#"[{"id":1},{"id":2}]"#, r#"[{"id":2,"new":0},{"id":1,"new":0}]"#),
             (r#"{"total":7}"#, r#"{"sum":7}"#),
+            (r#"{"~release":"1","a":[{"~at":1,"id":1}]}"#, r#"{"~release":"2","a":[{"id":1}]}"#),
+            (r#"{"release":"1"}"#, r#"{"~release":"2"}"#),
             (r#"{"total":7}"#, r#"{"stats":{"total":7}}"#),
             (r#"{"seen":[1,2]}"#, r#"{"seen":{"1":true,"2":true}}"#),
             (r#"{"text":"\u00e9","big":1e21}"#, r#"{"text":"é","big":1000000000000000000000}"#),

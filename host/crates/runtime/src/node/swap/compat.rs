@@ -12,7 +12,7 @@ use super::comparison::Loss;
 use super::handover::Direction;
 use super::refuse_swap;
 use super::saving::Readiness;
-use super::verification::{Difference, difference, judge_bytes, list, loss_message};
+use super::verification::{Difference, change_message, difference, is_permutation, list, loss_message};
 use crate::guest::{Saved, Trap};
 
 /// How long a guest may be busy.
@@ -23,6 +23,13 @@ const MAX_CRASHES: usize = 32;
 
 fn still_busy(plugin: &str) -> String {
     format!("{plugin} was still busy after {} s", PATIENCE_NS / 1_000_000_000)
+}
+
+fn unverified(reason: &str, direction: Direction) -> Result<Option<String>, String> {
+    match direction {
+        Direction::Back => Err(format!("the state cannot be verified, because {reason}")),
+        _ => Ok(Some(format!("the state is not verified, because {reason}"))),
+    }
 }
 
 impl<E: Environment> Node<E> {
@@ -87,9 +94,12 @@ impl<E: Environment> Node<E> {
     pub(super) fn verify_old(
         &mut self,
         saved: &Saved,
-        resaved: &Saved,
+        resaved: Option<&Saved>,
         direction: Direction,
     ) -> Result<Option<String>, String> {
+        let Some(resaved) = resaved else {
+            return unverified("the plugin is busy directly after `load`", direction);
+        };
         let model = self.versions.model;
         if resaved.version != saved.version && direction == Direction::Forward {
             return Ok(None);
@@ -107,7 +117,10 @@ impl<E: Environment> Node<E> {
         }
         let control = self.round_trip(&outgoing, saved).map(|control| difference(saved, &control, model));
         let Difference::Losses(found) = found else {
-            return judge_bytes(saved, resaved, control.as_ref(), direction);
+            if matches!(control, Some(Difference::None)) && !is_permutation(&saved.bytes, &resaved.bytes) {
+                return Err(change_message(saved, resaved));
+            }
+            return unverified("it is not JSON, and `save` returns other bytes than `load` got", direction);
         };
         let resets = control.as_ref().map(Difference::paths).unwrap_or_default();
         let (lost, reset): (Vec<&Loss>, Vec<&Loss>) =

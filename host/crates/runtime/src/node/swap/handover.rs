@@ -8,10 +8,14 @@ use super::super::outbox::Mark;
 use super::super::recorder::{Recorder, Tape};
 use super::super::{Node, Phase, with_context};
 use super::outcome::Handover;
-use super::probes::Start;
+use super::probes::{Start, run_ahead};
 use super::recording::Recording;
 use super::saving::SwapModel;
+use super::standby::Standby;
 use crate::guest::{Guest, Plugin, Saved};
+
+/// How far the clocks of a temporary instance that runs `init` are ahead, so that its values from a clock match no others.
+const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
 
 /// Whose state the new instance loads.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,7 +56,7 @@ impl Refusal {
 /// A completed handover.
 pub(super) struct Installation {
     pub state: Handover,
-    /// Why the host cannot confirm that all of the state arrived.
+    /// The harm that the operator has accepted. In swap model 2, a doubt about the state.
     pub warning: Option<String>,
 }
 
@@ -132,6 +136,7 @@ impl<E: Environment> Node<E> {
         if let Some(tape) = &mut host.tape {
             tape.commit();
         }
+        self.standby = Standby::default();
         self.versions.recording = is_checked.then(|| Box::new(Recording::new(saved)));
         Ok(Installation { state, warning })
     }
@@ -165,12 +170,27 @@ impl<E: Environment> Node<E> {
         Ok((!warnings.is_empty()).then(|| warnings.join("; ")))
     }
 
-    /// Loads a state into a temporary instance of `plugin`, and returns what that instance then saves.
+    /// Loads a state into a temporary instance of `plugin`, and returns what that instance saves as soon as it can.
     pub(super) fn round_trip(&mut self, plugin: &Plugin, saved: &Saved) -> Option<Saved> {
-        self.with_temporary(plugin, Some(saved), |instance| save_again(instance).ok().flatten())
+        let may_wait = self.versions.model == SwapModel::Draining;
+        self.with_temporary(plugin, Some(saved), |instance| {
+            let mut state = save_again(instance).ok()?;
+            if state.is_none() && may_wait {
+                run_ahead(instance, |instance| {
+                    state = save_again(instance).ok().flatten();
+                    state.is_some()
+                });
+            }
+            state
+        })
     }
 
-    /// Passes an instance of `plugin` that has loaded `saved`, or has run `init`, to `inspect`. It leaves no effects.
+    /// What a temporary instance of `plugin` saves directly after `init`.
+    pub(super) fn initial_state(&mut self, plugin: &Plugin) -> Option<Saved> {
+        self.with_temporary(plugin, None, |instance| save_again(instance).ok().flatten())
+    }
+
+    /// Passes an instance of `plugin` that has loaded `saved`, or has run `init` on a new node, to `inspect`. It leaves no effects.
     pub(super) fn with_temporary<T>(
         &mut self,
         plugin: &Plugin,
@@ -180,6 +200,8 @@ impl<E: Environment> Node<E> {
         let (mut instance, checkpoint) = self.begin_instance(plugin, false).ok()?;
         if let Some(tape) = &mut instance.host().tape {
             tape.is_muted = self.versions.model == SwapModel::Draining;
+            (tape.ahead_ns, tape.hides_disk) =
+                if saved.is_none() { (INIT_AHEAD_NS, true) } else { (0, false) };
         }
         let result = self.start_instance(&mut instance, saved).ok().and_then(|()| inspect(&mut instance));
         instance.give_back(&mut self.guest);

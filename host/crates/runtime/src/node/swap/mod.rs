@@ -1,8 +1,8 @@
 //! Hot swap: replaces the guest of a running node (`migrate` in `wit/node.wit`). The node keeps its name, requests, calls and timers.
 //!
 //! Requests wait until the guest is idle (`drain`, `attempt`) and has saved its state (`saving`). A new instance loads it (`handover`),
-//! and the host checks that all of it arrived (`verification`) and that no other work is lost (`probes`). Otherwise the old guest keeps
-//! running. The new version is then on probation: the node records its events (`recording`), so that it can rebuild the instance after a
+//! and the host checks that all of it arrived (`verification`) and that no other work is lost (`unfinished`, `probes`). Otherwise the old guest keeps
+//! running. The new version is then on probation: the node records its events (`recording`, `standby`), so that it can rebuild the instance after a
 //! crash (`recovery`, `omission`) and return the current state to the old version (`rollback`).
 
 mod attempt;
@@ -17,6 +17,8 @@ mod recording;
 mod recovery;
 mod rollback;
 mod saving;
+mod standby;
+mod unfinished;
 mod verification;
 
 use std::collections::VecDeque;
@@ -29,6 +31,8 @@ use self::recording::Recording;
 use self::rollback::{Probation, Rollback};
 use self::saving::Readiness;
 pub use self::saving::{Protection, Subprocess, SwapModel};
+pub(super) use self::standby::Standby;
+use self::unfinished::Findings;
 use glomers_protocol::{Body, Envelope};
 
 use super::environment::Environment;
@@ -56,6 +60,7 @@ pub(super) struct Versions {
     /// The outcome of the last swap, until the driver takes it.
     outcome: Option<Result<Swapped, String>>,
     events: VecDeque<SwapEvent>,
+    is_crash_planted: bool,
 }
 
 /// A swap or a rollback that waits for the guest.
@@ -67,10 +72,7 @@ pub(super) struct Pending {
     /// The requests that arrived meanwhile.
     pub held: Inbox,
     drain: Drain,
-    /// Whether the next version is known to ignore some open calls.
-    has_probed: bool,
-    /// Whether it is known to drop the pending timers.
-    waits_for_timers: bool,
+    findings: Findings,
 }
 
 impl Pending {
@@ -103,6 +105,7 @@ impl Versions {
             named_harms: None,
             outcome: None,
             events: VecDeque::new(),
+            is_crash_planted: false,
         }
     }
 
@@ -125,6 +128,16 @@ pub fn take_swap_event<E: Environment>(node: &mut Node<E>) -> Option<SwapEvent> 
 /// The hash of the file whose plugin is running.
 pub fn running_version<E: Environment>(node: &Node<E>) -> blake3::Hash {
     node.versions.running.digest
+}
+
+/// The hash of the last version that crashed and was replaced.
+pub fn rejected_version<E: Environment>(node: &Node<E>) -> Option<blake3::Hash> {
+    node.versions.rejected
+}
+
+/// Makes the next event during a probation crash at its end, so that a test can roll any plugin back at any event.
+pub fn crash_next_event<E: Environment>(node: &mut Node<E>) {
+    node.versions.is_crash_planted = true;
 }
 
 /// Why the node is degraded: its version has crashed during its probation, and it has not rolled back.
@@ -166,7 +179,7 @@ pub fn swap_with<E: Environment>(
     let model = node.versions.model;
     let pending = node.pending_since(now_ns);
     pending.request = Some(Request { plugin: plugin.clone(), otherwise, options, accepted });
-    (pending.has_probed, pending.waits_for_timers) = (false, false);
+    pending.findings = Findings::default();
     // Requests that are waiting already keep their deadline.
     if !pending.is_holding() {
         (pending.began_ns, pending.drain) = (now_ns, Drain::holding(now_ns));
@@ -203,8 +216,7 @@ impl<E: Environment> Node<E> {
                 began_ns,
                 held: Inbox::default(),
                 drain: Drain::holding(began_ns),
-                has_probed: false,
-                waits_for_timers: false,
+                findings: Findings::default(),
             })
         })
     }
@@ -244,6 +256,7 @@ impl<E: Environment> Node<E> {
         if self.versions.model == SwapModel::Draining {
             self.note_event_for_swap();
             while self.attempt(now_ns)? {}
+            self.restart_recording()?;
         } else {
             while self.advance_old_swap(now_ns)? {}
         }

@@ -19,15 +19,19 @@ use crate::guest::Level;
 struct Handlers<'a> {
     recording: &'a Recording,
     tape: &'a Tape,
-    /// The handler of each event. Background work that `init` or `load` started has none.
+    /// The index of the first event that is assigned.
+    first: usize,
+    /// The handler of each event from there on. Background work that `init` or `load` started has none.
     of_events: Vec<Option<usize>>,
     of_wakeups: HashMap<Wakeup, usize>,
 }
 
 impl<'a> Handlers<'a> {
-    fn new(recording: &'a Recording, tape: &'a Tape) -> Self {
+    fn new(recording: &'a Recording, tape: &'a Tape, first: usize) -> Self {
         let (mut of_events, mut of_wakeups) = (Vec::new(), HashMap::new());
-        for (index, (event, imports)) in recording.events.iter().zip(&recording.imports).enumerate() {
+        for (index, (event, imports)) in
+            (first..).zip(recording.events[first..].iter().zip(&recording.imports[first..]))
+        {
             let handler = match event {
                 Event::Message { .. } => Some(index),
                 _ => event.wakeup().and_then(|wakeup| of_wakeups.get(&wakeup).copied()),
@@ -36,25 +40,34 @@ impl<'a> Handlers<'a> {
             of_wakeups.extend(wakeups.filter_map(|wakeup| Some((wakeup, handler?))));
             of_events.push(handler);
         }
-        Handlers { recording, tape, of_events, of_wakeups }
+        Handlers { recording, tape, first, of_events, of_wakeups }
     }
 
     /// The kinds of imports that each handler has called, with the handler.
     fn imports(&self) -> impl Iterator<Item = (usize, Kind)> {
-        let events = self.of_events.iter().zip(&self.recording.imports);
+        let events = self.of_events.iter().zip(&self.recording.imports[self.first..]);
         let events =
             events.filter_map(|(handler, imports)| Some(((*handler)?, &self.tape.imports[imports.clone()])));
         events.flat_map(|(handler, imports)| imports.iter().map(move |import| (handler, import.kind)))
     }
 
-    /// Whether a handler has changed anything but the guest's memory and its own timers.
-    fn has_effects(&self, handler: usize) -> bool {
-        self.imports().filter(|(caller, _)| *caller == handler).any(|(_, kind)| match kind {
-            Kind::CancelTimer(timer) => self.of_wakeups.get(&Wakeup::Timer(timer)) != Some(&handler),
-            kind => kind.is_effect(),
-        })
+    /// The handlers that wait for one of these wakeups, and have changed nothing but the guest's memory and their own timers.
+    fn without_effects(&self, wakeups: &[Wakeup]) -> BTreeSet<usize> {
+        let mut handlers: BTreeSet<_> =
+            wakeups.iter().filter_map(|it| self.of_wakeups.get(it).copied()).collect();
+        for (handler, kind) in self.imports() {
+            let is_effect = match kind {
+                Kind::CancelTimer(timer) => self.of_wakeups.get(&Wakeup::Timer(timer)) != Some(&handler),
+                kind => kind.is_effect(),
+            };
+            if is_effect {
+                handlers.remove(&handler);
+            }
+        }
+        handlers
     }
 
+    /// It needs the handlers of all events.
     fn omission(&self, handlers: &BTreeSet<usize>) -> Omission {
         let wakeups = self.of_wakeups.iter().filter(|(_, handler)| handlers.contains(handler));
         Omission {
@@ -79,15 +92,21 @@ struct Omission {
 }
 
 impl<E: Environment> Node<E> {
-    fn handlers(&mut self) -> Option<Handlers<'_>> {
-        Some(Handlers::new(self.versions.recording.as_ref()?, self.guest.host().tape.as_ref()?))
+    fn handlers(&mut self, first: usize) -> Option<Handlers<'_>> {
+        Some(Handlers::new(self.versions.recording.as_ref()?, self.guest.host().tape.as_ref()?, first))
+    }
+
+    /// The first event from the index `first` on whose handler [`Node::omit_handler`] could omit.
+    pub(super) fn first_omissible(&mut self, first: usize) -> Option<usize> {
+        let open = self.core().calls.wakeups();
+        self.handlers(first)?.without_effects(&open).pop_first()
     }
 
     /// Omits the handler that waited for `wakeup`, if it has had no effect. Returns its message, which can be delivered again.
     pub(super) fn omit_handler(&mut self, wakeup: Wakeup) -> Option<Event<'static>> {
-        let handlers = self.handlers()?;
-        let handler = handlers.of_wakeups.get(&wakeup).copied().filter(|it| !handlers.has_effects(*it))?;
-        let omission = handlers.omission(&[handler].into());
+        let handlers = self.handlers(0)?;
+        let crashed = Some(handlers.without_effects(&[wakeup])).filter(|it| !it.is_empty())?;
+        let omission = handlers.omission(&crashed);
         self.omit(omission)?.pop()
     }
 
@@ -95,7 +114,7 @@ impl<E: Environment> Node<E> {
     /// operator's consent. Returns whether it succeeded.
     pub(super) fn abandon_handlers(&mut self) -> bool {
         let open = self.core().calls.wakeups();
-        let Some(handlers) = self.handlers() else { return false };
+        let Some(handlers) = self.handlers(0) else { return false };
         let mut waiting: BTreeSet<_> =
             open.iter().filter_map(|it| handlers.of_wakeups.get(it).copied()).collect();
         waiting
@@ -119,6 +138,7 @@ impl<E: Environment> Node<E> {
     fn omit(&mut self, omission: Omission) -> Option<Vec<Event<'static>>> {
         let (recording, tape) =
             self.versions.recording.as_ref()?.without(self.guest.host().tape.as_ref()?, &omission.is_kept);
+        self.standby.replica.take_if(|replica| omission.is_kept[..replica.events].contains(&false));
         let earlier = (
             self.versions.recording.replace(Box::new(recording)),
             self.guest.host().tape.replace(Box::new(tape)),

@@ -35,7 +35,7 @@ pub enum SwapEvent {
     Swapped {
         /// The log's description of the swap.
         text: String,
-        /// Why the host cannot confirm that all of the state arrived.
+        /// The harm that the operator has accepted. In swap model 2, a doubt about the state.
         warning: Option<String>,
     },
     /// The old version keeps running, for this reason.

@@ -5,7 +5,8 @@
 use glomers_protocol::ErrorCode;
 
 use super::super::Node;
-use super::super::calls::{self, CallKind};
+use super::super::backoffs::Identity;
+use super::super::calls::{self, CallKind, Due};
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::recorder::{Kind, Recorder};
@@ -14,6 +15,9 @@ use crate::guest::{Guest, Plugin, Saved};
 
 /// A probe saves the state after each event, so it delivers at most this many.
 const MAX_EVENTS: usize = 256;
+
+/// The least time that passes with each event of an instance that runs ahead. Go checks its sleeps with a much shorter timer.
+const MIN_STEP_NS: u64 = 50_000_000;
 
 /// An ID that no call has, and that every language can hold.
 const UNKNOWN_ID: u64 = 1 << 52;
@@ -81,7 +85,55 @@ fn timeout(call: u64) -> Event<'static> {
     Event::Reply { call, outcome: Err(calls::failure(ErrorCode::TIMEOUT, "no answer in time")) }
 }
 
+/// Lets time pass for a temporary instance until `is_done`: its timers fire, its syncs complete, and its calls time out.
+pub(super) fn run_ahead<E: Environment>(
+    instance: &mut Guest<Recorder<E>>,
+    mut is_done: impl FnMut(&mut Guest<Recorder<E>>) -> bool,
+) {
+    let now_ns = instance.host().core.now_ns;
+    for _ in 0..MAX_EVENTS {
+        let Recorder { core, tape: Some(tape) } = instance.host() else { break };
+        core.calls.open_calls().into_iter().for_each(|(call, _)| core.calls.synced(core.now_ns, call));
+        let Some(due_ns) = core.calls.next_alarm_ns(true) else { break };
+        core.now_ns = due_ns.max(core.now_ns.saturating_add(MIN_STEP_NS));
+        tape.ahead_ns = core.now_ns - now_ns;
+        let event = match core.calls.pop_due(due_ns, true) {
+            Some(Due::Timer(timer)) => Event::Timer(timer),
+            Some(Due::Synced(call)) => Event::Synced(call),
+            Some(Due::Unanswered(call, _)) => timeout(call),
+            None => continue,
+        };
+        if event.deliver(instance).is_err() || is_done(instance) {
+            break;
+        }
+    }
+    instance.host().core.now_ns = now_ns;
+}
+
 impl<E: Environment> Node<E> {
+    /// The first of these calls that an instance of `plugin` with this state does not make by itself.
+    pub(super) fn first_unrepeated(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        mut calls: Vec<Identity>,
+    ) -> Option<Identity> {
+        let mut seen = 0;
+        let mut has_made_all = |instance: &mut Guest<Recorder<E>>| {
+            let imports = instance.host().tape.as_ref().map_or(&[][..], |tape| &tape.imports);
+            calls.retain(|call| imports[seen..].iter().all(|import| import.arguments != call.digest));
+            seen = imports.len();
+            calls.is_empty()
+        };
+        self.with_temporary(plugin, Some(saved), |instance| {
+            if !has_made_all(instance) {
+                run_ahead(instance, has_made_all);
+            }
+            Some(())
+        })?;
+        calls.first().copied()
+    }
+
     /// Whether an instance of `plugin` with this state reacts to the outcome of each open call.
     pub(super) fn takes_over_calls(&mut self, plugin: &Plugin, saved: &Saved) -> bool {
         let outcome = |(call, kind)| if kind == CallKind::Sync { Event::Synced(call) } else { timeout(call) };

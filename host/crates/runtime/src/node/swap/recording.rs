@@ -9,7 +9,8 @@ use super::super::outbox::Mark;
 use super::super::recorder::Tape;
 use super::super::{Node, Phase};
 use super::saving::Protection;
-use crate::guest::{Level, Saved};
+use super::standby::{Replica, Standby};
+use crate::guest::{Level, Saved, Trap};
 
 /// A recording ends when it takes this much memory, not counting the state that it starts from.
 const MAX_BYTES: usize = 64 << 20;
@@ -27,7 +28,9 @@ pub(in crate::node) struct Recording {
     /// The number of events that can have changed the state.
     pub(super) inputs: usize,
     /// The memory of the events and the tape, without inspections.
-    input_bytes: usize,
+    pub(super) input_bytes: usize,
+    /// The time that the guest has spent on them during its probation. It is zero in a simulation.
+    pub(super) work_ns: u64,
     /// The size of the tape after the last event.
     tape_bytes: usize,
 }
@@ -37,7 +40,7 @@ impl Recording {
         // Verification calls `save` directly after `load`.
         let events = start.iter().map(|_| Event::Save).collect();
         let imports = start.iter().map(|_| 0..0).collect();
-        Recording { start, events, imports, inputs: 0, input_bytes: 0, tape_bytes: 0 }
+        Recording { start, events, imports, inputs: 0, input_bytes: 0, work_ns: 0, tape_bytes: 0 }
     }
 
     /// A copy of this recording and its tape, with only the events for which `is_kept` is true.
@@ -60,6 +63,26 @@ impl Recording {
 }
 
 impl<E: Environment> Node<E> {
+    /// Delivers and records an event. If it traps, the node rolls back or ends.
+    #[inline(never)]
+    pub(in crate::node) fn run_recorded(&mut self, event: Event<'_>) -> Result<(), Trap> {
+        let began_ns = self.versions.probation.is_some().then(|| self.environment().now_ns());
+        let mark = self.core().begin_event();
+        let mut outcome = event.deliver(&mut self.guest);
+        if began_ns.is_some() && std::mem::take(&mut self.versions.is_crash_planted) {
+            outcome = Err(Trap::new("a test has planted a crash"));
+        }
+        if let Err(trap) = outcome {
+            return self.recover(mark, trap, event);
+        }
+        self.record(event);
+        if let (Some(began_ns), Some(recording)) = (began_ns, &mut self.versions.recording) {
+            recording.work_ns += self.guest.host().core.environment.now_ns().saturating_sub(began_ns);
+            self.advance_standby();
+        }
+        Ok(())
+    }
+
     /// Records an event that the guest has handled, and ends the probation if it is over.
     pub(in crate::node) fn record(&mut self, event: Event<'_>) {
         let (Some(recording), Some(tape)) = (&mut self.versions.recording, &mut self.guest.host().tape)
@@ -86,6 +109,7 @@ impl<E: Environment> Node<E> {
 
     /// Stops recording, unless the node needs the recording to survive a failed `save` and `is_full` is false.
     pub(super) fn drop_recording(&mut self, is_full: bool) {
+        self.standby = Standby::default();
         if is_full || !matches!(self.versions.protection, Protection::Replay) {
             (self.versions.recording, self.guest.host().tape) = (None, None);
         }
@@ -107,26 +131,53 @@ impl<E: Environment> Node<E> {
 
     /// Replaces the instance with a new one that has repeated all recorded events.
     pub(super) fn replay(&mut self) -> Result<(), String> {
+        let recorded = self.versions.recording.as_ref().map_or(0, |recording| recording.events.len());
+        let Replica { mut guest, position, .. } = self.replay_until(recorded)?;
+        if !guest.host().tape.as_ref().is_some_and(|tape| tape.ends_at(position)) {
+            guest.give_back(&mut self.guest);
+            return Err(replay_failure(DIVERGED));
+        }
+        self.guest = guest;
+        Ok(())
+    }
+
+    /// Repeats the events before the index `end`, in the standby or else in a new instance. The result has the guest's host.
+    pub(super) fn replay_until(&mut self, end: usize) -> Result<Replica<E>, String> {
         debug_assert!(!matches!(self.phase, Phase::Waiting(_)), "only an initialised guest has events");
         let (Some(recording), Some(tape)) = (&self.versions.recording, &mut self.guest.host().tape) else {
             return Err("its events were not recorded".to_owned());
         };
-        tape.begin_replay();
-        let failed = |reason: String| format!("the replay of its events failed: {reason}");
-        let mut copy = self.guest.successor(&self.versions.running).map_err(|trap| failed(trap.reason))?;
-        let replayed = self.start_instance(&mut copy, recording.start.as_deref()).and_then(|()| {
-            recording.events.iter().try_for_each(|event| event.deliver(&mut copy)).map_err(|trap| trap.reason)
+        let standby = self.standby.replica.take();
+        tape.begin_replay(standby.as_ref().map_or(0, |replica| replica.position));
+        let (mut guest, first, started) = match standby {
+            Some(replica) => (replica.guest.borrow_host(&mut self.guest), replica.events, Ok(())),
+            None => match self.guest.successor(&self.versions.running) {
+                Ok(mut guest) => {
+                    let started = self.start_instance(&mut guest, recording.start.as_deref());
+                    (guest, 0, started)
+                }
+                Err(trap) => {
+                    self.guest.host().tape.as_mut().and_then(|tape| tape.end_replay());
+                    return Err(replay_failure(&trap.reason));
+                }
+            },
+        };
+        let replayed = started.and_then(|()| {
+            let mut events = recording.events[first..end].iter();
+            events.try_for_each(|event| event.deliver(&mut guest)).map_err(|trap| trap.reason)
         });
-        let is_exact = copy.host().tape.as_mut().is_some_and(|tape| tape.end_replay());
-        match replayed {
-            Ok(()) if is_exact => {
-                self.guest = copy;
-                Ok(())
-            }
-            replayed => {
-                copy.give_back(&mut self.guest);
-                Err(failed(replayed.err().unwrap_or_else(|| "it behaved differently".to_owned())))
+        match (replayed, guest.host().tape.as_mut().and_then(|tape| tape.end_replay())) {
+            (Ok(()), Some(position)) => Ok(Replica { guest, events: end, position }),
+            (replayed, _) => {
+                guest.give_back(&mut self.guest);
+                Err(replay_failure(replayed.as_ref().err().map_or(DIVERGED, String::as_str)))
             }
         }
     }
+}
+
+const DIVERGED: &str = "it behaved differently";
+
+fn replay_failure(reason: &str) -> String {
+    format!("the replay of its events failed: {reason}")
 }

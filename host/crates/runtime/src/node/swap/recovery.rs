@@ -4,21 +4,52 @@
 //! state to the previous version, which also gets the request that crashed. If that is not safe, the node is degraded: the rebuilt
 //! instance keeps serving, each request that crashes it fails, and a corrected file can take over its state.
 
+use std::sync::Arc;
+
 use glomers_protocol::ErrorCode;
 
 use super::super::Node;
 use super::super::calls::{CallKind, Wakeup};
 use super::super::environment::Environment;
 use super::super::event::Event;
-use super::attempt::Obstacle;
 use super::drain::{Drain, Occasion};
+use super::handover::Direction;
 use super::outcome::{Otherwise, SwapEvent};
+use super::saving::Readiness;
+use super::unfinished::{Findings, Obstacle};
 use crate::guest::{Level, Trap};
 
 /// The delay before a timer or an outcome that crashed is delivered again. It doubles with each crash, up to 64 times this.
 const BACKOFF_NS: u64 = 1_000_000_000;
 
+/// A degraded node restarts its recording whenever that has grown by this much work or memory.
+const RESTART_NS: u64 = 1_000_000_000;
+const RESTART_BYTES: u64 = 2 << 20;
+
 impl<E: Environment> Node<E> {
+    /// Swaps a degraded node's version for itself at an idle moment. Otherwise each further crash would replay more events, and the
+    /// one after the recording is full would end the node.
+    pub(super) fn restart_recording(&mut self) -> Result<(), Trap> {
+        let Some(recording) = &self.versions.recording else { return Ok(()) };
+        let size = (recording.work_ns / RESTART_NS).max(recording.input_bytes as u64 / RESTART_BYTES);
+        let is_idle = !self.core().calls.has_calls()
+            && self.versions.pending.as_ref().is_some_and(|pending| !pending.is_holding());
+        let Some(rollback) = self.rollback().filter(|it| is_idle && size > it.restart_size) else {
+            return Ok(());
+        };
+        rollback.restart_size = size;
+        let Readiness::With(saved) = self.save()? else { return Ok(()) };
+        let running = self.versions.running.clone();
+        if self.obstacle_after_save(&running, &saved)?.is_none()
+            && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, &[]).is_ok()
+        {
+            // The new recording does not start from a state of the previous version.
+            self.versions.baseline = None;
+            self.rollback().expect("it is in progress").restart_size = 0;
+        }
+        Ok(())
+    }
+
     /// Continues after `event` has crashed and was taken back. The rollback exists already.
     pub(super) fn contain(&mut self, now_ns: u64, event: Event<'static>) -> Result<(), Trap> {
         let mut is_stuck = false;
@@ -44,8 +75,7 @@ impl<E: Environment> Node<E> {
             return Ok(());
         }
         if rollback.crashes == 1 || is_degraded {
-            (pending.drain, pending.has_probed, pending.waits_for_timers) =
-                (Drain::holding(now_ns), false, false);
+            (pending.drain, pending.findings) = (Drain::holding(now_ns), Findings::default());
         }
         // A degraded node has waited before, and a stuck one would wait in vain.
         if is_degraded || is_stuck {
@@ -91,7 +121,7 @@ impl<E: Environment> Node<E> {
         let Some(previous) = self.previous_version() else {
             return self.give_up_rollback(now_ns, "its recording is full", false).map(|()| None);
         };
-        if let Some(obstacle) = self.obstacle_before_save(occasion) {
+        if let Some(obstacle) = self.obstacle_before_save(occasion)? {
             return Ok(Some(obstacle));
         }
         let Some(state) = self.current_state()?.transpose() else {
@@ -103,8 +133,12 @@ impl<E: Environment> Node<E> {
             return self.give_up_rollback(now_ns, reason, true).map(|()| None);
         };
         if let Ok((saved, _)) = &state
-            && let Some(obstacle) = self.ignored_calls(&previous, saved)
+            && let Some(obstacle) = self.obstacle_after_save(&previous, saved)?
         {
+            // The retry may wait for the timer that crashed, which fires again only when the node is degraded.
+            if matches!(obstacle, Obstacle::Retry(_)) && self.waits_for_deferred_timer() {
+                return self.give_up_rollback(now_ns, &format!("it {obstacle}"), true).map(|()| None);
+            }
             return Ok(Some(obstacle));
         }
         match self.install_previous(state) {
@@ -114,7 +148,7 @@ impl<E: Environment> Node<E> {
         Ok(None)
     }
 
-    fn waits_for_deferred_timer(&mut self) -> bool {
+    pub(super) fn waits_for_deferred_timer(&mut self) -> bool {
         self.rollback()
             .is_some_and(|rollback| rollback.deferred.iter().any(|it| matches!(it, Event::Timer(_))))
     }
@@ -124,7 +158,7 @@ impl<E: Environment> Node<E> {
         let deferred = self.report_rollback(now_ns, warning);
         let pending = self.pending_since(now_ns);
         let held = std::mem::take(&mut pending.held);
-        (pending.drain, pending.has_probed) = (Drain::holding(now_ns), false);
+        (pending.drain, pending.findings) = (Drain::holding(now_ns), Findings::default());
         if pending.request.is_none() {
             self.versions.pending = None;
         }
@@ -168,6 +202,7 @@ impl<E: Environment> Node<E> {
         for event in std::mem::take(&mut self.rollback().expect("it is in progress").deferred) {
             if let Some(Wakeup::Timer(timer)) = event.wakeup() {
                 self.core().calls.put_timer(timer, later_ns);
+                self.core().calls.backoffs.postpone(now_ns, later_ns);
             } else if let Event::Message { request: Some(request), .. } = event {
                 self.core().fail_request(request, ErrorCode::CRASH, "the plugin crashed on this request");
             }

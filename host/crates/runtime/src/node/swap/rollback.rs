@@ -48,6 +48,8 @@ pub(super) struct Rollback {
     pub degradation: Option<String>,
     /// Whether that reason may end by itself.
     pub can_retry: bool,
+    /// The size of the recording at the last attempt to restart it.
+    pub restart_size: u64,
 }
 
 impl<E: Environment> Node<E> {
@@ -115,6 +117,7 @@ impl<E: Environment> Node<E> {
             needs_replay: true,
             degradation: None,
             can_retry: true,
+            restart_size: 0,
         });
         rollback.needs_replay = true;
         rollback.crashes += 1;

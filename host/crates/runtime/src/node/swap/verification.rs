@@ -2,23 +2,26 @@
 //!
 //! A difference need not be a loss: `load` may advance a clock, or start background work that counts its messages. The outgoing
 //! version therefore loads its own state too, as a control. A difference that the control also shows is harmless unless it erases a
-//! value. So is dropping a field that the outgoing version can restore, if the field is blank or the node returns to an earlier version.
+//! value or resets it to its initial one. So is dropping a field that the outgoing version can restore, if the field is blank or the
+//! node returns to an earlier version.
 
 use rustc_hash::FxHashSet;
 
 use super::super::Node;
 use super::super::environment::Environment;
-use super::comparison::{Loss, losses};
+use super::comparison::{CHANGES, Loss, losses};
 use super::handover::Direction;
 use super::probes::Start;
 use super::saving::SwapModel;
-use crate::guest::{Plugin, Saved};
+use crate::guest::{Level, Plugin, Saved};
 
 /// The number of differences that a message names.
 const MAX_NAMED: usize = 3;
 
 const ADVICE: &str =
     "Keep the old names and types, or increase the state's version and convert the old state";
+
+const BUSY: &str = "the plugin stays busy after `load`";
 
 /// How two states compare.
 pub(super) enum Difference {
@@ -50,9 +53,17 @@ pub(super) fn difference(before: &Saved, after: &Saved, model: SwapModel) -> Dif
     }
 }
 
+/// What the outgoing version does with its own state.
+struct Control {
+    /// How its state differs after `load`, if it can be compared.
+    difference: Option<Difference>,
+    /// Its state after `init`.
+    initial: Option<Saved>,
+}
+
 impl<E: Environment> Node<E> {
     /// Compares the state that the running version saved with the one that the incoming version saved after loading it, unless it
-    /// was busy. Returns a warning if there is a doubt, and an error if the handover must be refused.
+    /// was busy. Returns an error if the handover must be refused. Only swap model 2 returns a warning.
     pub(super) fn verify(
         &mut self,
         incoming: &Plugin,
@@ -61,101 +72,135 @@ impl<E: Environment> Node<E> {
         start: &Start,
         direction: Direction,
     ) -> Result<Option<String>, String> {
-        let Some(resaved) = resaved else {
-            return unverified("the plugin is busy directly after `load`", direction);
-        };
-        let model = self.versions.model;
-        if model != SwapModel::Draining {
+        if self.versions.model != SwapModel::Draining {
             return self.verify_old(saved, resaved, direction);
         }
+        let later = if resaved.is_none() { self.round_trip(incoming, saved) } else { None };
+        match resaved.or(later.as_ref()) {
+            Some(resaved) => self.compare(incoming, saved, resaved, start, direction)?,
+            // A rollback needs certainty, because no operator watches it.
+            None if direction == Direction::Back => {
+                return Err(format!("the state cannot be verified, because {BUSY}"));
+            }
+            None => self.log(Level::Info, &format!("the two states are not compared, because {BUSY}")),
+        }
+        Ok(None)
+    }
+
+    fn compare(
+        &mut self,
+        incoming: &Plugin,
+        saved: &Saved,
+        resaved: &Saved,
+        start: &Start,
+        direction: Direction,
+    ) -> Result<(), String> {
+        let model = self.versions.model;
         // Another version number announces a conversion, which only its author can check.
         if resaved.version != saved.version {
-            return Ok(None);
+            return Ok(());
         }
         let found = difference(saved, resaved, model);
         if matches!(found, Difference::None) {
-            return Ok(None);
+            return Ok(());
         }
         let outgoing = self.versions.running.clone();
-        let control = self.round_trip(&outgoing, saved).map(|control| difference(saved, &control, model));
-        let judge = |found: Difference, after: &Saved| match found {
-            Difference::None => Ok(None),
-            Difference::Losses(found) => {
-                judge_losses(&found, control.as_ref(), start, direction).map(|()| None)
-            }
-            Difference::Bytes => judge_bytes(saved, after, control.as_ref(), direction),
+        let control = Control {
+            difference: self.round_trip(&outgoing, saved).map(|control| difference(saved, &control, model)),
+            initial: self.initial_state(&outgoing),
+        };
+        let judge = |found: &Difference, after: &Saved| match found {
+            Difference::None => Ok(()),
+            Difference::Losses(found) => control.judge_losses(found, after, start, direction),
+            Difference::Bytes => control.judge_bytes(saved, after),
         };
         // A new version that renames a field would otherwise replace an unchanged initial value, such as a balance, with zero.
         let mut earlier = self.versions.probation.iter().flat_map(|probation| &probation.fallbacks);
-        let of_both = control.as_ref().map(Difference::paths).unwrap_or_default();
+        let of_both = control.paths();
         let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
         let may_drop_defaults = earlier.any(|plugin| plugin.digest == incoming.digest)
             || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
-        let verdict = judge(found, resaved);
-        let is_restorable = |again: Saved| judge(difference(saved, &again, model), &again) == Ok(None);
-        if verdict != Ok(None)
-            && may_drop_defaults
-            && self.round_trip(&outgoing, resaved).is_some_and(is_restorable)
-        {
-            return Ok(None);
+        let is_restorable = |again: Saved| judge(&difference(saved, &again, model), &again).is_ok();
+        match judge(&found, resaved) {
+            Err(_) if may_drop_defaults && self.round_trip(&outgoing, resaved).is_some_and(is_restorable) => {
+                Ok(())
+            }
+            verdict => verdict,
         }
-        verdict
     }
 }
 
-/// A rollback needs certainty, because no operator watches it.
-fn unverified(reason: &str, direction: Direction) -> Result<Option<String>, String> {
-    match direction {
-        Direction::Back => Err(format!("the state cannot be verified, because {reason}")),
-        _ => Ok(Some(format!("the state is not verified, because {reason}"))),
+impl Control {
+    fn paths(&self) -> FxHashSet<&str> {
+        self.difference.as_ref().map(Difference::paths).unwrap_or_default()
+    }
+
+    /// A state that is not JSON may change its order. If the control changes it too, it may also change in place or grow, unless it
+    /// becomes the initial state or the changed bytes become zero.
+    fn judge_bytes(&self, saved: &Saved, resaved: &Saved) -> Result<(), String> {
+        let (before, after) = (&saved.bytes, &resaved.bytes);
+        let is_erased = after.len() < before.len()
+            || self.initial.as_ref() == Some(resaved)
+            || before.iter().zip(after).all(|(old, new)| old == new || *new == 0);
+        if is_permutation(before, after) || !is_erased && !matches!(self.difference, Some(Difference::None)) {
+            return Ok(());
+        }
+        Err(change_message(saved, resaved))
+    }
+
+    /// Refuses the differences that the control does not show, and those that erase or reset a value.
+    fn judge_losses(
+        &self,
+        found: &[Loss],
+        after: &Saved,
+        start: &Start,
+        direction: Direction,
+    ) -> Result<(), String> {
+        let of_both = self.paths();
+        let (lost, mut erased): (Vec<&Loss>, Vec<&Loss>) =
+            found.iter().partition(|loss| loss.is_rounding || !of_both.contains(loss.path.as_str()));
+        if !lost.is_empty() {
+            return Err(loss_message(&lost, direction));
+        }
+        let from_initial =
+            self.initial.as_ref().and_then(|initial| losses(&after.bytes, &initial.bytes, true));
+        let changed: Option<FxHashSet<&str>> =
+            from_initial.as_ref().map(|it| it.iter().map(|loss| &*loss.path).collect());
+        let is_initial = |path: &str| {
+            let mut enclosing = path.match_indices(['.', '[']).map(|(end, _)| &path[..end]).chain([path]);
+            changed.as_ref().is_some_and(|changed| !enclosing.any(|it| changed.contains(it)))
+        };
+        // A loop that sends in its first tick also counts that, and clears the flag or the time that made it due.
+        let is_first_tick =
+            |loss: &Loss| start.has_sent && (loss.clears_mark || loss.was_blank && !loss.is_erasure);
+        erased.retain(|loss| (loss.is_erasure || is_initial(&loss.path)) && !is_first_tick(loss));
+        if erased.is_empty() {
+            return Ok(());
+        }
+        Err(format!(
+            "`load` or the start hook erases state, in both versions: {}. Load these values, and initialize them only in \
+             `init`. If a field changes on purpose, begin its saved name with `{CHANGES}`",
+            list(&erased)
+        ))
     }
 }
 
-pub(super) fn judge_bytes(
-    saved: &Saved,
-    resaved: &Saved,
-    control: Option<&Difference>,
-    direction: Direction,
-) -> Result<Option<String>, String> {
-    if !matches!(control, Some(Difference::None)) || is_permutation(&saved.bytes, &resaved.bytes) {
-        return unverified("it is not JSON, and `save` returns other bytes than `load` got", direction);
-    }
-    Err(format!(
+pub(super) fn change_message(saved: &Saved, resaved: &Saved) -> String {
+    format!(
         "the state would change: the {} saved bytes differ from the {} that the new plugin saves after \
          loading them. {ADVICE}",
         saved.bytes.len(),
         resaved.bytes.len()
-    ))
-}
-
-/// Refuses the differences that the control does not show, and those that erase a value.
-fn judge_losses(
-    found: &[Loss],
-    control: Option<&Difference>,
-    start: &Start,
-    direction: Direction,
-) -> Result<(), String> {
-    let of_both = control.map(Difference::paths).unwrap_or_default();
-    let (lost, mut erased): (Vec<&Loss>, Vec<&Loss>) =
-        found.iter().partition(|loss| loss.is_rounding || !of_both.contains(loss.path.as_str()));
-    if !lost.is_empty() {
-        return Err(loss_message(&lost, direction));
-    }
-    // A loop that sends in its first tick also clears the time at which that became due.
-    erased.retain(|loss| loss.is_erasure && !(loss.clears_number && start.has_sent));
-    if erased.is_empty() {
-        return Ok(());
-    }
-    Err(format!(
-        "`load` or the start of background work erases state, in both versions: {}. Initialize these values only in \
-         `init`, or leave them out of the saved state",
-        list(&erased)
-    ))
+    )
 }
 
 pub(super) fn loss_message(lost: &[&Loss], direction: Direction) -> String {
     match direction {
         Direction::Back => format!("state would be lost: {}", list(lost)),
+        _ if lost.iter().all(|loss| loss.is_replacement()) => format!(
+            "the new plugin would lose state: {}. {ADVICE}. If a field changes on purpose, begin its saved name with `{CHANGES}`",
+            list(lost)
+        ),
         _ => format!("the new plugin would lose state: {}. {ADVICE}", list(lost)),
     }
 }
@@ -169,11 +214,37 @@ pub(super) fn list(losses: &[&Loss]) -> String {
 }
 
 /// Whether the bytes differ only in their order, as those of a hash table can.
-fn is_permutation(one: &[u8], other: &[u8]) -> bool {
+pub(super) fn is_permutation(one: &[u8], other: &[u8]) -> bool {
     let counts = |bytes: &[u8]| {
         let mut counts = [0usize; 256];
         bytes.iter().for_each(|byte| counts[usize::from(*byte)] += 1);
         counts
     };
     counts(one) == counts(other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_binary_state_may_change_only_where_its_own_version_changes_it_too() {
+        let saved = |bytes: &[u8]| Saved { version: 1, bytes: bytes.to_vec() };
+        for (after, is_control_same, is_accepted) in [
+            (&[2, 1, 7][..], true, true),
+            (&[1, 2, 8], true, false),
+            (&[1, 2, 8], false, true),
+            (&[1, 0, 7], false, false),
+            (&[1, 3], false, false),
+            (&[9, 9, 9], false, false),
+        ] {
+            let difference = Some(if is_control_same { Difference::None } else { Difference::Bytes });
+            let control = Control { difference, initial: Some(saved(&[9, 9, 9])) };
+            assert_eq!(
+                control.judge_bytes(&saved(&[1, 2, 7]), &saved(after)).is_ok(),
+                is_accepted,
+                "{after:?}"
+            );
+        }
+    }
 }

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use glomers_protocol::Envelope;
+use glomers_test_support::unstable::version_of;
 use serde_json::{Value, json};
 
 use super::super::{
@@ -18,14 +19,8 @@ const LATENCY_MS: u64 = 10;
 
 /// The plugin as the version with this letter. Its source describes them.
 pub fn version(letter: char) -> &'static Plugin {
-    static VERSIONS: LazyLock<[Plugin; 4]> = LazyLock::new(|| {
-        b"ABCD".map(|letter| {
-            let (mut wasm, marker) = (glomers_test_support::plugins::component("idioms"), b"idioms-version=");
-            let position = memchr::memmem::find(&wasm, marker).expect("the plugin has the marker");
-            wasm[position + marker.len()] = letter;
-            load(&wasm)
-        })
-    });
+    static VERSIONS: LazyLock<[Plugin; 4]> =
+        LazyLock::new(|| ['A', 'B', 'C', 'D'].map(|letter| load(&version_of("idioms", letter))));
     &VERSIONS[letter as usize - 'A' as usize]
 }
 

@@ -39,13 +39,17 @@ const OLD_GUEST: &str = include_str!("guest-0.1.0.wat");
 struct World {
     random: u64,
     now_ns: u64,
+    /// The time that passes with each reading of the clock, as if the guest were slow.
+    ns_per_reading: u64,
+    work_ns: u64,
     log: String,
     disk: Memory,
 }
 
 impl Environment for World {
     fn now_ns(&mut self) -> u64 {
-        self.now_ns
+        self.work_ns += self.ns_per_reading;
+        self.now_ns + self.work_ns
     }
 
     fn wall_clock_ns(&mut self) -> u64 {

@@ -139,7 +139,7 @@ fn a_loop_that_no_version_starts_again_refuses_the_swap() {
     cluster.expect_swap('B');
     cluster.ask(json!({"type": "heartbeat"}));
     let began_ms = cluster.now_ms;
-    cluster.expect_refusal('A', "has background work that waits for a timer");
+    cluster.expect_refusal('A', "would not come back: the task from host/tests/plugins/idioms");
     assert!(cluster.now_ms - began_ms < 500, "clients wait only until the timer has fired");
     let heartbeats = cluster.outputs.len();
     cluster.run_until(cluster.now_ms + 1000);
@@ -183,4 +183,47 @@ fn an_override_accepts_only_the_harm_that_was_named() {
         matches!(cluster.swap('B', FORCED), SwapEvent::Refused(reason) if reason.contains("erases state"))
     );
     cluster.expect_forced('B');
+}
+
+#[test]
+fn a_rollback_after_much_work_replays_only_the_last_events() {
+    for through in ["sleep", "read", "sync"] {
+        let mut cluster = counting(&[("crash", "transfer")]);
+        cluster.expect_swap('B');
+        cluster.nodes[0].environment().ns_per_reading = 2_000_000;
+        for at_ms in 0..500 {
+            cluster.request_at(cluster.now_ms + at_ms, 0, json!({"type": "add"}));
+        }
+        let transfer =
+            cluster.request_at(cluster.now_ms + 490, 0, json!({"type": "transfer", "through": through}));
+        cluster.run_until(cluster.now_ms + 489);
+        assert!(cluster.nodes[0].events_to_replay() < 20, "{}", cluster.nodes[0].events_to_replay());
+        cluster.run_until(cluster.now_ms + 1000);
+        assert_eq!(cluster.replies[&transfer].1["type"], "ok");
+        cluster.expect_version('A', false);
+        assert_eq!((cluster.read(), cluster.deposits.values().sum::<u64>()), ([501, 1], 501), "{through}");
+    }
+}
+
+#[test]
+fn a_degraded_node_survives_more_events_than_a_recording_holds() {
+    let mut cluster = counting(&[("crash", "add")]);
+    cluster.expect_swap('D');
+    cluster.read();
+    let large = json!({"type": "read", "padding": "x".repeat(4 << 20)});
+    for _ in 0..20 {
+        assert_eq!(cluster.ask(json!({"type": "add"}))["code"], 13);
+        assert_eq!(cluster.ask(large.clone())["count"], 1);
+    }
+    cluster.expect_version('D', true);
+    cluster.expect_swap('C');
+    assert_eq!(cluster.read(), [1, 0]);
+}
+
+#[test]
+fn a_plugin_that_is_busy_after_load_is_compared_when_it_is_idle() {
+    let mut cluster = counting(&[("start", "busy")]);
+    cluster.expect_swap('B');
+    assert!(!cluster.nodes[0].environment().log.contains("not compared"));
+    counting(&[("start", "busy-and-clears-count")]).expect_refusal('B', "`count` changes from 1 to 0");
 }

@@ -1,0 +1,203 @@
+//! Finds the unfinished work that a swap would end although `save` is ready: open calls, retries and tasks.
+//!
+//! Each is harmless if the next instance takes it over. Finding that out costs a `load`, so the node remembers a negative result and
+//! then only watches for that work to end.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use glomers_protocol::quote;
+
+use super::super::Node;
+use super::super::backoffs::Identity;
+use super::super::core::Core;
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::drain::{Occasion, PATIENCE_NS};
+use crate::guest::{Plugin, Saved, Task, Trap};
+
+/// The number of tasks that a message names.
+const MAX_NAMED: usize = 3;
+
+const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
+
+/// Why the guest cannot be replaced yet.
+pub(super) enum Obstacle {
+    /// `save` says so.
+    Busy,
+    /// Calls are open that the next version would ignore. The text names their destinations.
+    Calls(String),
+    /// A call to this destination has failed, and the next version would not repeat it.
+    Retry(String),
+    /// The next version would not start these tasks again.
+    Tasks(String),
+    /// Timers are pending that the next version would neither take over nor replace.
+    Timers,
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Obstacle::Busy => write!(f, "was still busy after {} s", PATIENCE_NS / 1_000_000_000),
+            Obstacle::Calls(destinations) => write!(f, "is still waiting for {destinations}"),
+            Obstacle::Retry(dest) => {
+                write!(f, "may be about to retry a failed call to {dest}, which is not in its saved state")
+            }
+            Obstacle::Tasks(names) => {
+                write!(f, "has background work that would not come back: {names}; {START_HOOK}")
+            }
+            Obstacle::Timers => {
+                write!(f, "has background work that waits for a timer and would not come back; {START_HOOK}")
+            }
+        }
+    }
+}
+
+/// What the probes of one swap have found out about the next version.
+#[derive(Default)]
+pub(super) struct Findings {
+    /// Whether it ignores some open calls.
+    ignores_calls: bool,
+    /// Whether it drops the pending timers.
+    pub drops_timers: bool,
+    /// The digest of a failed call that it does not repeat.
+    unrepeated: Option<u64>,
+    /// The number of tasks that it starts, if that is too few.
+    restarted_tasks: Option<usize>,
+}
+
+impl<E: Environment> Node<E> {
+    /// An obstacle that is known without the state. Open calls are probed once early, and again at the deadline.
+    pub(super) fn obstacle_before_save(&mut self, occasion: Occasion) -> Result<Option<Obstacle>, Trap> {
+        let Some(pending) = &self.versions.pending else { return Ok(None) };
+        let Findings { ignores_calls, drops_timers, unrepeated, restarted_tasks } = pending.findings;
+        if drops_timers && self.core().calls.has_timers() {
+            return Ok(Some(Obstacle::Timers));
+        }
+        if let Some(restarted) = restarted_tasks {
+            let tasks = self.tasks()?;
+            if let Some(names) = names_of(&tasks).filter(|_| tasks.len() > restarted) {
+                return Ok(Some(Obstacle::Tasks(names)));
+            }
+        }
+        let may_probe = occasion == Occasion::Deadline || occasion == Occasion::EndOfWindow && !ignores_calls;
+        let retry = self.expected_retries().into_iter().find(|call| Some(call.digest) == unrepeated);
+        Ok(self.calls_obstacle().or(retry.map(|call| self.retry_obstacle(call))).filter(|_| !may_probe))
+    }
+
+    /// The work that `plugin` would not take over with this state.
+    pub(super) fn obstacle_after_save(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+    ) -> Result<Option<Obstacle>, Trap> {
+        if let Some(obstacle) = self.calls_obstacle() {
+            self.findings().ignores_calls = true;
+            if !self.takes_over_calls(plugin, saved) {
+                return Ok(Some(obstacle));
+            }
+        }
+        if let Some(obstacle) = self.lost_tasks(plugin, saved)? {
+            return Ok(Some(obstacle));
+        }
+        // A new version may change its messages. It is enough that the old one finds their data in the state.
+        let (retries, running) = (self.expected_retries(), self.versions.running.clone());
+        let unrepeated =
+            if retries.is_empty() { None } else { self.first_unrepeated(&running, saved, retries) };
+        self.findings().unrepeated = unrepeated.map(|call| call.digest);
+        Ok(unrepeated.map(|call| self.retry_obstacle(call)))
+    }
+
+    /// Compares the number of tasks. If the running version does start them all again, the next one drops them on purpose.
+    fn lost_tasks(&mut self, plugin: &Plugin, saved: &Saved) -> Result<Option<Obstacle>, Trap> {
+        let tasks = self.tasks()?;
+        let Some(names) = names_of(&tasks) else { return Ok(None) };
+        let mut restarted = 0;
+        for version in [&self.versions.running.clone(), plugin] {
+            // If `load` fails, the handover reports that.
+            let count =
+                self.with_temporary(version, Some(saved), |instance| Some(instance.tasks().ok()?.len()));
+            restarted = restarted.max(count.unwrap_or(usize::MAX));
+            if restarted >= tasks.len() {
+                return Ok(None);
+            }
+        }
+        self.findings().restarted_tasks = Some(restarted);
+        self.wait_only_for_timers();
+        Ok(Some(Obstacle::Tasks(names)))
+    }
+
+    /// Background work may never end, so clients wait only until each pending timer has fired once.
+    pub(super) fn wait_only_for_timers(&mut self) {
+        let now_ns = self.core().now_ns;
+        let last_timer_ns = self.core().calls.last_timer_ns().unwrap_or(now_ns);
+        self.pending_since(now_ns).drain.wait_only_until(now_ns, last_timer_ns);
+    }
+
+    /// Describes an obstacle, with the tasks that keep `save` busy.
+    pub(super) fn describe(&mut self, obstacle: &Obstacle) -> Result<String, Trap> {
+        let names = if matches!(obstacle, Obstacle::Busy | Obstacle::Calls(_)) {
+            names_of(&self.tasks()?)
+        } else {
+            None
+        };
+        Ok(match (names, obstacle) {
+            (Some(names), Obstacle::Busy) => {
+                format!("{obstacle} with {names}; if that never ends, {START_HOOK}")
+            }
+            (Some(names), _) => format!("{obstacle}, in {names}"),
+            (None, _) => obstacle.to_string(),
+        })
+    }
+
+    pub(super) fn calls_obstacle(&mut self) -> Option<Obstacle> {
+        self.core().calls.describe_open().map(Obstacle::Calls)
+    }
+
+    fn expected_retries(&mut self) -> Vec<Identity> {
+        let has_crashed_timer = self.waits_for_deferred_timer();
+        let Core { calls, now_ns, .. } = self.core();
+        // The guest's time stands still while a timer is overdue.
+        let guest_ns =
+            calls.first_timer_ns().or(has_crashed_timer.then_some(*now_ns)).map(|it| it.min(*now_ns));
+        guest_ns.map_or(Vec::new(), |guest_ns| calls.backoffs.expected(guest_ns).collect())
+    }
+
+    fn retry_obstacle(&mut self, call: Identity) -> Obstacle {
+        Obstacle::Retry(quote(self.core().calls.destination(call)))
+    }
+
+    pub(super) fn findings(&mut self) -> &mut Findings {
+        &mut self.versions.pending.as_mut().expect("a swap or a rollback waits").findings
+    }
+
+    /// Asks the running guest. A trap ends the node, unless it can rebuild the instance.
+    fn tasks(&mut self) -> Result<Vec<Task>, Trap> {
+        if !self.guest.lists_tasks() || self.rollback().is_some_and(|rollback| rollback.needs_replay) {
+            return Ok(Vec::new());
+        }
+        let mark = self.core().begin_event();
+        match self.guest.tasks() {
+            Ok(tasks) => {
+                self.record(Event::ListTasks);
+                Ok(tasks)
+            }
+            Err(trap) => self.restore_instance(mark).map(|()| Vec::new()).map_err(|_| self.die(mark, trap)),
+        }
+    }
+}
+
+/// Names the tasks that are not from the start hook, if there are any.
+fn names_of(tasks: &[Task]) -> Option<String> {
+    let mut counts = BTreeMap::<&str, usize>::new();
+    for task in tasks.iter().filter(|task| !task.is_from_start) {
+        *counts.entry(&task.name).or_default() += 1;
+    }
+    let describe = |(name, count): (&&str, &usize)| match count {
+        1 => quote(name),
+        _ => format!("{} ({count} times)", quote(name)),
+    };
+    let mut names: Vec<String> = counts.iter().take(MAX_NAMED).map(describe).collect();
+    names.extend((counts.len() > MAX_NAMED).then(|| "and more".to_owned()));
+    (!names.is_empty()).then(|| names.join(", "))
+}
