@@ -10,8 +10,10 @@ use std::{fs, io};
 
 use blake3::Hash;
 use glomers_protocol::file_name;
-use glomers_runtime::guest::Level;
-use glomers_runtime::node::{Environment, Node, Otherwise, known_versions, running_version};
+use glomers_runtime::guest::{Level, Trap};
+use glomers_runtime::node::{
+    Environment, Node, Otherwise, known_versions, rejected_version, running_version,
+};
 
 use super::environment::Process;
 use super::reload::Reload;
@@ -30,8 +32,7 @@ pub(super) struct Files {
 }
 
 impl Files {
-    pub fn new(contents: &[u8]) -> Files {
-        let hash = blake3::hash(contents);
+    pub fn new(contents: &[u8], hash: Hash) -> Files {
         Files { contents: [(hash, contents.into())].into(), latest: hash, installed: hash, running: hash }
     }
 
@@ -61,13 +62,11 @@ pub(crate) fn restore(node: &mut Node<Process>, reload: &Reload, name: &str) -> 
         }
     };
     let summary = "this plugin file crashed and was rolled back before the restart";
-    let (plugin, contents) = match loaded {
-        Ok(loaded) => loaded,
-        Err(error) => {
-            node.log(Level::Warn, &format!("{summary}, but {} cannot replace it: {error:#}", path.display()));
-            return Ok(());
-        }
-    };
+    let (plugin, contents) = loaded.map_err(|error| {
+        let advice = "correct the plugin file, or delete that copy to run the file anyway";
+        let reason = format!("{summary}, and {} cannot replace it: {error:#}; {advice}", path.display());
+        ("during startup".to_owned(), Trap::new(reason))
+    })?;
     let text = format!(
         "{summary}, so the node runs {}; correct the file, or send SIGHUP to try it again",
         path.display()
@@ -87,11 +86,14 @@ pub(crate) fn record(node: &mut Node<Process>, reload: &Reload) {
         return;
     }
     let (running, mut files) = (running_version(node), reload.files());
-    let Some(files) = files.as_mut().filter(|files| files.running != running) else { return };
-    files.running = running;
-    if running == files.latest {
-        files.installed = running;
+    let Some(files) = files.as_mut() else { return };
+    // A swap and its rollback can both happen between two calls of this function.
+    let has_run = running == files.latest || rejected_version(node) == Some(files.latest);
+    let current = (running, if has_run { files.latest } else { files.installed });
+    if current == (files.running, files.installed) {
+        return;
     }
+    (files.running, files.installed) = current;
     let name = node.id().to_owned();
     let Some(directory) = directory(node, &name).filter(|_| !name.is_empty()) else { return };
     let copy = files.contents.get(&running).filter(|_| running != files.installed);

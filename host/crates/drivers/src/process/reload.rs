@@ -74,8 +74,7 @@ impl Reload {
     /// From now on SIGHUP and SIGUSR2 mean: read the file again. It had these contents. To be called by the node's thread.
     pub fn on_hangup(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
-        let file =
-            File { path: anchored(path), seen: blake3::hash(contents), load: Arc::new(Mutex::new(load)) };
+        let file = File::new(path, contents, load);
         Reload::start(file, contents, reason, reasons, otherwise)
     }
 
@@ -83,8 +82,7 @@ impl Reload {
     pub fn watch(path: &Path, contents: &[u8], load: Load, otherwise: Otherwise) -> Result<Reload> {
         let (reason, reasons) = channel();
         let change = reason.clone();
-        let file =
-            File { path: anchored(path), seen: blake3::hash(contents), load: Arc::new(Mutex::new(load)) };
+        let file = File::new(path, contents, load);
         watch::start(file.path.clone(), move || change.send(Reason::Change).is_ok())
             .with_context(|| format!("cannot watch {}", path.display()))?;
         Reload::start(file, contents, reason, reasons, otherwise)
@@ -98,7 +96,7 @@ impl Reload {
         otherwise: Otherwise,
     ) -> Result<Reload> {
         let mut hangups = Signals::new([SIGHUP, SIGUSR2])?;
-        let (signalled, load) = (reason.clone(), file.load.clone());
+        let (signalled, load, first) = (reason.clone(), file.load.clone(), file.seen);
         thread::Builder::new().name("hangup".into()).spawn(move || {
             for signal in hangups.forever() {
                 if signalled
@@ -126,7 +124,7 @@ impl Reload {
             is_ready,
             reason,
             load,
-            files: Mutex::new(Some(Files::new(contents))),
+            files: Mutex::new(Some(Files::new(contents, first))),
         })
     }
 
@@ -200,6 +198,10 @@ struct File {
 }
 
 impl File {
+    fn new(path: &Path, contents: &[u8], load: Load) -> File {
+        File { path: anchored(path), seen: blake3::hash(contents), load: Arc::new(Mutex::new(load)) }
+    }
+
     /// Compiles every version, for as long as someone wants to know.
     fn follow(mut self, reasons: &Receiver<Reason>, mut announcer: Announcer) {
         while let Ok(reason) = reasons.recv() {
