@@ -1,4 +1,4 @@
-//! Plugins that are swapped under load, one node after the other, while everything else goes wrong too.
+//! Plugins that are swapped under load, while everything else goes wrong too.
 
 use glomers_test_support::promises::Promise;
 use glomers_test_support::runs::{EVERYTHING, Finished, test, test_with};
@@ -176,4 +176,37 @@ fn swaps_are_part_of_what_a_seed_decides() {
         op["f"] == "swap"
     });
     assert!(swapped.count() > 4);
+}
+
+/// The swaps in the history of a run, each with its time in microseconds.
+fn swaps_in(run: &Finished) -> Vec<(u64, String)> {
+    let history = run.file("history.jsonl");
+    let operations =
+        history.lines().map(|line| serde_json::from_str::<Value>(line).expect("an operation is JSON"));
+    let swaps = operations
+        .filter(|op| op["value"].is_object() && matches!(op["f"].as_str(), Some("swap" | "swap-back")));
+    swaps.map(|op| (op["time"].as_u64().unwrap() / 1000, op["f"].as_str().unwrap().to_owned())).collect()
+}
+
+#[test]
+fn swaps_hit_open_calls_and_all_nodes_at_once_and_go_back() {
+    let words = "-w broadcast --plugin broadcast-flood --nemesis swap=broadcast --node-count 3 --latency 20 --time-limit 20 \
+                 --seed 1 --no-report";
+    let run = test(words);
+    assert_eq!(run.status(), 0, "{}", run.stdout());
+    let swaps = swaps_in(&run);
+    assert!(swaps.windows(3).any(|three| three[2].0 - three[0].0 <= 1), "{swaps:?}");
+    let outcomes = run.results()["nodes"]["swaps"].to_string();
+    assert!(
+        outcomes.contains("back to the first plugin, with") && outcomes.contains("ready after 4"),
+        "{outcomes}"
+    );
+
+    let schedule = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&schedule, run.file("schedule.json")).expect("it can be written");
+    let replay = test_with(&["--schedule", schedule.path().to_str().expect("letters"), "--no-report"]);
+    assert_eq!(replay.file("history.jsonl"), run.file("history.jsonl"));
+
+    let released = swaps_in(&test(&format!("{words} --swap-model 2")));
+    assert!(released.len() < swaps.len() && released.iter().all(|swap| swaps.contains(swap)), "{released:?}");
 }

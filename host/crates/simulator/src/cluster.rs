@@ -128,6 +128,9 @@ pub trait Cluster {
     /// starts with what it ran last. `again` swaps a successor for another instance of it.
     fn swap(&mut self, node: usize, again: bool, now_ns: u64);
 
+    /// Swaps a node that runs the successor for its first plugin.
+    fn swap_back(&mut self, _node: usize, _now_ns: u64) {}
+
     /// Hands a message to a node. `id` is the message's number in the journal.
     fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>);
 

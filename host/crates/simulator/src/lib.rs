@@ -185,6 +185,11 @@ impl Test {
         self.strategies != Strategies::default()
     }
 
+    /// Whether the run has the further swaps of swap model 3.
+    pub(crate) fn varies_swaps(&self) -> bool {
+        self.variation.varies_swaps && self.faults.successor().is_some()
+    }
+
     /// Every kind of fault that there may be.
     pub fn all_faults(&self) -> Faults {
         self.faults.and(&self.adversary.faults)

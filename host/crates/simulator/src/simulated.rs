@@ -142,6 +142,8 @@ struct Slot {
     disk: SimulatedDisk,
     /// Whether the successor has taken over. Then the next start is its own.
     runs_successor: bool,
+    /// Whether its last swap was requested back to the first plugin.
+    is_returning: bool,
     /// Whether it starts with the upgrade.
     is_upgraded: bool,
     /// The outcome of a swap that has not been told.
@@ -181,6 +183,11 @@ pub fn set_swap_model(cluster: &mut SimulatedCluster<'_>, model: SwapModel) {
     cluster.swap_model = model;
 }
 
+/// Makes a node's next event during a probation crash, for tests of rollbacks.
+pub fn crash_next_event(cluster: &mut SimulatedCluster<'_>, node: usize) {
+    cluster.nodes[node].node.iter_mut().for_each(glomers_runtime::node::crash_next_event);
+}
+
 impl<'p> SimulatedCluster<'p> {
     /// A cluster of so many nodes, none of them started.
     pub fn new(plugin: &'p Plugin, count: usize, setup: Setup, seed: Seed) -> Self {
@@ -215,6 +222,12 @@ impl<'p> SimulatedCluster<'p> {
         }
     }
 
+    /// The plugin that a node runs unless it has been swapped.
+    fn first_plugin(&self, node: usize) -> &'p Plugin {
+        let upgrade = self.upgrade.filter(|_| self.nodes[node].is_upgraded);
+        upgrade.or(self.initial.get(node).copied().flatten()).unwrap_or(self.plugin)
+    }
+
     /// Runs one event of a node that lives.
     fn event(
         &mut self,
@@ -231,14 +244,16 @@ impl<'p> SimulatedCluster<'p> {
             slot.trap_cause = running.trap_cause();
         }
         while let Some(event) = take_swap_event(running) {
+            let direction = if slot.is_returning { "on the way back to the first plugin, " } else { "" };
             match event {
                 SwapEvent::Swapped { text, warning } => {
-                    (slot.runs_successor, slot.swap) = (true, Some(Ok(text)));
+                    (slot.runs_successor, slot.swap) =
+                        (!slot.is_returning, Some(Ok(direction.to_owned() + &text)));
                     self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
                 }
-                SwapEvent::Refused(reason) => slot.swap = Some(Err(reason)),
+                SwapEvent::Refused(reason) => slot.swap = Some(Err(direction.to_owned() + &reason)),
                 SwapEvent::RolledBack { trap, cause } => {
-                    slot.runs_successor = false;
+                    slot.runs_successor = slot.is_returning;
                     self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
                     self.busy.push(node);
                 }
@@ -264,6 +279,7 @@ fn death(Trap { reason, frames }: Trap) -> Death {
 
 impl Cluster for SimulatedCluster<'_> {
     fn start(&mut self, node: usize, now_ns: u64) {
+        let first = self.first_plugin(node);
         let slot = &mut self.nodes[node];
         let environment = Simulated {
             now_ns,
@@ -284,13 +300,11 @@ impl Cluster for SimulatedCluster<'_> {
         slot.death = None;
         slot.trap_cause = None;
         let successor = self.successor.filter(|_| slot.runs_successor);
-        let upgrade = self.upgrade.filter(|_| slot.is_upgraded);
-        let initial = self.initial.get(node).copied().flatten();
         let protection =
             if self.swap_model == SwapModel::Unverified { Protection::InProcess } else { Protection::Replay };
         let shortage = Watch::start();
         match new_node(
-            successor.or(upgrade).or(initial).unwrap_or(self.plugin),
+            successor.unwrap_or(first),
             environment,
             self.setup.limits,
             timeouts,
@@ -328,8 +342,17 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn swap(&mut self, node: usize, again: bool, now_ns: u64) {
         let (Some(successor), otherwise) = (self.successor, self.setup.otherwise) else { return };
-        if again || !self.nodes[node].runs_successor {
+        let was_returning = std::mem::take(&mut self.nodes[node].is_returning);
+        if again || was_returning || !self.nodes[node].runs_successor {
             self.event(node, now_ns, |running| running.swap(now_ns, successor, otherwise));
+        }
+    }
+
+    fn swap_back(&mut self, node: usize, now_ns: u64) {
+        if self.nodes[node].runs_successor {
+            self.nodes[node].is_returning = true;
+            let first = self.first_plugin(node);
+            self.event(node, now_ns, |running| running.swap(now_ns, first, Otherwise::Refuse));
         }
     }
 

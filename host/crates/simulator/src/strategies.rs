@@ -182,6 +182,9 @@ pub struct Variation {
     /// Whether the run only measures that time, instead of applying a load.
     #[doc(hidden)]
     pub measures_failover: bool,
+    /// Whether swaps also hit open calls and all nodes at once, and return to the first plugin.
+    #[doc(hidden)]
+    pub varies_swaps: bool,
     /// The plugins besides the main one.
     #[cfg(feature = "wasm")]
     pub versions: Versions,

@@ -2,7 +2,7 @@
 //! cannot grow. Such a fault travels in [`Action::Operator`], under a name that no operator action may have.
 
 use super::Action;
-use crate::nemesis::{Fault, FaultAction, Targets, describe_named};
+use crate::nemesis::{Fault, FaultAction, SWAP_BACK, Targets, describe_named};
 
 /// [`check_name`](crate::operator::check_name) rejects the colon.
 const RESERVED: &str = "fault:";
@@ -32,6 +32,7 @@ pub(super) fn decode(name: &str, targets: &Targets) -> Option<FaultAction> {
     let name = name.strip_prefix(RESERVED)?;
     match describe_named(name) {
         Some(row) => row.start_on(targets.clone()),
+        None if name == SWAP_BACK => Some(FaultAction::SwapBack(targets.clone())),
         None => Some(describe_named(name.strip_prefix(STOP)?)?.stop.clone()),
     }
 }

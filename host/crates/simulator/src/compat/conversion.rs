@@ -73,6 +73,7 @@ impl FaultAction {
             FaultAction::KillProcess(_)
             | FaultAction::DamageFile(..)
             | FaultAction::Reset(_)
+            | FaultAction::SwapBack(_)
             | FaultAction::StopReset => carrier::encode(self),
         }
     }

@@ -9,6 +9,7 @@ use rand::RngExt;
 use super::adversary::{Adversary, Load};
 use super::planner::{Fork, Observation, Planner, Steps};
 use super::rounds::Rounds;
+use super::swaps::Swaps;
 use super::{Next, Odds, Passage};
 use crate::Test;
 use crate::disks::Kept;
@@ -24,6 +25,7 @@ pub(super) struct Drawn {
     /// They replace the nemesis and the steady load, until the load ends.
     pub rounds: Option<Rounds>,
     pub adversary: Adversary,
+    swaps: Option<Swaps>,
 }
 
 #[derive(Debug)]
@@ -69,6 +71,7 @@ impl Streams {
 impl Planner for Drawn {
     fn observe(&mut self, now_ns: u64, observation: Observation, steps: &mut Steps) {
         self.adversary.observe(now_ns, observation, steps);
+        self.swaps.iter_mut().for_each(|swaps| swaps.observe(now_ns, observation, steps));
         match &mut self.rounds {
             Some(rounds) => rounds.observe(now_ns, observation, steps),
             None => self.nemesis.observe(now_ns, observation, steps),
@@ -79,6 +82,7 @@ impl Planner for Drawn {
         self.streams = Streams::of(fork.seed, self.streams.turns.len());
         self.adversary.fork(fork);
         self.nemesis.fork(fork);
+        self.swaps.iter_mut().for_each(|swaps| swaps.fork(fork));
         self.rounds.iter_mut().for_each(|rounds| rounds.fork(fork));
     }
 }
@@ -89,14 +93,20 @@ impl Drawn {
         let nemesis = Nemesis::new(&test.faults, test.nemesis_interval_ns, nodes, test.seed)
             .with_operator(Operator::new(&test.variation.actions, &test.faults, nodes), test.seed);
         let rounds = test.variation.rounds.map(|scale_ms| Rounds::new(test, scale_ms));
-        Drawn { nemesis, rounds, adversary: Adversary::of(test), streams: Streams::of(test.seed, nodes) }
+        Drawn {
+            nemesis,
+            rounds,
+            adversary: Adversary::of(test),
+            swaps: Swaps::of(test),
+            streams: Streams::of(test.seed, nodes),
+        }
     }
 
     #[cfg(test)]
     pub fn without_faults(seed: Seed, nodes: usize) -> Drawn {
         let nemesis = Nemesis::new(&crate::nemesis::Faults::default(), 0, nodes, seed);
         let adversary = Adversary::new(Default::default(), nodes, seed);
-        Drawn { nemesis, rounds: None, adversary, streams: Streams::of(seed, nodes) }
+        Drawn { nemesis, rounds: None, adversary, swaps: None, streams: Streams::of(seed, nodes) }
     }
 
     /// Continues the rounds in progress with the choices of `seed`.

@@ -10,6 +10,7 @@ mod drawn;
 pub(crate) mod planner;
 mod rounds;
 mod script;
+mod swaps;
 mod traffic;
 
 use std::ops::RangeInclusive;

@@ -27,6 +27,8 @@ pub(crate) enum Observation {
     Timer(u32),
     /// A node sends a message. `dest` is the receiver if that is a node, and a server is a node or a service.
     Message { node: usize, dest: Option<usize>, is_to_server: bool, shape: u64 },
+    /// A node sends anything, in a run that varies its swaps. A call expects a reply.
+    Output { node: usize, is_call: bool },
     /// A node syncs its disk, so its durable state has changed.
     Sync { node: usize },
     /// A node acknowledges a client's write.

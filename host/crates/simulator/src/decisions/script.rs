@@ -76,7 +76,7 @@ impl Script {
                 Entry::Fault(fault) => {
                     let fault = FaultEpisode::from_released(&fault);
                     let lacks_plugin = match fault.action {
-                        FaultAction::Swap(_) => faults.successor().is_none(),
+                        FaultAction::Swap(_) | FaultAction::SwapBack(_) => faults.successor().is_none(),
                         FaultAction::Upgrade(_) | FaultAction::Rollback(_) => faults.upgrade().is_none(),
                         _ => false,
                     };

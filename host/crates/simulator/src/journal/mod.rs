@@ -47,7 +47,7 @@ pub struct Journal {
     // The fields below are here because `Run` cannot gain a field compatibly.
     /// The cause of each of the run's crashes.
     pub(super) crash_causes: Vec<Option<TrapCause>>,
-    /// The node, the time and the warning of each swap whose state was not verified.
+    /// The node, the time and the warning of each swap whose state was not verified. Only swap model 2 has these.
     pub(super) swap_warnings: Vec<(String, u64, String)>,
     /// What the nodes do not promise, if they are servers.
     pub(super) server: Option<crate::server_profile::ServerProfile>,

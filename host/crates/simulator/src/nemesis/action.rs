@@ -8,6 +8,9 @@ use super::targets::Targets;
 use crate::network::{Links, Partition};
 use crate::random::Probability;
 
+/// The name of [`FaultAction::SwapBack`] in histories and schedules.
+pub(crate) const SWAP_BACK: &str = "swap-back";
+
 /// A fault that begins or ends. Nodes are indices in the cluster's list.
 #[derive(Clone, Debug, PartialEq)]
 pub enum FaultAction {
@@ -59,6 +62,8 @@ pub enum FaultAction {
     Swap(usize),
     /// The same on every node that still runs the first plugin.
     FinishSwap,
+    /// Those of these nodes that run the successor are swapped for their first plugin.
+    SwapBack(Targets),
     /// The fault that this began ends, and others of its kind last. Only a schedule has that.
     End(Box<FaultAction>),
     /// The operator announces the action of this name, which concerns one node.
@@ -124,6 +129,7 @@ impl FaultAction {
             FaultAction::StopSkew => "stop-skew",
             FaultAction::Swap(_) => "swap",
             FaultAction::FinishSwap => "finish-swap",
+            FaultAction::SwapBack(_) => SWAP_BACK,
             FaultAction::KillProcess(_) => Fault::KillProcess.as_str(),
             FaultAction::DamageFile(_, damage) => damage.fault().as_str(),
             FaultAction::Reset(_) => Fault::Reset.as_str(),
@@ -165,7 +171,7 @@ impl FaultAction {
             FaultAction::StartDuplicate(_) | FaultAction::StopDuplicate => Fault::Duplicate,
             FaultAction::StartSlow(_) | FaultAction::StopSlow => Fault::Slow,
             FaultAction::StartSkew(_) | FaultAction::StopSkew => Fault::Skew,
-            FaultAction::Swap(_) | FaultAction::FinishSwap => return None,
+            FaultAction::Swap(_) | FaultAction::FinishSwap | FaultAction::SwapBack(_) => return None,
             FaultAction::KillProcess(_) => Fault::KillProcess,
             FaultAction::DamageFile(_, damage) => damage.fault(),
             FaultAction::Reset(_) | FaultAction::StopReset => Fault::Reset,
@@ -227,6 +233,7 @@ impl FaultAction {
             | FaultAction::Operator(_, targets)
             | FaultAction::Upgrade(targets)
             | FaultAction::Rollback(targets)
+            | FaultAction::SwapBack(targets)
             | FaultAction::KillProcess(targets)
             | FaultAction::DamageFile(targets, _)
             | FaultAction::Reset(targets)
@@ -252,6 +259,7 @@ impl FaultAction {
             FaultAction::Operator(name, _) => FaultAction::Operator(name.clone(), targets),
             FaultAction::Upgrade(_) => FaultAction::Upgrade(targets),
             FaultAction::Rollback(_) => FaultAction::Rollback(targets),
+            FaultAction::SwapBack(_) => FaultAction::SwapBack(targets),
             other => other.clone(),
         }
     }
@@ -311,6 +319,7 @@ impl FaultAction {
             FaultAction::StopSkew => Value::from("clocks-reset"),
             FaultAction::Swap(node) => each(&[*node], "swapping"),
             FaultAction::FinishSwap => each(&all, "swapping"),
+            FaultAction::SwapBack(targets) => each(&targets.nodes, "swapping-back"),
             FaultAction::KillProcess(targets)
             | FaultAction::DamageFile(targets, _)
             | FaultAction::Reset(targets) => each(&targets.nodes, self.f()),

@@ -18,6 +18,7 @@ use super::network::Partition;
 use super::random::{Probability, Seed, Stream, uniform};
 
 pub use crate::compat::{Action, Episode};
+pub(crate) use action::SWAP_BACK;
 pub use action::{FaultAction, FileDamage};
 pub(crate) use description::Start;
 pub use description::{Command, Description, Phrases, Requirement, Storage};

@@ -74,6 +74,7 @@ impl Loop<'_> {
             }),
             FaultAction::Swap(node) => self.swap(node, true),
             FaultAction::FinishSwap => everyone.for_each(|node| self.swap(node, false)),
+            FaultAction::SwapBack(targets) => targets.nodes.iter().for_each(|&node| self.swap_back(node)),
             FaultAction::KillProcess(targets) => targets.nodes.iter().for_each(|&node| {
                 self.kill_process(node);
                 self.collect_outputs(Cause::End);
@@ -182,6 +183,14 @@ impl Loop<'_> {
             *is_swap_due = true;
         } else if state.is_up() && state.is_ready {
             self.turn(node, Cause::Swap, |cluster, world| cluster.swap(node, again, world.now_ns));
+        }
+    }
+
+    /// A node that is down or stopped, or whose last swap is still open, is left as it is.
+    fn swap_back(&mut self, node: usize) {
+        let state = &self.nodes.all[node];
+        if state.life == Life::Up && state.is_ready && state.open_swap.is_none() {
+            self.turn(node, Cause::Swap, |cluster, world| cluster.swap_back(node, world.now_ns));
         }
     }
 

@@ -3,7 +3,7 @@
 
 use glomers_protocol::segment::{Segment, node_of_client};
 use glomers_protocol::services::{Services, kv};
-use glomers_protocol::{json, shape};
+use glomers_protocol::{Body, json, shape};
 use smol_str::SmolStr;
 
 use super::Event;
@@ -39,6 +39,8 @@ pub(super) struct World {
     has_adversary: bool,
     /// Whether the adversary sees messages yet.
     is_ambushing: bool,
+    /// Whether the load has begun in a run that varies its swaps.
+    varies_swaps: bool,
     has_shapes: bool,
     /// The shape of every message, if somebody wants to know.
     pub shapes: Vec<u64>,
@@ -72,6 +74,7 @@ impl World {
             forks: 0,
             has_adversary,
             is_ambushing: false,
+            varies_swaps: false,
             has_shapes: has_adversary || test.inspection.covers || test.variation.rounds.is_some(),
             shapes: Vec::new(),
             services: Services::new(test.lww_replicas, test.lww_merge),
@@ -164,11 +167,18 @@ impl World {
     /// Starts the clock of the load, and the ambushes. Released seeds have no ambushes if their load begins at time 0.
     pub fn begin_load(&mut self, test: &Test) {
         (self.load_began_ns, self.network.is_calm) = (self.now_ns, false);
+        self.varies_swaps = test.varies_swaps();
         self.is_ambushing = self.has_adversary && (self.now_ns > 0 || test.is_search());
     }
 
     fn accept(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
         self.shapes.extend(self.has_shapes.then(|| shape(body)));
+        if self.varies_swaps
+            && let Some(node) = self.network.node(src)
+        {
+            let is_call = Body::scan(body).is_ok_and(|it| it.msg_id.is_some() && it.in_reply_to.is_none());
+            self.notice(Observation::Output { node, is_call });
+        }
         self.journal.send(self.now_ns, src, dest, body)
     }
 

@@ -199,6 +199,7 @@ impl TestSpec {
             .branches
             .extend(self.branch.iter().map(|&(at_ns, seed)| Branch { at_ns, seed: Seed(seed) }));
         variation.branches.sort_by_key(|branch| branch.at_ns);
+        variation.varies_swaps = self.successor().is_some() && !matches!(self.swap_model, Some(1 | 2));
         variation.keeps_in_flight = self.keep_in_flight;
         variation.slow_timers.clone_from(&self.slow_timers);
         Ok(variation)

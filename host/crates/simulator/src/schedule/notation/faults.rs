@@ -1,7 +1,7 @@
 //! Faults as JSON: what can stand in an entry that has `fault`.
 
 use super::{Clock, Names, Written, moment_ns};
-use crate::nemesis::{Fault, FaultAction, FaultEpisode, Share, Skew, Start, Targets, describe};
+use crate::nemesis::{Fault, FaultAction, FaultEpisode, SWAP_BACK, Share, Skew, Start, Targets, describe};
 use crate::network::{Links, Partition};
 use crate::operator;
 use crate::random::Probability;
@@ -16,7 +16,7 @@ fn check_parts(written: &Written) -> Result<(), String> {
         "loss" | "duplicate" => &["until", "probability"],
         "skew" => &["until", "clocks"],
         "corrupt" => &["until", "kind", "nodes", "key"],
-        "swap" | "upgrade" | "rollback" => &["nodes"],
+        "swap" | SWAP_BACK | "upgrade" | "rollback" => &["nodes"],
         _ => &["until", "kind", "nodes"],
     };
     let said = [
@@ -79,6 +79,7 @@ impl Names<'_> {
                     written.kind.as_deref().map(|kind| Partition::named(kind).ok_or("`kind` is unknown"));
                 FaultAction::StartPartition(kind.transpose()?, self.cut(written)?)
             }
+            SWAP_BACK => FaultAction::SwapBack(targets()?),
             "upgrade" => FaultAction::Upgrade(targets()?),
             "rollback" => FaultAction::Rollback(targets()?),
             "corrupt" => FaultAction::Corrupt(targets()?, written.key.unwrap_or_default()),
@@ -104,7 +105,7 @@ impl Names<'_> {
                     let known = Fault::all().filter(|fault| *fault != Fault::OneWay);
                     let known = known.map(Fault::as_str).collect::<Vec<_>>().join(", ");
                     return Err(format!(
-                        "unknown fault `{other}`; expected one of: {known}, swap, upgrade, rollback"
+                        "unknown fault `{other}`; expected one of: {known}, swap, {SWAP_BACK}, upgrade, rollback"
                     ));
                 }
             },
