@@ -2,12 +2,13 @@
  * broadcast in C: a node that hears a value for the first time tells all its neighbours, each of them again and again until
  * it acknowledges. So an acknowledged value reaches every node that stays alive, through partitions and loss.
  *
- * The same algorithm as plugins/broadcast-flood, which says what it costs.
+ * The same algorithm as plugins/broadcast-flood, which says what it costs, and the same state, so the two can be swapped.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "glomers.h"
+#include "migrate.h"
 
 enum { PATIENCE_MS = 1000 };
 
@@ -48,36 +49,30 @@ static bool learn(int64_t value) {
 /* The names of the neighbours: all other nodes until the topology comes. */
 static cJSON *neighbours;
 
-typedef struct {
-    char *neighbour;
-    int64_t value;
-} telling;
+/* The pairs [neighbour, value] that have not been acknowledged. */
+static cJSON *untold;
 
-static void tell(telling *told);
+static void tell(cJSON *pair);
 
-static void on_told(const glomers_outcome *outcome, void *data) {
-    telling *told = data;
+static void on_told(const glomers_outcome *outcome, void *pair) {
     glomers_sometimes(!outcome->ok, "a value has to be told again");
-    if (!outcome->ok) {
-        tell(told);
-        return;
-    }
-    free(told->neighbour);
-    free(told);
+    if (outcome->ok) cJSON_Delete(cJSON_DetachItemViaPointer(untold, pair));
+    else tell(pair);
 }
 
-static void tell(telling *told) {
+static void tell(cJSON *pair) {
     cJSON *body = glomers_body("broadcast");
-    cJSON_AddNumberToObject(body, "message", (double)told->value);
-    glomers_call(told->neighbour, body, PATIENCE_MS, on_told, told);
+    cJSON_AddItemToObject(body, "message", cJSON_Duplicate(cJSON_GetArrayItem(pair, 1), true));
+    glomers_call(cJSON_GetStringValue(cJSON_GetArrayItem(pair, 0)), body, PATIENCE_MS, on_told, pair);
 }
 
 static void begin_to_tell(const char *neighbour, int64_t value) {
     glomers_always(strcmp(neighbour, self->node_id) != 0, "a node tells others, not itself");
-    telling *told = malloc(sizeof *told);
-    if (told == NULL) abort();
-    *told = (telling){strdup(neighbour), value};
-    tell(told);
+    cJSON *pair = cJSON_CreateArray();
+    cJSON_AddItemToArray(pair, cJSON_CreateString(neighbour));
+    cJSON_AddItemToArray(pair, cJSON_CreateNumber((double)value));
+    cJSON_AddItemToArray(untold, pair);
+    tell(pair);
 }
 
 static void tell_all_but(const char *source, int64_t value) {
@@ -109,12 +104,15 @@ static void on_broadcast(const glomers_message *message) {
     glomers_reply(message->request, glomers_body("broadcast_ok"));
 }
 
+static cJSON *list_values(void) {
+    cJSON *list = cJSON_CreateArray();
+    for (size_t i = 0; i < value_count; i++) cJSON_AddItemToArray(list, cJSON_CreateNumber((double)values[i]));
+    return list;
+}
+
 static void on_read(const glomers_message *message) {
     cJSON *answer = glomers_body("read_ok");
-    cJSON *messages = cJSON_AddArrayToObject(answer, "messages");
-    for (size_t i = 0; i < value_count; i++) {
-        cJSON_AddItemToArray(messages, cJSON_CreateNumber((double)values[i]));
-    }
+    cJSON_AddItemToObject(answer, "messages", list_values());
     glomers_reply(message->request, answer);
 }
 
@@ -129,14 +127,14 @@ static cJSON *state(void) {
     cJSON *shown = cJSON_CreateObject();
     cJSON_AddNumberToObject(shown, "values", (double)value_count);
     cJSON_AddItemToObject(shown, "neighbours", cJSON_Duplicate(neighbours, true));
-    cJSON_AddNumberToObject(shown, "unacknowledged", (double)glomers_outstanding());
+    cJSON_AddNumberToObject(shown, "unacknowledged", cJSON_GetArraySize(untold));
     return shown;
 }
 
 GLOMERS_INSPECT(state)
 
 const char *glomers_init(const glomers_context *context) {
-    self = context;
+    untold = cJSON_CreateArray();
     neighbours = cJSON_CreateArray();
     for (size_t i = 0; i < context->node_count; i++) {
         const char *name = context->node_ids[i];
@@ -144,3 +142,35 @@ const char *glomers_init(const glomers_context *context) {
     }
     return NULL;
 }
+
+/* ---- Swapping ---- */
+
+void glomers_on_start(const glomers_context *context) {
+    self = context;
+    cJSON *pair;
+    cJSON_ArrayForEach(pair, untold) tell(pair);
+}
+
+static cJSON *save(void) {
+    cJSON *saved = cJSON_CreateObject();
+    cJSON_AddItemToObject(saved, "values", list_values());
+    cJSON_AddItemToObject(saved, "neighbours", cJSON_Duplicate(neighbours, true));
+    cJSON_AddItemToObject(saved, "untold", cJSON_Duplicate(untold, true));
+    return saved;
+}
+
+static const char *load(const glomers_context *context, uint32_t version, const cJSON *saved) {
+    (void)context;
+    (void)version; /* There has been only one. */
+    neighbours = cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(saved, "neighbours"), true);
+    untold = cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(saved, "untold"), true);
+    if (!cJSON_IsArray(neighbours) || !cJSON_IsArray(untold)) return "its state is not that of a broadcast";
+    const cJSON *value;
+    cJSON_ArrayForEach(value, cJSON_GetObjectItemCaseSensitive(saved, "values")) {
+        if (!glomers_is_safe_integer(value)) return "its state has a value that is not an integer of at most 53 bits";
+        learn((int64_t)value->valuedouble);
+    }
+    return NULL;
+}
+
+GLOMERS_MIGRATION(1, save, load)

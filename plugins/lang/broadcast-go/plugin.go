@@ -42,7 +42,7 @@ func main() {
 	s.Handle("broadcast", s.broadcast)
 	s.Handle("read", s.read)
 	s.Migrate(1, &s.state)
-	s.Background(s.resume)
+	s.OnStart(s.resume)
 	if err := s.Run(); err != nil {
 		log.Fatal(err)
 	}

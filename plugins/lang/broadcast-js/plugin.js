@@ -22,8 +22,12 @@ node.on('init', () => {
   neighbours = node.peers;
 });
 
-async function tell(neighbour, value) {
-  const pair = [neighbour, value];
+node.onStart(() => {
+  for (const pair of untold) tell(pair);
+});
+
+async function tell(pair) {
+  const [neighbour, value] = pair;
   untold.add(pair);
   while (untold.has(pair)) {
     try {
@@ -47,7 +51,7 @@ node.on('broadcast', ({ src, body }) => {
   if (!values.has(value)) {
     values.add(value);
     for (const neighbour of neighbours) {
-      if (neighbour !== src) node.resident(() => tell(neighbour, value));
+      if (neighbour !== src) node.resident(() => tell([neighbour, value]));
     }
   }
   return { type: 'broadcast_ok' };
@@ -63,6 +67,6 @@ node.migrate({
   load(saved) {
     for (const value of saved.values) values.add(value);
     neighbours = saved.neighbours;
-    for (const [neighbour, value] of saved.untold) tell(neighbour, value);
+    for (const pair of saved.untold) untold.add(pair);
   },
 });

@@ -12,10 +12,16 @@ untold: set[tuple[str, int]] = set()
 """What has been sent to whom and not been acknowledged."""
 
 
-@node.on_start
-def start() -> None:
+@node.on_init
+def init() -> None:
     # Until the topology comes.
     neighbours[:] = node.peers
+
+
+@node.on_start
+def start() -> None:
+    for neighbour, value in sorted(untold):
+        node.spawn(tell(neighbour, value))
 
 
 @node.handler("topology")
@@ -67,5 +73,4 @@ def save() -> dict:
 def load(saved: dict) -> None:
     values.update(saved["values"])
     neighbours[:] = saved["neighbours"]
-    for neighbour, value in saved["untold"]:
-        node.spawn(tell(neighbour, value))
+    untold.update((neighbour, value) for neighbour, value in saved["untold"])

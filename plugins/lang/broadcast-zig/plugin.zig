@@ -1,7 +1,7 @@
 //! broadcast in Zig: a node that hears a value for the first time tells all its neighbours, each of them again and again
 //! until it acknowledges. So an acknowledged value reaches every node that stays alive, through partitions and loss.
 //!
-//! The same algorithm as plugins/broadcast-flood, which says what it costs.
+//! The same algorithm as plugins/broadcast-flood, which says what it costs, and the same state, so the two can be swapped.
 
 const std = @import("std");
 
@@ -16,6 +16,11 @@ id: []const u8,
 neighbours: std.ArrayList([]const u8) = .empty,
 /// Each value once, in the order in which they came.
 values: std.array_hash_map.Auto(i64, void) = .empty,
+/// The values that a neighbour has not acknowledged.
+untold: std.ArrayList(Untold) = .empty,
+
+/// A neighbour and a value.
+const Untold = struct { []const u8, i64 };
 
 pub fn init(node: *Node, context: glomers.Context) !void {
     node.* = .{ .id = context.node_id };
@@ -24,11 +29,15 @@ pub fn init(node: *Node, context: glomers.Context) !void {
     }
 }
 
+pub fn onStart(node: *Node, _: glomers.Context) !void {
+    for (node.untold.items) |untold| tell(.{ .node = node, .untold = untold });
+}
+
 pub fn inspect(node: *const Node) glomers.Json {
     return .of(.{
         .values = node.values.count(),
         .neighbours = node.neighbours.items,
-        .unacknowledged = glomers.outstanding(),
+        .unacknowledged = node.untold.items.len,
     });
 }
 
@@ -53,7 +62,8 @@ pub const on = struct {
             for (node.neighbours.items) |neighbour| {
                 glomers.always(!std.mem.eql(u8, neighbour, node.id), "a node tells others, not itself", .{});
                 if (std.mem.eql(u8, neighbour, message.src)) continue;
-                tell(.{ .neighbour = neighbour, .value = value });
+                try node.untold.append(glomers.gpa, .{ neighbour, value });
+                tell(.{ .node = node, .untold = .{ neighbour, value } });
             }
         }
         message.request.reply(.{ .type = "broadcast_ok" });
@@ -65,14 +75,37 @@ pub const on = struct {
 };
 
 /// One value on its way to one neighbour.
-const Telling = struct { neighbour: []const u8, value: i64 };
+const Telling = struct { node: *Node, untold: Untold };
 
 fn tell(telling: Telling) void {
-    const body = .{ .type = "broadcast", .message = telling.value };
-    glomers.call(telling.neighbour, body, patience_ms, telling, onTold);
+    const neighbour, const value = telling.untold;
+    glomers.call(neighbour, .{ .type = "broadcast", .message = value }, patience_ms, telling, onTold);
 }
 
 fn onTold(telling: Telling, outcome: glomers.Outcome) !void {
     glomers.sometimes(outcome == .failed, "a value has to be told again", .{});
-    if (outcome == .failed) tell(telling);
+    if (outcome == .failed) return tell(telling);
+    for (telling.node.untold.items, 0..) |untold, index| {
+        if (untold[1] != telling.untold[1] or !std.mem.eql(u8, untold[0], telling.untold[0])) continue;
+        _ = telling.node.untold.swapRemove(index);
+        return;
+    }
 }
+
+pub const migration = struct {
+    pub const version = 1;
+
+    const Saved = struct { values: []const i64, neighbours: []const []const u8, untold: []const Untold };
+
+    pub fn save(node: *const Node) !?Saved {
+        return .{ .values = node.values.keys(), .neighbours = node.neighbours.items, .untold = node.untold.items };
+    }
+
+    pub fn load(node: *Node, context: glomers.Context, _: u32, state: glomers.Json) !void {
+        const saved = try state.parse(Saved);
+        node.* = .{ .id = context.node_id };
+        for (saved.values) |value| try node.values.put(glomers.gpa, value, {});
+        try node.neighbours.appendSlice(glomers.gpa, saved.neighbours);
+        try node.untold.appendSlice(glomers.gpa, saved.untold);
+    }
+};

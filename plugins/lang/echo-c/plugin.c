@@ -2,8 +2,9 @@
  * echo in C: sends back what each echo carries.
  */
 #include "glomers.h"
+#include "migrate.h"
 
-static unsigned long answered;
+static uint64_t answered;
 
 static cJSON *state(void) {
     cJSON *shown = cJSON_CreateObject();
@@ -29,7 +30,21 @@ static void on_echo(const glomers_message *message) {
 const glomers_handler glomers_handlers[] = {{"echo", on_echo}, {0}};
 
 const char *glomers_init(const glomers_context *context) {
-    glomers_refuse_nul();
     (void)context;
     return NULL;
 }
+
+void glomers_on_start(const glomers_context *context) {
+    (void)context;
+    glomers_refuse_nul();
+}
+
+static cJSON *save(void) { return glomers_create_uint64(answered); }
+
+static const char *load(const glomers_context *context, uint32_t version, const cJSON *saved) {
+    (void)context;
+    (void)version; /* There has been only one. */
+    return glomers_get_uint64(saved, &answered) ? NULL : "its state is not a count";
+}
+
+GLOMERS_MIGRATION(1, save, load)

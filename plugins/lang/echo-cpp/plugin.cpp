@@ -2,6 +2,7 @@
  * echo in C++: sends back what each echo carries.
  */
 #include "glomers.hpp"
+#include "migrate.hpp"
 
 using namespace glomers;
 
@@ -10,6 +11,16 @@ static std::uint64_t answered = 0;
 static json state() { return {{"answered", answered}}; }
 
 GLOMERS_INSPECT(state)
+
+static std::optional<json> save() { return answered; }
+
+static std::string load(const Context &, std::uint32_t /* There has been only one version. */, const json &saved) {
+    if (!saved.is_number_unsigned()) return "its state is not a count";
+    answered = saved.get<std::uint64_t>();
+    return "";
+}
+
+GLOMERS_MIGRATION(1, save, load)
 
 Plugin glomers::plugin() {
     Plugin plugin;

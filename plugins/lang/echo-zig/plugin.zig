@@ -21,3 +21,15 @@ pub const on = struct {
         glomers.reachable("an echo is answered", .{});
     }
 };
+
+pub const migration = struct {
+    pub const version = 1;
+
+    pub fn save(node: *const Node) !?u64 {
+        return node.answered;
+    }
+
+    pub fn load(node: *Node, _: glomers.Context, _: u32, state: glomers.Json) !void {
+        node.* = .{ .answered = try state.parse(u64) };
+    }
+};

@@ -23,15 +23,15 @@ fn main() -> Result<(), Box<dyn Error>> {
             let file = out.join(&name).with_extension("rs");
             fs::write(&file, code)?;
             modules += &format!("#[path = {file:?}]\nmod {name};\n");
-            arms += &format!("        {name:?} => {name}::init(context),\n");
+            arms += &format!("        {name:?} => {name}::NODE,\n");
         }
     }
     let choice = format!(
         "{modules}
-fn init(name: &str, context: Introduction) -> Result<(), String> {{
-    match name {{
-{arms}        _ => Err(format!(\"the guide has no node {{name}}\")),
-    }}
+fn named(name: &str) -> Result<Exports, String> {{
+    Ok(match name {{
+{arms}        _ => return Err(format!(\"the guide has no node {{name}}\")),
+    }})
 }}
 "
     );

@@ -5,8 +5,10 @@
 use std::sync::OnceLock;
 
 use sdk::bindings::inspection::exports::glomers::node::inspect as inspection;
+use sdk::bindings::migration::exports::glomers::node::migrate as migration;
 use sdk::bindings::plugin::exports::glomers::node::{batch, events, expiry, node};
 use sdk::bindings::plugin::glomers::node::types::{Context as Introduction, Failure};
+use sdk::bindings::task_list::exports::glomers::node::tasks;
 use sdk::wasm::Component;
 
 // The chapters say `guest_sdk`, and get the SDK with another `export!`.
@@ -15,24 +17,54 @@ pub use sdk::*;
 
 include!(concat!(env!("OUT_DIR"), "/nodes.rs"));
 
-/// In the place of the component's exports: the entrance to one node.
+/// Replaces the component's exports with the entry points of one node.
 #[macro_export]
 macro_rules! export {
-    ($handler:ty $(, migrate)?) => {
-        pub(super) fn init(context: super::Introduction) -> ::core::result::Result<(), String> {
-            <sdk::wasm::Component<$handler> as super::node::Guest>::init(context)
-        }
+    (@inspect $node:ident $component:ty) => { $node.state = <$component as super::inspection::Guest>::state };
+    (@migrate $node:ident $component:ty) => {
+        $node.save = <$component as super::migration::Guest>::save;
+        $node.load = <$component as super::migration::Guest>::load;
+        $node.pending = <$component as super::tasks::Guest>::pending;
     };
-    ($handler:ty, inspect) => {
-        pub(super) fn init(context: super::Introduction) -> ::core::result::Result<(), String> {
-            super::STATE.get_or_init(|| <sdk::wasm::Component<$handler> as super::inspection::Guest>::state);
-            <sdk::wasm::Component<$handler> as super::node::Guest>::init(context)
-        }
+    ($handler:ty $(, $part:ident)*) => {
+        pub(super) const NODE: super::Exports = {
+            let mut node = super::NO_EXPORTS;
+            node.init = <sdk::wasm::Component<$handler> as super::node::Guest>::init;
+            $(guest_sdk::export!(@$part node sdk::wasm::Component<$handler>);)*
+            node
+        };
     };
 }
 
-/// How the chosen node shows its state, if it does.
-static STATE: OnceLock<fn() -> String> = OnceLock::new();
+/// The exports that depend on a node's type.
+struct Exports {
+    init: fn(Introduction) -> Result<(), String>,
+    state: fn() -> String,
+    save: fn() -> Result<Option<migration::Saved>, String>,
+    load: fn(Introduction, migration::Saved) -> Result<(), String>,
+    pending: fn() -> Vec<tasks::Task>,
+}
+
+const NO_EXPORTS: Exports = Exports {
+    init: |_| Ok(()),
+    state: || "null".to_owned(),
+    save: || Err("this node does not export `migrate`".to_owned()),
+    load: |_, _| Err("this node does not export `migrate`".to_owned()),
+    pending: Vec::new,
+};
+
+static CHOSEN: OnceLock<Exports> = OnceLock::new();
+
+fn choose(context: &mut Introduction) -> Result<&'static Exports, String> {
+    let chosen = context.settings.iter().position(|(key, _)| key == "node");
+    let (_, name) = context.settings.remove(chosen.ok_or("pass --set node=NAME")?);
+    let exports = named(&name)?;
+    Ok(CHOSEN.get_or_init(|| exports))
+}
+
+fn chosen() -> &'static Exports {
+    CHOSEN.get().unwrap_or(&NO_EXPORTS)
+}
 
 /// Whichever node was chosen. Once it has begun, the SDK knows it, and the type says nothing.
 struct Chosen;
@@ -54,9 +86,7 @@ impl sdk::Handler for Chosen {
 
 impl node::Guest for Chosen {
     fn init(mut context: Introduction) -> Result<(), String> {
-        let chosen = context.settings.iter().position(|(key, _)| key == "node");
-        let (_, name) = context.settings.remove(chosen.ok_or("say which: --set node=…")?);
-        init(&name, context)
+        (choose(&mut context)?.init)(context)
     }
 
     fn on_message(message: node::Message) {
@@ -88,9 +118,27 @@ impl expiry::Guest for Chosen {
 
 impl inspection::Guest for Chosen {
     fn state() -> String {
-        STATE.get().map_or_else(|| "null".to_owned(), |state| state())
+        (chosen().state)()
+    }
+}
+
+impl migration::Guest for Chosen {
+    fn save() -> Result<Option<migration::Saved>, String> {
+        (chosen().save)()
+    }
+
+    fn load(mut context: Introduction, saved: migration::Saved) -> Result<(), String> {
+        (choose(&mut context)?.load)(context, saved)
+    }
+}
+
+impl tasks::Guest for Chosen {
+    fn pending() -> Vec<tasks::Task> {
+        (chosen().pending)()
     }
 }
 
 sdk::bindings::plugin::export_plugin!(Chosen with_types_in sdk::bindings::plugin);
 sdk::bindings::inspection::export_inspection!(Chosen with_types_in sdk::bindings::inspection);
+sdk::bindings::migration::export_migration!(Chosen with_types_in sdk::bindings::migration);
+sdk::bindings::task_list::export_task_list!(Chosen with_types_in sdk::bindings::task_list);
