@@ -34,16 +34,17 @@ const TALK: &str = r#"
 ! reachable: somebody else is asked
 "#;
 
-/// A world that stands still.
+/// A world in which time passes only if a test says so.
 #[derive(Default)]
 pub struct Desk {
     /// Assertions, as the host hears of them.
     told: Vec<String>,
+    pub now_ns: u64,
 }
 
 impl Environment for Desk {
     fn now_ns(&mut self) -> u64 {
-        0
+        self.now_ns
     }
 
     fn wall_clock_ns(&mut self) -> u64 {

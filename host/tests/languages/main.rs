@@ -17,6 +17,7 @@ mod handover;
 mod harness;
 mod inspect;
 mod javascript;
+mod life_cycle;
 mod mistakes;
 mod modules;
 mod name;
@@ -36,6 +37,7 @@ mod script_programs;
 mod starters;
 mod state_edits;
 mod support;
+mod swap_sweep;
 mod swaps;
 mod values;
 mod workloads;
@@ -47,24 +49,25 @@ glomers_test_support::prepare_process!();
 /// language's suite.
 macro_rules! each_language {
     ($(#[$attribute:meta])* $check:ident) => {
-        super::each_language!(@test $check rust $(#[$attribute])*);
-        super::each_language!(@other_than_rust $check);
+        crate::each_language!(@test $check rust $(#[$attribute])*);
+        crate::each_language!(@other_than_rust $check);
 
         #[test]
         fn no_language_is_forgotten() {
-            super::support::assert_known(&[&["rust"], OTHER_LANGUAGES].concat());
+            crate::support::assert_known(&[&["rust"], OTHER_LANGUAGES].concat());
         }
     };
     (@other_than_rust $check:ident) => {
-        super::each_language!(
+        crate::each_language!(
             @suites $check
             c "suite: c" cpp "suite: cpp" zig "suite: zig" go "suite: go" js "suite: js" python "suite: python"
         );
     };
     (@suites $check:ident $($language:ident $suite:literal)*) => {
+        #[allow(dead_code)]
         const OTHER_LANGUAGES: &[&str] = &[$(stringify!($language)),*];
 
-        $(super::each_language!(@test $check $language #[ignore = $suite]);)*
+        $(crate::each_language!(@test $check $language #[ignore = $suite]);)*
     };
     (@test $check:ident $language:ident $(#[$attribute:meta])*) => {
         #[test]

@@ -9,10 +9,11 @@ use std::fs;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
 use glomers_runtime::node::{Node, Otherwise, Timeouts};
+use glomers_test_support::root;
 use glomers_toolchains::Language;
 
 use super::handover::Desk;
-use super::support::{host_ok, new_project};
+use super::support::build_source;
 
 super::each_language!(
     #[ignore = "suite: rust"]
@@ -41,24 +42,15 @@ const INIT: &[u8] =
     br#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
 
 fn each_edit_is_carried_or_refused(language: &'static Language) {
-    let (file, source) = match language.name {
-        "rust" => ("src/lib.rs", include_str!("state_edits/rust.txt")),
-        "c" => ("plugin.c", include_str!("state_edits/c.txt")),
-        "cpp" => ("plugin.cpp", include_str!("state_edits/cpp.txt")),
-        "zig" => ("plugin.zig", include_str!("state_edits/zig.txt")),
-        "go" => ("plugin.go", include_str!("state_edits/go.txt")),
-        "js" => ("plugin.js", include_str!("state_edits/js.txt")),
-        _ => ("plugin.py", include_str!("state_edits/python.txt")),
-    };
+    let source =
+        fs::read_to_string(root().join(format!("host/tests/languages/state_edits/{}.txt", language.name)))
+            .unwrap();
     let place = tempfile::tempdir().unwrap();
-    let project = new_project(place.path(), "edits", language.name);
     let sandbox = Sandbox::new().unwrap();
     let [old, new] = [('-', '+'), ('+', '-')].map(|(own, other)| {
         let lines = source.lines().filter(|line| !line.starts_with(other));
         let lines: Vec<_> = lines.map(|line| line.strip_prefix(own).unwrap_or(line)).collect();
-        fs::write(project.join(file), lines.join("\n")).unwrap();
-        host_ok(&project, &["build"]);
-        let wasm = fs::read(project.join("plugins/edits.wasm")).unwrap();
+        let wasm = fs::read(build_source(place.path(), "edits", language, &lines.join("\n"))).unwrap();
         Plugin::load(&sandbox, &Cache::for_user(), &wasm).unwrap()
     });
     for (edit, languages, before, expected) in EDITS {

@@ -1,5 +1,6 @@
 //! Runs `host`, and builds the plugins that the tests of several languages share.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use std::time::Duration;
@@ -41,6 +42,34 @@ pub fn guest(name: &str) -> PathBuf {
 /// The g-counter of a language, likewise.
 pub fn g_counter(language: &str) -> PathBuf {
     guest(&format!("lang/g-counter-{language}"))
+}
+
+/// Builds a starter project whose source is replaced by `text`. Returns its component.
+pub fn build_source(place: &Path, name: &str, language: &Language, text: &str) -> PathBuf {
+    let project =
+        if place.join(name).exists() { place.join(name) } else { new_project(place, name, language.name) };
+    let file = if language.name == "rust" {
+        "src/lib.rs"
+    } else {
+        language.markers.iter().find(|it| it.starts_with("plugin.")).unwrap_or(&"plugin.go")
+    };
+    fs::write(project.join(file), text).unwrap();
+    host_ok(&project, &["build"]);
+    project.join(format!("plugins/{name}.wasm"))
+}
+
+/// A g-counter with the work that surrounds a state: an `init` with an effect, periodic gossip, a lock across a call, and a buffered
+/// flush that retries its batch after a backoff. The request `heartbeat` starts a loop that no start hook starts again.
+pub fn idioms(language: &Language) -> PathBuf {
+    let build = || {
+        let source = root().join(format!("host/tests/languages/idioms/{}.txt", language.name));
+        let place = tempfile::tempdir().unwrap();
+        let built = build_source(place.path(), "idioms", language, &fs::read_to_string(source).unwrap());
+        let kept = scratch().join(format!("idioms-{}.wasm", language.name));
+        fs::copy(built, &kept).unwrap();
+        kept.display().to_string()
+    };
+    once::per_run(&format!("idioms-{}", language.name), build).into()
 }
 
 /// A call of a program in a directory. What cargo compiles there for new projects is kept from one run to the next.

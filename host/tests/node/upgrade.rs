@@ -3,7 +3,6 @@
 use std::fs;
 use std::path::PathBuf;
 
-use glomers_test_support::plugins::component;
 use glomers_test_support::process::{Process, eventually, output};
 use glomers_test_support::servers::{PASSWORD, Servers};
 use glomers_test_support::{tools, unstable};
@@ -65,17 +64,14 @@ impl Cluster {
     }
 }
 
-fn idioms(letter: u8) -> Vec<u8> {
-    let (mut wasm, marker) = (component("idioms"), b"idioms-version=");
-    let position = memchr::memmem::find(&wasm, marker).unwrap() + marker.len();
-    wasm[position] = letter;
-    wasm
+fn idioms(letter: char) -> Vec<u8> {
+    unstable::version_of("idioms", letter)
 }
 
 fn idioms_cluster(program: Found) -> Cluster {
     Cluster::start(
         Servers::start(program, 1),
-        &idioms(b'A'),
+        &idioms('A'),
         &["--set", "start=no-flush", "--set", "crash=add"],
     )
 }
@@ -85,7 +81,7 @@ fn idioms_cluster(program: Found) -> Cluster {
 fn a_check_changes_nothing_and_a_refusal_stops_the_upgrade_until_it_is_forced() {
     let Some(program) = tools::nats() else { return };
     let cluster = idioms_cluster(program);
-    let (old, new) = (idioms(b'A'), idioms(b'C'));
+    let (old, new) = (idioms('A'), idioms('C'));
     assert!(cluster.servers.call("n2", r#"{"type":"add"}"#).1);
     cluster.distribute(&new);
     assert_eq!(cluster.upgrade("--check", 0).matches(": checked: ").count(), 3);
@@ -115,7 +111,7 @@ fn a_check_changes_nothing_and_a_refusal_stops_the_upgrade_until_it_is_forced() 
 fn a_crash_stops_the_upgrade_before_the_next_node() {
     let Some(program) = tools::nats() else { return };
     let cluster = idioms_cluster(program);
-    for (letter, outcome) in [(b'B', "n1: rolled-back"), (b'D', "n1: the plugin is degraded")] {
+    for (letter, outcome) in [('B', "n1: rolled-back"), ('D', "n1: the plugin is degraded")] {
         cluster.distribute(&idioms(letter));
         let mut upgrade =
             Process::start(&mut cluster.servers.host(&["cluster", "upgrade", "--watch-for", "1h"]));
@@ -125,10 +121,10 @@ fn a_crash_stops_the_upgrade_before_the_next_node() {
         }
         let ending = upgrade.wait();
         assert!(ending.status.code() == Some(1) && ending.stderr.contains(outcome), "{}", ending.stderr);
-        assert_eq!(cluster.runs(&idioms(b'A'))[1..], [true; 2]);
+        assert_eq!(cluster.runs(&idioms('A'))[1..], [true; 2]);
     }
     assert!(!output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
-    cluster.distribute(&idioms(b'C'));
+    cluster.distribute(&idioms('C'));
     cluster.upgrade("--watch-for 0s", 0);
     assert!(output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
 }

@@ -2,13 +2,13 @@
 
 /// The plugin as the version with this letter.
 pub fn version(letter: char) -> Vec<u8> {
-    with_version(crate::plugins::component("unstable"), letter)
+    version_of("unstable", letter)
 }
 
-/// Changes the version of a build of the plugin.
-pub fn with_version(mut wasm: Vec<u8>, letter: char) -> Vec<u8> {
-    const MARKER: &[u8] = b"unstable-version=";
-    let position = memchr::memmem::find(&wasm, MARKER).expect("the plugin has the marker") + MARKER.len();
-    wasm[position] = letter as u8;
+/// A test plugin whose source has the marker `NAME-version=A`, with another letter.
+pub fn version_of(name: &str, letter: char) -> Vec<u8> {
+    let (mut wasm, marker) = (crate::plugins::component(name), format!("{name}-version="));
+    let position = memchr::memmem::find(&wasm, marker.as_bytes()).expect("the plugin has the marker");
+    wasm[position + marker.len()] = letter as u8;
     wasm
 }

@@ -129,6 +129,11 @@ impl Handler for State {
         match setting(node, "start").as_str() {
             "no-flush" => return,
             "clears-count" => node.state().count = 0,
+            start @ ("busy" | "busy-and-clears-count") => {
+                node.state().count *= u64::from(start == "busy");
+                let (outer, inner) = (node.clone(), node.clone());
+                node.spawn_resident(async move { outer.spawn(inner.sleep(Duration::from_millis(50))) });
+            }
             "resets-key" => {
                 let write = node.lin_kv().write("key", 0);
                 node.spawn_resident(async move { drop(write.await) });
