@@ -16,9 +16,19 @@ typedef struct {
     bool has_big_integer;
 } glomers_json_profile;
 
+/* The length of the number at the start of a text. Zig's `strspn` would first measure the whole text. */
+static inline size_t glomers_number_length(const char *text, bool only_integer) {
+    const char *end = text;
+    while ((*end >= '0' && *end <= '9') || *end == '-' ||
+           (!only_integer && (*end == '+' || *end == '.' || *end == 'e' || *end == 'E'))) {
+        end++;
+    }
+    return (size_t)(end - text);
+}
+
 static inline bool glomers_is_big_integer(const char *number, size_t length) {
     const char *limit = *number == '-' ? "-9223372036854775808" : "18446744073709551615";
-    if (length < strlen(limit) || strspn(number, "-0123456789") < length) return false;
+    if (length < strlen(limit) || glomers_number_length(number, true) < length) return false;
     return length > strlen(limit) || memcmp(number, limit, length) > 0;
 }
 
@@ -39,7 +49,7 @@ static inline glomers_json_profile glomers_profile_json(const char *text) {
         } else if (*at == ']' || *at == '}') {
             depth--;
         } else if (*at == '-' || (*at >= '0' && *at <= '9')) {
-            size_t length = strspn(at, "+-.0123456789Ee");
+            size_t length = glomers_number_length(at, false);
             profile.has_big_integer |= glomers_is_big_integer(at, length);
             at += length - 1;
         }
