@@ -53,7 +53,8 @@ ci_install_conda_packages() {
 }
 
 ci_install_npm_packages() {
-    ci_has asc || npm install --silent --global --prefix "$ci_programs" assemblyscript@0.28.20
+    ci_has asc || npm install --silent --global --prefix "$ci_programs" assemblyscript@0.28.20 || return
+    ci_has tsc || npm install --silent --global --prefix "$ci_programs" typescript@5.9.3
 }
 
 # These are pinned to Debian 14, but not to versions, because its archive keeps only the current ones.

@@ -3,8 +3,14 @@
  * then is made at the top level of a module, so that the host knows of it although it may never happen.
  */
 import { string } from './arguments.js';
-import { assert, isConnected } from './contract.js';
+import { assert, isConnected, isOutsideHost } from './contract.js';
 import { picture } from './console.js';
+
+/** Reports to the host. In a unit test, a broken assertion throws. */
+function check(kind, name, holds, details) {
+  if (!isOutsideHost) assert.check(kind, name, holds, details);
+  else if (!holds) throw new Error(`broken assertion: ${name} (${details})`);
+}
 
 /** Names of `always` that have held. */
 const held = new Set();
@@ -17,12 +23,12 @@ export function always(holds, name, details) {
   if (holds && held.has(name)) return;
   string(name, 'the name of an assertion');
   if (holds) held.add(name);
-  assert.check('always', name, Boolean(holds), picture(details));
+  check('always', name, Boolean(holds), picture(details));
 }
 
 /** Claims that this line is never reached. */
 export function unreachable(name, details) {
-  assert.check('unreachable', string(name, 'the name of an assertion'), false, picture(details));
+  check('unreachable', string(name, 'the name of an assertion'), false, picture(details));
 }
 
 /** What has to happen at least once in a set of runs. */
@@ -41,7 +47,7 @@ class Expectation {
   meet(details) {
     if (this.#isMet) return;
     this.#isMet = true;
-    assert.check(this.kind, this.name, true, picture(details));
+    check(this.kind, this.name, true, picture(details));
   }
 }
 

@@ -1,36 +1,38 @@
 /*
- * The imports of the contract, wit/node.wit. The top level of every module runs once, while the plugin is built. There is no
- * host then, and using it throws an error that says so.
+ * The imports of the contract, wit/node.wit. There is no host while the plugin is built, which runs the top level of every module,
+ * or when Node.js loads the SDK for a unit test. Using an import then throws an error that says so.
  */
-import nodeAssert from 'glomers:node/assert@0.1.1';
-import nodeDisk from 'glomers:node/disk@0.1.1';
-import nodeHost from 'glomers:node/host@0.1.1';
-import nodeKv from 'glomers:node/kv@0.1.1';
-import nodeOracle from 'glomers:node/oracle@0.1.1';
 
-const building = new Proxy({}, {
+/** @type {any} */
+const absent = new Proxy({}, {
   get(_, name) {
     throw new Error(
-      `top-level code runs during the build and cannot call the host (${name}); move the call into node.on('init', ...)`,
+      isOutsideHost
+        ? `this call (${String(name)}) needs the host; test it with \`host converse\` or \`host test\``
+        : `top-level code runs during the build and cannot call the host (${String(name)}); move the call into node.on('init', ...)`,
     );
   },
 });
 
+/** Whether another runtime has loaded the SDK. */
+export let isOutsideHost = true;
+
 /** Whether the node has started. */
 export let isConnected = false;
 
-export let assert = building;
-export let disk = building;
-export let host = building;
-export let kv = building;
-export let oracle = building;
+export let assert = absent;
+export let disk = absent;
+export let host = absent;
+export let kv = absent;
+export let oracle = absent;
+
+/** The plugin is being built. */
+export function startBuild() {
+  isOutsideHost = false;
+}
 
 /** The node starts: from now on there is a host. */
-export function connect() {
+export function connect(imports) {
   isConnected = true;
-  assert = nodeAssert;
-  disk = nodeDisk;
-  host = nodeHost;
-  kv = nodeKv;
-  oracle = nodeOracle;
+  ({ assert, disk, host, kv, oracle } = imports);
 }

@@ -28,6 +28,7 @@ export class TextDecoder {
     this.ignoreBOM = ignoreBOM;
   }
 
+  /** @param {any} [data] */
   decode(data = new Uint8Array(), { stream = false } = {}) {
     if (stream) throw new TypeError('TextDecoder does not support streaming');
     const bytes = ArrayBuffer.isView(data)

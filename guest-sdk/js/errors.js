@@ -17,7 +17,7 @@ export const ErrorCode = Object.freeze({
 });
 
 const indefinite = [ErrorCode.TIMEOUT, ErrorCode.CRASH];
-const definite = Object.values(ErrorCode).filter((code) => !indefinite.includes(code));
+const definite = Object.values(ErrorCode).filter((code) => indefinite.every((other) => other !== code));
 
 /** What a call is rejected with, and what a handler throws to answer with an error. */
 export class RpcError extends Error {

@@ -1,4 +1,9 @@
 /** The exports of the contract. Each event runs until everything waits for another one. */
+import assert from 'glomers:node/assert@0.1.1';
+import disk from 'glomers:node/disk@0.1.1';
+import host from 'glomers:node/host@0.1.1';
+import kv from 'glomers:node/kv@0.1.1';
+import oracle from 'glomers:node/oracle@0.1.1';
 import { callTasks, settle } from './calls.js';
 import { describe, log } from './console.js';
 import { connect } from './contract.js';
@@ -35,7 +40,7 @@ function reasonOf(error) {
 
 /** Starts the node, which may refuse until it first waits. */
 function begin(work) {
-  connect();
+  connect({ assert, disk, host, kv, oracle });
   warnOfFrozenValues();
   let isStarting = true;
   let refusal;

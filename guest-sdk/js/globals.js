@@ -3,24 +3,30 @@
  * in the bench can be repeated. Loaded before anything else. `Date` already uses the host's clock, through WASI.
  */
 import { console } from './console.js';
-import { host, isConnected } from './contract.js';
+import { host, isConnected, startBuild } from './contract.js';
 import { crypto } from './crypto.js';
-import { TextDecoder, TextEncoder } from './encoding.js';
+import { TextEncoder } from './encoding.js';
 import { record, watchDate } from './frozen.js';
-import { Promise, queueJob } from './promise.js';
-import { clearTimeout, setInterval, setTimeout } from './timers.js';
+import { process } from './process.js';
+import { Promise } from './promise.js';
+import { clearTimeout, queueMicrotask, setImmediate, setInterval, setTimeout } from './timers.js';
+import { fromAsync } from './web/arrays.js';
+import { Buffer } from './web/buffer.js';
+import { TextDecoder } from './web/encodings.js';
+import { URLSearchParams } from './web/query.js';
+import { AbortController, AbortSignal, CustomEvent, Event, EventTarget } from './web/targets.js';
+import { URL } from './web/url.js';
+import { structuredClone } from './web/values.js';
 
+startBuild();
+
+// `globals.d.ts` declares the same names.
 Object.assign(globalThis, {
-  Promise,
-  queueMicrotask: queueJob,
-  console,
-  crypto,
-  TextDecoder,
-  TextEncoder,
-  setTimeout,
-  setInterval,
-  clearTimeout,
-  clearInterval: clearTimeout,
+  ...{ Promise, queueMicrotask, setTimeout, setInterval, setImmediate },
+  ...{ clearTimeout, clearInterval: clearTimeout, clearImmediate: clearTimeout },
+  ...{ AbortController, AbortSignal, CustomEvent, Event, EventTarget },
+  ...{ Buffer, TextDecoder, TextEncoder, URL, URLSearchParams, structuredClone },
+  ...{ console, crypto, process, global: globalThis, self: globalThis },
   performance: { now: () => (isConnected ? host.now() / 1e6 : 0) },
 });
 
@@ -34,6 +40,6 @@ Math.random = () => {
 };
 watchDate();
 
-// These would wait for the engine's own promises, for ever.
-delete Array.fromAsync;
+// The engine's versions of these would wait forever for its own promises.
+Object.defineProperty(Array, 'fromAsync', { value: fromAsync, writable: true, configurable: true });
 delete globalThis.AsyncDisposableStack;

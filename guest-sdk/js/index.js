@@ -20,12 +20,12 @@
  * A call that fails is rejected with an `RpcError`, and a handler that throws one answers with it. Any other
  * uncaught error ends the node, as in Node.js, and so does an unhandled rejection.
  *
- * Beside the language itself there are `console` (to the node's log), `setTimeout` and `setInterval`, `queueMicrotask`,
- * `performance.now`, `TextEncoder` and `TextDecoder`, `crypto.getRandomValues` and `crypto.randomUUID`. Time and random
- * numbers, `Date` and `Math.random` included, come from the host; in the bench they are simulated. Packages from npm are
- * bundled and work if they need no more than this: no Node.js, no network, no files.
+ * `globals.d.ts` lists the globals, and what is missing. `console` writes to the node's log. Time and random numbers, including
+ * `Date` and `Math.random`, come from the host, so the simulator controls them. Packages from npm are bundled, and work if they
+ * need no Node.js module, network or file.
  *
- * If you prefer TypeScript, call the plugin `plugin.ts`. `tsc --noEmit -p jsconfig.json` checks the types, `host build` does not.
+ * For TypeScript, name the plugin `plugin.ts`. `npm run check` checks the types in either language; `host build` does not.
+ * Node.js can load this module for unit tests. A call that needs the host then throws, and so does a broken assertion.
  *
  * What a node must not forget when it crashes belongs on its disk:
  *

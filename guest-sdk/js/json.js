@@ -51,10 +51,10 @@ export function parseState(text, hasOnlyDoubles) {
 /**
  * @param {string} _key
  * @param {unknown} value
- * @param {{ source?: string }} context
+ * @param {{ source?: string }} [context]
  * @returns {unknown}
  */
-function keepNumber(_key, value, { source }) {
+function keepNumber(_key, value, { source } = {}) {
   if (typeof value !== 'number' || source === undefined || String(value) === source) return value;
   return Number.isInteger(value) || !Number.isFinite(value) ? JSON.rawJSON(source) : value;
 }

@@ -12,7 +12,8 @@ export function authored(stack) {
   if (lines === undefined) return stack;
   const frames = [];
   for (const frame of stack.split('\n')) {
-    const [, name, , line] = FRAME.exec(frame) ?? [];
+    const [, name, , digits] = FRAME.exec(frame) ?? [];
+    const line = Number(digits);
     const source = sources[lines[2 * (line - 1)]];
     if (source === undefined) continue;
     const place = `${source}:${lines[2 * line - 1]}`;

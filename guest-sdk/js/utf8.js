@@ -1,5 +1,8 @@
 /* Converts between text and UTF-8. The engine has no TextEncoder, and these functions of it are much faster than a loop. */
 
+// User code may replace the globals.
+const { atob, btoa } = globalThis;
+
 /**
  * @param {string} text
  * @returns {Uint8Array}

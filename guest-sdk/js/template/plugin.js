@@ -21,12 +21,15 @@ node.onStart(() => {});
 
 // Add one handler for each message type. Its return value is the reply. Calls, timers and the key-value services
 // return promises, so a handler that uses them must be an async function.
-node.on('echo', ({ body }) => {
+node.on('echo', echo);
+
+/** It is exported for `plugin.test.js`. */
+export function echo({ body }) {
   if (body.echo === undefined) throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'missing field `echo`');
   heard++;
   hearsMore(heard > 1);
   return { type: 'echo_ok', echo: body.echo };
-});
+}
 
 node.on('count', () => ({ type: 'count_ok', count: ++heard }));
 

@@ -1,7 +1,7 @@
 /** `Buffer`. */
 import { bytesOf, encodingOf, findEncoding, join } from './encodings.js';
 import { checkType, coded, invalidType, outOfRange } from './errors.js';
-import { complete } from './missing.js';
+import { complete } from './platform.js';
 
 /** @type {any} Buffer's methods do not have the types of those that they hide. */
 const Bytes = Uint8Array;

@@ -1,8 +1,7 @@
 /** Conversions between text and bytes, also for text that arrives in pieces. */
-import { decode, encode } from 'glomers:script/system';
-import { TextDecoder as WholeDecoder } from 'glomers:sdk/encoding.js';
+import { TextDecoder as WholeDecoder } from '../encoding.js';
 import { coded, invalidType } from './errors.js';
-import { stop } from './missing.js';
+import { decode, encode, stop } from './platform.js';
 
 /**
  * `incomplete` counts the bytes at the end that cannot be read without the following ones.

@@ -1,8 +1,6 @@
 /** `EventTarget` and `AbortController`. */
-import { now } from 'glomers:script/system';
 import { coded, invalidType } from './errors.js';
-import { nextTick } from './loop.js';
-import { timers } from './timers.js';
+import { nextTick, now, setDeadline } from './platform.js';
 
 /** @typedef {{ listener: any, capture: boolean, once: boolean, isRemoved?: boolean }} Registration */
 
@@ -163,7 +161,7 @@ export class AbortSignal extends EventTarget {
     if (typeof delay !== 'number') throw invalidType('delay', 'of type number');
     if (delay >>> 0 !== delay) throw coded(RangeError, 'ERR_OUT_OF_RANGE', 'The value of "delay" must be an unsigned integer');
     const signal = new AbortSignal(PERMIT);
-    timers.setTimeout(() => abort(signal, new DOMException('The operation was aborted due to timeout', 'TimeoutError')), delay).unref();
+    setDeadline(() => abort(signal, new DOMException('The operation was aborted due to timeout', 'TimeoutError')), delay);
     return signal;
   }
 

@@ -1,6 +1,6 @@
 /** Deep comparison and `structuredClone`. */
 import { bytesOf } from './encodings.js';
-import { refuseOptions } from './missing.js';
+import { refuseOptions } from './platform.js';
 
 /** @param {unknown} value */
 const isObject = (value) => typeof value === 'object' && value !== null;

@@ -195,6 +195,15 @@ fn write(path: PathBuf, text: &str) -> Result<PathBuf> {
 fn template(place: &Place) -> Result<Vec<File>> {
     let mut files = vendored_sdk::project(place, FOLDERS)?;
     vendored_sdk::ignore(&mut files, "/node_modules");
+    if place.workspace.is_none() {
+        // Node.js finds the SDK even before `npm install`, which replaces this package with a link.
+        let manifest = "{ \"name\": \"glomers\", \"type\": \"module\", \"main\": \"index.js\" }\n";
+        for (name, text) in
+            [("package.json", manifest), ("index.js", "export * from '../../glomers/index.js';\n")]
+        {
+            files.push(File { path: Path::new("node_modules/glomers").join(name), text: text.to_owned() });
+        }
+    }
     Ok(files)
 }
 

@@ -44,13 +44,17 @@ pub fn create(path: &Path, language: &Language) -> Result<PathBuf> {
     })
 }
 
+/// The files of the templates that test their echo handler.
+const ECHO_TESTS: [&str; 4] = ["conversation.txt", "plugin.test.js", "plugin_test.go", "test_plugin.py"];
+
 /// Like [`create`], but `own` files, given as path and text, replace those of the template, and its echo tests are left out.
 // Shared with `host new --challenge`; not a stable API.
 #[doc(hidden)]
 pub fn create_with(path: &Path, language: &Language, own: Vec<(&str, String)>) -> Result<PathBuf> {
     create_plugin(path, language, |_, files| {
         let is_replaced = |file: &File| own.iter().any(|(path, _)| file.path == Path::new(path));
-        files.retain(|file| !is_replaced(file) && file.path != Path::new("conversation.txt"));
+        let is_echo_test = |file: &File| ECHO_TESTS.iter().any(|name| file.path == Path::new(name));
+        files.retain(|file| !is_replaced(file) && !is_echo_test(file));
         files.extend(into_files(own));
     })
 }

@@ -30,8 +30,8 @@ pub(super) const LANGUAGE: Language = Language {
 static SHIM: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim");
 static SHIM_V1: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/src/program/javascript/shim-v1");
 
-/// The modules of the plugin SDK that the shim imports.
-const FROM_SDK: &[&str] = &["encoding.js", "places.js", "promise.js", "resident.js", "utf8.js"];
+/// The files and directories of the plugin SDK that the shim imports.
+const FROM_SDK: &[&str] = &["encoding.js", "owner.js", "places.js", "promise.js", "utf8.js", "web"];
 
 /// Nothing runs the jobs of QuickJS's own promises, so code that awaits becomes generators that use the SDK's promises.
 const LOWERING: &[&str] = &[
@@ -73,11 +73,15 @@ pub(super) fn build(source: &Path, model: ProcessModel) -> Result<Program> {
     };
     let mut inputs = [script::inputs(shim, "", "js"), script::inputs(shim, "", "json")].concat();
     let sdk = vendored_sdk::embedded(&["js"])?.into_iter();
-    let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path == Path::new(name)));
+    let sdk = sdk.filter(|file| FROM_SDK.iter().any(|name| file.path.starts_with(name)));
     inputs.extend(sdk.map(|file| {
-        // A plugin dies of an unhandled rejection, but a program may listen for it and continue.
-        let export = if file.path == Path::new("promise.js") { "export { unhandled };" } else { "" };
-        (Path::new("sdk").join(file.path), file.text + export)
+        let text = match file.path.file_name().and_then(|name| name.to_str()) {
+            // A plugin dies of an unhandled rejection, but a program may listen for it and continue.
+            Some("promise.js") => file.text + "export { unhandled };",
+            Some("platform.js") => "export * from '../../platform.js';".to_owned(),
+            _ => file.text,
+        };
+        (Path::new("sdk").join(file.path), text)
     }));
     let commands =
         [(&esbuild, &[SHIM_FLAGS, LOWERING, naming].concat()[..]), (&componentize, COMPONENT_FLAGS)];

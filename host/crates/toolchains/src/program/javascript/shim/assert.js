@@ -1,8 +1,8 @@
 /** The module `assert`. The messages that it generates are shorter than those of Node.js. */
-import { checkType } from './errors.js';
+import { checkType } from 'glomers:sdk/web/errors.js';
 import { inspect } from './inspect.js';
 import { complete } from './missing.js';
-import { isDeepEqual, isLooselyEqual } from './values.js';
+import { isDeepEqual, isLooselyEqual } from 'glomers:sdk/web/values.js';
 
 /** @typedef {(...values: any[]) => unknown} Check */
 

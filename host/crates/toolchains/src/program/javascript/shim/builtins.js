@@ -1,5 +1,6 @@
 /** Makes the built-in objects of QuickJS behave like those of V8. The locale is en-US and the time zone is UTC. */
 import { authored } from 'glomers:sdk/places.js';
+import { fromAsync } from 'glomers:sdk/web/arrays.js';
 import { complete, stop } from './missing.js';
 import { mathRandom } from './random.js';
 
@@ -105,13 +106,6 @@ function patchSort() {
       return Array.from(this).sort(compare);
     },
   });
-}
-
-/** @type {(items: any, map?: Function) => Promise<unknown[]>} The engine's own version needs its own promises. */
-async function fromAsync(items, map) {
-  const all = [];
-  for await (const item of items[Symbol.asyncIterator] ? items : Array.from(items)) all.push(map ? await map(item, all.length) : item);
-  return all;
 }
 
 /** @param {unknown} value The bundler turns the body of an async function into one call of its helper. */

@@ -1,9 +1,9 @@
 /** The module `events`. */
-import { AbortError, checkType, coded, invalidType, outOfRange } from './errors.js';
+import { AbortError, checkType, coded, invalidType, outOfRange } from 'glomers:sdk/web/errors.js';
 import { inspect } from './inspect.js';
 import { nextTick } from './loop.js';
 import { complete } from './missing.js';
-import { EventTarget, registrationsOf } from './targets.js';
+import { EventTarget, registrationsOf } from 'glomers:sdk/web/targets.js';
 
 /** @typedef {((...values: any[]) => any) & { listener?: Function }} Listener */
 /** @typedef {string | symbol} Name */

@@ -3,9 +3,9 @@
  * `fs.js` can run it at once or let other handlers run between the calls.
  */
 import * as files from 'glomers:script/files';
-import { Buffer } from './buffer.js';
-import { bytesOf } from './encodings.js';
-import { checkType, coded, invalidType, outOfRange } from './errors.js';
+import { Buffer } from 'glomers:sdk/web/buffer.js';
+import { bytesOf } from 'glomers:sdk/web/encodings.js';
+import { checkType, coded, invalidType, outOfRange } from 'glomers:sdk/web/errors.js';
 import { complete, refuseOptions, stop } from './missing.js';
 import { path } from './path.js';
 import { mathRandom } from './random.js';

@@ -1,8 +1,8 @@
 /** The modules `fs` and `fs/promises`: the operations of `file-calls.js` in their synchronous, callback and promise forms. */
 import * as files from 'glomers:script/files';
 import { now } from 'glomers:script/system';
-import { Buffer } from './buffer.js';
-import { checkType } from './errors.js';
+import { Buffer } from 'glomers:sdk/web/buffer.js';
+import { checkType } from 'glomers:sdk/web/errors.js';
 import { EventEmitter } from './events.js';
 import { calls, constants, Dirent, optionsOf, Stats } from './file-calls.js';
 import { Alarm, nextTick } from './loop.js';

@@ -1,7 +1,7 @@
 /** The event loop: ticks, promise jobs, alarms, input and immediates, in Node.js's order. */
 import { now, wait } from 'glomers:script/system';
 import { queueJob, runJobs, unhandled } from 'glomers:sdk/promise.js';
-import { checkType } from './errors.js';
+import { checkType } from 'glomers:sdk/web/errors.js';
 
 /** @typedef {(...values: any[]) => unknown} Callback */
 

@@ -1,18 +1,18 @@
 /** The interpreter's export: runs a bundle as `node FILE` would. */
 import { TextEncoder } from 'glomers:sdk/encoding.js';
 import { Promise as QueuedPromise } from 'glomers:sdk/promise.js';
-import { Buffer } from './buffer.js';
+import { Buffer } from 'glomers:sdk/web/buffer.js';
 import { patchBuiltins } from './builtins.js';
 import { console } from './console.js';
-import { TextDecoder } from './encodings.js';
+import { TextDecoder } from 'glomers:sdk/web/encodings.js';
 import { queueMicrotask, runLoop, task } from './loop.js';
 import { complete, stop } from './missing.js';
 import { bundled, pathToFileURL, requireModule, webcrypto } from './modules.js';
 import { performance, process, startProcess } from './process.js';
 import { input } from './stdio.js';
-import { AbortController, AbortSignal, CustomEvent, Event, EventTarget } from './targets.js';
+import { AbortController, AbortSignal, CustomEvent, Event, EventTarget } from 'glomers:sdk/web/targets.js';
 import { timers } from './timers.js';
-import { structuredClone } from './values.js';
+import { structuredClone } from 'glomers:sdk/web/values.js';
 
 Object.assign(globalThis, timers, { queueMicrotask, structuredClone, process, console, performance, crypto: webcrypto });
 Object.assign(globalThis, { global: globalThis, Promise: QueuedPromise, Buffer, TextDecoder, TextEncoder });

@@ -1,9 +1,9 @@
 /** The built-in modules, and `require` for them. */
 import { assert } from './assert.js';
-import { Buffer } from './buffer.js';
+import { Buffer } from 'glomers:sdk/web/buffer.js';
 import { console } from './console.js';
-import { StringDecoder } from './encodings.js';
-import { coded } from './errors.js';
+import { StringDecoder } from 'glomers:sdk/web/encodings.js';
+import { coded } from 'glomers:sdk/web/errors.js';
 import { EventEmitter } from './events.js';
 import { fs, promises } from './fs.js';
 import { complete, missingFunction, NAMES, stop } from './missing.js';

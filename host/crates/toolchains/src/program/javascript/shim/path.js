@@ -1,5 +1,5 @@
 /** The module `path`. The working directory is the root. */
-import { checkType } from './errors.js';
+import { checkType } from 'glomers:sdk/web/errors.js';
 
 /** @param {string} name */
 function checked(name) {

@@ -1,6 +1,6 @@
 /** `process` and `performance`, and the end of a process. */
 import { exit, now } from 'glomers:script/system';
-import { invalidType } from './errors.js';
+import { invalidType } from 'glomers:sdk/web/errors.js';
 import { EventEmitter } from './events.js';
 import { inspect } from './inspect.js';
 import { handlers, nextTick } from './loop.js';

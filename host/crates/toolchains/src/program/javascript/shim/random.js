@@ -1,8 +1,8 @@
 /** `Math.random`, and the random part of the module `crypto`. The seed of the run decides all of it. */
 import { random } from 'glomers:script/system';
-import { Buffer } from './buffer.js';
-import { bytesOf } from './encodings.js';
-import { invalidType, outOfRange } from './errors.js';
+import { Buffer } from 'glomers:sdk/web/buffer.js';
+import { bytesOf } from 'glomers:sdk/web/encodings.js';
+import { invalidType, outOfRange } from 'glomers:sdk/web/errors.js';
 import { timers } from './timers.js';
 
 let words = new Uint32Array(0);

@@ -1,7 +1,7 @@
 /** The modules `readline` and `readline/promises`, for input that is not a terminal. */
 import { now } from 'glomers:script/system';
-import { StringDecoder } from './encodings.js';
-import { AbortError, coded } from './errors.js';
+import { StringDecoder } from 'glomers:sdk/web/encodings.js';
+import { AbortError, coded } from 'glomers:sdk/web/errors.js';
 import { EventEmitter, iterate } from './events.js';
 import { nextTick } from './loop.js';
 import { complete, refuseOptions } from './missing.js';

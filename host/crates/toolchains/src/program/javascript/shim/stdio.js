@@ -1,6 +1,6 @@
 /** The standard streams. They are pipes, as under Maelstrom. */
 import { read, write } from 'glomers:script/files';
-import { Buffer } from './buffer.js';
+import { Buffer } from 'glomers:sdk/web/buffer.js';
 import { nextTick } from './loop.js';
 import { complete } from './missing.js';
 import { READ_SIZE, Readable, Writable } from './streams.js';

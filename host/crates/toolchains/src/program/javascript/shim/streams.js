@@ -1,7 +1,7 @@
 /** Streams of bytes or text. The standard streams and those of files are built on them; the module `stream` is missing. */
-import { Buffer } from './buffer.js';
-import { bytesOf, StringDecoder } from './encodings.js';
-import { AbortError, coded } from './errors.js';
+import { Buffer } from 'glomers:sdk/web/buffer.js';
+import { bytesOf, StringDecoder } from 'glomers:sdk/web/encodings.js';
+import { AbortError, coded } from 'glomers:sdk/web/errors.js';
 import { EventEmitter } from './events.js';
 import { nextTick } from './loop.js';
 

@@ -1,5 +1,5 @@
 /** The modules `timers` and `timers/promises`. */
-import { AbortError, checkType } from './errors.js';
+import { AbortError, checkType } from 'glomers:sdk/web/errors.js';
 import { Alarm, alarms, guarded, immediates } from './loop.js';
 
 /** @typedef {(...values: any[]) => any} Callback */

@@ -1,12 +1,12 @@
 /** The module `util`. */
 import { TextEncoder } from 'glomers:sdk/encoding.js';
 import { isAsyncFunction } from './builtins.js';
-import { TextDecoder } from './encodings.js';
-import { checkType, coded } from './errors.js';
+import { TextDecoder } from 'glomers:sdk/web/encodings.js';
+import { checkType, coded } from 'glomers:sdk/web/errors.js';
 import { format, formatWithOptions, inspect } from './inspect.js';
 import { nextTick } from './loop.js';
 import { complete, stop } from './missing.js';
-import { isDeepEqual } from './values.js';
+import { isDeepEqual } from 'glomers:sdk/web/values.js';
 
 /** @param {any} work A function whose last argument is a callback. */
 function promisify(work) {
