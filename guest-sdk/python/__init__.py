@@ -52,8 +52,12 @@ Three more things help to test a node:
         global value
         value = saved["value"]
 
-Modules are imported when the component is built, and there are no files later: put every `import` at the top. There is no
-node yet either: what needs one, such as its disk, belongs in `on_init`. So do random values and the time: at the top
+Python 3.11 or later can import this package for unit tests. A call that needs the host then raises an error, and so does a broken
+assertion.
+
+The top level of a module runs when the component is built. An `import` inside a function works too, but each node then compiles that
+module, and a third-party package must also be imported at the top. During the build there is no
+node yet: what needs one, such as its disk, belongs in `on_init`. So do random values and the time: at the top
 level they are the same on every node, and a node logs a warning with each line that took one. To use a pure-Python package, list it in
 `requirements.txt` or install it in the project's `.venv`. Python draws its hash seed at build time, so a set of strings may
 have a different order in another build: sort it where the order matters.

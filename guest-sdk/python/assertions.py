@@ -5,10 +5,10 @@ import ast
 from types import ModuleType
 from typing import Any
 
-from wit_world.imports import assert_
-from wit_world.imports.assert_ import Kind
-
 from .body import picture
+from .contract import IS_COMPONENT, assert_
+
+Kind = assert_.Kind
 
 _told: set[tuple[Kind, str]] = set()
 
@@ -38,7 +38,10 @@ def unreachable(name: str, /, **details: Any) -> None:
 
 def _tell(kind: Kind, name: str, holds: bool, details: dict[str, Any]) -> None:
     _told.add((kind, name))
-    assert_.check(kind, name, holds, picture(details or None))
+    if IS_COMPONENT:
+        assert_.check(kind, name, holds, picture(details or None))
+    elif not holds:
+        raise AssertionError(f"broken assertion: {name} ({picture(details)})")
 
 
 _KINDS = {always: Kind.ALWAYS, sometimes: Kind.SOMETIMES, reachable: Kind.REACHABLE, unreachable: Kind.UNREACHABLE}

@@ -6,10 +6,7 @@ from typing import Any
 import componentize_py_runtime
 
 from . import frozen
-
-
-class NotRunning(RuntimeError):
-    """Something needs the host before there is one."""
+from .contract import NotRunning
 
 
 def _refuse(*_: Any) -> Any:

@@ -3,10 +3,8 @@
 import asyncio
 from typing import Any
 
-from componentize_py_types import Ok, Result
-from wit_world.imports import types
-
 from .body import decode
+from .contract import Ok, Result, types
 from .errors import RpcError
 from .loop import loop
 

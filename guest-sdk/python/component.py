@@ -5,7 +5,6 @@ import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-import plugin
 from componentize_py_types import Err, Result
 from wit_world import exports
 from wit_world.exports import migrate, tasks
@@ -18,6 +17,9 @@ from .log import logger, printable
 from .loop import Owner, loop
 from .migration import Refused
 from .node import node
+
+# It comes last, because `building` must watch its top level.
+import plugin  # isort: skip
 
 
 @contextmanager

@@ -3,14 +3,13 @@
 from collections.abc import Callable
 from typing import Any, Self
 
-from componentize_py_types import Err
-from wit_world.imports import disk as host
-from wit_world.imports.disk import Change
-
 from .body import decode, encode
 from .calls import outcome
+from .contract import Err
+from .contract import disk as host
 from .errors import ErrorCode, RpcError
 
+Change = host.Change
 _NO_LIMIT = 2**32 - 1
 
 

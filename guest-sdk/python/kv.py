@@ -2,13 +2,13 @@
 
 from typing import Any
 
-from wit_world.imports import kv
-from wit_world.imports.kv import Store
-
 from .body import encode
 from .calls import DEFAULT_TIMEOUT, outcome
+from .contract import kv
 from .errors import ErrorCode, RpcError
 from .loop import milliseconds
+
+Store = kv.Store
 
 _MISSING: Any = object()
 

@@ -3,10 +3,9 @@
 import logging
 import sys
 
-from wit_world.imports import host
-from wit_world.imports.host import Level
+from .contract import IS_COMPONENT, NotRunning, host
 
-from .building import NotRunning
+Level = host.Level
 
 
 def printable(text: str) -> str:
@@ -41,7 +40,8 @@ def _level(number: int) -> Level:
 logger = logging.getLogger("glomers")
 """The SDK's own."""
 
-logging.basicConfig(level=logging.DEBUG, format="%(message)s", handlers=[HostHandler()])
-# What is printed may hold half a surrogate pair too.
-for _stream in sys.stdout, sys.stderr:
-    _stream.reconfigure(errors="backslashreplace")
+if IS_COMPONENT:
+    logging.basicConfig(level=logging.DEBUG, format="%(message)s", handlers=[HostHandler()])
+    # What is printed may hold half a surrogate pair too.
+    for _stream in sys.stdout, sys.stderr:
+        _stream.reconfigure(errors="backslashreplace")

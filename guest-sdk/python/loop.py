@@ -10,8 +10,7 @@ from enum import Enum, auto
 from math import ceil
 from typing import Any
 
-from wit_world.imports import host
-
+from .contract import IS_COMPONENT, host
 from .log import logger
 
 _MAX_MS = 2**32 - 1
@@ -137,6 +136,7 @@ def _sleep(seconds: float) -> None:
         raise RuntimeError(f"time.sleep cannot wait in a node: write `await asyncio.sleep({seconds})`")
 
 
-time.sleep = _sleep
 loop = HostLoop()
-asyncio._set_running_loop(loop)
+if IS_COMPONENT:
+    time.sleep = _sleep
+    asyncio._set_running_loop(loop)

@@ -5,14 +5,13 @@ import inspect
 from collections.abc import Awaitable, Callable, Coroutine
 from contextvars import copy_context
 from dataclasses import dataclass
-from typing import Any
-
-from wit_world.imports import host, oracle, types
+from typing import Any, TypeVar
 
 from . import frozen
 from .assertions import declare
 from .body import MAX_DEPTH, MAX_STORED_DEPTH, Body, decode, encode_body, picture
 from .calls import DEFAULT_TIMEOUT, outcome
+from .contract import IS_COMPONENT, NotRunning, host, oracle, types
 from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner
@@ -146,6 +145,9 @@ class Node:
     def spawn(self, coroutine: Coroutine[Any, Any, None], *, resident: bool = False) -> asyncio.Task[None]:
         """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged. A swap does not
         wait for one that is resident, because `on_start` or `on_load` starts it again: see `on_save`."""
+        if not IS_COMPONENT:
+            coroutine.close()
+            raise NotRunning("node.spawn needs the host; test it with `host converse` or `host test`")
         context = copy_context()
         if resident and owner.get() is Owner.AWAITED:
             context.run(owner.set, Owner.RESIDENT)
@@ -240,7 +242,10 @@ class Node:
             logger.warning("message from %s dropped: %s", message.src, error)
 
 
-def at_once[F: Callable[..., Any]](place: str, function: F, instead: str = "") -> F:
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+def at_once(place: str, function: F, instead: str = "") -> F:
     """A function that does its work when it is called. Nobody would await a coroutine."""
     if inspect.iscoroutinefunction(function):
         raise TypeError(f"the function of {place} is a coroutine function: write `def`, not `async def`{instead}")

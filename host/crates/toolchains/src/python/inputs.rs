@@ -67,6 +67,20 @@ impl Inputs {
         names.any(|name| name.ends_with("-wasm32-wasi.so") || name == "componentize-py.toml")
     }
 
+    /// The native extension whose import failed, according to this traceback.
+    pub fn native_extension_in(&self, traceback: &str) -> Option<&Path> {
+        let paths = self.project.keys().chain(self.packages.iter().flat_map(Listing::keys));
+        paths.map(PathBuf::as_path).filter(|path| is_native(path)).find(|path| {
+            let parts: Vec<_> = path.iter().filter_map(|part| part.to_str()?.split('.').next()).collect();
+            let Some((name, package)) = parts.split_last() else { return false };
+            traceback.contains(&format!("No module named '{}'", parts.join(".")))
+                || traceback.lines().any(|line| {
+                    line.contains(&format!("cannot import name '{name}' from"))
+                        && line.contains(&format!(" '{}'", package.join(".")))
+                })
+        })
+    }
+
     /// Copies the project to the directory `0` in `work`, and the packages to `1`, `2` and so on.
     pub fn copy_to(&self, work: &Path) -> Result<()> {
         for (path, bytes) in &self.project {

@@ -10,37 +10,31 @@ use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::{self, Outcome};
 
 use super::inputs::Inputs;
-use super::{PYTHON, componentize};
+use super::{PYTHON, SOURCES, componentize};
 use crate::compiler::TOP_LEVEL_LIMIT;
 use crate::component::WHOLE_WORLD;
-use crate::files;
 use crate::tool::Found;
 
 const LOADER: &str = include_str!("loader.py");
 
-/// The loader's module name.
-const MODULE: &str = "_glomers_loader";
-
 /// The key that the loader reads to learn the directories of packages.
 const PACKAGES: &str = "packages";
+
+/// The key that the loader reads to learn the paths of all Python files.
+const SOURCE_PATHS: &str = "sources";
 
 /// Runs the top level of a plugin whose SDK implements the world of this contract.
 pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<Outcome> {
     let contract = format!("{contract}\nworld loader {{ include {WHOLE_WORLD}; {} }}\n", snapshot::EXPORTS);
-    let key = PYTHON.cache_key([tool.version.as_bytes(), contract.as_bytes(), LOADER.as_bytes()]);
+    let key = PYTHON.cache_key([&tool.version, &contract, LOADER, SOURCES].map(str::as_bytes));
     let cache = Cache::for_user();
-    let entry = cache
-        .component_once(&key, || build(tool, &contract))
-        .context("cannot build the Python interpreter")?;
-    let (length, rest) = entry.split_first_chunk().context("the cached interpreter is empty")?;
-    let (library, interpreter) = rest.split_at(u64::from_le_bytes(*length) as usize);
+    let build = || {
+        let work = tempfile::tempdir().context("cannot create a temporary directory")?;
+        componentize(tool, work.path(), "the interpreter", (&contract, "loader"), LOADER, 0)
+    };
+    let interpreter = cache.component_once(&key, build).context("cannot build the Python interpreter")?;
 
     let mut files = BTreeMap::new();
-    let library = String::from_utf8_lossy(library);
-    let mut parts = library.split('\0');
-    while let (Some(path), Some(text)) = (parts.next(), parts.next()) {
-        files.insert(path.to_owned(), Contents::Bytes(text.into()));
-    }
     for (path, bytes) in &inputs.project {
         files.insert(mounted(0, path), Contents::Bytes(bytes.clone()));
     }
@@ -49,17 +43,11 @@ pub(super) fn load(tool: &Found, contract: &str, inputs: &Inputs) -> Result<Outc
             .extend(packages.iter().map(|(path, file)| (mounted(index, path), Contents::File(file.clone()))));
     }
     let roots: String = (1..=inputs.packages.len()).map(|index| format!("/{index} ")).collect();
+    let paths: String =
+        files.keys().filter(|path| path.ends_with(".py")).map(|path| format!("{path}\n")).collect();
+    files.insert(SOURCE_PATHS.to_owned(), Contents::Bytes(paths.into()));
     files.insert(PACKAGES.to_owned(), Contents::Bytes(roots.into()));
-    snapshot::load(&cache, interpreter, Box::new(move |path| read(&files, path)), TOP_LEVEL_LIMIT)
-}
-
-/// The length of the standard library's archive, that archive, and the interpreter.
-fn build(tool: &Found, contract: &str) -> Result<Vec<u8>> {
-    let work = tempfile::tempdir().context("cannot create a temporary directory")?;
-    files::write(&work.path().join(format!("0/{MODULE}.py")), LOADER.as_bytes())?;
-    let interpreter = componentize(tool, work.path(), "the interpreter", (contract, "loader"), MODULE, 0)?;
-    let library = fs::read(work.path().join("0/library")).context("cannot read the standard library")?;
-    Ok([&(library.len() as u64).to_le_bytes()[..], &library, &interpreter].concat())
+    snapshot::load(&cache, &interpreter, Box::new(move |path| read(&files, path)), TOP_LEVEL_LIMIT)
 }
 
 enum Contents {

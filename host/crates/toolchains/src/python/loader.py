@@ -7,31 +7,28 @@ must open no file and no stream, because their handles would not survive: it get
 import gc
 import importlib
 import linecache
-import os
 import pkgutil
 import random
 import sys
 import traceback
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
-from importlib.util import decode_source, spec_from_file_location
+from importlib.machinery import PathFinder
+from importlib.util import decode_source
 from types import TracebackType
 from typing import Any, ClassVar
 
+import _glomers_sources as sources
 import componentize_py_runtime
 import wit_world
+from _glomers_sources import LIBRARY, PROJECT
 from wit_world import exports
 from wit_world.imports import disk
 
-PROJECT = "/0"
-LIBRARY = "/python"
 ENTRY = "glomers.component"
 
 PRELOADED = "ast asyncio collections contextvars dataclasses enum functools itertools json logging math pathlib typing"
 """Modules that the SDK or most plugins import. Any other module is compiled during each build that imports it."""
-
-OMITTED = {"__pycache__", "ensurepip", "idlelib", "pydoc_data", "site-packages", "test", "tkinter", "turtledemo"}
 
 _call_import = componentize_py_runtime.call_import
 _output = bytearray()
@@ -40,9 +37,9 @@ _is_seeded = False
 
 
 def _read(path: str) -> bytes | None:
-    """A file from the host. A path that ends with a slash gives an empty file if the directory exists."""
-    if not _is_loading:
-        return None
+    """A file of the standard library, or one from the host."""
+    if not _is_loading or path.startswith(f"{LIBRARY}/"):
+        return sources.read_kept(path)
     # The SDK disables calls to the host while modules are imported.
     current, componentize_py_runtime.call_import = componentize_py_runtime.call_import, _call_import
     try:
@@ -62,36 +59,6 @@ def _lines(path: str, _globals: object = None) -> list[str]:
     return lines
 
 
-class Loader(SourceFileLoader):
-    """Compiles a module from the host's files."""
-
-    def get_data(self, path: str) -> bytes:
-        data = _read(os.path.normpath(path))
-        if data is None:
-            raise FileNotFoundError(path)
-        return data
-
-    def path_stats(self, path: str) -> Any:
-        raise OSError("there is no bytecode cache")
-
-
-class Finder:
-    """Finds a module among the host's files."""
-
-    def find_spec(self, name: str, path: Sequence[str] | None = None, _target: object = None) -> ModuleSpec | None:
-        places = [os.path.normpath(f"{place}/{name.rpartition('.')[2]}") for place in (sys.path if path is None else path)]
-        for place in places:
-            for file in f"{place}/__init__.py", f"{place}.py":
-                if _read(file) is not None:
-                    return spec_from_file_location(name, file, loader=Loader(name, file))
-        portions = [place for place in places if _read(f"{place}/") is not None]
-        if not portions:
-            return None
-        spec = ModuleSpec(name, None)
-        spec.submodule_search_locations = portions
-        return spec
-
-
 @contextmanager
 def _loading() -> Iterator[None]:
     """Takes files from the host, and collects what is printed."""
@@ -101,7 +68,7 @@ def _loading() -> Iterator[None]:
         _output.extend(data)
         return len(data)
 
-    finder: Any = Finder()
+    finder: Any = sources.Finder(_read)
     streams: list[Any] = [sys.stdout, sys.stderr]
     files = [getattr(stream.buffer, "raw", stream.buffer) for stream in streams]
     cache: Any = linecache
@@ -124,7 +91,7 @@ def _loading() -> Iterator[None]:
 def _describe(error: BaseException) -> str:
     """The traceback, from the plugin's first frame."""
     frames: TracebackType | None = error.__traceback__
-    own = (__file__, "<frozen ", f"{LIBRARY}/importlib/", f"{PROJECT}/{ENTRY.replace('.', '/')}.py")
+    own = (__file__, sources.__file__, "<frozen ", f"{LIBRARY}/importlib/", f"{PROJECT}/{ENTRY.replace('.', '/')}.py")
     while frames is not None and frames.tb_frame.f_code.co_filename.startswith(own):
         frames = frames.tb_next
     if isinstance(error, ModuleNotFoundError):
@@ -148,6 +115,7 @@ class WitWorld(wit_world.WitWorld):
             except BaseException as error:  # noqa: BLE001
                 WitWorld.error = error
                 return isinstance(error, SyntaxError)
+            sources.keep(sources.importable((_read("sources") or b"").decode().splitlines()), _read)
         gc.collect()
         return None
 
@@ -182,18 +150,8 @@ def _define_exports() -> None:
             globals()[name] = type(name, (), methods)
 
 
-def _copy_library() -> None:
-    """Writes the standard library for the host, as paths and texts with a NUL after each."""
-    with open(f"{PROJECT}/library", "wb") as archive:
-        for directory, inner, names in os.walk(LIBRARY):
-            inner[:] = sorted(set(inner) - OMITTED)
-            for path in sorted(f"{directory}/{name}" for name in names if name.endswith(".py")):
-                with open(path, "rb") as file:
-                    archive.write(b"%b\0%b\0" % (path.encode(), file.read()))
-
-
 for _name in *PRELOADED.split(), *(module.name for module in pkgutil.walk_packages(wit_world.__path__, "wit_world.")):
     importlib.import_module(_name)
 _define_exports()
-_copy_library()
+sources.keep(sources.files_below(LIBRARY), sources.read_file)
 linecache.clearcache()

@@ -71,10 +71,14 @@ const FOR_NODES: Sdk = Sdk { folders: &["python"], contract, world: WHOLE_WORLD 
 const FOR_WORKLOADS: Sdk =
     Sdk { folders: &["python-workload"], contract: |_| WORKLOAD_CONTRACT.to_owned(), world: "full-workload" };
 
-/// The module of either that exports what the contract asks for.
-const ENTRY: &str = "glomers.component";
+/// The module `_glomers_sources`, which lets a running node import modules.
+const SOURCES: &str = include_str!("sources.py");
 
-/// The same, as a file of the SDK.
+/// The main module of a full build.
+const FULL_BUILD: &str =
+    "from glomers.component import *\nimport _glomers_sources\n_glomers_sources.keep_mounted()\n";
+
+/// The file of either SDK that exports what the contract asks for.
 const ENTRY_FILE: &str = "component.py";
 
 /// The contract of nodes, with the world of this SDK.
@@ -94,7 +98,7 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
     let contract = (sdk.contract)(&inputs);
     source.record(Ok(imported_files(&source.dir)));
     let cache = Cache::for_user();
-    cache.component_once(&inputs.key(&[&tool.version, &contract]), || {
+    cache.component_once(&inputs.key(&[&tool.version, &contract, SOURCES]), || {
         // The loader depends on how this version calls exports, and on the disk, which workloads do not have.
         let has_loader = tool.version == COMPONENTIZE.version && sdk.world == WHOLE_WORLD;
         if has_loader && let Some(wasm) = snapshot(&tool, &source.name, &contract, &inputs)? {
@@ -103,7 +107,14 @@ fn compile_with(source: &Source, sdk: &Sdk) -> Result<Vec<u8>> {
         // Python leaves compiled modules beside the sources, so the tool gets a copy.
         let work = tempfile::tempdir().context("cannot create a temporary directory")?;
         inputs.copy_to(work.path())?;
-        componentize(&tool, work.path(), &source.name, (&contract, sdk.world), ENTRY, inputs.packages.len())
+        componentize(
+            &tool,
+            work.path(),
+            &source.name,
+            (&contract, sdk.world),
+            FULL_BUILD,
+            inputs.packages.len(),
+        )
     })
 }
 
@@ -127,6 +138,12 @@ fn snapshot(tool: &Found, name: &str, contract: &str, inputs: &Inputs) -> Result
         Outcome::Snapshot(wasm) => return Ok(Some(wasm)),
         Outcome::SyntaxError(message) | Outcome::Error(message) => {
             eprintln!("{}", printable(message.trim_end()));
+            if let Some(extension) = inputs.native_extension_in(&message) {
+                bail!(
+                    "{name} imports {}, a native extension, which cannot run in WebAssembly; use a pure Python package instead",
+                    printable(&extension.to_string_lossy())
+                );
+            }
             bail!("{name} does not compile; fix the errors above");
         }
         Outcome::Unsupported(reason) => reason,
@@ -135,22 +152,24 @@ fn snapshot(tool: &Found, name: &str, contract: &str, inputs: &Inputs) -> Result
     Ok(None)
 }
 
-/// Runs componentize-py on `module`. The directory `0` in `work` holds it, and the following `packages` directories hold packages.
+/// Runs componentize-py on the module with the text `main`. The directory `0` in `work` holds the project, and the following `packages` directories hold packages.
 fn componentize(
     tool: &Found,
     work: &Path,
     name: &str,
     (contract, world): (&str, &str),
-    module: &str,
+    main: &str,
     packages: usize,
 ) -> Result<Vec<u8>> {
     files::write(&work.join("contract.wit"), contract.as_bytes())?;
+    files::write(&work.join("0/_glomers_main.py"), main.as_bytes())?;
+    files::write(&work.join("0/_glomers_sources.py"), SOURCES.as_bytes())?;
     // Without an environment, the tool would see the packages of whichever Python it finds.
     let no_packages = work.join("environment");
     fs::create_dir_all(no_packages.join("lib/site-packages"))?;
     let mut command = tool.command();
     command.current_dir(work).env("VIRTUAL_ENV", no_packages).env_remove("RUST_BACKTRACE");
-    command.args(["--quiet", "--wit-path=contract.wit", "--world", world, "componentize", module]);
+    command.args(["--quiet", "--wit-path=contract.wit", "--world", world, "componentize", "_glomers_main"]);
     command.args((0..=packages).map(|index| format!("--python-path={index}"))).arg("--output=plugin.wasm");
     run_top_level(&mut command, name, TOP_LEVEL_LIMIT, traceback)?;
     fs::read(work.join("plugin.wasm")).context("componentize-py wrote no component")
@@ -161,11 +180,17 @@ fn componentize(
 fn traceback(said: &str) -> String {
     let said = said.split_once("AssertionError: ").map_or(said, |(_, rest)| rest);
     let said = said.split_once("\n\n\nCaused by:").map_or(said, |(first, _)| first);
-    said.trim_end().replace("\"/0/", "\"")
+    let is_own = |line: &&str| {
+        !line.contains("/0/_glomers_main.py") && line.trim() != "from glomers.component import *"
+    };
+    said.trim_end().lines().filter(is_own).collect::<Vec<_>>().join("\n").replace("\"/0/", "\"")
 }
 
 fn template(place: &Place) -> Result<Vec<File>> {
-    vendored_sdk::project(place, FOR_NODES.folders).map(without_caches)
+    let mut files = vendored_sdk::project(place, FOR_NODES.folders)?;
+    // In the workspace, the project has no copy of the SDK that Python could import.
+    files.retain(|file| place.workspace.is_none() || file.path != Path::new("test_plugin.py"));
+    Ok(without_caches(files))
 }
 
 fn without_caches(mut files: Vec<File>) -> Vec<File> {

@@ -1,0 +1,37 @@
+"""The imports of the contract, wit/node.wit. Their bindings exist only in a component. In any other Python, such as that of a unit
+test, they are placeholders that raise `NotRunning` when they are called."""
+
+import sys
+from typing import Any
+
+__all__ = ["IS_COMPONENT", "Err", "NotRunning", "Ok", "Result", "assert_", "disk", "host", "kv", "oracle", "types"]
+
+IS_COMPONENT = sys.platform == "wasi"
+
+
+class NotRunning(RuntimeError):
+    """Something needs the host, and there is none."""
+
+
+class _Placeholder:
+    """Stands for an interface, or for one of its functions, types or constants."""
+
+    def __init__(self, name: str) -> None:
+        self._name = name
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        setattr(self, name, _Placeholder(f"{self._name}.{name}"))
+        return getattr(self, name)
+
+    def __call__(self, *_: object) -> Any:
+        raise NotRunning(f"this call ({self._name}) needs the host; test it with `host converse` or `host test`")
+
+
+if IS_COMPONENT:
+    from componentize_py_types import Err, Ok, Result  # type: ignore
+    from wit_world.imports import assert_, disk, host, kv, oracle, types  # type: ignore
+else:
+    Err, Ok, Result = type("Err", (Exception,), {}), type("Ok", (), {}), tuple
+    assert_, disk, host, kv, oracle, types = map(_Placeholder, ["assert", "disk", "host", "kv", "oracle", "types"])

@@ -1,0 +1,102 @@
+"""Keeps source files in a component's memory. A node has no files, but functions may import modules when they are first called,
+as `datetime.strptime` and `str.encode` do."""
+
+import os
+import sys
+import zlib
+from collections.abc import Callable, Iterable, Sequence
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from importlib.util import spec_from_file_location
+from typing import Any
+
+PROJECT = "/0"
+LIBRARY = "/python"
+
+OMITTED = {"__pycache__", "ensurepip", "idlelib", "pydoc_data", "site-packages", "test", "tkinter", "turtledemo"}
+
+Read = Callable[[str], bytes | None]
+"""Reads a file. A path that ends with a slash gives an empty file if the directory exists."""
+
+_files: dict[str, bytes] = {}
+_directories: set[str] = set()
+
+
+def read_kept(path: str) -> bytes | None:
+    if path.endswith("/"):
+        return b"" if path[:-1] in _directories else None
+    return zlib.decompress(_files[path]) if path in _files else None
+
+
+def keep(paths: Iterable[str], read: Read) -> None:
+    for path in paths:
+        _files[path] = zlib.compress(read(path) or b"")
+        _directories.add(os.path.dirname(path))
+
+
+def importable(paths: Iterable[str]) -> list[str]:
+    """Selects the files that are not imported yet, from the project and from the packages that are in use."""
+    imported = {getattr(module, "__dict__", {}).get("__file__") for module in sys.modules.values()}
+    used = (path for path in paths if path.startswith(f"{PROJECT}/") or path.split("/")[2] in sys.modules)
+    return [path for path in used if path not in imported]
+
+
+def files_below(root: str) -> list[str]:
+    paths: list[str] = []
+    for directory, inner, names in os.walk(root):
+        inner[:] = sorted(set(inner) - OMITTED)
+        paths.extend(sorted(f"{directory}/{name}" for name in names if name.endswith(".py")))
+    return paths
+
+
+def read_file(path: str) -> bytes:
+    with open(path, "rb") as file:
+        return file.read()
+
+
+def keep_mounted() -> None:
+    """Keeps what a build by componentize-py could import."""
+    keep(files_below(LIBRARY), read_file)
+    for root in sys.path:
+        if root[1:].isdigit():
+            keep(importable(files_below(root)), read_file)
+
+
+class Loader(SourceFileLoader):
+    """Compiles a module without the file system."""
+
+    def __init__(self, name: str, path: str, read: Read) -> None:
+        super().__init__(name, path)
+        self._read = read
+
+    def get_data(self, path: str) -> bytes:
+        data = self._read(os.path.normpath(path))
+        if data is None:
+            raise FileNotFoundError(path)
+        return data
+
+    def path_stats(self, path: str) -> Any:
+        raise OSError("there is no bytecode cache")
+
+
+class Finder:
+    """Finds a module without the file system."""
+
+    def __init__(self, read: Read) -> None:
+        self._read = read
+
+    def find_spec(self, name: str, path: Sequence[str] | None = None, _target: object = None) -> ModuleSpec | None:
+        places = [os.path.normpath(f"{place}/{name.rpartition('.')[2]}") for place in (sys.path if path is None else path)]
+        for place in places:
+            for file in f"{place}/__init__.py", f"{place}.py":
+                if self._read(file) is not None:
+                    return spec_from_file_location(name, file, loader=Loader(name, file, self._read))
+        portions = [place for place in places if self._read(f"{place}/") is not None]
+        if not portions:
+            return None
+        spec = ModuleSpec(name, None)
+        spec.submodule_search_locations = portions
+        return spec
+
+
+_finder: Any = Finder(read_kept)
+sys.meta_path.append(_finder)
