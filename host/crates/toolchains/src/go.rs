@@ -1,16 +1,20 @@
 //! Go: compiled by the ordinary Go compiler for WASI preview 1 as a library, which other toolchains call a reactor, and
 //! made a component.
 
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
+use glomers_protocol::printable;
 
 use super::compiler::run_for_module;
 use super::files::File;
 use super::language::{Language, Packaging, Place, Source};
+use super::subprocess::run;
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
-use super::{inputs, integrity};
+use super::{from_here, inputs, integrity};
 
 /// Go, as the rest of the host knows it.
 pub(super) const GO: Language = Language {
@@ -44,22 +48,57 @@ const FOLDERS: &[&str] = &["go"];
 pub(super) const BUILD: [&str; 5] =
     ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w"];
 
-/// A call of `go` for plugins.
-pub(super) fn command(go: &Found) -> Command {
-    let mut command = go.command();
-    // Settings that the user has for other programs do not count, and no newer toolchain is fetched.
-    command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", "")]);
-    command.envs([("GOTOOLCHAIN", "local"), ("GOWORK", "off"), ("GOEXPERIMENT", "")]);
-    command
+/// The Go compiler, set up for the plugin in one directory.
+pub(super) struct Compiler {
+    go: Found,
+    directory: PathBuf,
+    /// The `go.work` that the build follows.
+    workspace: Option<PathBuf>,
+}
+
+impl Compiler {
+    /// Follows the `go.work` that Go would use, unless the plugin resolves its imports only without it.
+    pub fn for_plugin(directory: &Path) -> Result<Compiler> {
+        let mut compiler =
+            Compiler { go: GO.require(&COMPILER)?, directory: directory.to_owned(), workspace: None };
+        let chosen = std::env::var_os("GOWORK").filter(|value| !value.is_empty() && value != "auto");
+        let nearest = || directory.ancestors().map(|above| above.join("go.work")).find(|file| file.is_file());
+        let workspace = chosen.map(PathBuf::from).or_else(nearest).filter(|file| file != Path::new("off"));
+        let Some(workspace) = workspace else { return Ok(compiler) };
+        let list =
+            |workspace: &OsStr| run(compiler.command().env("GOWORK", workspace).args(["list", "-deps", "."]));
+        match list(workspace.as_os_str())? {
+            Err(reason) if list("off".as_ref())?.is_ok() => {
+                let reason = printable(reason.lines().next().unwrap_or_default());
+                eprintln!("note: the build ignores {}: {reason}", from_here(&workspace));
+            }
+            _ => compiler.workspace = Some(workspace),
+        }
+        Ok(compiler)
+    }
+
+    /// A call of `go`.
+    pub fn command(&self) -> Command {
+        let mut command = self.go.command();
+        command.current_dir(&self.directory).env("PWD", &self.directory);
+        // Settings that the user has for other programs do not count, and no newer toolchain is fetched.
+        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", "")]);
+        command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
+        command.env("GOWORK", self.workspace.as_deref().unwrap_or(Path::new("off")));
+        command
+    }
 }
 
 fn compile(source: &Source) -> Result<Vec<u8>> {
-    let go = GO.require(&COMPILER)?;
+    let go = Compiler::for_plugin(&source.dir)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
     let component = integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {
-        run_for_module(command(&go).args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
+        run_for_module(go.command().args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
     })?;
-    source.record(inputs::go::of(command(&go).current_dir(&source.dir), &[".".into()]));
+    source.record(inputs::go::of(&mut go.command(), &[".".into()]).map(|mut inputs| {
+        go.workspace.iter().for_each(|file| inputs.add(file));
+        inputs
+    }));
     Ok(component)
 }
 

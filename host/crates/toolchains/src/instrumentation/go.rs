@@ -63,12 +63,8 @@ struct Block {
 
 /// Builds the plugin in `directory`.
 pub(crate) fn plugin(directory: &Path, probes: &mut Probes) -> Result<Vec<u8>> {
-    let compiler = go::GO.require(&go::COMPILER)?;
-    let command = || {
-        let mut command = go::command(&compiler);
-        command.current_dir(directory).env("PWD", directory);
-        command
-    };
+    let compiler = go::Compiler::for_plugin(directory)?;
+    let command = || compiler.command();
     let cache = BuildDirectory::open(&directory.join("coverage"))?;
     let overlay = overlay(&command, &[".".to_owned()], None, &cache.path, probes)?;
     let output = cache.path.join("plugin.wasm");
