@@ -86,7 +86,8 @@ impl LastWords {
         let count = count.unwrap_or(self.records.len());
         let records = self.records.range(..count);
         let lines: Vec<&str> = records.clone().flatten().map(String::as_str).collect();
-        let told = go(&lines).or_else(|| python(&lines)).or_else(|| rust(&lines));
+        let told =
+            go(&lines).or_else(|| python(&lines)).or_else(|| rust(&lines)).or_else(|| spider_monkey(&lines));
         let mut told = told.or_else(|| stack(&self.records, count)).unwrap_or_else(|| last(records));
         told.reason = told.reason.map(|reason| tidy(&reason)).filter(|reason| !reason.is_empty());
         told.frames = backtrace::counted(told.frames.iter().map(|frame| tidy(frame)));
@@ -190,6 +191,20 @@ fn python_frame(frame: &str) -> Option<String> {
         .then(|| format!("{function} ({}:{line})", file.rsplit("/0/").next().unwrap_or(file)))
 }
 
+/// StarlingMonkey: the message, the line `Stack:`, frames as `function@file:line:column`, and then the engine's abort.
+fn spider_monkey(lines: &[&str]) -> Option<Told> {
+    let lines = &lines[..lines.iter().rposition(|line| line.contains("mozalloc_abort"))?];
+    let stack = lines.iter().rposition(|line| line.trim_end() == "Stack:").unwrap_or(lines.len());
+    let message = lines[..stack].iter().rfind(|line| !line.trim().is_empty())?;
+    let frames = lines[stack..].iter().filter_map(|line| line.trim().split_once('@'));
+    let frames = frames.filter(|(_, place)| !place.contains("/initializer.js"));
+    let frames = frames.map(|(function, place)| match function {
+        "" => place.to_owned(),
+        _ => format!("{function} ({place})"),
+    });
+    Some(Told { reason: Some(format!("uncaught exception: {message}")), frames: frames.collect() })
+}
+
 /// Rust's own hook, for programs that use no SDK: the place on one line, the text on the next ones, perhaps a note.
 fn rust(lines: &[&str]) -> Option<Told> {
     let is_begin = |line: &&str| line.starts_with("thread '") && line.contains(" panicked at ");
@@ -250,6 +265,20 @@ mod tests {
         );
         assert_eq!(told(&[]), Told::default());
         assert_eq!(told(&["", " "]), Told::default());
+    }
+
+    #[test]
+    fn starling_monkey_s_exception_is_the_reason_and_not_its_abort() {
+        let told = told(&[
+            "earlier output",
+            "no such table",
+            "Stack:",
+            "  onMessage@counter.js:3:115",
+            "  export_node_0_1_1$onMessage@/tmp/333d082aca74/sources/initializer.js:199:15",
+            "Redirecting call to abort() to mozalloc_abort",
+        ]);
+        assert_eq!(told.reason.unwrap(), "uncaught exception: no such table");
+        assert_eq!(told.frames, ["onMessage (counter.js:3:115)"]);
     }
 
     #[test]

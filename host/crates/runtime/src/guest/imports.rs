@@ -71,12 +71,7 @@ fn link_host(linker: &mut Linker<State<dyn Host>>, name: &str) -> Result<()> {
             host.log(level, Origin::Plugin, &text);
             Ok(text.into_owned())
         })?;
-        let words = cx.data_mut().words();
-        if level == Level::Error {
-            words.add(&text)
-        } else {
-            words.remark(&text)
-        }
+        cx.data_mut().remember(level, &text);
         Ok(())
     })?;
     Ok(())

@@ -59,6 +59,7 @@ impl<H: Host> Guest<H> {
         let find = |instance: &Instance, store: &mut _| Functions::find(instance, store, &plugin.exports);
         let started = Running::start(&plugin.pre, host, limits, find);
         let (mut running, functions) = started.map_err(|(trap, host)| (trap, own(host)))?;
+        running.state().set_toolchain(plugin.toolchain);
         let host = Some(own(running.state().take_host()));
         Ok(Guest { host, running, functions })
     }

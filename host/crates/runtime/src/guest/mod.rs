@@ -9,6 +9,7 @@ mod imports;
 mod instance;
 pub mod module;
 mod plugin;
+mod toolchain;
 mod types;
 
 pub use host::Host;

@@ -4,8 +4,8 @@ use wasmtime::component::{InstancePre, Linker};
 
 use super::contract::{self, CONTRACT, Exports};
 use super::host::Host;
-use super::{imports, module};
-use crate::sandbox::{Cache, Rejected, Sandbox, State, wasi};
+use super::{imports, module, toolchain};
+use crate::sandbox::{Cache, Rejected, Sandbox, State, Toolchain, wasi};
 
 /// A component, compiled, checked and linked: everything instances share, whatever [`Host`] each of them runs on.
 #[derive(Clone)]
@@ -14,13 +14,14 @@ pub struct Plugin {
     pub(super) exports: Exports,
     /// The hash of the file, which identifies a version.
     pub(crate) digest: blake3::Hash,
+    pub(super) toolchain: Toolchain,
 }
 
 impl Plugin {
     /// Compiles a component or a core module, or takes it from the cache, and checks that it fits the contract.
     pub fn load(sandbox: &Sandbox, cache: &Cache, wasm: &[u8]) -> Result<Plugin, Rejected> {
-        let engine = sandbox.engine();
-        let component = CONTRACT.compile(sandbox, cache, &module::to_component(wasm)?)?;
+        let (engine, bytes) = (sandbox.engine(), module::to_component(wasm)?);
+        let component = CONTRACT.compile(sandbox, cache, &bytes)?;
         let exports = Exports::from(CONTRACT.exports(engine, &component, "node")?);
         let mut linker = Linker::new(engine);
         let pre = imports::link(&mut linker, engine, &component)
@@ -29,7 +30,7 @@ impl Plugin {
             .and_then(|()| linker.instantiate_pre(&component))
             .map_err(|error| CONTRACT.reject_unlinkable(&error))?;
         contract::check_exports(&pre, &exports)?;
-        Ok(Plugin { pre, exports, digest: blake3::hash(wasm) })
+        Ok(Plugin { pre, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes) })
     }
 
     /// Whether its instances expose their state through `inspect`.

@@ -35,7 +35,7 @@ pub use self::eviction::{Deferral, build_directory, size_and_limit, tree_bytes, 
 use self::eviction::{is_artefact, is_key};
 pub use self::lease::{hold, release};
 use super::functions::Functions;
-use super::{Sandbox, engine, go};
+use super::{Sandbox, async_abi, engine, go};
 
 /// Enough for some thousand Rust plugins, or ten in Python.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
@@ -111,7 +111,7 @@ impl Cache {
     }
 
     fn compiled<A: Artefact>(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<A> {
-        let uncached = || compile(wasm, |wasm| A::compile(engine, wasm));
+        let uncached = || compile(engine, wasm, |wasm| A::compile(engine, wasm));
         let Some(dir) = &self.dir else { return uncached() };
         let entry = self.entry(dir.join(key(engine, wasm)));
         if let Some(compiled) = entry.load(engine) {
@@ -122,7 +122,7 @@ impl Cache {
         if let Some(compiled) = entry.load(engine) {
             return Ok(compiled);
         }
-        let artefact = compile(wasm, |wasm| {
+        let artefact = compile(engine, wasm, |wasm| {
             if wasm.len() < RUNTIME_BYTES || engine.get_strategy() == Some(Strategy::Winch) {
                 return A::precompile(engine, wasm);
             }
@@ -181,15 +181,23 @@ pub fn is_compiled(cache: &Cache, sandbox: &Sandbox, component: &[u8]) -> bool {
     cache.contains(sandbox.engine(), component)
 }
 
-/// Calls `compiler` with the optimized form of `wasm`, if it has one. An error refers to the original.
+/// Calls `compiler` with the optimized form of `wasm`, if it has one, and without the async ABI. An error refers to the original.
 ///
 /// The call has its own thread pool. The caller holds locks, for which the workers of a shared pool may be waiting.
 fn compile<T: Send>(
+    engine: &Engine,
     wasm: &[u8],
     compiler: impl Fn(&[u8]) -> wasmtime::Result<T> + Sync,
 ) -> wasmtime::Result<T> {
-    let attempts =
-        || go::optimize(wasm).and_then(|faster| compiler(&faster).ok()).map_or_else(|| compiler(wasm), Ok);
+    let optimized = |wasm: &[u8]| {
+        go::optimize(wasm).and_then(|faster| compiler(&faster).ok()).map_or_else(|| compiler(wasm), Ok)
+    };
+    let attempts = || {
+        optimized(wasm).or_else(|error| match async_abi::remove(wasm, engine.get_wasm_features()) {
+            Ok(synchronous) => optimized(&synchronous),
+            Err(_) => Err(error),
+        })
+    };
     let threads = rayon::current_num_threads();
     let in_pool = || rayon::ThreadPoolBuilder::new().num_threads(threads).build()?.install(attempts);
     thread::scope(|scope| {

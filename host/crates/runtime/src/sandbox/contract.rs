@@ -156,7 +156,7 @@ impl Contract {
                 true => Ok(()),
                 false => Err(self.wrong_version(version)),
             },
-            Some((package, ..)) if package.starts_with("wasi:") => Ok(()),
+            _ if name.starts_with("wasi:") => Ok(()),
             _ if name == crate::coverage::INTERFACE => Ok(()),
             Some(("glomers:workload", ..)) => Err(self.found(WORKLOAD)),
             _ => Err(self.found(format!("this component imports {name}, which the host does not provide"))),

@@ -1,6 +1,7 @@
 //! The sandbox: wasmtime, narrowed to what any component gets, whatever its contract. What a component can do to a node is
 //! in [`guest`](crate::guest), what it can do as a workload in `glomers_simulator::workload`; both are built on this.
 
+mod async_abi;
 pub mod cache;
 mod compat;
 pub mod contract;
@@ -29,10 +30,12 @@ pub use cache::Cache;
 pub use contract::{Contract, Rejected};
 pub(crate) use engine::Tier;
 pub use engine::{Sandbox, baseline_sandbox};
+pub(crate) use go::go_version;
 pub use limits::Limits;
 pub use running::{Running, function};
 pub use state::State;
 pub use surroundings::Surroundings;
+pub(crate) use trap::Toolchain;
 
 pub(crate) use glomers_protocol::interface::backtrace;
 pub use glomers_protocol::interface::{LastWords, Level, Origin, Trap, TrapCause};

@@ -3,7 +3,7 @@
 use wasmparser::{Validator, WasmFeatures};
 
 /// Each proposal with its name and the way to avoid it.
-const PROPOSALS: [(WasmFeatures, &str, &str); 12] = [
+const PROPOSALS: [(WasmFeatures, &str, &str); 14] = [
     (
         WasmFeatures::LEGACY_EXCEPTIONS,
         "legacy exception handling",
@@ -23,7 +23,13 @@ const PROPOSALS: [(WasmFeatures, &str, &str); 12] = [
     (WasmFeatures::MEMORY_CONTROL, "memory control", DISABLE),
     (WasmFeatures::CUSTOM_DESCRIPTORS, "custom descriptors", DISABLE),
     (WasmFeatures::COMPACT_IMPORTS, "compact imports", DISABLE),
-    (WasmFeatures::CM_ASYNC, "component model async", "generate synchronous bindings"),
+    (
+        WasmFeatures::CM_ASYNC,
+        "component model async",
+        "generate synchronous bindings for every export, or build it for wasm32-wasip2",
+    ),
+    (WasmFeatures::CM_THREADING, "component model threading", "build it for wasm32-wasip2"),
+    (WasmFeatures::CM_ERROR_CONTEXT, "component model error context", "build it for wasm32-wasip2"),
     (WasmFeatures::CM_GC, "component model GC", "pass values through linear memory"),
 ];
 

@@ -121,7 +121,8 @@ fn trap<H: Surroundings + ?Sized>(
     store.data_mut().flush_streams();
     let words = std::mem::take(store.data_mut().words());
     let cause = store.data_mut().meter.note_failure(error);
-    let mut trap = trap::of_error(error, &words, limits.event_timeout, &mut *store);
+    let toolchain = store.data().toolchain;
+    let mut trap = trap::of_error(error, &words, limits.event_timeout, toolchain, &mut *store);
     let state = store.data();
     if let Some(cause) = cause {
         trap.reason = shortage::explain(&cause).unwrap_or_else(|| cause.to_string());

@@ -9,7 +9,8 @@ use wasmtime::ResourceLimiter;
 use super::deadline::Deadline;
 use super::limits::{Limits, Meter};
 use super::streams::Streams;
-use super::{LastWords, Level, Origin, Surroundings, TrapCause};
+use super::trap::STUBBED_WASI;
+use super::{LastWords, Level, Origin, Surroundings, Toolchain, TrapCause};
 
 /// The state of one instance. `H` may be without a size, for components that are only checked.
 pub struct State<H: ?Sized> {
@@ -20,6 +21,10 @@ pub struct State<H: ?Sized> {
     streams: Streams,
     /// It has been told that it cannot sleep.
     is_told_of_sleep: bool,
+    pub(super) toolchain: Toolchain,
+    /// What WASI's monotonic clock last returned. A wait for an instant is measured from it, because another reading would be an
+    /// event in a recording.
+    pub(super) last_monotonic_ns: u64,
 }
 
 /// The longest sleep that is a runtime's own: to let others run, or, in Go, to have them stop before a panic is told.
@@ -33,7 +38,22 @@ impl<H: Surroundings + ?Sized> State<H> {
             deadline,
             streams: Streams::default(),
             is_told_of_sleep: false,
+            toolchain: Toolchain::Other,
+            last_monotonic_ns: 0,
         }
+    }
+
+    /// Records what built the component, for the explanation of a crash.
+    pub(crate) fn set_toolchain(&mut self, toolchain: Toolchain) {
+        self.toolchain = toolchain;
+        if toolchain == Toolchain::StubbedWasi {
+            self.host().log(Level::Warn, Origin::Host, STUBBED_WASI);
+        }
+    }
+
+    /// Keeps a record of the component's log, which may explain a crash.
+    pub(crate) fn remember(&mut self, level: Level, text: &str) {
+        if level == Level::Error { self.words().add(text) } else { self.words().remark(text) }
     }
 
     pub(super) fn memory_bytes(&self) -> usize {
@@ -79,6 +99,11 @@ impl<H: Surroundings + ?Sized> State<H> {
              messages; use the SDK's sleep or a timer instead"
         );
         self.host().log(Level::Warn, Origin::Host, &text);
+    }
+
+    /// The same for an instant of WASI's monotonic clock.
+    pub(super) fn sleep_until(&mut self, instant: u64) {
+        self.sleep(Duration::from_nanos(instant.saturating_sub(self.last_monotonic_ns)));
     }
 
     pub(super) fn host_and_streams(&mut self) -> (&mut H, &mut Streams) {

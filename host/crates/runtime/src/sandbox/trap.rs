@@ -6,7 +6,23 @@ use std::time::Duration;
 use glomers_protocol::interface::{LastWords, Told, Trap, backtrace};
 use wasmtime::{AsContextMut, Mutability, Trap as TrapCode, Val, WasmBacktrace, WasmCoreDump};
 
-use super::{exception, shortage};
+use super::{async_abi, exception, shortage};
+
+/// What built a guest, as far as that explains an abort.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Toolchain {
+    /// C or C++.
+    C,
+    /// The component has replaced its WASI imports with stubs.
+    StubbedWasi,
+    Other,
+}
+
+pub(super) const STUBBED_WASI: &str = "this plugin's WASI imports were replaced with stubs, so printing, clocks and random numbers \
+    crash it or give the same values on all nodes; build it without `--stub-wasi` (componentize-py) or `--disable` (jco)";
+
+const NO_ASYNC: &str = "the host has no streams, futures or async calls of WASI 0.3, even for printing; use its `log` and \
+    `set-timer`, or build for wasm32-wasip2";
 
 /// The guest asked for its end: `exit` of WASI.
 #[derive(Debug)]
@@ -36,6 +52,7 @@ pub(super) fn of_error(
     error: &wasmtime::Error,
     said: &LastWords,
     event_timeout: Duration,
+    toolchain: Toolchain,
     mut store: impl AsContextMut,
 ) -> Trap {
     if let Some(reason) = shortage::explain(error) {
@@ -45,6 +62,7 @@ pub(super) fn of_error(
     let seen = Seen::of(error, &mut store);
     let is_failure = matches!(seen, Seen::Exit { is_success: false });
     let reason = match reason {
+        _ if is_in_async_stub(error) => format!("the plugin called an async built-in; {NO_ASYNC}"),
         words if exception::is_uncaught(error) => {
             match exception::message(store.as_context_mut()).or(words) {
                 Some(message) => format!("uncaught exception: {message}"),
@@ -57,9 +75,9 @@ pub(super) fn of_error(
         Some(words) if matches!(seen, Seen::Abort) || is_failure && !frames.is_empty() => words,
         words if is_failure => match words.or_else(|| said.last_remark()) {
             Some(words) => format!("{words}; then the plugin called exit"),
-            None => seen.sentence(error, event_timeout),
+            None => seen.sentence(error, event_timeout, toolchain),
         },
-        _ => seen.sentence(error, event_timeout),
+        _ => seen.sentence(error, event_timeout, toolchain),
     };
     let frames = if frames.is_empty() { own_frames(error) } else { frames };
     Trap { reason, frames }
@@ -97,13 +115,19 @@ impl Seen {
         }
     }
 
-    fn sentence(self, error: &wasmtime::Error, event_timeout: Duration) -> String {
+    fn sentence(self, error: &wasmtime::Error, event_timeout: Duration, toolchain: Toolchain) -> String {
         match self {
-            Seen::Abort => {
-                "the plugin aborted without a message (abort(), a null pointer in C or C++, or another \
-                 trap); add logging to find the place"
-                    .to_owned()
-            }
+            Seen::Abort => match toolchain {
+                Toolchain::C => {
+                    "the plugin aborted without a message (abort(), a null pointer in C or C++, or another \
+                     trap); add logging to find the place"
+                        .to_owned()
+                }
+                Toolchain::StubbedWasi => format!("the plugin aborted without a message; {STUBBED_WASI}"),
+                Toolchain::Other => {
+                    "the plugin aborted without a message; add logging to find the place".to_owned()
+                }
+            },
             Seen::StackOverflow => {
                 "stack overflow: infinite recursion, or too much data on the stack".to_owned()
             }
@@ -123,6 +147,10 @@ fn explained(trap: TrapCode) -> String {
         TrapCode::MemoryOutOfBounds => " (an invalid pointer or index)",
         TrapCode::IndirectCallToNull | TrapCode::BadSignature | TrapCode::TableOutOfBounds => {
             " (an invalid function pointer)"
+        }
+        TrapCode::CannotLeaveComponent => {
+            " (its allocator or a post-return function called an import, as Go's garbage collector does with generated \
+             bindings; for Go, pass the core module from `go build` instead of the component, so that the host can adapt it)"
         }
         _ => "",
     };
@@ -148,9 +176,17 @@ fn root_cause(error: &wasmtime::Error) -> String {
     let cause = error.root_cause().to_string();
     let cause = cause.lines().collect::<Vec<_>>().join(" ");
     match cause.strip_prefix("unknown import: `").and_then(|rest| rest.split_once('`')) {
+        Some((import, _)) if import.starts_with("wasi:cli/std") => {
+            format!("the plugin called {import}; {NO_ASYNC}")
+        }
         Some((import, _)) => format!("the sandbox does not provide {import}"),
         None => cause,
     }
+}
+
+fn is_in_async_stub(error: &wasmtime::Error) -> bool {
+    let innermost = error.downcast_ref::<WasmBacktrace>().and_then(|backtrace| backtrace.frames().first());
+    innermost.is_some_and(|frame| frame.func_name() == Some(async_abi::STUB))
 }
 
 fn own_frames(error: &wasmtime::Error) -> Vec<String> {

@@ -1,4 +1,4 @@
-//! The small part of WASI 0.2 that a guest gets: clocks, random numbers, standard streams that lead to the log, an
+//! The small part of WASI 0.2 and 0.3 that a guest gets: clocks, random numbers, standard streams that lead to the log, an
 //! empty environment. Whatever else a component imports is there but traps when called: no file system, no network. All
 //! of it is synchronous, and deterministic as far as the [`Surroundings`] are.
 
@@ -14,6 +14,7 @@ use super::state::State;
 use super::streams::{STDERR, STDOUT};
 use super::surroundings::Surroundings;
 use super::trap::Exited;
+use super::{Level, Origin};
 
 /// Most random bytes handed out by one call; the guest must have room for them.
 const MAX_RANDOM_BYTES: u64 = 1 << 20;
@@ -44,6 +45,33 @@ struct DateTime {
     nanoseconds: u32,
 }
 
+/// The `instant` of WASI 0.3.
+#[derive(Clone, Copy, ComponentType, Lower)]
+#[component(record)]
+struct Instant {
+    seconds: i64,
+    nanoseconds: u32,
+}
+
+#[derive(Clone, Copy, ComponentType, Lift)]
+#[component(enum)]
+#[repr(u8)]
+#[expect(dead_code, reason = "only guests create these values")]
+enum LogLevel {
+    #[component(name = "trace")]
+    Trace,
+    #[component(name = "debug")]
+    Debug,
+    #[component(name = "info")]
+    Info,
+    #[component(name = "warn")]
+    Warn,
+    #[component(name = "error")]
+    Error,
+    #[component(name = "critical")]
+    Critical,
+}
+
 /// Defines every WASI import of a component, at the version it asks for.
 pub fn link<H: Surroundings + ?Sized>(
     linker: &mut Linker<State<H>>,
@@ -59,7 +87,7 @@ pub fn link<H: Surroundings + ?Sized>(
                 instance.resource(name, resource(name), |_, _| Ok(()))?;
             }
         }
-        if let Some(define) = definition(interface_of(rest)) {
+        if let Some(define) = definition(rest) {
             define(&mut instance)?;
         }
     }
@@ -68,19 +96,18 @@ pub fn link<H: Surroundings + ?Sized>(
 
 /// Whether an import, named as in `wasi:io/streams@0.2.6`, does what it should. The rest traps when it is called.
 pub fn is_granted(import: &str) -> bool {
-    import
-        .strip_prefix("wasi:")
-        .is_some_and(|rest| definition::<dyn Surroundings>(interface_of(rest)).is_some())
+    import.strip_prefix("wasi:").is_some_and(|rest| definition::<dyn Surroundings>(rest).is_some())
 }
 
-/// `io/streams@0.2.6` without its version.
-fn interface_of(name: &str) -> &str {
-    name.split_once('@').map_or(name, |(interface, _version)| interface)
-}
-
-/// How an interface is defined, if it is one that guests get.
-fn definition<H: Surroundings + ?Sized>(interface: &str) -> Option<Define<H>> {
+/// How an interface such as `io/streams@0.2.6` is defined, if it is one that guests get.
+fn definition<H: Surroundings + ?Sized>(name: &str) -> Option<Define<H>> {
+    let (interface, version) = name.split_once('@').unwrap_or((name, ""));
     Some(match interface {
+        // These take streams, which only an asynchronous export can serve.
+        "cli/stdin" | "cli/stdout" | "cli/stderr" if version.starts_with("0.3.") => return None,
+        "logging/logging" => link_logging,
+        "clocks/system-clock" => link_system_clock,
+        "clocks/types" | "cli/types" => |_| Ok(()),
         "io/poll" => link_poll,
         "io/error" => link_error,
         "io/streams" => link_streams,
@@ -179,10 +206,14 @@ fn link_streams<H: Surroundings + ?Sized>(streams: &mut Interface<'_, H>) -> Res
 fn link_environment<H: Surroundings + ?Sized>(environment: &mut Interface<'_, H>) -> Result<()> {
     environment.func_wrap("get-environment", |_: Cx<'_, H>, ()| Ok((Vec::<(String, String)>::new(),)))?;
     environment.func_wrap("get-arguments", |_: Cx<'_, H>, ()| Ok((Vec::<String>::new(),)))?;
+    environment.func_wrap("get-initial-cwd", |_: Cx<'_, H>, ()| Ok((None::<String>,)))?;
     environment.func_wrap("initial-cwd", |_: Cx<'_, H>, ()| Ok((None::<String>,)))
 }
 
 fn link_exit<H: Surroundings + ?Sized>(exit: &mut Interface<'_, H>) -> Result<()> {
+    exit.func_wrap("exit-with-code", |_: Cx<'_, H>, (code,): (u8,)| -> Result<()> {
+        Err(Exited { is_success: code == 0 }.into())
+    })?;
     exit.func_wrap("exit", |_: Cx<'_, H>, (status,): (Result<(), ()>,)| -> Result<()> {
         Err(Exited { is_success: status.is_ok() }.into())
     })
@@ -215,10 +246,24 @@ fn link_terminal_stderr<H: Surroundings + ?Sized>(terminal: &mut Interface<'_, H
 /// A simulated node starts at zero, which the runtime of Go takes for a clock that does not work. Where this clock begins
 /// is arbitrary, so it begins a second later.
 fn link_monotonic_clock<H: Surroundings + ?Sized>(clock: &mut Interface<'_, H>) -> Result<()> {
-    clock
-        .func_wrap("now", |mut cx: Cx<'_, H>, ()| Ok((cx.data_mut().host().now_ns() + NANOS_PER_SECOND,)))?;
-    clock.func_wrap("resolution", |_: Cx<'_, H>, ()| Ok((1u64,)))?;
-    clock.func_wrap("subscribe-instant", |_: Cx<'_, H>, (_,): (u64,)| {
+    clock.func_wrap("now", |mut cx: Cx<'_, H>, ()| {
+        let state = cx.data_mut();
+        state.last_monotonic_ns = state.host().now_ns() + NANOS_PER_SECOND;
+        Ok((state.last_monotonic_ns,))
+    })?;
+    for name in ["resolution", "get-resolution"] {
+        clock.func_wrap(name, |_: Cx<'_, H>, ()| Ok((1u64,)))?;
+    }
+    clock.func_wrap("wait-for", |mut cx: Cx<'_, H>, (nanoseconds,): (u64,)| {
+        cx.data_mut().sleep(Duration::from_nanos(nanoseconds));
+        Ok(())
+    })?;
+    clock.func_wrap("wait-until", |mut cx: Cx<'_, H>, (instant,): (u64,)| {
+        cx.data_mut().sleep_until(instant);
+        Ok(())
+    })?;
+    clock.func_wrap("subscribe-instant", |mut cx: Cx<'_, H>, (instant,): (u64,)| {
+        cx.data_mut().sleep_until(instant);
         Ok((Resource::<Pollable>::new_own(0),))
     })?;
     clock.func_wrap("subscribe-duration", |mut cx: Cx<'_, H>, (nanoseconds,): (u64,)| {
@@ -234,6 +279,33 @@ fn link_wall_clock<H: Surroundings + ?Sized>(clock: &mut Interface<'_, H>) -> Re
         Ok((DateTime { seconds: now / NANOS_PER_SECOND, nanoseconds },))
     })?;
     clock.func_wrap("resolution", |_: Cx<'_, H>, ()| Ok((DateTime { seconds: 0, nanoseconds: 1 },)))
+}
+
+fn link_system_clock<H: Surroundings + ?Sized>(clock: &mut Interface<'_, H>) -> Result<()> {
+    clock.func_wrap("now", |mut cx: Cx<'_, H>, ()| {
+        let now = cx.data_mut().host().wall_clock_ns();
+        Ok((Instant {
+            seconds: (now / NANOS_PER_SECOND) as i64,
+            nanoseconds: (now % NANOS_PER_SECOND) as u32,
+        },))
+    })?;
+    clock.func_wrap("get-resolution", |_: Cx<'_, H>, ()| Ok((1u64,)))
+}
+
+fn link_logging<H: Surroundings + ?Sized>(logging: &mut Interface<'_, H>) -> Result<()> {
+    logging.func_wrap("log", |mut cx: Cx<'_, H>, (level, context, message): (LogLevel, String, String)| {
+        let level = match level {
+            LogLevel::Trace => Level::Trace,
+            LogLevel::Debug => Level::Debug,
+            LogLevel::Info => Level::Info,
+            LogLevel::Warn => Level::Warn,
+            LogLevel::Error | LogLevel::Critical => Level::Error,
+        };
+        let text = if context.is_empty() { message } else { format!("{context}: {message}") };
+        cx.data_mut().host().log(level, Origin::Plugin, &text);
+        cx.data_mut().remember(level, &text);
+        Ok(())
+    })
 }
 
 fn link_random<H: Surroundings + ?Sized>(random: &mut Interface<'_, H>) -> Result<()> {
@@ -262,9 +334,11 @@ fn link_random_functions<H: Surroundings + ?Sized>(
 }
 
 fn link_insecure_seed<H: Surroundings + ?Sized>(seed: &mut Interface<'_, H>) -> Result<()> {
-    seed.func_wrap("insecure-seed", |mut cx: Cx<'_, H>, ()| {
-        let host = cx.data_mut().host();
-        Ok(((host.random(), host.random()),))
+    ["insecure-seed", "get-insecure-seed"].into_iter().try_for_each(|name| {
+        seed.func_wrap(name, |mut cx: Cx<'_, H>, ()| {
+            let host = cx.data_mut().host();
+            Ok(((host.random(), host.random()),))
+        })
     })
 }
 

@@ -1,9 +1,11 @@
 //! Turns a core WebAssembly module into a plugin component, so that any toolchain that emits WebAssembly can write a plugin.
 //!
 //! The module's world is derived from what it imports and exports. `abi` lists the names and signatures that `wit/node.wit`
-//! allows, and `check` compares a module with them. `startup` makes its start-up code run, and `wasi` adapts a managed module.
+//! allows, and `check` compares a module with them. `startup` makes its start-up code run, `allocator` lets Go collect garbage, and
+//! `wasi` adapts a managed module.
 
 mod abi;
+mod allocator;
 mod check;
 mod startup;
 mod wasi;
@@ -138,7 +140,8 @@ fn convert(
     let exports = usage.exports.iter().filter(|name| !lists(&embedded.exports, name));
     let imports = imports.map(|name| format!("import {name}; "));
     let missing: String = imports.chain(exports.map(|name| format!("export {name}; "))).collect();
-    let mut module = rename_exports(&startup::gather(module)?, &usage.renames)?;
+    let module = rename_exports(&startup::gather(module)?, &usage.renames)?;
+    let mut module = allocator::shield(&module)?.into_owned();
     if !missing.is_empty() {
         let mut resolve = Resolve::default();
         let text = format!("{}\nworld core-module {{ {missing}}}\n", wit_at(version));
@@ -147,6 +150,10 @@ fn convert(
         embed_component_metadata(&mut module, &resolve, world, embedded.encoding)?;
     }
     if items.is_managed { wrap_with(&module, &wasi::stateless_adapter(items)?) } else { wrap(&module) }
+}
+
+fn has_code_offsets(section: &wasmparser::CustomSectionReader<'_>) -> bool {
+    [".debug_", "metadata.code."].iter().any(|prefix| section.name().starts_with(prefix))
 }
 
 fn rename_exports(module: &[u8], renames: &BTreeMap<String, String>) -> Result<Vec<u8>> {

@@ -254,7 +254,7 @@ impl Reencode for Rewriter {
         module: &mut Module,
         section: wasmparser::CustomSectionReader<'_>,
     ) -> Result<()> {
-        if ![".debug_", "metadata.code."].iter().any(|prefix| section.name().starts_with(prefix)) {
+        if !super::has_code_offsets(&section) {
             module.section(&self.custom_section(section)?);
         }
         Ok(())

@@ -70,7 +70,7 @@ pub(super) fn optimize(wasm: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// The minor version of the Go toolchain that linked a core module.
-fn go_version(wasm: &[u8]) -> Option<u32> {
+pub(crate) fn go_version(wasm: &[u8]) -> Option<u32> {
     let mut payloads =
         Parser::new(0).parse_all(wasm).map_while(Result::ok).take_while(|_| Parser::is_core_wasm(wasm));
     let fields = payloads.find_map(|payload| match payload {
