@@ -1,4 +1,4 @@
-//! Whether a set keeps what it was given (spec §12.1), for broadcast and g-set: the port of Jepsen's `set-full`. It
+//! Whether a set keeps what it was given (spec §12.1), for broadcast and g-set, with the verdicts of Jepsen's `set-full`. It
 //! looks only at the latest reads and only at elements that were added; whatever else is odd becomes a warning.
 
 mod elements;

@@ -1,4 +1,4 @@
-//! The rows of spec §17 that concern sets, the warnings, and a comparison with a literal port of Jepsen's checker.
+//! The rows of spec §17 that concern sets, the warnings, and a comparison with the definition.
 
 use std::collections::BTreeMap;
 
@@ -241,40 +241,16 @@ fn a_lost_element_is_lost_whatever_else_cannot_be_judged() {
     }
 }
 
-/// What Jepsen's `set-full` remembers of each element, updated as it does it: every element at every read.
-fn outcomes_by_jepsen(history: &History) -> BTreeMap<Value, Outcome> {
-    let mut elements: BTreeMap<Value, Sightings> = BTreeMap::new();
-    for op in history.ops() {
-        match (&*op.f, op.kind) {
-            ("add", Kind::Invoke) => drop(elements.insert(op.value.clone(), Sightings::default())),
-            ("add", Kind::Ok) => drop(elements.get_mut(&op.value).unwrap().known.get_or_insert(op.index)),
-            ("read", Kind::Ok) => {
-                let invocation = history.invocation_of(op.index).map(|invocation| invocation.index);
-                for (element, state) in &mut elements {
-                    if op.value.as_list().unwrap().contains(element) {
-                        state.known.get_or_insert(op.index);
-                        state.last_present = state.last_present.max(invocation);
-                    } else {
-                        state.last_absent = state.last_absent.max(invocation);
-                    }
-                }
-            }
-            _ => {}
-        }
-    }
-    elements.into_iter().map(|(element, state)| (element, outcome_by_jepsen(state))).collect()
-}
-
-fn outcome_by_jepsen(Sightings { known, last_present, last_absent }: Sightings) -> Outcome {
-    let index = |op: Option<usize>| op.map_or(-1, |index| index as i64);
-    let is_stable = last_present.is_some() && index(last_absent) < index(last_present);
-    let is_lost = known.is_some()
-        && last_absent.is_some()
-        && index(last_present) < index(last_absent)
-        && index(known) < index(last_absent);
-    match (is_stable, is_lost) {
-        (true, _) => Outcome::Stable,
-        (_, true) => Outcome::Lost,
+/// The definition: of the reads that could have seen an element, the one that began last decides. The element is stable if that read
+/// has it. Otherwise it is lost if any client knew of it before that read began.
+fn outcome_by_definition(history: &History, add: &Op) -> Outcome {
+    let successes: Vec<&Op> = history.ops()[add.index..].iter().filter(|op| op.kind == Kind::Ok).collect();
+    let began = |op: &Op| history.invocation_of(op.index).unwrap().index;
+    let shows =
+        |op: &Op| op.value.as_list().map_or(op.value == add.value, |elements| elements.contains(&add.value));
+    match successes.iter().filter(|op| op.f == "read").max_by_key(|read| began(read)) {
+        Some(last) if shows(last) => Outcome::Stable,
+        Some(last) if successes.iter().any(|op| shows(op) && op.index < began(last)) => Outcome::Lost,
         _ => Outcome::NeverRead,
     }
 }
@@ -322,12 +298,15 @@ proptest! {
     #![proptest_config(cases())]
 
     #[test]
-    fn outcomes_are_those_of_jepsens_own_algorithm(steps in prop::collection::vec(any_step(), 0..60)) {
+    fn outcomes_follow_the_definition(steps in prop::collection::vec(any_step(), 0..60)) {
         let history = history_of(steps);
         let result = check(&history, "add");
         let ours: BTreeMap<Value, Outcome> =
             result.elements.iter().map(|element| (element.element.clone(), element.outcome)).collect();
-        prop_assert_eq!(ours, outcomes_by_jepsen(&history));
+        // If an element is added twice, the later operation counts.
+        let adds = history.invocations().filter(|op| op.f == "add");
+        let defined = adds.map(|add| (add.value.clone(), outcome_by_definition(&history, add))).collect();
+        prop_assert_eq!(ours, defined);
         prop_assert_eq!(result.valid == Valid::False, result.lost_count > 0);
         prop_assert_eq!(result.violations().len(), result.lost_count.min(TOLD));
         prop_assert_eq!(result.unjudged().is_empty(), result.valid != Valid::Unknown);

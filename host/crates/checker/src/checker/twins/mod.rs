@@ -1,7 +1,7 @@
 //! For each checker a slow and obvious twin: what the verdict is by its definition, by trying every pair, every subset or
 //! every order. Both judge the same small histories of clients who are now and then lied to, and must agree.
 //!
-//! `cargo test` compares ten thousand histories each, `PROPTEST_CASES=1000000 cargo test --release -p host --lib twins` a
+//! `cargo test` compares ten thousand histories each, `PROPTEST_CASES=1000000 cargo test --release -p glomers-checker --lib twins` a
 //! million. Twins that need the inside of their checker stand in its own tests: those of cycles, of sets with reads all along
 //! and of kafka's lag.
 
