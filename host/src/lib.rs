@@ -6,6 +6,54 @@
 //! | Set a simulation's options as typed values | [`TestSpec`] |
 //! | Compile a plugin | [`toolchains::one`] |
 //! | Check a history from another test harness | the crate [`glomers_checker`] |
+//! | Run a plugin inside your own program | [`guest`], [`node`] and [`protocol`] |
+//!
+//! # Embedding a node
+//!
+//! A [`Node`](node::Node) does no I/O. You pass it messages and the time, and send what appears in its outbox. This example loads the
+//! bundled grow-only set, adds an element, swaps the plugin and reads the set.
+//!
+//! ```
+//! use host::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
+//! use host::node::{Environment, Node, Otherwise, Timeouts};
+//! use host::protocol::Envelope;
+//!
+//! /// A real program would read its clocks and a random generator here.
+//! struct Fixed;
+//! impl Environment for Fixed {
+//!     fn now_ns(&mut self) -> u64 { 0 }
+//!     fn wall_clock_ns(&mut self) -> u64 { 0 }
+//!     fn random(&mut self) -> u64 { 4 }
+//!     fn log(&mut self, _node: &str, _: Level, _: Origin, text: &str) { eprintln!("{text}") }
+//! }
+//!
+//! let path = "plugins/g-set.wasm";
+//! # let path = glomers_test_support::plugins::plugin("g-set");
+//! // The sandbox enforces the time limit of each event, so it must outlive the node.
+//! let sandbox = Sandbox::new()?;
+//! let plugin = Plugin::load(&sandbox, &Cache::for_user(), &std::fs::read(path)?)?;
+//! let mut node = Node::new(&plugin, Fixed, Limits::default(), Timeouts::default(), vec![])?;
+//!
+//! let request = |body: &str| format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#);
+//! let init = request(r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#);
+//! node.receive(0, &Envelope::parse(init.as_bytes())?)?;
+//! let add = request(r#"{"type":"add","msg_id":2,"element":7}"#);
+//! node.receive(0, &Envelope::parse(add.as_bytes())?)?;
+//!
+//! // Any plugin that understands the state can take over. A busy plugin swaps after later events.
+//! node.swap(0, &plugin, Otherwise::Refuse)?;
+//! node.take_swap().expect("an idle plugin swaps at once")?;
+//!
+//! node.outbox().clear();
+//! let read = request(r#"{"type":"read","msg_id":3}"#);
+//! node.receive(0, &Envelope::parse(read.as_bytes())?)?;
+//! let (client, body) = node.outbox().messages().next().expect("the node replies");
+//! assert!(client == "c1" && body.contains(r#""value":[7]"#));
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! For timers and timeouts, call [`Node::fire`](node::Node::fire) at the time that [`Node::next_alarm_ns`](node::Node::next_alarm_ns)
+//! returns. Requests to the key-value services appear in the outbox too, so your program must answer or forward them.
 //!
 //! The other paths of earlier releases still work, but are hidden from this documentation.
 
@@ -16,14 +64,13 @@ pub mod build;
 pub mod cli;
 mod compat;
 
-pub use compat::toolchains;
+pub use compat::{guest, node, protocol, toolchains};
 pub use glomers_campaign::simulation::{Simulation, SimulationError};
 pub use glomers_campaign::trial::spec::TestSpec;
 
 #[doc(hidden)]
 pub use compat::{
-    bench, checker, conversation, debug, guest, history, node, program, protocol, report, sandbox, search,
-    services, trial, workload,
+    bench, checker, conversation, debug, history, program, report, sandbox, search, services, trial, workload,
 };
 #[cfg(unix)]
 #[doc(hidden)]

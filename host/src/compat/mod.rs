@@ -15,18 +15,15 @@ pub mod cluster;
 pub mod conversation;
 #[doc(hidden)]
 pub mod debug;
-#[doc(hidden)]
 pub mod guest;
 #[doc(hidden)]
 pub mod history;
-#[doc(hidden)]
 pub mod node;
 #[cfg(unix)]
 #[doc(hidden)]
 pub mod process;
 #[doc(hidden)]
 pub mod program;
-#[doc(hidden)]
 pub mod protocol;
 mod released_cluster;
 mod released_search;

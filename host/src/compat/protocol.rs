@@ -1,4 +1,4 @@
-//! The released names in `host::protocol`.
+//! Maelstrom's messages. [`Envelope::parse`] reads one for a node, and [`write_message`] writes one from its outbox.
 
 pub use glomers_protocol::{
     Body, CommandName, Envelope, ErrorCode, HOST, Malformed, MsgId, Names, Stamp, excerpt, file_name,
@@ -6,6 +6,7 @@ pub use glomers_protocol::{
     write_error_body, write_message,
 };
 
+/// Scans JSON text without building values.
 pub mod json {
     pub use glomers_protocol::json::{
         Member, Object, RawStr, SyntaxError, check_value, field, scan_object, write_string,

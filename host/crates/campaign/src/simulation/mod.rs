@@ -33,7 +33,8 @@ pub use self::error::{Failure, SimulationError};
 /// A failing run is shrunk and stored. Its error prints the counterexample and a replay command.
 ///
 /// ```no_run
-/// use glomers_campaign::simulation::Simulation;
+/// # use glomers_campaign::simulation as host;
+/// use host::Simulation;
 ///
 /// let simulation = Simulation::new("plugins/g-set.wasm").flags("-w g-set --nemesis partition");
 /// simulation.seeds(1..=20)?;
@@ -44,7 +45,8 @@ pub use self::error::{Failure, SimulationError};
 /// Errors distinguish a bug in the plugin from a test that could not run:
 ///
 /// ```
-/// use glomers_campaign::simulation::{Simulation, SimulationError};
+/// # use glomers_campaign::simulation as host;
+/// use host::{Simulation, SimulationError};
 ///
 /// let result = Simulation::new("missing.wasm").flags("-w echo").seeds(1..=1);
 /// assert!(matches!(result, Err(SimulationError::Setup(_))));

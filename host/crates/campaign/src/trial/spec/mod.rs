@@ -26,7 +26,8 @@ pub use self::shell::SpecError;
 /// The configuration of a test. Its fields are those of [`TestOptions`].
 ///
 /// ```
-/// use glomers_campaign::trial::spec::TestSpec;
+/// # use glomers_campaign::trial::spec as host;
+/// use host::TestSpec;
 ///
 /// let mut spec: TestSpec = "-w g-set --latency 0.1s".parse()?;
 /// assert_eq!(spec.latency, 100);
