@@ -11,7 +11,7 @@ use super::plugin::glomers::node::types as __with_name0;
 pub mod exports {
     pub mod glomers {
         pub mod node {
-            /// What a guest exports that shows what it holds. Since 0.1.1.
+            /// Optional: shows the guest's state. Since 0.1.1.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod inspect {
                 #[used]
@@ -47,12 +47,12 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// A picture of the guest's state for people and for invariants, best an object: role, term, how much is committed; not
-                    /// the bytes of a buffer. `null` if there is nothing to show. What is longer than 1 MiB is not shown, so the rest of it
-                    /// need not be JSON, and it is not asked for again.
+                    /// Returns a summary of the state for people and for invariants, or `null`. An object with fields such as the role
+                    /// and the term works best. A result over 1 MiB is not shown and need not be complete JSON, and the host then stops
+                    /// asking.
                     ///
-                    /// Called between events, as often as somebody looks, and not at all if nobody does; so it must change nothing. Imports
-                    /// with an effect trap meanwhile; random numbers are the same each time, and those of the node stay as they are.
+                    /// The host calls it between events, any number of times or never, so it must change nothing. Imports with effects
+                    /// trap during the call. Random numbers are the same in each call, and do not advance the node's generator.
                     #[allow(async_fn_in_trait)]
                     fn state() -> Json;
                 }

@@ -11,7 +11,7 @@ use super::workload::glomers::workload::types as __with_name0;
 pub mod exports {
     pub mod glomers {
         pub mod workload {
-            /// What a workload exports that judges the history itself.
+            /// Optional: a checker of the workload's own.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod judge {
                 #[used]
@@ -246,7 +246,7 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// All that is wrong with a history, the gravest first.
+                    /// Returns all violations in a history, the most severe first.
                     #[allow(async_fn_in_trait)]
                     fn judge(history: _rt::Vec<Entry>) -> _rt::Vec<Finding>;
                 }

@@ -11,13 +11,17 @@ use super::plugin::glomers::node::types as __with_name0;
 pub mod exports {
     pub mod glomers {
         pub mod node {
-            /// What a guest exports that can hand its work over to a successor, and take over from a predecessor, while the node
-            /// runs: another version of it, or another algorithm that understands its state.
+            /// Optional: passes the state to a successor while the node runs. The successor is another version, or another
+            /// algorithm that understands the state.
             ///
-            /// The host keeps what it keeps: requests that wait for an answer, outstanding calls and running timers stay, under the
-            /// ids they have, and so do messages that have come meanwhile. A guest hands over what it knows of them with the rest.
-            /// The successor may answer the requests, hears of the calls' outcomes, and of the timers; ids that mean nothing to it
-            /// it ignores.
+            /// The host keeps open requests, open calls and timers under their IDs, and holds new requests during the swap. It
+            /// first waits for open calls and syncs to end, unless a trial shows that the successor handles their outcomes. The
+            /// successor may reply to open requests, and receives the remaining outcomes and timers. It must ignore IDs that it
+            /// does not know.
+            ///
+            /// The host checks a swap by calling `save` on the successor, and refuses it if a JSON state has lost data. If the
+            /// successor crashes during its probation, the host may return to the predecessor. It may therefore run either guest in
+            /// additional instances, whose effects it discards.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod migrate {
                 #[used]
@@ -28,9 +32,9 @@ pub mod exports {
                 /// The state of a guest.
                 #[derive(Clone)]
                 pub struct Saved {
-                    /// Which form the bytes have. Each algorithm counts its own forms.
+                    /// The version of the state's format. Each algorithm numbers its own formats.
                     pub version: u32,
-                    /// The state in that form.
+                    /// The encoded state. The host can compare states only if they are JSON.
                     pub bytes: _rt::Vec<u8>,
                 }
                 impl ::core::fmt::Debug for Saved {
@@ -281,17 +285,17 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// Asks for all that a successor has to know. The guest changes nothing and causes no effect, for it may have to go
-                    /// on as if it had not been asked: when the successor does not accept what it gets.
+                    /// Returns everything that a successor needs. It must change nothing and cause no effect, because the guest
+                    /// continues if the swap is refused. The host also calls it outside swaps, for example during a probation.
                     ///
-                    /// `none` means not yet: there is work in hand that cannot be told. Then the host holds back messages that want an
-                    /// answer, delivers everything else (messages that want none, outcomes, timers), and asks again after each event
-                    /// until it gives up. An error means never, with the reason.
+                    /// `none` means "not yet": the guest has work that it cannot save. The host then holds requests, delivers all other
+                    /// events, and asks again after each one until it gives up. An error means that the guest can never save, and gives
+                    /// the reason.
                     #[allow(async_fn_in_trait)]
                     fn save() -> Result<Option<Saved>, _rt::String>;
-                    /// Starts this guest with the state of its predecessor: called once and in place of `node.init`, with the context
-                    /// that `init` would get. An error, for instance about a version that is not known, undoes what the call has caused
-                    /// and leaves the predecessor running.
+                    /// Starts this guest with a predecessor's state. The host calls it once, in place of `node.init` and with the same
+                    /// context. The guest must start its background work again here. After an error, such as an unknown version, the
+                    /// host discards the call's effects and the predecessor continues.
                     #[allow(async_fn_in_trait)]
                     fn load(context: Context, saved: Saved) -> Result<(), _rt::String>;
                 }

@@ -11,8 +11,8 @@ use super::workload::glomers::workload::types as __with_name0;
 pub mod exports {
     pub mod glomers {
         pub mod workload {
-            /// What a workload exports whose operations are explained by an object that does one thing after the other: a queue, a lock, an
-            /// account. The bench looks for an order of the operations that this object allows.
+            /// Optional: a sequential specification, such as that of a queue, a lock or an account. The checker searches for an
+            /// order of the operations that the model allows.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod model {
                 #[used]
@@ -21,10 +21,10 @@ pub mod exports {
                 use super::super::super::super::_rt;
                 pub type Json = super::super::super::super::__with_name0::Json;
                 pub type Operation = super::super::super::super::__with_name0::Operation;
-                /// What the object may do.
+                /// One possible result of an operation.
                 #[derive(Clone)]
                 pub struct Transition {
-                    /// Its state after that. States are equal if their bytes are. One that is JSON is shown to people.
+                    /// The next state. Two states are equal if their bytes are equal. Reports show a state that is JSON.
                     pub state: _rt::Vec<u8>,
                     /// What the operation returns.
                     pub outcome: Json,
@@ -268,16 +268,16 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// The part of the system that an operation is about, such as a key, if what it does and returns depends on no other part.
-                    /// Each part has an object of its own. `null` for all means that there is one.
+                    /// Returns the partition of an operation, such as its key. Each partition has its own state, so an operation must
+                    /// not depend on any other. Return `null` for all operations to have a single partition.
                     #[allow(async_fn_in_trait)]
                     fn part(operation: Operation) -> Json;
-                    /// The state of a part before anything has happened.
+                    /// Returns the initial state of a partition.
                     #[allow(async_fn_in_trait)]
                     fn initial(part: Json) -> _rt::Vec<u8>;
-                    /// All that may become of an operation in this state; nothing if it cannot happen. `seen` is what the client got, if it got
-                    /// anything: for a result that the state does not determine, such as a token that need only be new. Other transitions than
-                    /// those with this outcome count for nothing. The same arguments must give the same transitions.
+                    /// Returns every possible transition of an operation in a state, or none if the operation is impossible. `seen` is
+                    /// the client's result, if it got one; use it for results that the state does not determine, such as a fresh token.
+                    /// The checker ignores transitions with another outcome. The same arguments must give the same transitions.
                     #[allow(async_fn_in_trait)]
                     fn step(
                         state: _rt::Vec<u8>,

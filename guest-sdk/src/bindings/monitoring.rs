@@ -11,7 +11,7 @@ use super::workload::glomers::workload::types as __with_name0;
 pub mod exports {
     pub mod glomers {
         pub mod workload {
-            /// What a workload exports that watches what no client sees: messages, and what nodes hold.
+            /// Optional: checks messages and node states, which clients do not see.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod monitor {
                 #[used]
@@ -54,14 +54,14 @@ pub mod exports {
                             .finish()
                     }
                 }
-                /// Something that happened in the cluster.
+                /// An event in the cluster.
                 #[derive(Clone)]
                 pub enum Event {
                     /// A message was sent.
                     Sent(Message),
                     /// A message was received.
                     Received(Message),
-                    /// A node's state, as its plugin shows it, is another one now. Only of plugins that export `inspect`.
+                    /// A node's state has changed. Only plugins that export `inspect` cause this event.
                     Changed(NodeState),
                 }
                 impl ::core::fmt::Debug for Event {
@@ -324,8 +324,8 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// Takes the next event, in nanoseconds since the load began; negative before. Returns what is wrong, without entries of
-                    /// the history.
+                    /// Handles the next event, and returns the violations that it reveals, with an empty `involved`. `time-ns` counts
+                    /// from the start of the load, and is negative before it.
                     #[allow(async_fn_in_trait)]
                     fn observe(time_ns: i64, event: Event) -> _rt::Vec<Finding>;
                 }

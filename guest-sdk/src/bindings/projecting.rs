@@ -11,7 +11,7 @@ use super::workload::glomers::workload::types as __with_name0;
 pub mod exports {
     pub mod glomers {
         pub mod workload {
-            /// What a workload exports that shows a check another history than the one there is.
+            /// Optional: transforms the history for a check.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod projection {
                 #[used]
@@ -143,8 +143,8 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// What an entry is to the check of this name; none if it is nothing. What an invocation is not, its completion is not
-                    /// either.
+                    /// Returns the operation that the named check sees for an entry, or `none` to omit it. If an invocation is omitted,
+                    /// its completion must be omitted too.
                     #[allow(async_fn_in_trait)]
                     fn project(check: _rt::String, entry: Entry) -> Option<Operation>;
                 }

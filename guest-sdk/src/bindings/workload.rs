@@ -7,15 +7,15 @@
 #[allow(dead_code, clippy::all)]
 pub mod glomers {
     pub mod workload {
-        /// What a workload may ask of the bench.
+        /// The simulator's functions that a workload may call.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod host {
             #[used]
             #[doc(hidden)]
             static __FORCE_SECTION_REF: fn() = super::super::super::__link_custom_section_describing_imports;
             #[allow(unused_unsafe, clippy::all)]
-            /// 32 uniformly distributed bits, drawn from the seed of the run. Only within `client.next`: what is drawn elsewhere
-            /// would be missing when operations come from a record.
+            /// Returns 32 uniformly distributed bits from the run's seed. Call it only within `client.next`, because a replay
+            /// would draw other numbers anywhere else.
             #[allow(async_fn_in_trait)]
             pub fn random() -> u32 {
                 unsafe {
@@ -34,7 +34,7 @@ pub mod glomers {
                 }
             }
         }
-        /// The vocabulary of all other interfaces.
+        /// Types that the other interfaces share.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod types {
             #[used]
@@ -43,14 +43,14 @@ pub mod glomers {
             use super::super::super::_rt;
             /// One JSON value as UTF-8 text.
             pub type Json = _rt::String;
-            /// Who does an operation: clients work side by side, numbered from 0. Each has at most one operation in hand.
+            /// The number of a worker, from 0. Workers run concurrently, and each has at most one open operation.
             pub type Worker = u32;
-            /// Something that a client does, as it stands in a history.
+            /// A client's operation, as it appears in a history.
             #[derive(Clone)]
             pub struct Operation {
-                /// Its name: `read`.
+                /// Its name, such as `read`.
                 pub f: _rt::String,
-                /// Its argument, `null` if it has none.
+                /// Its argument, or `null`.
                 pub value: Json,
             }
             impl ::core::fmt::Debug for Operation {
@@ -64,17 +64,17 @@ pub mod glomers {
                         .finish()
                 }
             }
-            /// What an entry of a history says.
+            /// The type of a history entry.
             #[repr(u8)]
             #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
             pub enum Kind {
-                /// An operation begins. Its value is the argument.
+                /// The operation begins. The entry's value is the argument.
                 Invoke,
-                /// It has happened. Its value is the result.
+                /// The operation took effect. The entry's value is the result.
                 Ok,
-                /// It has not happened, and never will.
+                /// The operation did not take effect, and never will.
                 Fail,
-                /// Nobody knows: it may have happened, may happen later, or never.
+                /// The outcome is unknown: the operation may have taken effect, or may do so later.
                 Info,
             }
             impl ::core::fmt::Debug for Kind {
@@ -108,16 +108,16 @@ pub mod glomers {
             /// An entry of a history.
             #[derive(Clone)]
             pub struct Entry {
-                /// Its place in the history, from 0.
+                /// Its position in the history, from 0.
                 pub index: u64,
                 /// Nanoseconds since the load began.
                 pub time_ns: u64,
                 pub kind: Kind,
-                /// The logical process. A worker has another one after each operation that ended as `info`.
+                /// The logical process. A worker gets a new one after each `info` entry.
                 pub process: u64,
                 pub f: _rt::String,
                 pub value: Json,
-                /// Why it failed or is open, `null` if it did not say.
+                /// Why the operation failed or has an unknown outcome, or `null`.
                 pub error: Json,
                 /// Whether it belongs to the final phase.
                 pub is_final: bool,
@@ -139,16 +139,16 @@ pub mod glomers {
                         .finish()
                 }
             }
-            /// Something that is wrong with a run.
+            /// A violation in a run.
             #[derive(Clone)]
             pub struct Finding {
-                /// Which rule was broken, in a few words that are always the same: `money was made`. Searches for the smallest run
-                /// that shows a problem know it again by this.
+                /// A short, constant name for the violated rule, such as `money was made`. The shrinker uses it to recognize
+                /// the same violation.
                 pub rule: _rt::String,
-                /// What happened, in a sentence without a full stop.
+                /// What happened, as one sentence without a final period.
                 pub text: _rt::String,
-                /// The entries that one has to look at to understand it, in the order in which to look, each with its part in it in a
-                /// few words. It shows in the last one.
+                /// The indices of the entries that explain the violation, in reading order, each with a short description of
+                /// its role. The last entry shows the violation.
                 pub involved: _rt::Vec<(u64, _rt::String)>,
             }
             impl ::core::fmt::Debug for Finding {
@@ -171,7 +171,7 @@ pub mod glomers {
 pub mod exports {
     pub mod glomers {
         pub mod workload {
-            /// What a workload is, and how its history is judged.
+            /// The workload's operations, options and checks.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod definition {
                 #[used]
@@ -185,9 +185,9 @@ pub mod exports {
                 pub struct OperationKind {
                     /// Its name in a history.
                     pub name: _rt::String,
-                    /// It changes nothing. One that gets no answer then counts as `fail`, and nothing is left open.
+                    /// Whether the operation changes nothing. A read without a reply counts as `fail`.
                     pub is_read: bool,
-                    /// It may fail each time without anything being wrong.
+                    /// Whether a run is acceptable even if every operation of this kind fails.
                     pub may_always_fail: bool,
                 }
                 impl ::core::fmt::Debug for OperationKind {
@@ -202,14 +202,14 @@ pub mod exports {
                             .finish()
                     }
                 }
-                /// Something that can be chosen when a run is started, with `--option name=value`.
+                /// An option that the user can set with `--option name=value`.
                 #[derive(Clone)]
                 pub struct OptionKind {
                     pub name: _rt::String,
-                    /// What it is for, in a sentence.
+                    /// Its purpose, in one sentence.
                     pub about: _rt::String,
-                    /// Its value if nothing is said. Where the bench has a flag of this name (`values`, `key-count`, `max-txn-length`,
-                    /// `max-writes-per-key`, `topology`, `consistency-models`), the flag counts.
+                    /// Its default value. A flag of the same name overrides it: `values`, `key-count`, `max-txn-length`,
+                    /// `max-writes-per-key`, `topology` or `consistency-models`.
                     pub default: _rt::String,
                 }
                 impl ::core::fmt::Debug for OptionKind {
@@ -224,14 +224,14 @@ pub mod exports {
                             .finish()
                     }
                 }
-                /// How what a read returns may lag behind, in a check with a model.
+                /// How stale a read may be in a check against a model.
                 #[derive(Clone, Copy)]
                 pub enum Freshness {
-                    /// Not at all: linearizable.
+                    /// Not stale at all, so the history must be linearizable.
                     Fresh,
-                    /// By so many milliseconds before the read began.
+                    /// A read may return a state from this many milliseconds before it began.
                     Stale(u32),
-                    /// As far as one likes, but no process may go back behind what it has seen or done itself.
+                    /// Arbitrarily stale, but never older than what the same process has read or written.
                     BySession,
                 }
                 impl ::core::fmt::Debug for Freshness {
@@ -252,30 +252,32 @@ pub mod exports {
                         }
                     }
                 }
-                /// Who judges.
+                /// The checker of a check.
                 #[derive(Clone)]
                 pub enum Judge {
-                    /// Every element that was added must be read in the end. `add` of an element and `read` of a list of them; the argument
-                    /// is the name of the first.
+                    /// Every added element must be in the final reads. The operations are an add, whose name is the argument, and
+                    /// `read`, which returns a list.
                     SetFull(_rt::String),
-                    /// A sum: `add` of an integer, and `read`.
+                    /// Reads must return a possible sum. The operations are `add` of an integer, and `read`.
                     Counter,
-                    /// `generate` returns a value that nobody got before.
+                    /// Every result of `generate` must be unique.
                     UniqueIds,
-                    /// Transactions, `txn` of `["append", key, element]` and `["r", key, null]`, with the consistency models they must satisfy.
+                    /// Transactions must satisfy these consistency models. The operation is `txn`, a list of `["append", key,
+                    /// element]` and `["r", key, null]`.
                     ListAppend(_rt::Vec<_rt::String>),
-                    /// Transactions, `txn` of `["w", key, value]` and `["r", key, null]`, with the consistency models they must satisfy.
+                    /// Transactions must satisfy these consistency models. The operation is `txn`, a list of `["w", key, value]`
+                    /// and `["r", key, null]`.
                     RwRegister(_rt::Vec<_rt::String>),
-                    /// Logs with offsets: `send`, `poll`, `assign`, `crash`.
+                    /// Logs must keep their messages and offsets. The operations are `send`, `poll`, `assign` and `crash`.
                     Kafka,
                     /// This fraction of all operations must succeed.
                     Availability(f64),
-                    /// Registers by key that must be linearizable: `read` of `[key, null]`, `write` of `[key, value]`, and `cas` of
-                    /// `[key, [from, to]]`.
+                    /// Each key must be a linearizable register. The operations are `read` of `[key, null]`, `write` of `[key,
+                    /// value]`, and `cas` of `[key, [from, to]]`.
                     Registers,
-                    /// There must be an order of the operations that the interface `model` allows.
+                    /// Some order of the operations must satisfy the interface `model`.
                     Model(Freshness),
-                    /// The interface `judge`.
+                    /// The interface `judge` checks the history.
                     ByItself,
                 }
                 impl ::core::fmt::Debug for Judge {
@@ -311,13 +313,13 @@ pub mod exports {
                         }
                     }
                 }
-                /// A question that is put to the history.
+                /// One check of the history.
                 #[derive(Clone)]
                 pub struct Check {
-                    /// What it is called in results.
+                    /// Its name in the results.
                     pub name: _rt::String,
                     pub judge: Judge,
-                    /// Whether it sees the history as `projection.project` shows it.
+                    /// Whether the checker receives the history through `projection.project`.
                     pub is_projected: bool,
                 }
                 impl ::core::fmt::Debug for Check {
@@ -334,23 +336,23 @@ pub mod exports {
                 }
                 wit_bindgen::rt::bitflags::bitflags! {
                     #[doc =
-                    " What a monitor may watch. Each costs time, so it says what it needs."]
+                    " The events that a monitor receives. Each kind slows the run, so select only those that you need."]
                     #[derive(PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Clone, Copy)]
                     pub struct Watched : u8 { #[doc =
                     " Every message, when it is sent and when it is received."] const
                     MESSAGES = 1 << 0; #[doc =
-                    " What every node holds, whenever that changes. The plugin must export `inspect`."]
+                    " Every change of a node's state. The plugin must export `inspect`."]
                     const STATES = 1 << 1; }
                 }
                 #[derive(Clone)]
                 pub struct Description {
                     pub operations: _rt::Vec<OperationKind>,
                     pub options: _rt::Vec<OptionKind>,
-                    /// All that must hold. A workload without any accepts everything.
+                    /// The checks that must all pass. Without any, every history passes.
                     pub checks: _rt::Vec<Check>,
-                    /// Whether there are final operations, after the faults have been healed and it has been quiet for a while.
+                    /// Whether final operations run after the faults have healed and the recovery time has passed.
                     pub has_final_phase: bool,
-                    /// What the interface `monitor` is told of.
+                    /// The events for the interface `monitor`.
                     pub watches: Watched,
                 }
                 impl ::core::fmt::Debug for Description {
@@ -860,7 +862,7 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// Says what the workload is. Called before anything else, and without effect on the rest.
+                    /// Describes the workload. The simulator calls it first, in a separate instance.
                     #[allow(async_fn_in_trait)]
                     fn describe() -> Description;
                 }
@@ -891,7 +893,7 @@ pub mod exports {
                         * ::core::mem::size_of::<*const u8>()],
                 );
             }
-            /// What a workload exports that makes operations and talks to nodes.
+            /// Generates operations, and translates them to requests.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod client {
                 #[used]
@@ -902,16 +904,16 @@ pub mod exports {
                 pub type Worker = super::super::super::super::glomers::workload::types::Worker;
                 pub type Operation = super::super::super::super::glomers::workload::types::Operation;
                 pub type Entry = super::super::super::super::glomers::workload::types::Entry;
-                /// What a run is made with.
+                /// The configuration of a run.
                 #[derive(Clone)]
                 pub struct Context {
-                    /// The nodes, in the cluster's order. Worker `w` talks to node `w` modulo their number.
+                    /// The nodes, in the cluster's order. Worker `w` uses the node at `w` modulo their number.
                     pub nodes: _rt::Vec<_rt::String>,
-                    /// How many workers there are.
+                    /// The number of workers.
                     pub workers: u32,
                     /// Mean one-way latency between nodes, in milliseconds.
                     pub latency_ms: u64,
-                    /// The value of every option of `definition.describe`, in that order.
+                    /// The value of each option, in the order of `definition.describe`.
                     pub options: _rt::Vec<(_rt::String, _rt::String)>,
                 }
                 impl ::core::fmt::Debug for Context {
@@ -931,13 +933,13 @@ pub mod exports {
                 #[repr(C)]
                 #[derive(Clone, Copy)]
                 pub struct Behaviour {
-                    /// How long they wait for each reply.
+                    /// How long a client waits for each reply.
                     pub timeout_ms: u64,
-                    /// Whether a client goes on under the same name after an operation whose outcome nobody knows. Otherwise a new one takes
-                    /// its place, and `reconnect` tells.
+                    /// Whether a client keeps its name after an unknown outcome. If not, a new client replaces it, and the
+                    /// simulator calls `reconnect`.
                     pub is_reusable: bool,
-                    /// Whether an error that says for certain that nothing has happened (see `failure` in `glomers:node`) makes an
-                    /// operation fail. Otherwise every error leaves the outcome open.
+                    /// Whether a definite error (see `failure` in `glomers:node`) makes an operation `fail`. If not, every error
+                    /// gives an unknown outcome.
                     pub maps_errors: bool,
                 }
                 impl ::core::fmt::Debug for Behaviour {
@@ -952,18 +954,19 @@ pub mod exports {
                             .finish()
                     }
                 }
-                /// What a client does next for the operation in hand.
+                /// A client's next step in its open operation.
                 #[derive(Clone)]
                 pub enum Step {
-                    /// Sends this body, an object with a `type`, to the worker's node, and waits for the reply. The bench adds `msg_id`.
+                    /// Send this body, an object with a `type`, to the worker's node, and wait for the reply. The simulator adds
+                    /// `msg_id`.
                     Request(Json),
-                    /// The operation has happened. This is its result.
+                    /// The operation took effect, with this result.
                     Ok(Json),
-                    /// It has not happened, for this reason.
+                    /// The operation did not take effect, for this reason.
                     Fail(_rt::String),
-                    /// Nobody knows whether it has happened, for this reason.
+                    /// The outcome is unknown, for this reason.
                     Info(_rt::String),
-                    /// The client crashes on purpose. Nobody knows whether the operation has happened, and the worker gets a new client.
+                    /// The client crashes on purpose. The outcome is unknown, and the worker gets a new client.
                     Crash,
                 }
                 impl ::core::fmt::Debug for Step {
@@ -990,7 +993,7 @@ pub mod exports {
                 #[derive(Clone)]
                 pub struct FinalOperation {
                     pub operation: Operation,
-                    /// After so many milliseconds.
+                    /// The delay before it begins, in milliseconds.
                     pub after_ms: u64,
                 }
                 impl ::core::fmt::Debug for FinalOperation {
@@ -2055,40 +2058,43 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// Begins a run. An error says, in a line, why the workload cannot work like this: too few workers, an option that makes no
-                    /// sense.
+                    /// Begins a run. An error explains, in one line, why the configuration is unusable, such as too few workers or an
+                    /// invalid option.
                     #[allow(async_fn_in_trait)]
                     fn start(context: Context) -> Result<Behaviour, _rt::String>;
-                    /// Whether this is an operation that `begin` can carry out. An error says why not. Asked of what people write in schedules.
+                    /// Checks that `begin` can perform an operation from a hand-written schedule. An error gives the reason why it
+                    /// cannot.
                     #[allow(async_fn_in_trait)]
                     fn accept(operation: Operation) -> Result<(), _rt::String>;
-                    /// A request that each node must answer before the load begins, if there is one.
+                    /// Returns the request that a node must answer before the load begins, if there is one.
                     #[allow(async_fn_in_trait)]
                     fn setup(node: _rt::String) -> Option<Json>;
-                    /// The reply to it. An error says why it is not the right one.
+                    /// Checks the reply to the request of `setup`. An error explains what is wrong with it.
                     #[allow(async_fn_in_trait)]
                     fn set_up(node: _rt::String, reply: Json) -> Result<(), _rt::String>;
-                    /// The next operation for a free worker, or none if there is nothing for it now. Time counts from the beginning of the load.
+                    /// Returns the next operation for an idle worker, or `none` if there is none now. `elapsed-ms` counts from the
+                    /// start of the load.
                     #[allow(async_fn_in_trait)]
                     fn next(worker: Worker, elapsed_ms: u64) -> Option<Operation>;
-                    /// The next operation for a worker in the final phase, or none if it is done. Time counts from the beginning of that phase.
+                    /// Returns a worker's next final operation, or `none` if it has finished. `elapsed-ms` counts from the start of the
+                    /// final phase.
                     #[allow(async_fn_in_trait)]
                     fn next_final(
                         worker: Worker,
                         elapsed_ms: u64,
                     ) -> Option<FinalOperation>;
-                    /// A worker begins an operation, of `next`, of `next-final` or of a record. When a run is made smaller, what an operation quotes, such
-                    /// as a token that an earlier one got, may not have come; no client would send that, so let it fail.
+                    /// Begins an operation from `next`, `next-final` or a schedule. In a shrunk run, an operation may refer to a result
+                    /// that no longer exists, such as a token. Return `fail` then, because no client would send it.
                     #[allow(async_fn_in_trait)]
                     fn begin(worker: Worker, operation: Operation) -> Step;
-                    /// The reply to a worker's request: a body that is not an error. An error says why it is not the right one.
+                    /// Handles a reply that is not an error. An error explains what is wrong with the reply.
                     #[allow(async_fn_in_trait)]
                     fn reply(
                         worker: Worker,
                         operation: Operation,
                         reply: Json,
                     ) -> Result<Step, _rt::String>;
-                    /// An error is the reply to a worker's request. With none it ends the operation, as its code says.
+                    /// Handles an error reply. With `none`, the error's code decides the operation's outcome.
                     #[allow(async_fn_in_trait)]
                     fn refuse(
                         worker: Worker,
@@ -2096,11 +2102,11 @@ pub mod exports {
                         code: i64,
                         text: _rt::String,
                     ) -> Option<Step>;
-                    /// A worker's operation has been completed, by whatever outcome: for generators that look at what has happened. Returns
-                    /// whether the workload wants to be told of the next one, too: each is a copy of all that a client has read.
+                    /// Reports a completed operation, for generators that depend on results. Return `false` to receive no more entries,
+                    /// which saves copying every result.
                     #[allow(async_fn_in_trait)]
                     fn observe(worker: Worker, entry: Entry) -> bool;
-                    /// A worker has a new client, which remembers nothing.
+                    /// Reports that a worker has a new client, without the old one's state.
                     #[allow(async_fn_in_trait)]
                     fn reconnect(worker: Worker) -> ();
                 }

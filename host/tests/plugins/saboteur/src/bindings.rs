@@ -5,32 +5,32 @@
 #[allow(dead_code, clippy::all)]
 pub mod glomers {
     pub mod node {
-        /// The vocabulary of all other interfaces.
+        /// Types that the other interfaces share.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod types {
             #[used]
             #[doc(hidden)]
             static __FORCE_SECTION_REF: fn() = super::super::super::__link_custom_section_describing_imports;
             use super::super::super::_rt;
-            /// The name of a node, a client or a service: `n1`, `c7`, `lin-kv`.
+            /// The name of a node, a client or a service, such as `n1`, `c7` or `lin-kv`.
             pub type NodeId = _rt::String;
             /// One JSON value as UTF-8 text. A message body is always an object.
             pub type Json = _rt::String;
-            /// Names one outstanding call (`host.call`, `kv`, `oracle`). Unique for the life of the guest.
+            /// Identifies a call of `host.call`, `kv`, `oracle` or `disk.sync`. A node never reuses it, even after a swap.
             pub type CallId = u64;
-            /// Names one timer. Unique for the life of the guest.
+            /// Identifies a timer. A node never reuses it, even after a swap.
             pub type TimerId = u64;
-            /// Names one request that wants an answer. Unique for the life of the guest.
+            /// Identifies a request that expects a reply. A node never reuses it, even after a swap.
             pub type RequestId = u64;
-            /// A message as it came in.
+            /// A received message.
             #[derive(Clone)]
             pub struct Message {
-                /// Who sent it.
+                /// The sender.
                 pub src: NodeId,
-                /// Present when the sender gave the message a `msg_id`, that is, when it wants an answer. Pass it to
-                /// `host.reply` or `host.fail`, in this event or any later one.
+                /// Present if the message has a `msg_id`, and so expects a reply. Pass it to `host.reply` or `host.fail`, in
+                /// this event or a later one.
                 pub request: Option<RequestId>,
-                /// The body, byte for byte as the sender wrote it, `type`, `msg_id` and unknown fields included.
+                /// The body, byte for byte as it was sent. It includes `type`, `msg_id` and unknown fields.
                 pub body: Json,
             }
             impl ::core::fmt::Debug for Message {
@@ -45,9 +45,9 @@ pub mod glomers {
                         .finish()
                 }
             }
-            /// An error, by Maelstrom's table. Codes below 1000 are Maelstrom's:
+            /// An error. Codes below 1000 are Maelstrom's. A definite error guarantees that the operation had no effect.
             ///
-            /// | code | name | is it certain that nothing happened? |
+            /// | code | name | definite |
             /// |-----:|------|:--:|
             /// |  0 | timeout | no |
             /// |  1 | node-not-found | yes |
@@ -61,12 +61,12 @@ pub mod glomers {
             /// | 22 | precondition-failed | yes |
             /// | 30 | txn-conflict | yes |
             ///
-            /// Codes from 1000 on are free for applications and leave the outcome open, as do unknown ones.
+            /// Applications may use codes from 1000. Those codes, and unknown ones, are indefinite.
             #[derive(Clone)]
             pub struct Failure {
                 /// The error code.
                 pub code: u32,
-                /// What went wrong, for people. May be empty.
+                /// A description for people. It may be empty.
                 pub text: _rt::String,
             }
             impl ::core::fmt::Debug for Failure {
@@ -80,14 +80,14 @@ pub mod glomers {
                         .finish()
                 }
             }
-            /// What a node learns when it starts.
+            /// The configuration that a node receives when it starts.
             #[derive(Clone)]
             pub struct Context {
                 /// This node's name.
                 pub node_id: NodeId,
-                /// All nodes of the cluster in the cluster's order, this one included. The same list on every node.
+                /// All nodes of the cluster, including this one. Every node gets the same list.
                 pub node_ids: _rt::Vec<NodeId>,
-                /// Settings for the plugin (`--set key=value`), in the order given. A key may occur twice.
+                /// The values of `--set key=value`, in the order given. A key may occur more than once.
                 pub settings: _rt::Vec<(_rt::String, _rt::String)>,
             }
             impl ::core::fmt::Debug for Context {
@@ -103,11 +103,10 @@ pub mod glomers {
                 }
             }
         }
-        /// Messages, timers, clock, randomness, log.
+        /// Messages, timers, the clock, random numbers and the log.
         ///
-        /// A body that a guest hands over must be a JSON object; anything else is a defect of the guest and traps. The fields
-        /// `msg_id` and `in_reply_to` at the top level of a body belong to the host: it drops what the guest wrote there and
-        /// adds its own. All else is sent as it stands.
+        /// A body must be a JSON object; anything else traps. The host removes the top-level fields `msg_id` and `in_reply_to`,
+        /// and adds its own. It sends the rest unchanged.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod host {
             #[used]
@@ -120,7 +119,7 @@ pub mod glomers {
             pub type TimerId = super::super::super::glomers::node::types::TimerId;
             pub type RequestId = super::super::super::glomers::node::types::RequestId;
             pub type Failure = super::super::super::glomers::node::types::Failure;
-            /// How much a log line matters.
+            /// The severity of a log record.
             #[repr(u8)]
             #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
             pub enum Level {
@@ -161,7 +160,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Sends a message that expects no answer. It may be lost; nobody is told.
+            /// Sends a message that expects no reply. The network may lose it without notice.
             #[allow(async_fn_in_trait)]
             pub fn send(dest: &str, body: &str) -> () {
                 unsafe {
@@ -190,8 +189,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Answers a request. The first answer counts: a second one for the same request is dropped with a warning, and so is
-            /// one that comes when the client has given up; see `expiry`.
+            /// Replies to a request. The host drops a second reply, and a reply to an expired request, with a warning. See
+            /// `expiry`.
             #[allow(async_fn_in_trait)]
             pub fn reply(to: RequestId, body: &str) -> () {
                 unsafe {
@@ -212,7 +211,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Answers a request with an error body, `{"type":"error","code":…,"text":…}`.
+            /// Replies to a request with the body `{"type":"error","code":…,"text":…}`.
             #[allow(async_fn_in_trait)]
             pub fn fail(to: RequestId, failure: &Failure) -> () {
                 unsafe {
@@ -247,9 +246,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Sends a request. The outcome arrives as `events.on-reply` exactly once: the answer's body; the error it
-            /// carried; or code 0 (timeout) when `timeout-ms` milliseconds have passed without an answer. An answer that
-            /// comes later is dropped.
+            /// Sends a request. `events.on-reply` receives exactly one outcome: the reply's body, the reply's error, or code 0
+            /// after `timeout-ms` milliseconds. The host drops a later reply.
             #[allow(async_fn_in_trait)]
             pub fn call(dest: &str, body: &str, timeout_ms: u32) -> CallId {
                 unsafe {
@@ -292,7 +290,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Asks for `events.on-timer` once, after at least `after-ms` milliseconds. Zero counts as one.
+            /// Schedules one `events.on-timer`, after at least `after-ms` milliseconds. A delay of 0 counts as 1.
             #[allow(async_fn_in_trait)]
             pub fn set_timer(after_ms: u32) -> TimerId {
                 unsafe {
@@ -311,7 +309,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Withdraws a timer. Its event will not arrive any more. An id that has fired or was never given is ignored.
+            /// Cancels a timer, so that it does not fire. The host ignores an ID that is unknown or has fired.
             #[allow(async_fn_in_trait)]
             pub fn cancel_timer(timer: TimerId) -> () {
                 unsafe {
@@ -329,8 +327,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// This node's monotonic clock, in nanoseconds from an arbitrary origin. Real under Maelstrom, virtual in the
-            /// bench. It does not advance within one event of a simulated node.
+            /// Returns this node's monotonic time, in nanoseconds from an arbitrary origin. In the simulator the time is
+            /// virtual, and does not advance during an event.
             #[allow(async_fn_in_trait)]
             pub fn now() -> u64 {
                 unsafe {
@@ -349,7 +347,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// 64 uniformly distributed bits: from the operating system under Maelstrom, seeded per node in the bench.
+            /// Returns 64 uniformly distributed bits. In the simulator they depend on the seed and the node; otherwise they
+            /// come from the operating system.
             #[allow(async_fn_in_trait)]
             pub fn random() -> u64 {
                 unsafe {
@@ -368,7 +367,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Writes a line to the node's log.
+            /// Writes a record to the node's log.
             #[allow(async_fn_in_trait)]
             pub fn log(level: Level, text: &str) -> () {
                 unsafe {
@@ -389,10 +388,10 @@ pub mod glomers {
                 }
             }
         }
-        /// The key-value services of Maelstrom, as a client. Keys and values are any JSON values, compared by structure.
+        /// A client of Maelstrom's key-value services. Keys and values are any JSON values, and are compared by structure.
         ///
-        /// Each function returns at once; the outcome arrives as `events.on-reply` exactly once. Code 0 (timeout) after
-        /// `timeout-ms` milliseconds without an answer: a write or cas may then have happened all the same.
+        /// `events.on-reply` receives exactly one outcome for each call. After `timeout-ms` milliseconds without a reply, the
+        /// outcome is code 0, and a `write` or `cas` may still take effect.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod kv {
             #[used]
@@ -401,16 +400,16 @@ pub mod glomers {
             use super::super::super::_rt;
             pub type Json = super::super::super::glomers::node::types::Json;
             pub type CallId = super::super::super::glomers::node::types::CallId;
-            /// Which service, by the consistency it gives.
+            /// The services, named by their consistency models.
             #[repr(u8)]
             #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
             pub enum Store {
-                /// `lin-kv`: linearizable. Every operation sees all that completed before it began.
+                /// `lin-kv`. An operation sees every operation that completed before it began.
                 Linearizable,
-                /// `seq-kv`: sequentially consistent. A read may be stale, but never goes backwards for one node. Writing a
-                /// value that is new to the store brings the writer up to date.
+                /// `seq-kv`. A read may be stale, but one node's reads never go back in time. A node that writes a value which
+                /// is new to the store then reads the latest state.
                 Sequential,
-                /// `lww-kv`: last write wins. Eventually consistent; updates can be lost.
+                /// `lww-kv`. It is eventually consistent, and can lose updates.
                 LastWriteWins,
             }
             impl ::core::fmt::Debug for Store {
@@ -444,7 +443,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Reads a key. Outcome: its value, or code 20 when the key does not exist.
+            /// Reads a key. The outcome is its value, or code 20 if the key does not exist.
             #[allow(async_fn_in_trait)]
             pub fn read(store: Store, key: &str, timeout_ms: u32) -> CallId {
                 unsafe {
@@ -476,7 +475,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Sets a key. Outcome: `null`.
+            /// Sets a key. The outcome is `null`.
             #[allow(async_fn_in_trait)]
             pub fn write(
                 store: Store,
@@ -527,8 +526,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Sets a key to `to` if it holds `%from`. Outcome: `null`; code 22 when it holds something else; code 20 when it
-            /// does not exist, unless `create` is set: then the key is created with the value `to`.
+            /// Sets a key to `to` if its value is `from`. The outcome is `null`, or code 22 if the key has another value. A
+            /// missing key gives code 20, unless `create` is set; the key is then created with the value `to`.
             #[allow(async_fn_in_trait)]
             pub fn cas(
                 store: Store,
@@ -596,7 +595,7 @@ pub mod glomers {
                 }
             }
         }
-        /// Maelstrom's timestamp oracle, `lin-tso`.
+        /// A client of Maelstrom's timestamp oracle, `lin-tso`.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod oracle {
             #[used]
@@ -605,8 +604,8 @@ pub mod glomers {
             use super::super::super::_rt;
             pub type CallId = super::super::super::glomers::node::types::CallId;
             #[allow(unused_unsafe, clippy::all)]
-            /// Asks for the next timestamp. Outcome, as `events.on-reply`: an integer greater than every one handed out
-            /// before; code 0 (timeout) after `timeout-ms` milliseconds without an answer.
+            /// Requests a timestamp. The outcome is an integer greater than all earlier timestamps, or code 0 after
+            /// `timeout-ms` milliseconds.
             #[allow(async_fn_in_trait)]
             pub fn timestamp(timeout_ms: u32) -> CallId {
                 unsafe {
@@ -625,14 +624,13 @@ pub mod glomers {
                 }
             }
         }
-        /// The node's disk: a small store of its own, from bytes to bytes, in the order of its keys. Since 0.1.1.
+        /// The node's private disk: an ordered map from bytes to bytes. Since 0.1.1.
         ///
-        /// What is written can be read at once, but it lasts only when a `sync` that was called after it has succeeded. Of what was
-        /// written later a crash may keep all, nothing or any part, and it may cut off the value of a `write`; what `write-all`
-        /// writes is kept whole or not at all. A node that is started again finds in `node.init` what has lasted.
+        /// A write is visible at once, and is durable when a later `sync` has completed. A crash may keep any subset of the
+        /// writes that are not durable, and may truncate the value of a `write`. `write-all` is atomic. A restarted node can
+        /// read the remaining data in `node.init`.
         ///
-        /// The host says how much a disk holds and how long a value may be, and where it is: in a directory, or in memory if it was
-        /// given none.
+        /// The host limits the size of the disk and of each key and value. Without a data directory, the disk is in memory.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod disk {
             #[used]
@@ -640,15 +638,15 @@ pub mod glomers {
             static __FORCE_SECTION_REF: fn() = super::super::super::__link_custom_section_describing_imports;
             use super::super::super::_rt;
             pub type CallId = super::super::super::glomers::node::types::CallId;
-            /// Why something was not done.
+            /// Why an operation failed.
             #[repr(u8)]
             #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
             pub enum Error {
-                /// There is no room for it. Nothing was written.
+                /// The disk has no room. Nothing was written.
                 Full,
-                /// A key or a value is longer than the host allows. Nothing was written.
+                /// A key or a value exceeds the host's limit. Nothing was written.
                 TooLarge,
-                /// What was written there cannot be read any more. Another write makes it good again.
+                /// The stored value is damaged. A new write of the key repairs it.
                 Unreadable,
             }
             impl Error {
@@ -661,12 +659,12 @@ pub mod glomers {
                 }
                 pub fn message(&self) -> &'static str {
                     match self {
-                        Error::Full => "There is no room for it. Nothing was written.",
+                        Error::Full => "The disk has no room. Nothing was written.",
                         Error::TooLarge => {
-                            "A key or a value is longer than the host allows. Nothing was written."
+                            "A key or a value exceeds the host's limit. Nothing was written."
                         }
                         Error::Unreadable => {
-                            "What was written there cannot be read any more. Another write makes it good again."
+                            "The stored value is damaged. A new write of the key repairs it."
                         }
                     }
                 }
@@ -706,7 +704,7 @@ pub mod glomers {
                     }
                 }
             }
-            /// A key's new value; none removes it.
+            /// A key and its new value. `none` removes the key.
             #[derive(Clone)]
             pub struct Change {
                 pub key: _rt::Vec<u8>,
@@ -724,7 +722,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// The value of a key, if it has one.
+            /// Returns the value of a key, if it has one.
             #[allow(async_fn_in_trait)]
             pub fn read(key: &[u8]) -> Result<Option<_rt::Vec<u8>>, Error> {
                 unsafe {
@@ -798,8 +796,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Keys with their values in ascending order, byte by byte: from `start` on, up to `end` but without it, and no more than
-            /// `limit`.
+            /// Returns up to `limit` entries in ascending byte order of their keys, from `start` (inclusive) to `end`
+            /// (exclusive).
             #[allow(async_fn_in_trait)]
             pub fn scan(
                 start: &[u8],
@@ -986,7 +984,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Removes a key, if it is there.
+            /// Removes a key, if it exists.
             #[allow(async_fn_in_trait)]
             pub fn remove(key: &[u8]) -> () {
                 unsafe {
@@ -1007,7 +1005,7 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Does all of this or, after a crash, nothing.
+            /// Applies all changes atomically: a crash keeps all of them or none.
             #[allow(async_fn_in_trait)]
             pub fn write_all(changes: &[Change]) -> Result<(), Error> {
                 unsafe {
@@ -1088,8 +1086,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Makes everything that was written before last. Outcome, as `events.on-reply`: `null`. There is no timeout, and no
-            /// other outcome: a node whose disk fails ends.
+            /// Makes all earlier writes durable. The only outcome is `null`, through `events.on-reply`. There is no timeout,
+            /// and a failure of the disk ends the node.
             #[allow(async_fn_in_trait)]
             pub fn sync() -> CallId {
                 unsafe {
@@ -1108,26 +1106,25 @@ pub mod glomers {
                 }
             }
         }
-        /// Assertions about the algorithm, in the words of the field: what holds whenever it is reached, and what a good set of
-        /// tests must have seen. A broken one does not end the guest. The bench makes an anomaly of it, with the node, the time and
-        /// the node's state; elsewhere it is a line on standard error. Since 0.1.1.
+        /// Assertions about the algorithm. A violated assertion does not end the guest. The simulator reports it as an anomaly,
+        /// with the node, the time and the node's state; a real node logs it. Since 0.1.1.
         #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
         pub mod assert {
             #[used]
             #[doc(hidden)]
             static __FORCE_SECTION_REF: fn() = super::super::super::__link_custom_section_describing_imports;
             pub type Json = super::super::super::glomers::node::types::Json;
-            /// What is claimed.
+            /// What an assertion claims.
             #[repr(u8)]
             #[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
             pub enum Kind {
-                /// It holds whenever it is reached.
+                /// The condition holds whenever the assertion is reached.
                 Always,
-                /// It holds at least once in a set of runs.
+                /// The condition holds at least once in a set of runs.
                 Sometimes,
-                /// It is reached at least once in a set of runs.
+                /// The assertion is reached at least once in a set of runs.
                 Reachable,
-                /// It is never reached.
+                /// The assertion is never reached.
                 Unreachable,
             }
             impl ::core::fmt::Debug for Kind {
@@ -1159,8 +1156,8 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// Says that there is such an assertion, so that a set of runs in which it is never reached can tell. Best called in
-            /// `node.init`. Saying it again changes nothing.
+            /// Registers an assertion, so that the simulator can report one that no run reaches. Call it in `node.init` and
+            /// `migrate.load`. A repeated call has no effect.
             #[allow(async_fn_in_trait)]
             pub fn declare(kind: Kind, name: &str) -> () {
                 unsafe {
@@ -1181,10 +1178,11 @@ pub mod glomers {
                 }
             }
             #[allow(unused_unsafe, clippy::all)]
-            /// An assertion has been reached. `holds` means nothing where being reached is all that matters. `details` is a JSON
-            /// value for people, `null` if there is nothing to add. Names tell assertions apart, so a name is a constant.
+            /// Reports that an assertion was reached. The name identifies the assertion, so it must be a constant. `holds` is
+            /// ignored for `reachable` and `unreachable`. `details` is a JSON value for people, or `null`.
             ///
-            /// A guest may leave out calls that say nothing new: that an `always` has held again, that a `sometimes` has not held.
+            /// A guest may omit calls that add no information: an `always` that holds again, or a `sometimes` that does not
+            /// hold.
             #[allow(async_fn_in_trait)]
             pub fn check(kind: Kind, name: &str, holds: bool, details: &str) -> () {
                 unsafe {
@@ -1239,7 +1237,7 @@ pub mod glomers {
 pub mod exports {
     pub mod glomers {
         pub mod node {
-            /// What every guest exports.
+            /// The exports that every guest must have.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod node {
                 #[used]
@@ -1419,13 +1417,14 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// Starts the node. Called once, before any other export. The host answers Maelstrom's `init` when it returns; an
-                    /// error ends the node, with its text as the reason. A guest may send, call and set timers here, but nobody may be
-                    /// there yet: what goes to others than clients is held, and timers and timeouts stand still, until the first message
-                    /// comes, or for 10 s at most.
+                    /// Starts the node. The host calls it once, before any other export, and replies to Maelstrom's `init` when it
+                    /// returns. An error ends the node, with its text as the reason. After a swap, `migrate.load` takes its place.
+                    ///
+                    /// The guest may send, call and set timers here. Because its peers may not be running yet, the host holds messages
+                    /// to nodes and services, and suspends timers and timeouts, until the first message arrives or 10 s have passed.
                     #[allow(async_fn_in_trait)]
                     fn init(context: Context) -> Result<(), _rt::String>;
-                    /// Handles one message that is no answer to an outstanding call. `init` never gets here; `topology` does.
+                    /// Handles a message that is not the reply to an open call. It receives `topology`, but never `init`.
                     #[allow(async_fn_in_trait)]
                     fn on_message(message: Message) -> ();
                 }
@@ -1462,7 +1461,7 @@ pub mod exports {
                         * ::core::mem::size_of::<*const u8>()],
                 );
             }
-            /// What a guest exports that uses calls or timers.
+            /// The exports of a guest that uses calls or timers.
             #[allow(dead_code, async_fn_in_trait, unused_imports, clippy::all)]
             pub mod events {
                 #[used]
@@ -1530,10 +1529,10 @@ pub mod exports {
                     }
                 }
                 pub trait Guest {
-                    /// The outcome of `host.call`, a `kv` function or `oracle.timestamp`.
+                    /// Delivers the outcome of `host.call`, a `kv` function, `oracle.timestamp` or `disk.sync`.
                     #[allow(async_fn_in_trait)]
                     fn on_reply(call: CallId, outcome: Result<Json, Failure>) -> ();
-                    /// A timer has fired.
+                    /// Reports that a timer has fired.
                     #[allow(async_fn_in_trait)]
                     fn on_timer(timer: TimerId) -> ();
                 }
