@@ -17,6 +17,7 @@ const EXIT: &str =
     "the plugin called exit(0); only the host may stop a node, so return from the handler instead";
 const FAIL: &str = "no such table; then the plugin called exit";
 const ABORT: &str = "the plugin aborted without a message (abort(), a null pointer in C or C++, or another trap); add logging to find the place";
+const OTHER_ABORT: &str = "the plugin aborted without a message; add logging to find the place";
 const STRAY: &str =
     "the plugin trapped: wasm trap: out of bounds memory access (an invalid pointer or index)";
 
@@ -40,7 +41,7 @@ fn cases(
                     "panicked at host/tests/plugins/mortal/src/lib.rs:*: the node's state is already borrowed*",
                     &[],
                 ),
-                ("abort", ABORT, &[]),
+                ("abort", OTHER_ABORT, &[]),
                 ("overflow", OVERFLOW, &["mortal::dig, * times"]),
                 ("stray", STRAY, &["mortal::stray"]),
                 ("exit", EXIT, &[]),
@@ -88,7 +89,7 @@ fn cases(
                 // Of these nothing was on the stack that a compiler would not inline.
                 ("none", "panic: attempt to use null value", &["plugin.on.none"]),
                 ("later", "panic: integer overflow", &["plugin.lower"]),
-                ("abort", ABORT, &[]),
+                ("abort", OTHER_ABORT, &[]),
                 ("overflow", OVERFLOW, &["plugin.dig, * times"]),
                 ("exit", EXIT, &[]),
                 ("memory", MEMORY, &[]),
@@ -139,7 +140,7 @@ fn cases(
             &[("plugin.py", "plugin.py"), ("table.py", "table.py")],
             &[
                 ("exit", "SystemExit: 3", &["exit (plugin.py:31)"]),
-                ("abort", ABORT, &[]),
+                ("abort", OTHER_ABORT, &[]),
                 ("memory", MEMORY, &[]),
             ],
             Some("the plugin refused to start: NameError: name 'nxt' is not defined (table.py:6 in look_up)"),
