@@ -12,6 +12,7 @@ pub mod predicates;
 mod properties;
 pub mod rw_register;
 mod transaction;
+mod visibility;
 
 use std::collections::BTreeMap;
 use std::str::FromStr;

@@ -9,7 +9,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::super::Valid;
 use super::super::verdict::{Finding, Unjudgeable};
 use super::transaction::{Action, Attempts, Key, MicroOp, Shape, Transaction, Transactions, Version};
-use super::{Anomalies, Options, TxnResult, phenomena};
+use super::{Anomalies, Options, TxnResult, phenomena, visibility};
 use crate::checker::Anomaly;
 use crate::checker::cycles::evidence::{Case, DataStep, Explainer, named};
 use crate::checker::cycles::graph::{Dependency, GraphBuilder};
@@ -55,6 +55,9 @@ pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
     if is_whole {
         result.warnings.extend(unwritten_reads(&transactions, &attempts));
         result.warnings.extend(future_reads(&transactions));
+    }
+    if result.valid != Valid::False {
+        result.warnings.extend(visibility::warnings(&transactions, options));
     }
     result.warnings.extend(altered);
     result.warnings.extend(phenomena::blindness(&transactions));

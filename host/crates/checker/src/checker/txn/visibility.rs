@@ -1,0 +1,215 @@
+//! Checks atomic visibility, which Elle does not: a transaction that sees one write of another must see all of them.
+//!
+//! If a reader has seen a transaction that wrote key y, then whatever it reads of y was written by that transaction or a later one. That
+//! orders the two writers. The history is read atomic if no such read returns the initial state, and these orders form no cycle with the
+//! other dependencies between writes and reads (Biswas and Enea, "On the Complexity of Checking Transactional Consistency", 2019).
+//! Monotonic atomic view demands this only of the reads that follow the one that saw the transaction.
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::transaction::{Action, Key, Transactions, Version};
+use super::{Options, phenomena};
+use crate::checker::Anomaly;
+use crate::checker::cycles::evidence::named;
+use crate::checker::cycles::graph::Graph;
+use crate::checker::cycles::model::Model;
+use crate::checker::verdict::Finding;
+
+/// The most transactions that a finding names.
+const MAX_NAMED: usize = 8;
+
+/// The models that forbid more than the checks here and in Elle look for.
+const CHECKED_IN_PART: [Model; 18] = {
+    use Model::*;
+    [
+        MonotonicView,
+        MonotonicSnapshotRead,
+        ForwardConsistentView,
+        UpdateSerializable,
+        CausalCerone,
+        Prefix,
+        ParallelSnapshotIsolation,
+        ViewSerializable,
+        SessionSerializable,
+        OneCopySerializable,
+        Linearizable,
+        Sequential,
+        Causal,
+        WritesFollowReads,
+        Pram,
+        MonotonicReads,
+        MonotonicWrites,
+        ReadYourWrites,
+    ]
+};
+
+/// A strict warning about the first fractured read, and a warning about models that are checked only in part.
+pub(super) fn warnings(transactions: &Transactions, options: &Options) -> impl Iterator<Item = Finding> {
+    let models = &options.consistency_models;
+    let demands = |weaker: Model| models.iter().any(|model| model.weaker().contains(weaker));
+    let fractured =
+        demands(Model::MonotonicAtomicView).then(|| fractured_read(transactions, demands(Model::ReadAtomic)));
+    let is_covered = |weaker: &Model| {
+        models.iter().any(|model| !CHECKED_IN_PART.contains(model) && model.weaker().contains(*weaker))
+    };
+    let partial: Vec<_> =
+        models.iter().filter(|model| !is_covered(model)).map(|model| model.name()).collect();
+    let text = || {
+        format!(
+            "{} is checked only in part: the anomalies that distinguish it from weaker models are not detected",
+            partial.join(", ")
+        )
+    };
+    let partial = (!partial.is_empty() && !options.forbids_nothing())
+        .then(|| Finding::overall(Anomaly::NothingJudged, text()));
+    fractured.flatten().into_iter().chain(partial)
+}
+
+/// A transaction's read of a key that it has not written.
+#[derive(Clone, Copy)]
+struct Read {
+    key: Key,
+    /// The number of the transaction whose write it returned. `None` for the initial state.
+    writer: Option<u32>,
+}
+
+/// `reader` saw `seen` in the key `witness`, and then or earlier read a key that `seen` also wrote.
+struct Constraint {
+    reader: usize,
+    seen: u32,
+    witness: Key,
+    read: Read,
+}
+
+fn fractured_read(transactions: &Transactions, includes_earlier_reads: bool) -> Option<Finding> {
+    let writers = writers(transactions);
+    let (mut edges, mut constraints) = (FxHashSet::default(), Vec::new());
+    for (reader, _) in transactions.committed() {
+        let reads = external_reads(transactions, reader, &writers, &mut edges);
+        let mut by_key: FxHashMap<Key, Vec<usize>> = FxHashMap::default();
+        reads.iter().enumerate().for_each(|(place, read)| by_key.entry(read.key).or_default().push(place));
+        let mut visible = FxHashSet::default();
+        for (place, &Read { key: witness, writer }) in reads.iter().enumerate() {
+            let Some(seen) = writer.filter(|writer| visible.insert(*writer)) else { continue };
+            edges.insert((seen, reader as u32));
+            let written = phenomena::writes(transactions.micro_ops(transactions.get(seen as usize)));
+            let places =
+                written.filter_map(|version| by_key.get(&transactions.key_of_version(version))).flatten();
+            for read in
+                places.filter(|other| includes_earlier_reads || **other > place).map(|other| reads[*other])
+            {
+                let constraint = Constraint { reader, seen, witness, read };
+                match read.writer {
+                    None => return Some(constraint.finding(transactions)),
+                    Some(writer) if writer != seen => {
+                        edges.insert((seen, writer));
+                        constraints.push(constraint);
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+    }
+    let cycles = Graph::of_pairs(transactions.iter().count(), &Vec::from_iter(edges)).components();
+    let cycle_of: FxHashMap<u32, usize> = cycles
+        .iter()
+        .enumerate()
+        .flat_map(|(cycle, members)| members.iter().map(move |member| (*member, cycle)))
+        .collect();
+    let is_in_cycle = |constraint: &&Constraint| {
+        cycle_of.get(&constraint.seen).is_some_and(|cycle| {
+            constraint.read.writer.and_then(|writer| cycle_of.get(&writer)) == Some(cycle)
+        })
+    };
+    // A read of a writer that completed earlier is the likeliest to be the fractured one.
+    let in_cycles = constraints.iter().filter(is_in_cycle);
+    match in_cycles.min_by_key(|constraint| constraint.read.writer > Some(constraint.seen)) {
+        Some(constraint) => Some(constraint.finding(transactions)),
+        None => Some(circular_flow(transactions, cycles.first()?)),
+    }
+}
+
+/// A cycle of reads and writes alone. Elle misses one if a transaction reads a key twice.
+fn circular_flow(transactions: &Transactions, members: &[u32]) -> Finding {
+    let history = transactions.history;
+    let ops: Vec<_> =
+        members.iter().take(MAX_NAMED).map(|member| transactions.get(*member as usize).op).collect();
+    let names: Vec<_> = ops.iter().map(|op| named(history, *op).to_string()).collect();
+    let text = format!(
+        "circular information flow: each of {} depends on a write of another of them",
+        names.join(", ")
+    );
+    Finding::at(Anomaly::G1c, &history.ops()[ops[0]], text).strictly()
+}
+
+/// The transaction that wrote each version, if exactly one did, and that may have committed.
+fn writers(transactions: &Transactions) -> Vec<Option<u32>> {
+    let (mut writers, mut counts) =
+        (vec![None; transactions.version_count()], vec![0u32; transactions.version_count()]);
+    for (number, transaction) in transactions.iter() {
+        for version in phenomena::writes(transactions.micro_ops(transaction)).map(|version| version as usize)
+        {
+            counts[version] += 1;
+            writers[version] =
+                Some(number as u32).filter(|_| counts[version] == 1 && transaction.outcome.is_possible());
+        }
+    }
+    writers
+}
+
+/// The reads of a transaction whose writers are known. Adds to `edges` the order of writers that a list shows.
+fn external_reads(
+    transactions: &Transactions,
+    reader: usize,
+    writers: &[Option<u32>],
+    edges: &mut FxHashSet<(u32, u32)>,
+) -> Vec<Read> {
+    let (mut reads, mut written) = (Vec::new(), FxHashSet::default());
+    let writer_of =
+        |version: &Version| writers[*version as usize].filter(|writer| *writer as usize != reader);
+    for micro_op in transactions.micro_ops(transactions.get(reader)) {
+        let key = micro_op.key;
+        match micro_op.action {
+            Action::Write(_) => _ = written.insert(key),
+            Action::Read(seen) if !written.contains(&key) => {
+                let versions = transactions.elements(seen);
+                let pairs =
+                    versions.windows(2).filter_map(|pair| writer_of(&pair[0]).zip(writer_of(&pair[1])));
+                edges.extend(pairs.filter(|(earlier, later)| earlier != later));
+                match versions.last() {
+                    None => reads.push(Read { key, writer: None }),
+                    Some(version) => {
+                        reads.extend(writer_of(version).map(|writer| Read { key, writer: Some(writer) }))
+                    }
+                }
+            }
+            Action::Read(_) => {}
+        }
+    }
+    reads
+}
+
+impl Constraint {
+    fn finding(&self, transactions: &Transactions) -> Finding {
+        let (history, op_of) = (transactions.history, |number: usize| transactions.get(number).op);
+        let (reader, seen) = (op_of(self.reader), op_of(self.seen as usize));
+        let instead = match self.read.writer {
+            None => "its initial state".to_owned(),
+            Some(writer) => format!("the older write of {}", named(history, op_of(writer as usize))),
+        };
+        let text = format!(
+            "fractured read: {} saw the write of {} to key {}, but not its write to key {}, where it read {instead}; the consistency model \
+             forbids this, but Maelstrom does not detect it",
+            named(history, reader),
+            named(history, seen),
+            transactions.key_value(self.witness).told(),
+            transactions.key_value(self.read.key).told(),
+        );
+        Finding::at(Anomaly::GSingleItem, &history.ops()[reader], text)
+            .involving([(seen, "wrote both keys"), (reader, "saw only one")])
+            .strictly()
+    }
+}
+
+#[cfg(test)]
+mod tests;
