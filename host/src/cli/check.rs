@@ -17,8 +17,9 @@ use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{History, Process, Recorded};
 use glomers_protocol::printable;
 use glomers_report::findings::Groups;
-use glomers_report::verdict;
+use glomers_report::{store, verdict};
 use glomers_runtime::sandbox::Limits;
+use glomers_simulator::results::{StoredVerdict, Verdict};
 use glomers_simulator::workload::{Definition, Errors};
 use serde::Serialize;
 
@@ -72,12 +73,19 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
     let options = arguments.options.resolve();
-    let worst = Input::find(&arguments.history, &options, &CheckLoader).and_then(|input| {
+    let check = |input: Input<'_>| {
+        // Some doubts need more than the history, so they come from the run that recorded it.
+        let results = input.file.with_file_name(store::RESULTS);
+        let stored = options.workload.is_none().then(|| store::file::read_json(&results).ok()).flatten();
+        let doubt = stored.and_then(|text| StoredVerdict::parse(&text)?.doubt);
         input.check_each(judge, |recorded, judge, checked| {
-            print(&told(arguments, &recorded, &judge.name, &checked)?)
+            print(&told(arguments, &recorded, &judge.name, &checked, doubt.as_deref())?)
         })
-    });
-    worst.map_or_else(|error| status::failed(INTERNAL_ERROR, &error), status::of)
+    };
+    match Input::find(&arguments.history, &options, &CheckLoader).and_then(check) {
+        Ok(worst) => status::of_verdict(Verdict::of_check(worst, false)),
+        Err(error) => status::failed(INTERNAL_ERROR, &error),
+    }
 }
 
 fn print(text: &str) -> Result<()> {
@@ -109,9 +117,18 @@ struct Line<'a> {
     process_names: BTreeMap<u64, &'a str>,
     #[serde(rename = "valid?")]
     valid: Valid,
+    verdict: Verdict,
 }
 
-fn told(arguments: &Arguments, recorded: &Recorded, workload: &str, checked: &Checked) -> Result<String> {
+fn told(
+    arguments: &Arguments,
+    recorded: &Recorded,
+    workload: &str,
+    checked: &Checked,
+    doubt: Option<&str>,
+) -> Result<String> {
+    let is_unchecked = checked.warnings.iter().any(Finding::says_that_nothing_was_judged);
+    let verdict = Verdict::of_check(checked.valid, doubt.is_some() || is_unchecked);
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
     let id = recorded.id.as_deref();
     let Checked { valid, violations, unjudged, warnings, .. } = checked;
@@ -132,11 +149,13 @@ fn told(arguments: &Arguments, recorded: &Recorded, workload: &str, checked: &Ch
             file_indices,
             process_names,
             valid,
+            verdict,
         };
         return Ok(serde_json::to_string(&line)? + "\n");
     }
     let id = id.map(|id| format!("{id} ")).unwrap_or_default();
     let mut text = format!("{id}{workload}: {}\n", verdict::word(*valid));
+    text.extend(doubt.filter(|_| verdict == Verdict::Unproven).map(|doubt| format!("  unproven: {doubt}\n")));
     let groups = Groups {
         violations,
         errors: &errors.findings,

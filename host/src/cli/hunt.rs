@@ -299,6 +299,9 @@ fn json(hunt: &HuntSummary) -> serde_json::Value {
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
     });
+    if let Some((seed, reason)) = &hunt.doubt {
+        json["doubt"] = serde_json::json!({"seed": seed, "reason": reason});
+    }
     if let Some(inconclusive) = &hunt.inconclusive {
         json["inconclusive"] =
             serde_json::json!({"reason": inconclusive.reason, "causes": inconclusive.causes});
@@ -386,6 +389,8 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
         runs => format!("  {problem}: in {}", runs_told(*runs)),
     }));
     lines.extend(why_inconclusive(hunt).iter().map(|line| format!("  {line}")));
+    let doubt = hunt.doubt.iter().filter(|_| hunt.verdict() == Verdict::Unproven);
+    lines.extend(doubt.map(|(seed, doubt)| format!("  unproven: with --seed {seed}, {doubt}")));
     let faults: Vec<_> = tally.faults.iter().map(|(fault, runs)| format!("{fault} in {runs}")).collect();
     if !faults.is_empty() {
         lines.push(format!("  runs per fault: {}", faults.join(", ")));

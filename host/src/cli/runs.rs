@@ -13,8 +13,7 @@ use glomers_report::findings::counted;
 use glomers_report::recording::About;
 use glomers_report::removal::remove_run;
 use glomers_report::store;
-use serde::Deserialize;
-use serde_json::Value;
+use glomers_simulator::results::{StoredVerdict, Verdict};
 
 use super::terminal::{fitted, note, say};
 
@@ -39,29 +38,6 @@ pub(super) struct Arguments {
 struct Stored {
     folder: PathBuf,
     about: About,
-}
-
-/// What is told of `results.json`.
-#[derive(Deserialize)]
-struct Verdict {
-    #[serde(rename = "valid?")]
-    valid: Value,
-    #[serde(default)]
-    violations: Vec<Told>,
-    #[serde(default)]
-    targets: Vec<Target>,
-}
-
-#[derive(Deserialize)]
-struct Target {
-    name: String,
-    #[serde(rename = "met?")]
-    is_met: bool,
-}
-
-#[derive(Deserialize)]
-struct Told {
-    text: String,
 }
 
 pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
@@ -120,16 +96,13 @@ fn list(runs: &[Stored]) -> Result<()> {
 
 fn verdict(folder: &Path) -> String {
     let text = store::file::read_json(&folder.join(store::RESULTS)).unwrap_or_default();
-    match serde_json::from_str(&text) {
-        Ok(Verdict { valid: Value::Bool(true), targets, .. }) => {
-            let missed = targets.iter().find(|target| !target.is_met);
-            missed.map_or_else(|| "valid".to_owned(), |target| format!("valid, but missed {}", target.name))
+    match StoredVerdict::parse(&text) {
+        Some(StoredVerdict { verdict: Verdict::Missed, reason: Some(target), .. }) => {
+            format!("valid, but missed {target}")
         }
-        Ok(Verdict { valid, violations, .. }) => {
-            let word = if valid == Value::Bool(false) { "INVALID" } else { "unknown" };
-            violations.first().map_or_else(|| word.to_owned(), |first| format!("{word}: {}", first.text))
-        }
-        Err(_) => "cannot read its results".to_owned(),
+        Some(StoredVerdict { verdict, reason: Some(reason), .. }) => format!("{}: {reason}", verdict.word()),
+        Some(StoredVerdict { verdict, .. }) => verdict.word().to_owned(),
+        None => "cannot read its results".to_owned(),
     }
 }
 

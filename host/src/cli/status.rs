@@ -3,7 +3,6 @@
 use std::process::ExitCode;
 
 use glomers_campaign::verdict::Verdict;
-use glomers_checker::checker::Valid;
 
 use super::terminal::note;
 
@@ -26,15 +25,6 @@ pub(super) fn of_verdict(verdict: Verdict) -> ExitCode {
         Verdict::Unknown => ExitCode::from(UNKNOWN),
         Verdict::NotRun => ExitCode::from(INTERNAL_ERROR),
         Verdict::Missed | Verdict::Unexpected | Verdict::Invalid => ExitCode::from(INVALID),
-    }
-}
-
-/// The status of a command that checked a history.
-pub(super) fn of(valid: Valid) -> ExitCode {
-    match valid {
-        Valid::True => ExitCode::SUCCESS,
-        Valid::False => ExitCode::from(INVALID),
-        Valid::Unknown => ExitCode::from(UNKNOWN),
     }
 }
 

@@ -72,7 +72,8 @@ fn two_sends_that_got_one_offset_are_listed_with_their_nodes() {
     let words = "-w kafka --plugin saboteur --concurrency 2n --time-limit 2 --rate 100 --seeds 1 --no-shrink --no-report";
     let output = test(&format!("{words} --node-count 2")).stdout();
     let lines: Vec<&str> = output.lines().take_while(|line| !line.starts_with("seeds ")).collect();
-    let [reason, first, second] = lines[..] else { panic!("{output}") };
+    let [reason, first, second, cause] = lines[..] else { panic!("{output}") };
+    assert!(cause.contains("no node sent a message"), "{output}");
     assert!(
         ["Inconsistent offset", " via n0", " via n1"].iter().all(|part| reason.contains(part)),
         "{output}"

@@ -1,6 +1,8 @@
 //! One table of runs goes through every front end, and all of them give the same verdict.
 
 use std::fs;
+use std::io::{self, Write};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -15,16 +17,18 @@ const UNSWAPPED: &str = "-w broadcast --node-count 1 --nemesis swap=saboteur.was
 const CHATTY: &str = "-w broadcast --node-count 3 --target msgs-per-op=0.5";
 const THRIFTY: &str = "-w broadcast --node-count 3 --target msgs-per-op=50";
 const EARLY: &str = "-w echo --set fault=early --node-count 25 --cluster-wait 0s --strict";
+const REFUSING: &str = "-w unique-ids --node-count 1 --set fault=full";
 const BROKEN_WORKLOAD: &str = "-w picky-workload.wasm --option fails=request";
 
 /// The plugin, the flags, the scenario's `expect`, the verdict and the exit status.
-const RUNS: [(&str, &str, Option<&str>, &str, i32); 14] = [
+const RUNS: [(&str, &str, Option<&str>, &str, i32); 15] = [
     ("saboteur", CORRECT, None, "valid", 0),
     ("saboteur", CORRECT, Some("valid"), "expected", 0),
     ("saboteur", CORRECT, Some("lost-element"), "unexpected", 1),
     ("saboteur", LOSSY, None, "invalid", 1),
     ("saboteur", LOSSY, Some("valid"), "unexpected", 1),
     ("saboteur", LOSSY, Some("lost-element"), "expected", 0),
+    ("saboteur", REFUSING, None, "unproven", 0),
     ("saboteur", EARLY, None, "invalid", 1),
     ("saboteur", UNSWAPPED, None, "unknown", 2),
     ("saboteur", UNSWAPPED, Some("valid"), "unknown", 2),
@@ -51,6 +55,63 @@ fn assert_status(directory: &Path, words: &str, status: i32) -> Output {
     let found = (junit.contains("<failure"), junit.contains("<error"));
     assert_eq!(found, (status == 1, status > 1), "{words}\n{junit}");
     run
+}
+
+/// Checks every reader of the latest stored run. Without an expectation, they must agree on a run that lacks the key `verdict` too.
+fn assert_stored(directory: &Path, verdict: &str) {
+    let file = directory.join("store/latest/results.json");
+    let mut results: Value = serde_json::from_str(&fs::read_to_string(&file).unwrap()).unwrap();
+    assert_eq!(results["verdict"], verdict);
+    let printed = |words: &str| {
+        String::from_utf8(output(host(directory, words).env("COLUMNS", "1000")).stdout).unwrap()
+    };
+    for _ in 0..if verdict == "unexpected" { 1 } else { 2 } {
+        let list = printed("runs").to_lowercase();
+        let last = list.lines().rfind(|line| line.contains("store/")).unwrap();
+        assert!(last.contains(&format!(" {verdict}")), "{list}");
+
+        let mut server = Process::start(&mut host(directory, "serve --port 0"));
+        let line = std::iter::repeat_with(|| server.hear()).find(|line| line.contains("http://")).unwrap();
+        let address = line.split("http://").nth(1).unwrap().split('/').next().unwrap();
+        let get = |path: &str| {
+            let mut stream = TcpStream::connect(address).unwrap();
+            write!(stream, "GET {path} HTTP/1.0\r\nHost: localhost\r\n\r\n").unwrap();
+            io::read_to_string(stream).unwrap()
+        };
+        let index = get("/").to_lowercase();
+        assert!(index.split("<td class=").nth(1).unwrap().starts_with(&format!("\"{verdict}\"")), "{index}");
+
+        results.as_object_mut().unwrap().remove("verdict");
+        fs::write(&file, results.to_string()).unwrap();
+    }
+    if ["valid", "unproven"].contains(&verdict) {
+        assert_eq!(
+            serde_json::from_str::<Value>(&printed("check store/latest --json")).unwrap()["verdict"],
+            verdict
+        );
+    }
+}
+
+#[test]
+fn a_hunt_is_unproven_only_if_its_runs_are() {
+    let place = tempfile::tempdir().unwrap();
+    let hunt = |plugin: &str, flags: &str| {
+        let plugin = glomers_test_support::plugins::plugin(plugin);
+        let words = format!(
+            "hunt -w txn-rw-register --plugin {} --node-count 2 --rate 100 --runs 12 --for 1h --json {flags}",
+            plugin.display()
+        );
+        serde_json::from_slice::<Value>(&assert_status(place.path(), &words, 0).stdout).unwrap()
+    };
+    // Without a fault to commit, the saboteur is a correct single node that ignores its peers.
+    let isolated =
+        hunt("saboteur", "--consistency-models read-uncommitted --nemesis partition --liveness=off");
+    assert!(
+        isolated["verdict"] == "unproven"
+            && isolated["doubt"]["reason"].to_string().contains("not replicated"),
+        "{isolated}"
+    );
+    assert_eq!(hunt("txn-rw-register", "--consistency-models read-atomic")["verdict"], "valid");
 }
 
 /// The line of `host dev`'s table for the only test of the project.
@@ -81,16 +142,21 @@ fn every_front_end_gives_the_same_verdict() {
         let scenario = directory.join("corpus/a.json");
         fs::write(&scenario, schedule.replacen('{', &format!("{{{field}"), 1)).unwrap();
 
+        let passes_in_dev = status == 0 && verdict != "unproven";
         if expect.is_none() {
             assert_status(directory, &format!("test {flags} --plugin {name}"), status);
+            assert_stored(directory, verdict);
             assert_status(directory, &format!("test {flags} --plugin {name} --seeds 1 --no-shrink"), status);
-            assert_eq!(dev_row(directory, plugin, &flags).contains("pass "), status == 0);
+            assert_eq!(dev_row(directory, plugin, &flags).contains("pass "), passes_in_dev);
         }
         assert_status(directory, "test --schedule corpus/a.json", status);
+        if verdict == "unexpected" {
+            assert_stored(directory, verdict);
+        }
         let twice = assert_status(directory, "test --json --schedule corpus/a.json corpus/a.json", status);
         let values = serde_json::Deserializer::from_slice(&twice.stdout).into_iter::<Value>();
         assert_eq!(values.map(|value| value.unwrap()["verdict"].clone()).collect::<Vec<_>>(), [verdict; 2]);
-        assert_eq!(dev_row(directory, plugin, "--schedule corpus/a.json").contains("pass "), status == 0);
+        assert_eq!(dev_row(directory, plugin, "--schedule corpus/a.json").contains("pass "), passes_in_dev);
 
         let simulation = Simulation::new(directory.join(&name)).store(directory.join("store"));
         let in_library = match simulation.scenarios(scenario.to_str().unwrap()) {

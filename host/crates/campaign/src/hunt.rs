@@ -6,11 +6,12 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use glomers_checker::checker::Problem;
+use glomers_checker::checker::{Problem, Valid};
 use glomers_search::MAX_EVENTS;
 use glomers_search::hunt::{Found, Hunt, Shard, Tally, Wanted};
 use glomers_simulator::Test;
 use glomers_simulator::random::Seed;
+use glomers_simulator::results::Results;
 
 use super::corpus::Corpus;
 use super::deadline::Deadline;
@@ -70,6 +71,8 @@ pub struct HuntSummary {
     pub findings: Vec<Found>,
     /// Set if the hunt cannot pass even without a finding.
     pub inconclusive: Option<Inconclusive>,
+    /// Why it proves little even if it passes, and the seed that shows this.
+    pub doubt: Option<(u64, String)>,
 }
 
 /// Why a hunt has no verdict.
@@ -85,11 +88,8 @@ pub struct Inconclusive {
 impl HuntSummary {
     /// The verdict of the whole hunt.
     pub fn verdict(&self) -> Verdict {
-        match (self.tally.known.is_empty(), &self.inconclusive) {
-            (false, _) => Verdict::Invalid,
-            (true, Some(_)) => Verdict::Unknown,
-            (true, None) => Verdict::Valid,
-        }
+        let unless_found = if self.inconclusive.is_some() { Valid::Unknown } else { Valid::True };
+        Verdict::of_check(unless_found.max(self.tally.known.is_empty().into()), self.doubt.is_some())
     }
 }
 
@@ -99,7 +99,14 @@ impl Campaign<'_> {
         let Preparation { elapsed, obstacle, doubt } = &self.plan.preparation;
         if obstacle.is_some() {
             let (tally, search_time, findings) = Default::default();
-            return Ok(HuntSummary { tally, runs: 0, search_time, findings, inconclusive: obstacle.clone() });
+            return Ok(HuntSummary {
+                tally,
+                runs: 0,
+                search_time,
+                findings,
+                inconclusive: obstacle.clone(),
+                doubt: None,
+            });
         }
         let deadline = Deadline::new(options.budget.saturating_sub(*elapsed), &self.interrupt);
         let first = self.plan.request.seed.map_or(FIRST_SEED, |seed| seed.0);
@@ -121,7 +128,9 @@ impl Campaign<'_> {
         let emit = |event: Event<'_>| drop(self.emit(event).map_err(|error| listener_error.set(error)));
         // The lowest seed that reached a limitation of the simulator, and the reason.
         let limitation = Mutex::new(None::<(u64, String)>);
+        let doubts = Mutex::new(Doubts::default());
         let observer = |test: &Test, outcome: &Outcome| {
+            doubts.lock().unwrap_or_else(PoisonError::into_inner).add(test, &outcome.results);
             if is_limitation(&outcome.results) {
                 let mut lowest = limitation.lock().unwrap_or_else(PoisonError::into_inner);
                 *lowest = lowest.take().into_iter().chain([(test.seed.0, outcome.results.reason())]).min();
@@ -197,7 +206,8 @@ impl Campaign<'_> {
                 None => self.emit(Event::NoneSmaller)?,
             }
         }
-        Ok(HuntSummary { tally, runs, search_time, findings, inconclusive })
+        let doubt = doubts.lock().unwrap_or_else(PoisonError::into_inner).of_hunt();
+        Ok(HuntSummary { tally, runs, search_time, findings, inconclusive, doubt })
     }
 
     /// Reports and stores a finding, and only then shrinks it. Returns a request for more runs if the result is still large.
@@ -248,6 +258,40 @@ impl Campaign<'_> {
 
     fn shrink_time(&self, deadline: &Deadline) -> Duration {
         deadline.remaining().min(self.time_per_finding())
+    }
+}
+
+/// The unproven runs of a hunt, each as its seed and its doubt. The lowest seed is kept.
+#[derive(Default)]
+struct Doubts {
+    first: Option<(u64, String)>,
+    /// The first that neither a short load nor heavy faults explain, which a hunt has in many runs.
+    first_unexplained: Option<(u64, String)>,
+    has_valid_run: bool,
+}
+
+impl Doubts {
+    /// Faults do not explain a doubt if this share of the operations succeeded.
+    const MIN_AVAILABILITY: f64 = 0.9;
+
+    fn add(&mut self, test: &Test, results: &Results) {
+        self.has_valid_run |= Verdict::of(results) == Verdict::Valid;
+        // A seed does not repeat a continuation.
+        let Some(doubt) = results.doubt.as_ref().filter(|_| test.variation.branches.is_empty()) else {
+            return;
+        };
+        let note = |lowest: &mut Option<_>| {
+            *lowest = lowest.take().into_iter().chain([(test.seed.0, doubt.clone())]).min()
+        };
+        note(&mut self.first);
+        let is_checked = !results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
+        if is_checked && results.availability.ok_fraction >= Self::MIN_AVAILABILITY {
+            note(&mut self.first_unexplained);
+        }
+    }
+
+    fn of_hunt(&self) -> Option<(u64, String)> {
+        self.first_unexplained.clone().or_else(|| self.first.clone().filter(|_| !self.has_valid_run))
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
-use glomers_checker::checker::Problem;
+use glomers_checker::checker::{Problem, Valid};
 use glomers_simulator::random::Seed;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
@@ -64,6 +64,8 @@ pub struct SweepSummary {
     pub failures: Vec<FailedSeed>,
     /// Whether enough succeeded in some run for its verdict to mean something.
     pub is_conclusive: bool,
+    /// Whether a run passed, but proves little.
+    has_unproven: bool,
     /// The number of failures of each kind.
     kinds: BTreeMap<String, usize>,
 }
@@ -71,7 +73,10 @@ pub struct SweepSummary {
 impl SweepSummary {
     /// The verdict on all seeds.
     pub fn verdict(&self) -> Verdict {
-        let without_failures = if self.is_conclusive { Verdict::Valid } else { Verdict::Unknown };
+        let without_failures = Verdict::of_check(
+            if self.is_conclusive { Valid::True } else { Valid::Unknown },
+            self.has_unproven,
+        );
         self.failures.iter().map(|failure| failure.verdict).max().unwrap_or(without_failures)
     }
 
@@ -126,6 +131,7 @@ impl Campaign<'_> {
         let run = RunResult { verdict: criteria.judge(test, &outcome), outcome };
         let (verdict, results) = (run.verdict, &run.outcome.results);
         lock(summary).is_conclusive |= results.is_telling();
+        lock(summary).has_unproven |= verdict == Verdict::Unproven;
         if verdict.is_pass() || verdict == Verdict::Missed {
             self.emit(Event::SeedValid(seed, results))?;
         }
@@ -157,7 +163,8 @@ impl Campaign<'_> {
             let targets = targets::measure(&criteria.targets, &outcome.results);
             // Runs are stored one at a time, because they share the `latest` links.
             let _storing = lock(summary);
-            match keeping.keep_with_targets(test, seed, (options.replay)(seed), outcome, &targets) {
+            let run = RunResult { outcome, verdict };
+            match run.store(keeping, test, seed, (options.replay)(seed), &targets) {
                 Ok(kept) => failure.folder = Some(kept.folder),
                 Err(error) => self.emit(Event::NotStored(seed, &error))?,
             }

@@ -8,9 +8,10 @@ use std::path::{Path, PathBuf};
 use std::{fs, thread};
 
 use anyhow::{Result, anyhow};
+use glomers_checker::checker::Valid;
 use glomers_checker::history::Value;
+use glomers_simulator::results::{StoredVerdict, Verdict};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-use serde::Deserialize;
 use tiny_http::{Header, Method, Request, Server, StatusCode};
 
 use super::markup::escaped;
@@ -34,7 +35,7 @@ const POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src 'self' data:";
 
 const STYLE: &str = ":root{color-scheme:light dark}body{font:15px system-ui;margin:2em}\
-    td,th{padding:.2em 1.5em .2em 0;text-align:left}.INVALID{color:#e5484d;font-weight:bold}";
+    td,th{padding:.2em 1.5em .2em 0;text-align:left}.INVALID,.missed,.unexpected{color:#e5484d;font-weight:bold}";
 
 type Response = tiny_http::Response<Box<dyn Read>>;
 
@@ -188,27 +189,14 @@ fn has_report(run: &Path) -> bool {
 
 /// The verdict of a run in a word, from our results or from Maelstrom's.
 fn verdict(run: &Path) -> &'static str {
-    #[derive(Deserialize)]
-    struct Results {
-        #[serde(rename = "valid?")]
-        valid: serde_json::Value,
-    }
-    let ours = || {
-        let results: Results =
-            serde_json::from_reader(store::file::open(&run.join(store::RESULTS)).ok()?).ok()?;
-        Some(results.valid.as_bool())
-    };
+    let ours = || StoredVerdict::parse(&store::file::read_json(&run.join(store::RESULTS)).ok()?);
     let maelstroms = || {
         let file = fs::File::open(run.join("results.edn")).ok()?;
         let text = io::read_to_string(file.take(MAX_EDN_BYTES)).ok()?;
-        Some(Value::from_edn(&text).ok()?.get("valid?")?.as_bool())
+        let valid = Value::from_edn(&text).ok()?.get("valid?")?.as_bool();
+        Some(Verdict::of_check(valid.map_or(Valid::Unknown, Valid::from), false))
     };
-    match ours().or_else(maelstroms) {
-        Some(Some(true)) => "valid",
-        Some(Some(false)) => "INVALID",
-        Some(None) => "unknown",
-        None => "no readable results",
-    }
+    ours().map(|stored| stored.verdict).or_else(maelstroms).map_or("no readable results", Verdict::word)
 }
 
 fn html(title: &str, body: &str) -> Response {

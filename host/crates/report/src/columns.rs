@@ -13,6 +13,7 @@ use glomers_protocol::Names;
 use glomers_simulator::journal::{Happening, Journal};
 use glomers_simulator::log::Level;
 use glomers_simulator::nemesis::Span;
+use glomers_simulator::results::{StoredVerdict, Verdict};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -41,6 +42,7 @@ const MAX_NOTATION: usize = 32 << 20;
 struct Header<'a> {
     about: &'a About,
     results: &'a RawValue,
+    verdict: Verdict,
     names: &'a [String],
     types: &'a [String],
     reasons: &'a [String],
@@ -106,6 +108,7 @@ pub fn write(recording: &Recording, out: &mut impl Write) -> io::Result<()> {
     let header = Header {
         about: &recording.about,
         results: serde_json::from_str(&recording.results)?,
+        verdict: StoredVerdict::parse(&recording.results).map_or(Verdict::Unknown, |stored| stored.verdict),
         names: recording.messages.names(),
         types: types.all(),
         reasons: recording.messages.reasons(),

@@ -1,6 +1,6 @@
 //! The performance targets of a run, as `results.json` stores them. A missed target does not change `valid?`.
 
-use glomers_simulator::results::Results;
+use glomers_simulator::results::{Results, Verdict};
 use serde::Serialize;
 
 /// A target, and the value that a run measured for it.
@@ -26,13 +26,18 @@ impl Measurement {
 }
 
 /// The text of `results.json`. It has the key `targets` only if there are any.
-pub fn results_json(results: &Results, targets: &[Measurement]) -> serde_json::Result<String> {
+pub fn results_json(
+    results: &Results,
+    verdict: Verdict,
+    targets: &[Measurement],
+) -> serde_json::Result<String> {
     #[derive(Serialize)]
     struct WithTargets<'a> {
         #[serde(flatten)]
         results: &'a Results,
+        verdict: Verdict,
         #[serde(skip_serializing_if = "<[_]>::is_empty")]
         targets: &'a [Measurement],
     }
-    serde_json::to_string_pretty(&WithTargets { results, targets })
+    serde_json::to_string_pretty(&WithTargets { results, verdict, targets })
 }

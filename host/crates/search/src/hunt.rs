@@ -23,6 +23,7 @@ use glomers_simulator::Test;
 use glomers_simulator::inspection::assertions::Assertions;
 use glomers_simulator::inspection::visits::Visit;
 use glomers_simulator::random::Seed;
+use glomers_simulator::results::Verdict;
 use glomers_simulator::strategies::{Branch, Strategy};
 
 use self::volume::Volume;
@@ -355,7 +356,7 @@ impl Lesson {
 /// What is wrong in a run, the gravest first. That nothing succeeded under too many faults is no bug, unless
 /// `--availability` asks for more.
 fn wrong(outcome: &Outcome) -> Vec<Problem> {
-    if outcome.results.aborted.is_some() || outcome.results.valid != Valid::False {
+    if Verdict::of(&outcome.results) != Verdict::Invalid {
         return Vec::new();
     }
     let gravest = outcome.results.gravest().map(|finding| finding.problem());

@@ -256,7 +256,13 @@ impl Run {
     /// Takes away the verdict of a run that has failed, if a limitation of the simulator may be the cause. Returns whether it did.
     #[doc(hidden)]
     pub fn excuse_failure(&mut self) -> bool {
-        let Some((node, reason)) = self.journal.limitation.take() else { return false };
+        // A cluster that has served does not depend on an absent local service.
+        let has_served =
+            self.history.completed().any(|(_, end)| end.kind == glomers_checker::history::Kind::Ok);
+        let refusal = self.journal.local_refusal.take_if(|_| !has_served).map(|(node, clause, advice)| {
+            (node, format!("{clause}. The run then failed, which that may explain. {advice}"))
+        });
+        let Some((node, reason)) = self.journal.limitation.take().or(refusal) else { return false };
         let earlier = self.aborted.as_ref().map(|aborted| (aborted.reason(), &aborted.details));
         let crash = self
             .crashes

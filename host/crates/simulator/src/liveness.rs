@@ -1,5 +1,6 @@
 //! Liveness: what a cluster must do once its faults have ended, and the verdict on it. `run/recovery` makes the observations.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use glomers_checker::checker::verdict::{Finding, InvolvedNode, seconds};
@@ -144,6 +145,11 @@ impl Failure {
                     ),
                     false => format!("{names} still cannot complete a request {after}"),
                 };
+                let kinds = probes.iter().filter_map(|probe| probe.operation.split(' ').next());
+                let text = format!(
+                    "{text} (operations tried: `{}`)",
+                    Vec::from_iter(BTreeSet::from_iter(kinds)).join("`, `")
+                );
                 Finding {
                     which: is_majority.then(|| "majority".to_owned()),
                     messages: probes.iter().filter_map(|probe| probe.message).collect(),

@@ -87,4 +87,9 @@ pub trait Machines {
 
     /// The first node that was refused something which may work natively, and a clause about it that follows its name.
     fn limitation(&mut self) -> Option<(usize, String)>;
+
+    /// The first node that dialled an absent service on its own machine. Returns it with a clause about that, and with advice.
+    fn local_refusal(&self) -> Option<(usize, String, String)> {
+        None
+    }
 }

@@ -10,6 +10,7 @@ mod protocol;
 mod replication;
 mod server;
 mod swaps;
+mod verdict;
 mod watched;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +35,7 @@ pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 use self::nodes::offence_findings;
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
+pub use self::verdict::{Conditions, StoredVerdict, Verdict, is_limitation};
 
 /// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
 const MIN_TRIES: usize = 30;
@@ -205,6 +207,7 @@ impl Results {
         let offences = offence_findings(&oddities)
             .chain(nodes.refusals())
             .chain(swaps::unverified(run))
+            .chain(server::local_refusal(run))
             .chain(fault_coverage::warning(test, run));
         let mut warnings: Vec<Finding> =
             offences.chain(malformed).chain(checked.warnings.iter().cloned()).collect();

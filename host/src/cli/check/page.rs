@@ -14,7 +14,12 @@ const FORMAT: Format = Format {
     flag: "--output",
     name: "an HTML page",
     extensions: &["html", "htm"],
-    matches: |head| head.starts_with("<!doctype html"),
+    // Every report begins with the same policy, and a title that ends alike.
+    matches: |head| {
+        head.starts_with("<!doctype html")
+            && head.contains("content=\"default-src 'none';")
+            && head.contains(": report</title>")
+    },
 };
 
 /// Writes the report of the history at `path`, and returns where it is. `judge` is the one that `-w` names.

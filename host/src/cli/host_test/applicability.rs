@@ -17,7 +17,15 @@ impl Arguments {
     /// Warns about options that have no effect on the test.
     pub(in crate::cli) fn warn_ignored(&self) {
         if self.schedule.is_empty() {
-            warn(self.spec.ignored());
+            let mut ignored = self.spec.ignored();
+            // The flags in a server's table may give an option its effect.
+            let request = (!ignored.is_empty()).then(|| self.request().ok()).flatten();
+            if let Some(Ok(spec)) =
+                request.and_then(|request| Some(request.source.defaults()?.overlay(&self.spec)))
+            {
+                ignored.retain(|option| spec.ignored().iter().any(|other| other.option == option.option));
+            }
+            warn(ignored);
         } else {
             warn(self.spec.ignoring("with --schedule", TestOptions::reset_random_choices));
             warn(

@@ -124,11 +124,11 @@ pub(in crate::cli) struct RunOptions {
     #[arg(long, conflicts_with_all = ["bin", "real_time", "on", "json", "seeds"], help_heading = "Run")]
     pub shrink: bool,
 
-    /// Do not shrink a failure found by --seeds.
+    /// Do not shrink a failure.
     ///
     /// By default, --seeds shrinks the clearest failure. It prefers wrong data to missing replies, and short
     /// runs to long ones.
-    #[arg(long, requires = "seeds", help_heading = "Run")]
+    #[arg(long, overrides_with = "shrink", help_heading = "Run")]
     pub no_shrink: bool,
 
     /// Seed for all random choices.

@@ -40,9 +40,9 @@ pub(super) fn keep_and_tell(
     let can_be_small = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
     let measured = targets::measure(&criteria.targets, &outcome.results);
     let missed = if verdict == Verdict::Missed { criteria.missed(&outcome.results) } else { Vec::new() };
-    let json = arguments.json.then(|| results_json(&outcome.results, &measured)).transpose()?;
+    let json = arguments.json.then(|| results_json(&outcome.results, verdict, &measured)).transpose()?;
     let json = match (json, scenario) {
-        (Some(results), Some(path)) => Some(scenario_json(path, verdict, &results)),
+        (Some(results), Some(path)) => Some(scenario_json(path, &results)),
         (json, _) => json,
     };
     // A death has been told in the node's last words.
@@ -67,7 +67,8 @@ pub(super) fn keep_and_tell(
             (with_explanation(&told, &targets::explain(&missed, test, &outcome)), last_words_of_miss(&missed))
         }
     };
-    let keep = || keeping.keep_with_targets(test, test.seed, replay.to_owned(), outcome, &measured);
+    let keep =
+        || RunResult { outcome, verdict }.store(keeping, test, test.seed, replay.to_owned(), &measured);
     let kept = match while_saying("storing the run", keep) {
         Ok(kept) => kept,
         Err(error) => {
@@ -122,10 +123,9 @@ pub(super) fn keep_and_tell(
     Ok(())
 }
 
-/// Adds the keys `schedule` and `verdict` to the start of a JSON object. With an expectation, `valid?` is not the verdict.
-pub(super) fn scenario_json(path: &Path, verdict: Verdict, object: &str) -> String {
-    let (path, verdict) = (json!(path.to_string_lossy()), json!(verdict));
-    object.replacen('{', &format!("{{\n  \"schedule\": {path},\n  \"verdict\": {verdict},"), 1)
+/// Adds the key `schedule` to the start of a JSON object.
+pub(super) fn scenario_json(path: &Path, object: &str) -> String {
+    object.replacen('{', &format!("{{\n  \"schedule\": {},", json!(path.to_string_lossy())), 1)
 }
 
 /// The last line of a command whose runs are valid but missed these targets.

@@ -84,8 +84,8 @@ pub(super) fn run(typed: &Arguments, report: Report) -> Result<ExitCode> {
 fn unreadable(typed: &Arguments, path: &Path, reason: &str) -> Result<(Verdict, Case)> {
     note(reason);
     if typed.json {
-        let object = serde_json::to_string_pretty(&json!({"reason": reason}))?;
-        say(&output::scenario_json(path, Verdict::NotRun, &object))?;
+        let object = serde_json::to_string_pretty(&json!({"verdict": Verdict::NotRun, "reason": reason}))?;
+        say(&output::scenario_json(path, &object))?;
     }
     let problem = Some(junit::Problem::error("unreadable", reason.to_owned()));
     Ok((Verdict::NotRun, Case { name: path.display().to_string(), seconds: 0.0, problem }))
@@ -150,7 +150,13 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
     };
     trial.look_inside(&trial.test, &mut outcome);
     let measured = targets::measure(&criteria.targets, &outcome.results);
-    let kept = keeping.keep_with_targets(&trial.test, trial.test.seed, replay(path), outcome, &measured)?;
+    let kept = RunResult { outcome, verdict }.store(
+        keeping,
+        &trial.test,
+        trial.test.seed,
+        replay(path),
+        &measured,
+    )?;
     say(&format!("{text}  files: {}\n  replay: {command}", kept.folder.display()))
 }
 

@@ -98,6 +98,9 @@ pub(super) fn run(
         let fine = match (is_futile, &trial.swarm) {
             (true, _) => "every run was inconclusive",
             (false, Some(_)) => "no violations found",
+            (false, None) if sweep.verdict() == Verdict::Unproven => {
+                "no violations found, but some runs are unproven"
+            }
             (false, None) => "all valid",
         };
         let told = summary(seeds, coverage.runs as u64, first, failures, wall, fine)

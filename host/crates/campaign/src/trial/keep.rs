@@ -10,6 +10,7 @@ use glomers_report::{page, store};
 use glomers_simulator::random::Seed;
 use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::has_muted_node;
+use glomers_simulator::results::{Conditions, Verdict};
 use glomers_simulator::schedule::Names;
 use glomers_simulator::{Run, Test};
 
@@ -17,6 +18,7 @@ use super::Outcome;
 use super::scenario::{self, Header, PluginName};
 use super::spec::shell::quoted;
 use super::spec::{TestSpec, stored};
+use crate::verdict::RunResult;
 
 /// How runs are kept.
 #[derive(Clone, Debug)]
@@ -108,29 +110,10 @@ impl Keeping {
         outcome: Outcome,
         targets: &[Measurement],
     ) -> Result<Kept> {
-        let Outcome { run, results, .. } = outcome;
-        let results = results_json(&results, targets)?;
-        give_back_memory();
-        let about = self.about(test, seed, replay, &run);
-        let fill = |folder: &Path| -> Result<()> {
-            about.write(folder)?;
-            let (files, schedule) = rayon::join(
-                || store::write_serialized(folder, &test.options.nodes, &run, &results),
-                || write_schedule(test, &self.header_with_targets(seed, targets), &run, folder),
-            );
-            files?;
-            schedule
-        };
-        let folder = store::keep(&self.store, test.workload.name(), fill)
-            .with_context(|| format!("cannot write to {}", self.store.display()))?;
-        let latest = store::make_latest(&self.store, test.workload.name(), &folder);
-        if !self.has_report && !self.is_looked_at {
-            return Ok(Kept { folder, page: None, recording: None, latest });
-        }
-        let recording = Recording::of(about, run, results);
-        let page = self.has_report.then(|| page::write(&recording, &folder)).transpose();
-        let page = page.with_context(|| format!("cannot write the report into {}", folder.display()))?;
-        Ok(Kept { folder, page, recording: Some(recording), latest })
+        let misses_target = targets.iter().any(|target| !target.is_met);
+        let verdict =
+            Verdict::decide(&outcome.results, Conditions { misses_target, ..Conditions::default() });
+        RunResult { outcome, verdict }.store(self, test, seed, replay, targets)
     }
 
     fn header_with_targets(&self, seed: Seed, targets: &[Measurement]) -> Header {
@@ -174,6 +157,42 @@ impl Keeping {
             load_began_ns: run.load_began_ns,
             ended_ns: run.ended_ns,
         }
+    }
+}
+
+impl RunResult {
+    /// Writes the run's files and its report, with its verdict and its measured targets. `replay` is the command that repeats it.
+    pub fn store(
+        self,
+        keeping: &Keeping,
+        test: &Test,
+        seed: Seed,
+        replay: String,
+        targets: &[Measurement],
+    ) -> Result<Kept> {
+        let RunResult { outcome: Outcome { run, results, .. }, verdict } = self;
+        let results = results_json(&results, verdict, targets)?;
+        give_back_memory();
+        let about = keeping.about(test, seed, replay, &run);
+        let fill = |folder: &Path| -> Result<()> {
+            about.write(folder)?;
+            let (files, schedule) = rayon::join(
+                || store::write_serialized(folder, &test.options.nodes, &run, &results),
+                || write_schedule(test, &keeping.header_with_targets(seed, targets), &run, folder),
+            );
+            files?;
+            schedule
+        };
+        let folder = store::keep(&keeping.store, test.workload.name(), fill)
+            .with_context(|| format!("cannot write to {}", keeping.store.display()))?;
+        let latest = store::make_latest(&keeping.store, test.workload.name(), &folder);
+        if !keeping.has_report && !keeping.is_looked_at {
+            return Ok(Kept { folder, page: None, recording: None, latest });
+        }
+        let recording = Recording::of(about, run, results);
+        let page = keeping.has_report.then(|| page::write(&recording, &folder)).transpose();
+        let page = page.with_context(|| format!("cannot write the report into {}", folder.display()))?;
+        Ok(Kept { folder, page, recording: Some(recording), latest })
     }
 }
 

@@ -4,7 +4,7 @@
 /** @typedef {{ name: string, value: number | null, below: number, 'met?': boolean }} Target */
 
 /** @returns {Target[]} the targets that fail the run; an invalid run fails for its anomalies instead */
-const failingTargets = () => run.results['valid?'] === true ? (run.results.targets ?? []).filter((/** @type {Target} */ target) => !target['met?']) : [];
+const failingTargets = () => run.verdict === 'missed' ? (run.results.targets ?? []).filter((/** @type {Target} */ target) => !target['met?']) : [];
 
 /** @param {Target} target @returns {string} */
 function targetText({ name, value, below }) {
@@ -29,11 +29,8 @@ function showTargets() {
     $('#checks').after($('#targets'));
     return;
   }
-  $('#verdict').className = 'invalid';
-  $('#verdict').textContent = 'TARGET MISSED';
   const { doubt } = run.results;
   $('#headline p').replaceChildren(make('b', {}, `${missed.map(targetText).join(', ')}. `), doubt ? `No anomalies found, but ${doubt}.` : 'No anomalies found.');
-  document.title = `${run.about.workload}: target missed`;
 }
 
 /** Adds the panes that explain metrics. They come first if a target was missed, starting with the one that explains it. */

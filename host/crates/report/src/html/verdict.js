@@ -1,19 +1,25 @@
 // The verdict in one glance: what was checked, the figures people compare, and how to see it again. And the particulars
 // of what is selected.
 
+/** The style, the word and the usual headline of each verdict. */
 const VERDICTS = {
-  true: ['valid', 'VALID', 'No anomalies found.'],
-  false: ['invalid', 'INVALID', 'The run violates a checked property.'],
+  expected: ['valid', 'AS EXPECTED', 'The run has the result that its scenario expects.'],
+  valid: ['valid', 'VALID', 'No anomalies found.'],
+  unproven: ['unknown', 'UNPROVEN', 'No anomalies found, but too little happened.'],
   unknown: ['unknown', 'UNKNOWN', 'No anomalies found, but the run could not be checked completely.'],
+  'not-run': ['unknown', 'NOT RUN', 'The run could not be completed.'],
+  missed: ['invalid', 'TARGET MISSED', 'No anomalies found.'],
+  unexpected: ['invalid', 'UNEXPECTED', 'The run does not have the result that its scenario expects.'],
+  invalid: ['invalid', 'INVALID', 'The run violates a checked property.'],
 };
 
 function showVerdict() {
-  const { results, about } = run, [name, word, usual] = VERDICTS[String(results['valid?'])] ?? VERDICTS.unknown, { doubt } = results;
-  $('#verdict').className = doubt ? 'unknown' : name;
+  const { results, about } = run, [style, word, usual] = VERDICTS[run.verdict], { doubt } = results;
+  $('#verdict').className = style;
   $('#verdict').textContent = word;
   const subject = about.nodes.length ? `${about.subject} on ${counted(about.nodes.length, 'node')}` : about.subject;
   $('#headline h1').textContent = [about.workload, subject, run.hasTimes && elapsed(run.begin, run.end), !run.imported && `seed ${about.seed}`].filter(Boolean).join(' · ');
-  const first = name !== 'valid' && findings.find(({ kind, isWarning, isUnjudged }) => !isWarning || isUnjudged || kind === 'nothing-judged');
+  const first = results['valid?'] !== true && findings.find(({ kind, isWarning, isUnjudged }) => !isWarning || isUnjudged || kind === 'nothing-judged');
   $('#headline p').append(...first ? [make('b', {}, `${first.title}: `), first.text] : [doubt ? `No anomalies found, but ${doubt}.` : usual]);
   document.title = `${about.workload}: ${word.toLowerCase()}`;
   showChecks();

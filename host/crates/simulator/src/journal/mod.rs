@@ -66,6 +66,10 @@ pub struct Journal {
     pub syncs: Vec<(usize, u64)>,
     /// The node that was refused something which may work natively, and a clause about it. It voids a failure of the run.
     pub(super) limitation: Option<(String, String)>,
+    /// The node that dialled an absent service on its own machine, a clause about that, and advice.
+    pub(super) local_refusal: Option<(String, String, String)>,
+    /// Advice for a node whose timers were so short that their duration probably lacks a unit.
+    pub(super) timer_advice: Option<String>,
     /// The lines that show why servers did not start, or served nothing.
     pub(super) server_evidence: Vec<String>,
     /// The result of a run that measures its failover time.

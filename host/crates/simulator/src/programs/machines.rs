@@ -157,6 +157,17 @@ impl Machines for ProgramCluster<'_> {
     }
 
     fn limitation(&mut self) -> Option<(usize, String)> {
+        self.nodes.iter().enumerate().find_map(|(node, slot)| {
+            let own = slot.limitation.clone().or_else(|| slot.process.as_ref()?.limitation());
+            let clause = own.or_else(|| Some(slot.of_client(&slot.client.as_ref()?.limitation()?)))?;
+            Some((
+                node,
+                format!("{clause}. The run then failed, which that may explain. {}", self.program.fallback),
+            ))
+        })
+    }
+
+    fn local_refusal(&self) -> Option<(usize, String, String)> {
         let missing = |stack: &SharedStack| {
             let port = stack.lock().missing_service()?;
             Some(format!(
@@ -164,18 +175,18 @@ impl Machines for ProgramCluster<'_> {
             ))
         };
         self.nodes.iter().enumerate().find_map(|(node, slot)| {
-            let own = slot.limitation.clone().or_else(|| slot.process.as_ref()?.limitation());
-            let of_client = || {
-                let client = slot.client.as_ref()?;
-                let clause = client.limitation().or_else(|| missing(&client.stack))?;
-                Some(format!("has a client program, {}, that {clause}", client_of(&slot.name)))
-            };
-            let loopback = slot.stack.as_ref().and_then(missing).filter(|_| own.is_none());
+            let own = slot.stack.as_ref().and_then(missing);
             let is_cluster = self.server.is_some() && self.nodes.len() > 1;
-            let advice =
-                if is_cluster && loopback.is_some() { LOCALHOST_ADVICE } else { &self.program.fallback };
-            let clause = own.or(loopback).or_else(of_client)?;
-            Some((node, format!("{clause}. The run then failed, which that may explain. {advice}")))
+            let advice = if is_cluster && own.is_some() { LOCALHOST_ADVICE } else { &self.program.fallback };
+            let clause = own.or_else(|| Some(slot.of_client(&missing(&slot.client.as_ref()?.stack)?)))?;
+            Some((node, clause, advice.to_owned()))
         })
+    }
+}
+
+impl Slot {
+    /// Turns a clause about its client program into one about the node.
+    fn of_client(&self, clause: &str) -> String {
+        format!("has a client program, {}, that {clause}", client_of(&self.name))
     }
 }

@@ -81,6 +81,10 @@ impl Placeholders<'_> {
             return Some(items.join(&separator.unwrap_or(",").replace("\\n", "\n")));
         }
         match (name, separator.or(format)) {
+            ("literal", Some(text)) if separator.is_none() => Some(format!("{{{text}}}")),
+            ("host", Some(name @ ("index" | "count" | "first"))) if separator.is_none() => {
+                Some(self.expand(&format!("{{{name}}}")))
+            }
             ("node", None) => Some(self.nodes[self.node].clone()),
             ("ip", None) => Some(Hosts::node_address(self.node).to_string()),
             ("index", None) => Some(self.node.to_string()),
@@ -127,6 +131,7 @@ mod tests {
             ("--join={peers:{node}=http://{ip}:80}", "--join=a=http://10.0.0.1:80,c=http://10.0.0.3:80"),
             (r#"{"all":[{nodes:{"id":{number}}}]}"#, r#"{"all":[{"id":1},{"id":2},{"id":3}]}"#),
             ("cluster {node: 1} {nodes:open {nodeid} {ä} {", "cluster {node: 1} {nodes:open {nodeid} {ä} {"),
+            ("{literal:index} {literal:node} {host:index} {host:other}", "{index} {node} 1 {host:other}"),
             ("${index} {first: 1} {nodes...} {nodes(}", "${index} {first: 1} {nodes...} {nodes(}"),
         ] {
             assert_eq!(Placeholders { nodes: &nodes, node: 1 }.expand(text), expected);

@@ -42,6 +42,15 @@ pub(super) fn qualify(checked: &mut Checked, test: &Test, run: &Run) {
     }
 }
 
+/// A warning that a node dialled a service which the simulator lacks.
+pub(super) fn local_refusal(run: &Run) -> Option<Finding> {
+    let (node, clause, _) = run.journal.local_refusal.as_ref()?;
+    Some(Finding {
+        which: Some("localhost".to_owned()),
+        ..Finding::overall(Anomaly::ErrorReply, format!("{node} {clause}"))
+    })
+}
+
 fn refusal_warning(Refusals { reads, writes }: &Refusals) -> Option<Finding> {
     let kinds =
         if reads == writes { vec![("requests", reads)] } else { vec![("writes", writes), ("reads", reads)] };

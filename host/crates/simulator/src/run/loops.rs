@@ -7,6 +7,7 @@ mod content;
 mod counters;
 mod finding;
 mod rules;
+mod timers;
 mod trace;
 
 use std::collections::VecDeque;
@@ -52,6 +53,7 @@ pub(super) struct Watch {
     nodes: Vec<Timing>,
     timed_turns: VecDeque<TimedTurn>,
     counters: Counters,
+    short_timers: timers::ShortTimers,
     has_stopped: bool,
 }
 
@@ -85,6 +87,7 @@ impl Watch {
             nodes: vec![Timing::default(); nodes],
             timed_turns: VecDeque::new(),
             counters: Counters::default(),
+            short_timers: timers::ShortTimers::new(nodes),
             has_stopped: false,
         }
     }
@@ -92,6 +95,7 @@ impl Watch {
     /// Notes when a node wants to be woken.
     #[inline]
     pub fn note_alarm(&mut self, node: usize, now_ns: u64, alarm_ns: u64) {
+        self.short_timers.note(node, alarm_ns.saturating_sub(now_ns));
         if alarm_ns.saturating_sub(now_ns) > MAX_DELAY_NS {
             let timer_ns = &mut self.nodes[node].timer_ns;
             *timer_ns = Some(timer_ns.map_or(alarm_ns, |earlier_ns| earlier_ns.min(alarm_ns)));
@@ -148,6 +152,16 @@ impl Loop<'_> {
             self.look_for_loop(is_at_limit, stands_still);
         }
         self.loops.has_stopped
+    }
+
+    /// Keeps the advice about timers without a unit for the run's findings, and adds it to a loop that ended the run.
+    pub(super) fn name_short_timers(&mut self) {
+        let Some(node) = self.loops.short_timers.suspect() else { return };
+        let advice = format!("{} {}", self.nodes.names[node], timers::ADVICE);
+        if let Some(aborted) = self.incidents.aborted.as_mut().filter(|_| self.loops.has_stopped) {
+            aborted.details.push(advice.clone());
+        }
+        self.world.journal.timer_advice = Some(advice);
     }
 
     #[cold]

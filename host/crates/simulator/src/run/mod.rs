@@ -226,6 +226,10 @@ impl<'t> Loop<'t> {
         let limitation = self.on_machines(|machines| machines.limitation()).flatten();
         self.world.journal.limitation =
             limitation.map(|(node, clause)| (self.nodes.names[node].clone(), clause));
+        let refusal = self.on_machines(|machines| machines.local_refusal()).flatten();
+        self.world.journal.local_refusal =
+            refusal.map(|(node, clause, advice)| (self.nodes.names[node].clone(), clause, advice));
+        self.name_short_timers();
         // A run that was cut short after its start may have had no time to serve a request.
         let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
         let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();

@@ -16,6 +16,8 @@ use crate::workload::{Draws, Final, Invocation, Step, Workload};
 pub(super) struct Operations<'t> {
     pub workload: &'t mut dyn Workload,
     pub workers: Vec<Worker>,
+    /// The timeout that a server's client programs have asked for.
+    pub least_timeout_ms: u64,
     /// Workers that have no operation in hand, in their order.
     pub free: Vec<usize>,
     /// The history.
@@ -54,6 +56,7 @@ impl<'t> Operations<'t> {
             is_behind: false,
             planned_loads: 0,
             endless: None,
+            least_timeout_ms: 0,
             probed: None,
             is_unserved: vec![false; concurrency],
         }
@@ -241,7 +244,9 @@ impl Loop<'_> {
                 }
                 let client =
                     self.operations.workers[worker].client.expect("a worker opens a client before it begins");
-                let timeout_ns = self.operations.workload.clients().timeout_ms * NS_PER_MS;
+                let timeout_ns =
+                    self.operations.workload.clients().timeout_ms.max(self.operations.least_timeout_ms)
+                        * NS_PER_MS;
                 self.request(client, self.node_of(worker), &body, timeout_ns);
             }
         }

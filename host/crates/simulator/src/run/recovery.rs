@@ -259,7 +259,8 @@ impl Loop<'_> {
     /// Replaces the workload with the prober. Later operations are not in the history.
     fn leave_history(&mut self) {
         if let Some(prober) = self.prober.take() {
-            let probes = Operations::new(prober, self.test.options.concurrency);
+            let mut probes = Operations::new(prober, self.test.options.concurrency);
+            probes.least_timeout_ms = self.operations.least_timeout_ms;
             self.checked = Some(mem::replace(&mut self.operations, probes));
         }
     }

@@ -14,6 +14,9 @@ use crate::readiness::{self, Asked, Failure, Request};
 
 const MAX_REPEATED_SETUPS: u32 = 4;
 
+/// The longest time for which a client program can make the workload wait.
+const MAX_TIMEOUT_MS: i64 = 120_000;
+
 impl Loop<'_> {
     /// Sends a client's request to a node.
     pub(super) fn request(&mut self, client: usize, node: usize, body: &str, timeout_ns: u64) {
@@ -129,6 +132,11 @@ impl Loop<'_> {
         self.clients.close(client, self.world.now_ns);
         if body.get("type").and_then(Value::as_str) == Some("init_ok") {
             self.nodes.all[node].is_ready = true;
+            // A server's client program may need longer than the workload usually waits.
+            let timeout_ms =
+                body.get("timeout_ms").and_then(Value::as_i64).filter(|_| self.world.has_clients);
+            let timeout_ms = timeout_ms.map_or(0, |timeout_ms| timeout_ms.clamp(0, MAX_TIMEOUT_MS) as u64);
+            self.operations.least_timeout_ms = self.operations.least_timeout_ms.max(timeout_ms);
             if let Some(again) = self.nodes.all[node].open_swap {
                 self.swap(node, again);
             }

@@ -3,6 +3,7 @@
 
 mod carriers;
 mod logged;
+mod mistakes;
 mod scalars;
 mod stale_reads;
 mod unhandled;
@@ -36,6 +37,10 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
             Some(finding) => finding.details.extend([cause.text].into_iter().chain(cause.details)),
             None => results.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..cause }),
         }
+    }
+    if let Some(finding) = results.violations.get(gravest) {
+        let causes = mistakes::find(&results, finding, nodes, run);
+        results.violations[gravest].details.extend(causes);
     }
     results
 }

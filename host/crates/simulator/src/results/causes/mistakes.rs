@@ -1,0 +1,70 @@
+//! Names common mistakes that leave no trace in a log: rounded IDs, nodes that never talk, timers without a unit, and a slow server.
+
+use glomers_checker::checker::verdict::Finding;
+use glomers_checker::checker::{Anomaly, Valid};
+use glomers_protocol::is_client;
+
+use crate::Run;
+use crate::results::Results;
+
+/// The largest integer below which a double holds every integer.
+const MAX_EXACT: f64 = (1u64 << 53) as f64;
+
+/// The causes that the run supports, for its most serious finding.
+pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<String> {
+    let timer = run.journal.timer_advice.clone();
+    [rounded_ids(results, run), silence(results, finding, nodes, run), timer, slow_server(results, finding)]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+/// Every duplicated ID is a large number with exactly the digits that a double prints.
+fn rounded_ids(results: &Results, run: &Run) -> Option<String> {
+    let is_rounded = |finding: &Finding| {
+        let text = finding
+            .op_index
+            .and_then(|op| run.history.op(op))
+            .map(|op| op.value.to_string())
+            .unwrap_or_default();
+        text.parse::<f64>().is_ok_and(|number| {
+            let is_printed = text.contains(['e', 'E', '.'])
+                || text == format!("{number}")
+                || text == format!("{number:.0}");
+            number.abs() > MAX_EXACT && is_printed
+        })
+    };
+    let mut duplicates =
+        results.violations.iter().filter(|finding| finding.kind == Anomaly::DuplicateId).peekable();
+    (duplicates.peek().is_some() && duplicates.all(is_rounded)).then(|| {
+        "the IDs are above 2^53, and look rounded to a float64. That happens in JavaScript, and in Go to a number in a `map[string]any`, \
+         as in the `Reply` of Maelstrom's library; send them as strings"
+            .to_owned()
+    })
+}
+
+/// The nodes disagree, and have sent nothing that could make them agree.
+fn silence(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Option<String> {
+    let journal = &run.journal;
+    let needs_no_messages = matches!(
+        finding.kind,
+        Anomaly::DuplicateId | Anomaly::WrongEcho | Anomaly::UnansweredEcho | Anomaly::RefusedEcho
+    );
+    let is_wrong_result = results.workload.valid == Valid::False
+        && results.nodes.valid == Valid::True
+        && !finding.kind.is_mere_unavailability();
+    let is_silent = || {
+        journal.messages().all(|message| is_client(journal.src(message)) || is_client(journal.dest(message)))
+    };
+    (nodes.len() > 1 && is_wrong_result && !needs_no_messages && journal.server.is_none() && is_silent())
+        .then(|| "no node sent a message to another node or to a service, so each knows only what its own clients told it".to_owned())
+}
+
+/// The built-in client gave up on requests.
+fn slow_server(results: &Results, finding: &Finding) -> Option<String> {
+    let is_timeout =
+        |error: &Finding| error.text.contains("gave no complete reply") && error.text.contains("timeout");
+    (finding.kind == Anomaly::NoSuccess && results.errors.findings.iter().any(is_timeout)).then(|| {
+        "the requests timed out; if the server is only slow, raise `timeout` in [server.client]".to_owned()
+    })
+}
