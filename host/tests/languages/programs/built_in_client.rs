@@ -227,3 +227,74 @@ fn the_client_for_net_rpc_tests_a_server_and_a_cluster_on_localhost_is_explained
         assert!(text.contains("hard-codes localhost ports"), "{text}");
     });
 }
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn a_damaged_value_is_a_wrong_read_and_an_error_message_is_not() {
+    with_language("go", |_| {
+        for client in [HTTP, JSON, RESP, LINES] {
+            for damage in ["", "x7b2", "-3"] {
+                let text = test(&store("", client), 1, "damages", &format!("--env DAMAGE={damage}"));
+                assert!(text.contains("a damaged value"), "{damage:?}: {text}");
+            }
+        }
+        for client in [HTTP, JSON] {
+            let session = store("", client);
+            let text = test(&session, 1, "damages", "--env DAMAGE=NOTLEADER");
+            assert!(!text.contains("a damaged value") && count(&session, "read", "ok") == 0, "{text}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn an_accepted_write_is_done_only_if_the_table_says_so() {
+    with_language("go", |_| {
+        let session = store("", HTTP);
+        test(&session, 0, "accepts", "--rate 80");
+        assert!(count(&session, "write", "info") > 0);
+        test(&store("", &format!("{HTTP}write_ok = ['200', '202']")), 1, "accepts", "--rate 80");
+    });
+}
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn the_timeout_follows_a_slow_server_unless_the_table_sets_it() {
+    with_language("go", |_| {
+        let flags = |time: &str| format!("--node-count 1 --time-limit 20 --liveness --env WRITE_TIME={time}");
+        for (line, time) in [("", "1.2s"), ("timeout = '5s'", "4s")] {
+            let session = store("", &format!("{HTTP}{line}"));
+            test(&session, 0, "", &flags(time));
+            assert_eq!(count(&session, "write", "info"), 0);
+        }
+        let text = test(&store("", &format!("{HTTP}timeout = '1s'")), 1, "", &flags("1.2s"));
+        assert!(text.contains("operations tried: `write`"), "{text}");
+        let text = test(&store("", &format!("{HTTP}timeout = '3'")), 254, "", "");
+        assert!(text.contains("`timeout`"), "{text}");
+    });
+}
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn an_absent_local_service_is_a_warning_that_hides_no_violation() {
+    with_language("go", |_| {
+        for (design, status) in [("", 0), ("forgets", 1)] {
+            let text = test(&store("", HTTP), status, design, "--env COLLECTOR=localhost:4317");
+            assert!(text.contains("warning: n0 tried to reach port 4317"), "{text}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn a_placeholder_in_a_file_that_may_be_the_servers_own_gets_a_warning() {
+    with_language("go", |_| {
+        let session = store("files = { '/server.conf' = 'server.conf' }", HTTP);
+        for (text, warns) in
+            [("log-{index}.seg", true), ("{literal:index} {host:index} ${index} {node}", false)]
+        {
+            session.write("server.conf", text);
+            assert_eq!(test(&session, 0, "", "").contains("write {literal:index}"), warns, "{text}");
+        }
+    });
+}

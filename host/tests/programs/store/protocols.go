@@ -35,6 +35,10 @@ func routes() http.Handler {
 	})
 	mux.HandleFunc("PUT /kv/{key}", func(w http.ResponseWriter, r *http.Request) {
 		value, _ := io.ReadAll(r.Body)
+		if design == "accepts" && len(r.PathValue("key")) < 5 && string(value) == "1" {
+			w.WriteHeader(http.StatusAccepted)
+			return
+		}
 		status := execute(command{Op: "set", ID: r.FormValue("id"), Key: r.PathValue("key"), Value: string(value)}).Status
 		switch {
 		case design == "redirects-late" && !isPrimary:

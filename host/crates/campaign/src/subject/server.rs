@@ -216,13 +216,37 @@ impl ServerSource {
 
 /// Rejects a word in braces that is no placeholder. In an argument, that is almost certainly a mistake.
 fn check_placeholders(text: &str) -> Result<()> {
-    check_expansion(text, &Placeholders { nodes: &[String::new(), String::new()], node: 0 }.expand(text))
+    check_expansion(
+        text,
+        &Placeholders { nodes: &[String::new(), String::new()], node: 0 }.expand(&without_literals(text)),
+    )
 }
 
 /// The same for an argument, which may stand for several.
 fn check_argument(text: &str) -> Result<()> {
-    let words = Placeholders { nodes: &[String::new(), String::new()], node: 0 }.expand_argument(text);
+    let words = Placeholders { nodes: &[String::new(), String::new()], node: 0 }
+        .expand_argument(&without_literals(text));
     words.iter().try_for_each(|word| check_expansion(text, word))
+}
+
+/// Turns `{literal:word}` into text without a placeholder.
+fn without_literals(text: &str) -> String {
+    text.replace("{literal:", "{ ")
+}
+
+/// Warns about placeholders in a file that may be the server's own. Other placeholders have names that are unusual there.
+fn warn_of_ambiguity(files: &[(String, Vec<u8>)], loader: &dyn Loader) {
+    for (path, text) in files.iter().filter_map(|(path, bytes)| Some((path, str::from_utf8(bytes).ok()?))) {
+        let is_used = |name: &&str| {
+            text.match_indices(&format!("{{{name}}}")).any(|(at, _)| !text[..at].ends_with('$'))
+        };
+        for name in ["index", "count", "first"].into_iter().filter(is_used) {
+            loader.note(&format!(
+                "warning: the host replaces {{{name}}} in the server's file {path}; write {{literal:{name}}} to keep it as text, or \
+                 {{host:{name}}} to replace it without this warning"
+            ));
+        }
+    }
 }
 
 fn check_expansion(text: &str, expanded: &str) -> Result<()> {
@@ -286,6 +310,7 @@ impl Source for ServerSource {
             },
             None => FirstNode::default(),
         };
+        [&files, &first.files].into_iter().for_each(|files| warn_of_ambiguity(files, loader));
         let place = |key: &str| format!("{}, `{key}` of [server]", self.file.display());
         self.check_language().with_context(|| place("package"))?;
         let has_built_in_client = matches!(client, Client::BuiltIn(_));

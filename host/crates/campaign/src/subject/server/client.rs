@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use glomers_runtime::sandbox::Cache;
@@ -12,12 +14,13 @@ use toml::Value;
 
 use super::check_placeholders;
 
-const SOURCES: [(&str, &str); 9] = [
+const SOURCES: [(&str, &str); 10] = [
     ("go.mod", include_str!("client/go.mod")),
     // The cache may lie inside the user's own workspace.
     ("go.work", "go 1.21\n\nuse .\n"),
     ("call.go", include_str!("client/call.go")),
     ("cluster.go", include_str!("client/cluster.go")),
+    ("damage.go", include_str!("client/damage.go")),
     ("main.go", include_str!("client/main.go")),
     ("pattern.go", include_str!("client/pattern.go")),
     ("protocols.go", include_str!("client/protocols.go")),
@@ -27,6 +30,9 @@ const SOURCES: [(&str, &str); 9] = [
 
 /// The placeholders that the client fills in for each request. Each may have the suffix `:base64`.
 const FIELDS: [&str; 6] = ["key", "value", "from", "to", "length", "id"];
+
+/// The values that `timeout` may have.
+const TIMEOUTS: RangeInclusive<Duration> = Duration::from_millis(10)..=Duration::from_secs(60);
 
 /// The `[server.client]` table.
 #[derive(Debug, Deserialize)]
@@ -48,6 +54,8 @@ pub(super) struct ClientTable {
     join_ok: Option<Patterns>,
     join_to: Option<JoinTarget>,
     greeting: Option<Patterns>,
+    /// How long an operation may take, such as `3s`.
+    timeout: Option<String>,
     #[serde(default)]
     headers: BTreeMap<String, String>,
 }
@@ -148,6 +156,13 @@ impl ClientTable {
             arguments.push(format!("headers={header}"));
         }
         arguments.extend((self.join_to == Some(JoinTarget::Joiner)).then(|| "join_to=joiner".to_owned()));
+        if let Some(text) = &self.timeout {
+            let timeout = humantime::parse_duration(text).ok().filter(|timeout| TIMEOUTS.contains(timeout));
+            let timeout = timeout.with_context(|| {
+                format!("`timeout`: {text:?} is not a time from 10ms to 1m, such as \"3s\"")
+            })?;
+            arguments.push(format!("timeout={}", timeout.as_millis()));
+        }
         Ok(arguments)
     }
 

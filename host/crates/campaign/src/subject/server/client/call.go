@@ -40,6 +40,8 @@ const (
 	mismatch
 	// An unrecognized reply to a read, from a node that serves another key.
 	perhapsMissing
+	// A successful read of a value that no client can have written.
+	damaged
 )
 
 type result struct {
@@ -98,6 +100,11 @@ func (c *cluster) call(node int, op operation, deadline time.Time) result {
 	}
 	r := classify(op, answer)
 	r.text = fmt.Sprintf("%s replied %s", address, answer)
+	if op.kind == "read" && op.key == probeKey && r.outcome == done {
+		c.rememberShape(op, answer)
+	} else if op.kind == "read" && r.outcome == unrecognized && c.isReady && c.hasDamagedValue(op, answer) {
+		r.outcome = damaged
+	}
 	if r.outcome == unrecognized {
 		text := fmt.Sprintf("unrecognized reply to `%s` from %s: %s", op.kind, address, answer)
 		c.logOnce(op.kind+" "+answer.status+strings.Map(withoutDigits, answer.body), text)

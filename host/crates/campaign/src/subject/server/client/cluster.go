@@ -14,11 +14,15 @@ type cluster struct {
 	own int
 	// A little less than the workload waits.
 	timeout time.Duration
+	// Whether `init` is answered, after which neither this nor the timeout changes.
+	isReady bool
 
 	lock          sync.Mutex
 	reads, writes route
 	requests      int
 	logged        map[string]bool
+	// The shapes of the latest successful reads of the probe key.
+	shapes []string
 }
 
 // route remembers where one kind of operation is served.
@@ -34,11 +38,25 @@ func newCluster() *cluster {
 	return &cluster{
 		addresses: strings.Fields(table.text("addresses")),
 		own:       own,
-		timeout:   time.Duration(max(1000, 10*table.number("latency"))-50) * time.Millisecond,
+		timeout:   configuredTimeout(),
 		reads:     route{next: own},
 		writes:    route{next: own},
 		logged:    map[string]bool{},
 	}
+}
+
+// margin is how much longer than this client the workload waits.
+const margin = 50 * time.Millisecond
+
+func usualTimeout() time.Duration {
+	return time.Duration(max(1000, 10*table.number("latency")))*time.Millisecond - margin
+}
+
+func configuredTimeout() time.Duration {
+	if table["timeout"] == nil {
+		return usualTimeout()
+	}
+	return time.Duration(table.number("timeout")) * time.Millisecond
 }
 
 // perform tries the nodes until one serves the operation, or until another attempt would be unsafe or late.

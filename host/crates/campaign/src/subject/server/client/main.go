@@ -55,6 +55,9 @@ func failure(code int, text string) body {
 func (c *cluster) handle(r request) body {
 	if r.Type == "init" {
 		c.awaitService()
+		if c.timeout != usualTimeout() {
+			return body{"type": "init_ok", "timeout_ms": (c.timeout + margin).Milliseconds()}
+		}
 		return body{"type": "init_ok"}
 	}
 	isKnown := r.Type == "read" || r.Type == "write" || r.Type == "cas"
@@ -71,6 +74,9 @@ func (c *cluster) handle(r request) body {
 		return failure(keyDoesNotExist, "the key has the value that it got before the load")
 	case result.outcome == done && r.Type == "read":
 		return body{"type": "read_ok", "value": decode(result.value)}
+	case result.outcome == damaged:
+		// The checker finds that nobody wrote this, and quotes it.
+		return body{"type": "read_ok", "value": "a damaged value: " + result.text}
 	case result.outcome == done:
 		return body{"type": r.Type + "_ok"}
 	case result.outcome == missing:

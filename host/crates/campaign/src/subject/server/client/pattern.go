@@ -12,6 +12,10 @@ import (
 type matcher struct {
 	op       operation
 	captured string
+	// The captured value as the reply has it.
+	written string
+	// Whether {value} also captures text that no client wrote.
+	isLenient bool
 }
 
 func matchAny(patterns []string, op operation, answer reply) (value string, isMatch bool) {
@@ -31,6 +35,10 @@ func (m *matcher) reply(pattern string, answer reply) bool {
 			if len(status) != len(answer.status) || status[place] != 'x' && status[place] != answer.status[place] {
 				return false
 			}
+		}
+		// 202 Accepted promises nothing, so only a pattern that names it can match.
+		if answer.status == "202" && status != "202" && m.op.kind != "join" {
+			return false
 		}
 		// Many servers report errors in the body of a 200, so a bare 2xx matches only an empty one.
 		if pattern = rest; pattern == "" && status[0] != '2' {
@@ -106,6 +114,8 @@ func (m *matcher) text(pattern, text string) bool {
 		switch {
 		case pattern[0] == '*':
 			return m.wildcard(strings.TrimLeft(pattern, "*"), text)
+		case length > 0 && m.isLenient && strings.HasPrefix(pattern, "{value"):
+			return m.captureAny(pattern[length:], text)
 		case length > 0 && m.op.kind == "read" && strings.HasPrefix(pattern, "{value"):
 			if field = m.capture(text, pattern[:length] != "{value}"); field == "" {
 				return false
@@ -146,8 +156,19 @@ func (m *matcher) capture(text string, isBase64 bool) string {
 	if decode(word) == nil {
 		return ""
 	}
-	m.captured = word
+	m.captured, m.written = word, text[:end]
 	return text[:end]
+}
+
+// captureAny takes the shortest start of the text after which the rest of the pattern matches.
+func (m *matcher) captureAny(pattern, text string) bool {
+	for end := 0; end <= min(len(text), maxQuotedBytes); end++ {
+		if m.text(pattern, text[end:]) {
+			m.written = text[:end]
+			return true
+		}
+	}
+	return false
 }
 
 func isInsideWord(text string, place int) bool {

@@ -177,7 +177,7 @@ func readUntil(input *bufio.Reader, isComplete func(reply) bool) (reply, error) 
 		answer := reply{body: normalize(text)}
 		switch {
 		case err == nil && !isComplete(answer):
-		case err == nil || answer.body != "":
+		case err == nil || text != "":
 			return answer, nil
 		case line != "":
 			return reply{}, fmt.Errorf("%s lacks a line break", reply{body: line})

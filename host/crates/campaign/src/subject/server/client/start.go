@@ -45,7 +45,17 @@ func (c *cluster) awaitService() {
 	})
 	c.checkMembership(source)
 	// The load's first writes should not be spent on finding the leader.
-	retry(forever, func() bool { return c.perform(writeProbe, c.probeLimit()).outcome == done })
+	var began time.Time
+	retry(forever, func() bool {
+		began = time.Now()
+		return c.perform(writeProbe, c.probeLimit()).outcome == done
+	})
+	// If a write without faults hardly fits the default timeout, every write of the load would fail.
+	if took := time.Since(began); table["timeout"] == nil && took > c.timeout*9/10 {
+		c.timeout = (4 * took).Round(time.Second)
+		log.Printf("a write took %v, so the timeout is %v; `timeout` in [server.client] sets it", took.Round(time.Millisecond), c.timeout)
+	}
+	c.isReady = true
 }
 
 func (c *cluster) isListening() bool {
