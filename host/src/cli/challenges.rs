@@ -20,7 +20,8 @@ use glomers_protocol::HOST;
 use glomers_toolchains::part_of_workspace;
 
 use self::frontend::Console;
-pub(super) use self::output::print;
+use self::output::print;
+pub(super) use self::output::print_with;
 use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};

@@ -18,6 +18,7 @@ mod handover;
 mod harness;
 mod inspect;
 mod javascript;
+mod learners;
 mod life_cycle;
 mod mistakes;
 mod modules;

@@ -65,7 +65,9 @@ fn check_unit_test(language: &str, command: &str, (file, anchor): (&str, &str), 
 #[test]
 #[ignore = "suite: js"]
 fn npm_test_runs_without_the_host() {
-    if !tools::program("node", &["--version"], "install Node.js") || !tools::program("npm", &["--version"], "install Node.js") {
+    if !tools::program("node", &["--version"], "install Node.js")
+        || !tools::program("npm", &["--version"], "install Node.js")
+    {
         return;
     }
     let mistakes = [("body.echo = 1", "echo: 1"), ("node.send('n2', {})", "needs the host")];

@@ -56,6 +56,8 @@ pub(super) enum Demand {
     Proof,
     /// No wrong result. Such a search is too short or too hard for every correct design to complete its operations.
     NoAnomaly,
+    /// The same for runs that are also worth repeating in real time.
+    NoAnomalyInAllSeeds,
     /// The same, but messages may remain unread, because a poll may return as few as it likes.
     NoAnomalyInPolls,
 }
@@ -81,7 +83,11 @@ impl Series {
 
     /// The series for native processes, whose final reads alone take ten seconds.
     pub fn in_real_time(self) -> Series {
-        let divisor = if self.demand == Demand::Proof { 1 } else { SEEDS_PER_REAL_TIME_RUN };
+        let divisor = if matches!(self.demand, Demand::Proof | Demand::NoAnomalyInAllSeeds) {
+            1
+        } else {
+            SEEDS_PER_REAL_TIME_RUN
+        };
         Series { seeds: self.seeds / divisor, ..self }
     }
 }
@@ -125,7 +131,8 @@ const LATE_PARTITION: Series = Series {
 const LOST_REPLIES: Series = Series { flags: "--time-limit 8", pattern: Pattern::OneWay, ..MAIN };
 
 /// Only final reads are checked, and a stale one is a matter of chance. Many short runs give many final reads.
-const FINAL_READS: Series = Series { flags: "--time-limit 0.5", seeds: 24, ..MAIN };
+const FINAL_READS: Series =
+    Series { flags: "--time-limit 0.5", seeds: 24, demand: Demand::NoAnomalyInAllSeeds, ..MAIN };
 
 /// The base of the series that look for bugs which only some seeds show. A bug that fails a quarter of the seeds needs 16 times the
 /// chances of one run to be missed less than once in 100 gradings. Each search concentrates one kind of chance in a few operations.

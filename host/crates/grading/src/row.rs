@@ -247,6 +247,22 @@ impl Row {
         if let Some(failed) = runs.iter().find(|run| run.verdict > Grade::Missed) {
             return Row { verdict: failed.verdict, ..self }.showing(failed, frontend);
         }
+        // A short or dense run has errors and late replies by design, but a transaction must never contradict itself.
+        let contradiction = |run: &Run| {
+            let mut warnings = run.results.warnings.iter();
+            warnings
+                .find(|warning| matches!(warning.kind, Anomaly::Internal | Anomaly::FutureRead))
+                .map(|warning| warning.text.clone())
+        };
+        for warning in [contradiction, Run::clock_ids] {
+            let is_new = self.shown.as_ref().is_none_or(|run| warning(run).is_none());
+            if let Some((text, run)) =
+                runs.iter().find_map(|run| Some((warning(run)?, run))).filter(|_| is_new)
+            {
+                self.warnings
+                    .push(format!("{text}; replay: {}", frontend.replay_command(&self.test_of(run))));
+            }
+        }
         if let Some(run) = runs.iter().find(|run| run.misses.contains_key(self.challenge)) {
             let missed = self.of.targets.iter().filter(|target| run.figure(target.figure) >= target.below);
             let missed = missed
@@ -344,6 +360,17 @@ impl Row {
         Some(text.trim_end().to_owned())
     }
 
+    /// The circumstances of its failure and the run's other findings, without the violation itself.
+    fn introduction(&self) -> Option<String> {
+        let run = self.shown.as_ref()?;
+        let (challenge, circumstances, leads) =
+            (self.challenge, run.series.circumstances, findings::leads(&run.results));
+        Some(format!(
+            "challenge {challenge} failed{circumstances}:\n{leads}  replay in full: {}",
+            self.replay
+        ))
+    }
+
     /// Whether it failed in the same run as another row of its solution, or could not start for the same reason.
     fn has_cause_of(&self, other: &Row) -> bool {
         let (Some(run), Some(other_run)) = (&self.shown, &other.shown) else { return false };
@@ -370,34 +397,35 @@ fn indented<'t>(lines: impl Iterator<Item = &'t str>) -> Vec<String> {
     lines.map(|line| findings::line("      ", line).trim_end().to_owned()).collect()
 }
 
-/// What nodes of valid runs did that no correct one does, or that may fail under Maelstrom. `host test` tells more.
+/// The warnings of valid runs, except those that are about the run instead of the solution.
 fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
     let mut coverage = Coverage::default();
     for results in runs.iter().filter(|run| run.verdict == Grade::Pass).map(|run| &run.results) {
         coverage.runs += 1;
-        let is_grave = |warning: &&Finding| {
-            use Anomaly::{ImpossibleCommit, NotAMessage, TooEarly, TooLate, UnhandledException};
-            warning.is_strict
-                || matches!(
-                    warning.kind,
-                    UnhandledException | ImpossibleCommit | NotAMessage | TooEarly | TooLate
-                )
+        // A further series tests a risk of duplicate IDs, and other series add the faults that one run lacks.
+        let is_shown = |warning: &&Finding| {
+            warning.is_strict || !matches!(warning.kind, Anomaly::NothingJudged | Anomaly::DuplicateId)
         };
-        let warnings = results.warnings.iter().filter(is_grave);
-        coverage.warn(Seed(results.seed), results.errors.findings.iter().chain(warnings));
+        coverage.warn(
+            Seed(results.seed),
+            results.errors.findings.iter().chain(results.warnings.iter().filter(is_shown)),
+        );
     }
-    coverage.lines().into_iter().chain(runs.iter().find_map(|run| run.stall())).collect()
+    let of_runs = [Run::stall, Run::clock_ids].map(|warning| runs.iter().find_map(|run| warning(run)));
+    coverage.lines().into_iter().chain(of_runs.into_iter().flatten()).collect()
 }
 
 /// The texts below the table. A build error that several rows share is printed once.
-pub(super) fn remarks(rows: &[Row]) -> Vec<String> {
+/// The row at `shrunk` comes last, and only introduces its shrunk run.
+pub(super) fn remarks(rows: &[Row], shrunk: Option<usize>) -> Vec<String> {
     let is_repeated = |at: usize| {
         let is_same =
             |other: &Row| (&other.reason, &other.evidence) == (&rows[at].reason, &rows[at].evidence);
         rows[at].verdict == Grade::NotRun && rows[..at].iter().any(is_same)
     };
     (0..rows.len())
-        .filter(|at| !is_repeated(*at))
+        .filter(|at| !is_repeated(*at) && Some(*at) != shrunk)
         .filter_map(|at| rows[at].remarks(rows[at].has_rivals(rows), &rows[..at]))
+        .chain(shrunk.and_then(|at| rows[at].introduction()))
         .collect()
 }

@@ -1,17 +1,18 @@
 //! What is kept of one run of a challenge: its results, and the explanations that need its history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use glomers_campaign::targets::{self, Figure, Target};
 use glomers_campaign::trial::Outcome;
 use glomers_campaign::{Campaign, Plan};
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
+use glomers_checker::history::Kind;
 use glomers_report::findings;
 use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::{ProtocolViolations, is_protocol_violation};
 use glomers_simulator::results::Results;
-use glomers_simulator::strategies::Budget;
+use glomers_simulator::strategies::{Budget, MessageLoops};
 use glomers_simulator::{Progress, Strict, Test, log};
 
 use super::list::{Challenge, Series};
@@ -23,6 +24,12 @@ const STALLED_SHARE: f64 = 10.0;
 
 /// A flood over 3d's grid takes fewer events than this. A node that repeats its messages forever would take minutes to finish.
 const PATIENCE_EVENTS: u64 = 300_000;
+
+/// At the rate of 3d, this load has about five broadcasts.
+const FEW_OPERATIONS_NS: u64 = 100_000_000;
+
+/// Maelstrom's round trips through pipes take longer than this.
+const REAL_ROUND_TRIP_NS: u64 = 20_000;
 
 /// A finished run.
 pub(super) struct Run {
@@ -40,6 +47,8 @@ pub(super) struct Run {
     pub misses: BTreeMap<&'static str, Vec<String>>,
     /// Whether it has several nodes, which never tried to send a message to each other or to a service, and did not fail either.
     pub is_solitary: bool,
+    /// Whether it passes although IDs were equal, because a real client could not have sent its requests that fast.
+    has_instant_duplicates: bool,
 }
 
 impl Run {
@@ -52,8 +61,19 @@ impl Run {
         challenges: &[&Challenge],
         progress: &mut dyn FnMut(Progress),
     ) -> Run {
-        let (mut outcome, is_cut_short) = run_within_budget(plan, test, challenges, progress);
+        let (mut outcome, mut is_cut_short) =
+            run_within_budget(plan, test, challenges, PATIENCE_EVENTS, progress);
         let mut arguments = arguments.clone();
+        let has_budget = challenges.iter().flat_map(|challenge| challenge.targets).any(is_cost);
+        if has_budget && is_storm(&outcome) && has_finite_traffic(plan, test) {
+            let mut patient = test.clone();
+            patient.variation.message_loops = Some(MessageLoops::Allow);
+            let (again, is_over_budget) = run_within_budget(plan, &patient, challenges, 0, progress);
+            if !is_storm(&again) {
+                (outcome, is_cut_short, arguments.spec.message_loops) =
+                    (again, is_over_budget, Some(MessageLoops::Allow));
+            }
+        }
         if let Some(strict) = with_unspread_values(test, &outcome) {
             (outcome.results, arguments.spec.strict) = (strict, Some(Strict::Answers));
         }
@@ -63,7 +83,13 @@ impl Run {
             arguments.spec.protocol_violations = Some(ProtocolViolations::Fail);
         }
         let is_cut_short = is_cut_short && !breaks_protocol;
-        let verdict = if is_cut_short { Grade::Missed } else { Grade::of(results) };
+        let has_instant_duplicates =
+            plan.trial.subject.is_deterministic() && has_only_instant_duplicates(&outcome);
+        let verdict = match Grade::of(results) {
+            _ if is_cut_short => Grade::Missed,
+            _ if has_instant_duplicates => Grade::Pass,
+            grade => grade,
+        };
         let explain = |challenge: &&Challenge| {
             let targets: Vec<_> =
                 challenge.targets.iter().filter(|target| !is_cut_short || is_cost(target)).copied().collect();
@@ -89,6 +115,7 @@ impl Run {
             evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },
             misses: misses.filter(|(_, lines)| !lines.is_empty()).collect(),
             is_solitary,
+            has_instant_duplicates,
             wall_seconds: outcome.wall.as_secs_f64(),
             results: outcome.results,
         }
@@ -127,6 +154,15 @@ impl Run {
         })
     }
 
+    /// A warning if it passes only because its duplicate IDs cannot occur under Maelstrom.
+    pub fn clock_ids(&self) -> Option<String> {
+        self.has_instant_duplicates.then(|| {
+            "one client got the same ID twice within microseconds, so the IDs seem to come from a clock. Maelstrom does not send requests \
+             that fast, but a counter would be safer"
+                .to_owned()
+        })
+    }
+
     /// Whether it failed only in ways that a lack of processor time can cause: replies came late, or not at all.
     pub fn may_be_overloaded(&self) -> bool {
         let results = &self.results;
@@ -141,15 +177,52 @@ impl Run {
     }
 }
 
+fn is_storm(outcome: &Outcome) -> bool {
+    outcome.run.aborted.as_ref().is_some_and(|aborted| matches!(aborted.failure, Failure::Storm { .. }))
+}
+
+/// Whether the traffic of a few operations ends by itself.
+fn has_finite_traffic(plan: &Plan, test: &Test) -> bool {
+    let mut test = Test { time_limit_ns: FEW_OPERATIONS_NS, max_events: PATIENCE_EVENTS, ..test.clone() };
+    test.variation.message_loops = Some(MessageLoops::Allow);
+    let run = Campaign::new(plan).run(&test, &mut |_| {}).outcome.run;
+    run.aborted.is_none() && run.events < PATIENCE_EVENTS
+}
+
+/// Whether the only violations are IDs that one client got repeatedly, in less time than a real round trip takes.
+fn has_only_instant_duplicates(Outcome { run, results, .. }: &Outcome) -> bool {
+    if results.valid != Valid::False
+        || results.violations.iter().any(|finding| finding.kind != Anomaly::DuplicateId)
+    {
+        return false;
+    }
+    let mut first_uses = HashMap::new();
+    let mut invocations = HashMap::new();
+    run.history.ops().iter().all(|op| match op.kind {
+        Kind::Invoke => {
+            invocations.insert(op.process, op.time_ns);
+            true
+        }
+        // The simulator may preempt the program after it has read the clock, which delays the reply.
+        Kind::Ok => {
+            let first = *first_uses.entry(&op.value).or_insert(op);
+            first.process == op.process && invocations[&op.process] < first.time_ns + REAL_ROUND_TRIP_NS
+        }
+        _ => true,
+    })
+}
+
 fn is_cost(target: &Target) -> bool {
     target.figure == Figure::MsgsPerOp
 }
 
-/// Runs a test, and returns whether it was cut short because it can no longer meet any of the challenges' limits on messages.
+/// Runs a test, and returns whether it was cut short because it can no longer meet any of the challenges' limits on messages. That
+/// happens only after this many `events`.
 fn run_within_budget(
     plan: &Plan,
     test: &Test,
     challenges: &[&Challenge],
+    events: u64,
     progress: &mut dyn FnMut(Progress),
 ) -> (Outcome, bool) {
     let limits = challenges.iter().flat_map(|challenge| challenge.targets).filter(|target| is_cost(target));
@@ -157,8 +230,7 @@ fn run_within_budget(
         limits.map(|target| target.below).reduce(f64::max).filter(|_| plan.trial.subject.is_deterministic());
     // The number of operations varies by a few percent.
     let operations = 1.1 * test.rate * test.time_limit_ns as f64 / 1e9;
-    let budget =
-        per_op.map(|per_op| Budget { events: PATIENCE_EVENTS, messages: (per_op * operations) as usize });
+    let budget = per_op.map(|per_op| Budget { events, messages: (per_op * operations) as usize });
     let mut test = test.clone();
     test.variation.budget = budget;
     test.variation.protocol_violations = Some(ProtocolViolations::Fail);

@@ -43,7 +43,12 @@ impl Summary {
 
     /// The reason for each failure, and the warnings of rows that pass.
     pub fn remarks(&self) -> Vec<String> {
-        row::remarks(&self.rows)
+        row::remarks(&self.rows, None)
+    }
+
+    /// The same, if the caller goes on to show a shrunk run of [`Summary::shown_test`]. That failure comes last, without its evidence.
+    pub fn remarks_before_shrunk_run(&self) -> Vec<String> {
+        row::remarks(&self.rows, self.rows.iter().position(|row| row.has_run() && row.verdict != Grade::Pass))
     }
 
     /// What was tested and what was not, where the table does not show it.

@@ -9,11 +9,16 @@ use crate::cli::terminal::{fitted, say};
 
 /// Prints the table, and the reason for each failure.
 pub(in crate::cli) fn print(summary: &Summary) -> Result<()> {
+    print_with(summary, summary.remarks())
+}
+
+/// Prints the table, and these remarks below it.
+pub(in crate::cli) fn print_with(summary: &Summary, remarks: Vec<String>) -> Result<()> {
     if summary.rows().is_empty() {
         return Ok(());
     }
     say(&fitted(table(summary.rows())))?;
-    summary.remarks().iter().try_for_each(say)
+    remarks.iter().try_for_each(say)
 }
 
 /// The line that announces a row before the table is complete.

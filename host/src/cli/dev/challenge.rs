@@ -55,10 +55,15 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     if let Some(inputs) = shown.as_ref().and_then(|(test, _)| test.build_inputs()) {
         round.changes.follow(inputs);
     }
-    challenges::print(&summary)?;
-    summary.notes().iter().for_each(note);
     let shown =
         shown.filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.desk.is_some()));
+    // The shrunk run follows, and the original one would show the same failure with other numbers.
+    let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
+    challenges::print_with(
+        &summary,
+        if is_shrunk { summary.remarks_before_shrunk_run() } else { summary.remarks() },
+    )?;
+    summary.notes().iter().for_each(note);
     if let Some((flags, _)) = shown {
         let wanted = [Wanted { words: flags.replay_flags(), flags }];
         let tested = while_saying("replaying the run", || round.rounds.test(&wanted, round.interrupt))?;

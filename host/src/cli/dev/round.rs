@@ -182,7 +182,11 @@ impl Rounds {
             trial.look_inside(&test, &mut outcome);
             let text = if has_passed { String::new() } else { job.reason(&test, ran.verdict, &outcome) };
             let about = keeping.about(&test, ran.seed, job.replay(ran.seed), &outcome.run);
-            let results = serde_json::to_string_pretty(&outcome.results)?;
+            let results = glomers_report::targets::results_json(
+                &outcome.results,
+                ran.verdict,
+                &targets::measure(&job.plan.criteria.targets, &outcome.results),
+            )?;
             return Ok(Explained { text, recording: Some(Recording::of(about, outcome.run, results)) });
         };
         let campaign = Campaign::new(&job.plan).interrupted_by(interrupt.ends_runs());
