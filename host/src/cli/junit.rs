@@ -18,7 +18,11 @@ const FORMAT: Format = Format {
     flag: "--junit",
     name: "a JUnit report",
     extensions: &["xml"],
-    matches: |head| head.starts_with('<') && head.contains("<testsuite"),
+    // The root element decides, because the configuration of PHPUnit has this element too.
+    matches: |head| {
+        let mut tags = head.split('<').skip(1).filter(|tag| !tag.starts_with(['?', '!']));
+        head.starts_with('<') && tags.next().is_some_and(|root| root.starts_with("testsuite"))
+    },
 };
 
 /// One `<testcase>`.

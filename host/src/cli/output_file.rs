@@ -98,13 +98,13 @@ impl OutputFile {
     }
 
     /// Whether an existing file of another format seems to be meant for this output: it is empty, as from `mktemp`, or it has
-    /// the format's extension. Another XML document, such as `pom.xml`, is not.
+    /// the format's extension and no markup. Another XML or HTML document, such as `pom.xml`, is not.
     fn is_reserved(&self) -> bool {
         let head = self.head();
         let extension = self.path.extension().unwrap_or_default();
         let has_extension = self.format.extensions.iter().any(|usual| extension.eq_ignore_ascii_case(usual));
         let is_empty = self.path.metadata().is_ok_and(|file| file.len() == 0);
-        is_empty || has_extension && !head.contains("<?xml") && !head.contains("xmlns")
+        is_empty || has_extension && !head.contains('<')
     }
 
     fn head(&self) -> String {

@@ -126,3 +126,20 @@ fn a_report_on_redirected_standard_output_leaves_the_other_text_whole() {
         "{text}"
     );
 }
+
+#[test]
+fn an_output_leaves_other_markup_with_its_extension_alone() {
+    let dir = tempfile::tempdir().unwrap();
+    assert!(host(dir.path(), &format!("{TEST} --no-shrink")).status.success());
+    let junit = format!("{TEST} --junit");
+    for (command, file, text) in [
+        (junit.as_str(), "logback.xml", "<configuration>\n</configuration>\n"),
+        (&junit, "phpunit.xml", "<?xml version=\"1.0\"?>\n<phpunit><testsuites/></phpunit>\n"),
+        ("report store/latest --output", "index.html", "<!doctype html>\n<h1>My page</h1>\n"),
+    ] {
+        fs::write(dir.path().join(file), text).unwrap();
+        let run = host(dir.path(), &format!("{command} {file}"));
+        assert!(String::from_utf8_lossy(&run.stderr).contains("pass another path to"), "{run:?}");
+        assert_eq!(fs::read_to_string(dir.path().join(file)).unwrap(), text);
+    }
+}
