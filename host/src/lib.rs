@@ -11,7 +11,7 @@
 //! # Embedding a node
 //!
 //! A [`Node`](node::Node) does no I/O. You pass it messages and the time, and send what appears in its outbox. This example loads the
-//! bundled grow-only set, adds an element, swaps the plugin and reads the set.
+//! bundled broadcast plugin, sends it a value, swaps the plugin and reads the value.
 //!
 //! ```
 //! use host::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
@@ -27,8 +27,8 @@
 //!     fn log(&mut self, _node: &str, _: Level, _: Origin, text: &str) { eprintln!("{text}") }
 //! }
 //!
-//! let path = "plugins/g-set.wasm";
-//! # let path = glomers_test_support::plugins::plugin("g-set");
+//! let path = "plugins/broadcast-flood.wasm";
+//! # let path = glomers_test_support::plugins::plugin("broadcast-flood");
 //! // The sandbox enforces the time limit of each event, so it must outlive the node.
 //! let sandbox = Sandbox::new()?;
 //! let plugin = Plugin::load(&sandbox, &Cache::for_user(), &std::fs::read(path)?)?;
@@ -37,8 +37,8 @@
 //! let request = |body: &str| format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#);
 //! let init = request(r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#);
 //! node.receive(0, &Envelope::parse(init.as_bytes())?)?;
-//! let add = request(r#"{"type":"add","msg_id":2,"element":7}"#);
-//! node.receive(0, &Envelope::parse(add.as_bytes())?)?;
+//! let broadcast = request(r#"{"type":"broadcast","msg_id":2,"message":7}"#);
+//! node.receive(0, &Envelope::parse(broadcast.as_bytes())?)?;
 //!
 //! // Any plugin that understands the state can take over. A busy plugin swaps after later events.
 //! node.swap(0, &plugin, Otherwise::Refuse)?;
@@ -48,7 +48,7 @@
 //! let read = request(r#"{"type":"read","msg_id":3}"#);
 //! node.receive(0, &Envelope::parse(read.as_bytes())?)?;
 //! let (client, body) = node.outbox().messages().next().expect("the node replies");
-//! assert!(client == "c1" && body.contains(r#""value":[7]"#));
+//! assert!(client == "c1" && body.contains(r#""messages":[7]"#));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!

@@ -197,10 +197,7 @@ fn swaps_hit_open_calls_and_all_nodes_at_once_and_go_back() {
     let swaps = swaps_in(&run);
     assert!(swaps.windows(3).any(|three| three[2].0 - three[0].0 <= 1), "{swaps:?}");
     let outcomes = run.results()["nodes"]["swaps"].to_string();
-    assert!(
-        outcomes.contains("back to the first plugin, with") && outcomes.contains("ready after 4"),
-        "{outcomes}"
-    );
+    assert!(outcomes.contains("version 2") && outcomes.contains("ready after 4"), "{outcomes}");
 
     let schedule = tempfile::NamedTempFile::new().expect("a file");
     std::fs::write(&schedule, run.file("schedule.json")).expect("it can be written");
