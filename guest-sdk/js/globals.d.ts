@@ -70,7 +70,6 @@ declare global {
     fromBase64(text: string): Uint8Array<ArrayBuffer>;
   }
 
-  // biome-ignore lint/correctness/noUnusedVariables: it must have the library's type parameter.
   interface Uint8Array<TArrayBuffer extends ArrayBufferLike> {
     toBase64(): string;
   }

@@ -2,9 +2,8 @@
 
 import unittest
 
-from glomers import Body, Message, RpcError
-
 import plugin
+from glomers import Body, Message, RpcError
 
 
 class EchoTest(unittest.IsolatedAsyncioTestCase):

@@ -102,6 +102,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         pause(node: usize, paused: bool);
         skew(node: usize, skew: Option<Skew>, now_ns: u64);
         swap(node: usize, again: bool, now_ns: u64);
+        swap_back(node: usize, now_ns: u64);
         deliver(node: usize, now_ns: u64, message: Delivery<'_>);
         expect_more(node: usize);
         fire(node: usize, now_ns: u64);
