@@ -20,7 +20,7 @@ fn from_nothing_to_a_tested_plugin(language: &'static Language) {
     let dir = new_project(place.path(), "parrot", language.name);
     assert!(dir.join(language.markers[0]).is_file());
     let readme = fs::read_to_string(dir.join("README.md")).unwrap();
-    assert!(readme.lines().count() <= 6, "a README of about five lines:\n{readme}");
+    assert!(readme.lines().count() <= 7, "a README with a title and a line for each command:\n{readme}");
     assert!(!readme.contains("{{"), "{readme}");
 
     let built = host_ok(&dir, &["build"]);
