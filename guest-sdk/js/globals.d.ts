@@ -17,10 +17,13 @@ import type * as url from './web/url.js';
 /** The result of a constructor that TypeScript's library declares and that plugins lack. Any use of it is a type error. */
 type MissingInPlugins = { missingInPlugins: never };
 
+/** TypeScript lets an object literal of a JavaScript file have any property. This type has only the written ones. */
+type Closed<T> = { [Name in keyof T]: T[Name] };
+
 declare global {
-  var console: typeof consoleModule.console;
-  var crypto: typeof cryptoModule.crypto;
-  var process: typeof processModule.process;
+  var console: Closed<typeof consoleModule.console>;
+  var crypto: Closed<typeof cryptoModule.crypto>;
+  var process: Closed<typeof processModule.process>;
   var performance: { now(): number };
   var global: typeof globalThis;
   var self: typeof globalThis;

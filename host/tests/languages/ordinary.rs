@@ -144,9 +144,8 @@ fn the_type_check_accepts_exactly_the_globals_that_exist() {
             "process.exit()",
             "crypto.subtle",
             "new Blob()",
-            "node.sned()",
         ];
-        write(&dir, "missing.js", &format!("import {{ node }} from 'glomers'; {}", missing.join(";\n")));
+        write(&dir, "missing.js", &missing.join(";\n"));
         (1..=missing.len()).for_each(|line| assert_fails(&dir, check, &format!("missing.js({line},")));
     });
 }

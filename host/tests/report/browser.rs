@@ -50,7 +50,7 @@ fn a_run_that_could_not_begin_shows_why_and_what_was_sent() {
     let run = test("-w broadcast --plugin broadcast --set nonsense=1 --start-spread 0 --seed 7");
     assert_eq!(run.status(), 255, "{}", run.stderr());
     let mut browser = opened(&run);
-    assert_eq!(browser.text("#verdict"), "UNKNOWN");
+    assert_eq!(browser.text("#verdict"), "NOT RUN");
     assert!(browser.text("#headline").contains("the test cannot start: n1 died before it was ready"));
     assert!(browser.text("#anomalies").contains("the test cannot start"), "{}", browser.text("#anomalies"));
     no_complaints(&browser);
@@ -86,7 +86,7 @@ fn a_valid_run_shows_its_verdict_figures_and_every_pane() {
 fn a_valid_run_that_proves_little_is_not_praised() {
     let run = sabotaged("unique-ids", "full");
     let mut browser = opened(&run);
-    assert_eq!(browser.text("#verdict"), "VALID");
+    assert_eq!(browser.text("#verdict"), "UNPROVEN");
     let headline = browser.text("#headline");
     assert!(
         headline.contains("No anomalies found, but most `generate` operations did not succeed"),
