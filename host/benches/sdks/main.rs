@@ -1,6 +1,6 @@
 //! Compares each SDK's echo with a plain native node in the same language, and measures how costs grow with size.
 //!
-//!     cargo bench --bench sdks [LANGUAGE...]
+//!     cargo bench --bench sdks [-- LANGUAGE...]
 //!
 //! Each figure is the median of ratios whose two sides run alternately.
 
