@@ -35,7 +35,7 @@ pub use self::eviction::{Deferral, build_directory, size_and_limit, tree_bytes, 
 use self::eviction::{is_artefact, is_key};
 pub use self::lease::{hold, release};
 use super::functions::Functions;
-use super::{Sandbox, async_abi, engine, go};
+use super::{Sandbox, async_abi, engine, go, segments};
 
 /// Enough for some thousand Rust plugins, or ten in Python.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
@@ -190,7 +190,9 @@ fn compile<T: Send>(
     compiler: impl Fn(&[u8]) -> wasmtime::Result<T> + Sync,
 ) -> wasmtime::Result<T> {
     let optimized = |wasm: &[u8]| {
-        go::optimize(wasm).and_then(|faster| compiler(&faster).ok()).map_or_else(|| compiler(wasm), Ok)
+        let merged = if engine.get_memory_init_cow() { None } else { segments::merge(wasm) };
+        let faster = go::optimize(merged.as_deref().unwrap_or(wasm)).or(merged);
+        faster.and_then(|faster| compiler(&faster).ok()).map_or_else(|| compiler(wasm), Ok)
     };
     let attempts = || {
         optimized(wasm).or_else(|error| match async_abi::remove(wasm, engine.get_wasm_features()) {
@@ -362,6 +364,24 @@ mod tests {
         cache.component(sandbox.engine(), &wasm(A)).unwrap();
         cache.component(sandbox.engine(), &wasm(B)).unwrap();
         assert_eq!(entries(dir.path()).len(), 1, "the older entry is gone, the newest stays");
+    }
+
+    #[test]
+    fn records_outlast_newer_builds_but_cannot_fill_the_cache() {
+        let dir = tempfile::tempdir().unwrap();
+        let cache = Cache::at(dir.path(), 100 << 10);
+        let build = |kib: usize| cache.component_once(&kib.to_string(), || Ok(vec![0; kib << 10])).unwrap();
+        let key = |number: u8| blake3::hash(&[number]);
+        record::store(&cache, &key(0), Some(b"pass"));
+        // One of these builds exceeds the limit by itself.
+        for kib in [30, 31, 32, 200, 33] {
+            build(kib);
+            assert_eq!(record::load(&cache, &key(0)).unwrap(), b"pass");
+        }
+        (1..30).for_each(|number| record::store(&cache, &key(number), Some(b"pass")));
+        assert!(size_and_limit(&cache).0 <= 100 << 10);
+        assert!(record::load(&cache, &key(29)).is_some());
+        cache.component_once("33", || anyhow::bail!("the build was evicted")).unwrap();
     }
 
     #[test]

@@ -8,7 +8,9 @@ use wasm_encoder::{
     ComponentSectionId, ConstExpr, CustomSection, DataCountSection, DataSection, MemorySection, RawSection,
     Section,
 };
-use wasmparser::{DataKind, MemoryType, Operator, Parser, Payload};
+use wasmparser::{MemoryType, Parser, Payload};
+
+use super::segments::constant_offset;
 
 /// The size of a page of linear memory.
 pub(super) const PAGE_BYTES: usize = 1 << 16;
@@ -66,15 +68,9 @@ impl<'a> MemoryImage<'a> {
             let Payload::DataSection(segments) = payload? else { continue };
             for segment in segments {
                 let segment = segment?;
-                let DataKind::Active { memory_index: 0, offset_expr } = segment.kind else {
-                    bail!("a data segment is passive");
-                };
-                let mut operators = offset_expr.get_operators_reader();
-                let (Operator::I32Const { value }, Operator::End) = (operators.read()?, operators.read()?)
-                else {
-                    bail!("the offset of a data segment is not a constant");
-                };
-                let rest = contents.get_mut(value.cast_unsigned() as usize..);
+                let offset =
+                    constant_offset(&segment.kind).context("a data segment has no constant offset")?;
+                let rest = contents.get_mut(offset as usize..);
                 let place = rest.and_then(|rest| rest.get_mut(..segment.data.len()));
                 place.context("a data segment is out of bounds")?.copy_from_slice(segment.data);
             }

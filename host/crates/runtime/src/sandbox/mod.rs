@@ -18,6 +18,7 @@ mod memory_image;
 pub(crate) mod proposals;
 pub mod reservation;
 mod running;
+mod segments;
 pub mod shortage;
 pub mod snapshot;
 mod state;

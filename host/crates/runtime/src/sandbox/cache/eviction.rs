@@ -11,7 +11,7 @@ use std::time::SystemTime;
 use walkdir::WalkDir;
 
 use super::super::functions;
-use super::{Cache, lease};
+use super::{Cache, lease, record};
 
 /// The folder of the cache that has a build directory for each source.
 const BUILDS: &str = "programs";
@@ -65,6 +65,8 @@ struct Usage {
 }
 
 /// Removes the least recently used entries, except the folder `keep`, until the rest fits. Call it after the cache has grown.
+///
+/// A record is tiny and saves much work, so the newest records stay, up to half of the limit. Any others go first.
 pub fn trim(cache: &Cache, keep: &Path) {
     if cache.is_shared && DEFERRALS.load(SeqCst) > 0 {
         return IS_DUE.store(true, SeqCst);
@@ -72,7 +74,12 @@ pub fn trim(cache: &Cache, keep: &Path) {
     let mut entries = entries(cache);
     entries.sort();
     let mut total: u64 = entries.iter().map(|entry| entry.bytes).sum();
-    for entry in entries.iter().filter(|entry| entry.folder != keep) {
+    let (mut records, others): (Vec<_>, Vec<_>) = entries.iter().partition(|entry| entry.is_record());
+    let mut room = cache.max_bytes / 2;
+    while let Some(record) = records.pop_if(|record| record.bytes <= room) {
+        room -= record.bytes;
+    }
+    for entry in records.into_iter().chain(others).filter(|entry| entry.folder != keep) {
         if total <= cache.max_bytes {
             break;
         }
@@ -160,6 +167,10 @@ impl Usage {
             Some(_) => return None,
         };
         Some(Usage { last_use, bytes: tree_bytes(&folder), folder, files: None })
+    }
+
+    fn is_record(&self) -> bool {
+        self.folder.file_name().is_some_and(|name| name.to_string_lossy().starts_with(record::PREFIX))
     }
 
     fn remove(&self) -> io::Result<()> {

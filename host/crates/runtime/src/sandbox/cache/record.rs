@@ -1,8 +1,11 @@
-//! Small results that other crates keep in the cache. They have checksums, and count towards the limit.
+//! Small results that other crates keep in the cache. They have checksums, count towards the limit, and are evicted last.
 
 use std::fs;
 
 use super::{Cache, Entry};
+
+/// Begins the name of a record's folder.
+pub(super) const PREFIX: &str = "record-";
 
 /// The bytes that were stored under `key`, unless they are damaged.
 pub fn load(cache: &Cache, key: &blake3::Hash) -> Option<Vec<u8>> {
@@ -20,5 +23,5 @@ pub fn store(cache: &Cache, key: &blake3::Hash, bytes: Option<&[u8]>) {
 }
 
 fn entry(cache: &Cache, key: &blake3::Hash) -> Option<Entry> {
-    Some(Entry { dir: cache.directory()?.join(format!("record-{key}")) })
+    Some(Entry { dir: cache.directory()?.join(format!("{PREFIX}{key}")) })
 }
