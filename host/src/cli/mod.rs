@@ -144,6 +144,14 @@ fn usage(mut error: clap::Error) -> ExitCode {
 }
 
 fn run(arguments: Arguments) -> anyhow::Result<ExitCode> {
+    let shows_progress = match &arguments.command {
+        Some(Command::Test(test)) => !test.quiet,
+        Some(Command::Hunt(hunt)) => !hunt.test.quiet,
+        command => command.is_some(),
+    };
+    if shows_progress {
+        glomers_runtime::program::show_compilations(terminal::show_compilation);
+    }
     match arguments.command {
         Some(Command::Build(build)) => build::run(&build),
         Some(Command::Call(call)) => call::run(call),

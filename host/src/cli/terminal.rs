@@ -15,6 +15,9 @@ use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 /// How long nothing is said of something that may take long.
 const PATIENCE: Duration = Duration::from_millis(400);
 
+/// The least estimated CPU time of a compilation that is logged.
+const LONG_COMPILATION: Duration = Duration::from_secs(2);
+
 /// All progress bars, so that they do not overwrite each other or a note.
 static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
 
@@ -103,6 +106,15 @@ pub(super) fn while_saying<T>(what: &str, work: impl FnOnce() -> T) -> T {
         drop(done);
         result
     })
+}
+
+/// Shows the compilation of a program. A terminal gets a spinner, and a log gets one line if the compilation is long.
+pub(super) fn show_compilation(activity: &str, cpu_time: Duration, work: &mut dyn FnMut()) {
+    let text = format!("{activity}, which takes about {} s of CPU time", cpu_time.as_secs().max(1));
+    if cpu_time >= LONG_COMPILATION && !io::stderr().is_terminal() {
+        note(&text);
+    }
+    while_saying(&text, work);
 }
 
 /// Prints a line or more to standard output. Whoever reads may stop before the end, as `head` does.

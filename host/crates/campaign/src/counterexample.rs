@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use glomers_checker::checker::verdict::Finding;
@@ -77,6 +78,8 @@ impl Replay {
         test.variation.versions = original.variation.versions;
         test.variation.settings = original.variation.settings;
         test.variation.environment = original.variation.environment;
+        // The user is waiting for this one run.
+        let _limit = trial.subject.optimizer().map(|optimizer| optimizer.limit(Duration::ZERO));
         let mut outcome = trial.run_as(&test, &mut |_| {});
         trial.look_inside(&test, &mut outcome);
         ensure!(!test.given_up.load(Relaxed), "the run was cancelled");

@@ -109,6 +109,8 @@ impl Campaign<'_> {
             });
         }
         let deadline = Deadline::new(options.budget.saturating_sub(*elapsed), &self.interrupt);
+        let _limit =
+            self.plan.trial.subject.optimizer().map(|optimizer| optimizer.limit(deadline.remaining()));
         let first = self.plan.request.seed.map_or(FIRST_SEED, |seed| seed.0);
         let (mut corpus, mut tally) = (None, Tally { next: first, ..Tally::default() });
         let mut without_verdict = None;

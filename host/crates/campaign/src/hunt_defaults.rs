@@ -96,7 +96,7 @@ pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader)
     Ok(trial)
 }
 
-/// Whether the time is over. Even the start of a run may take long, because it may optimize the program.
+/// Whether the time is over.
 fn is_cancelled(trial: &Trial) -> bool {
     trial.test.given_up.load(Relaxed)
 }

@@ -41,10 +41,11 @@ pub(crate) fn prepare(
     (test, subject): (Test, Arc<dyn Subject>),
     loader: &dyn Loader,
 ) -> Result<(Trial, Preparation)> {
-    let unprepared = Trial::new(test, subject)?;
+    let unprepared = Trial::new(test, subject.clone())?;
     let (began, budget) =
         (Instant::now(), request.hunt_budget.unwrap_or_else(|| default_budget(&*unprepared.subject)));
     let deadline = Deadline::new(budget, &Arc::default());
+    let _limit = subject.optimizer().map(|optimizer| optimizer.limit(budget));
     let stopped = |obstacle| Preparation { elapsed: began.elapsed(), obstacle: Some(obstacle), doubt: None };
     let mut doubt = None;
     if unprepared.subject.has_clients() {

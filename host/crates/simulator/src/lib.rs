@@ -371,6 +371,19 @@ pub fn run(
     cluster: &mut dyn Cluster,
     progress: &mut dyn FnMut(Progress),
 ) -> Run {
+    run_while(test, workload, cluster, &mut |now| {
+        progress(now);
+        true
+    })
+}
+
+/// Like [`run()`], but abandons the run when `progress` returns false. Its result is then meaningless.
+pub fn run_while(
+    test: &Test,
+    workload: &mut dyn workload::Workload,
+    cluster: &mut dyn Cluster,
+    progress: &mut dyn FnMut(Progress) -> bool,
+) -> Run {
     // Probes have a workload of their own, so that they are the same in a drawn run and in its replay.
     let mut prober = test.liveness.scope.and_then(|_| test.workload.begin(&test.options).ok());
     let prober = prober.as_mut().map(|prober| &mut **prober as &mut dyn workload::Workload);

@@ -3,6 +3,7 @@
 
 mod admission;
 mod capabilities;
+mod optimizer;
 pub mod plugin;
 pub mod process;
 pub mod program;
@@ -19,11 +20,13 @@ use anyhow::{Result, bail};
 use glomers_runtime::sandbox::shortage::Watch;
 
 pub use self::capabilities::{Capabilities, Transport};
+pub use self::optimizer::Optimizer;
 use glomers_checker::checker::Valid;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::readiness::{Aborted, Failure};
 use glomers_simulator::results::Results;
 use glomers_simulator::server_profile::measure_refusals;
+use glomers_simulator::workload::Workload;
 use glomers_simulator::{Progress, Run, Test};
 use glomers_toolchains::coverage::Probes;
 
@@ -116,6 +119,11 @@ pub trait Subject: Send + Sync + 'static {
         false
     }
 
+    /// What optimizes its code, if that starts on the baseline tier.
+    fn optimizer(&self) -> Option<&Optimizer> {
+        None
+    }
+
     /// Whether nodes store data that is meant to survive a crash, as a run of `test` shows.
     fn uses_disk(&self, _test: &Test) -> bool {
         false
@@ -139,10 +147,9 @@ impl dyn Subject {
         let mut simulate = || {
             let shortage = Watch::start();
             if self.has_clients() {
-                measure_refusals(test, |plain| self.run_unchecked(plain));
+                measure_refusals(test, |plain| Some(self.simulate(plain, &mut |_| {}).ok()?.1));
             }
-            let mut workload = test.workload.begin(&test.options)?;
-            let mut run = glomers_simulator::run(test, &mut *workload, &mut *self.cluster(test), progress);
+            let (workload, mut run) = self.simulate(test, progress)?;
             // The run has continued without an instance of the workload, such as that of the liveness probes.
             if let Some(reason) = shortage.refusal().filter(|_| run.aborted.is_none()) {
                 let failure = Failure::Workload { reason };
@@ -163,8 +170,23 @@ impl dyn Subject {
     }
 
     /// Runs a test without checking it, unless its workload cannot begin.
-    fn run_unchecked(&self, test: &Test) -> Option<Run> {
-        let mut workload = test.workload.begin(&test.options).ok()?;
-        Some(glomers_simulator::run(test, &mut *workload, &mut *self.cluster(test), &mut |_| {}))
+    fn simulate(
+        &self,
+        test: &Test,
+        progress: &mut dyn FnMut(Progress),
+    ) -> Result<(Box<dyn Workload>, Run), String> {
+        let mut attempt = |continues: &mut dyn FnMut(Progress) -> bool| {
+            let mut workload = test.workload.begin(&test.options)?;
+            let run =
+                glomers_simulator::run_while(test, &mut *workload, &mut *self.cluster(test), &mut |now| {
+                    progress(now);
+                    continues(now)
+                });
+            Ok((workload, run))
+        };
+        match self.optimizer() {
+            Some(optimizer) => optimizer.run(test, attempt),
+            None => attempt(&mut |_| true),
+        }
     }
 }

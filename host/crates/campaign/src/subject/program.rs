@@ -19,7 +19,7 @@ use glomers_toolchains::program::{Native, Unsupported};
 
 use super::server::ServerSource;
 use super::stack_traces::WithSourcePaths;
-use super::{Capabilities, Source, Subject};
+use super::{Capabilities, Optimizer, Source, Subject};
 use crate::code_coverage::BUILD_ACTIVITY;
 use crate::trial::Keeping;
 use crate::trial::scenario::PluginName;
@@ -50,12 +50,14 @@ pub struct ProgramSubject {
     pub server: Option<Server>,
     /// How a server's nodes start.
     pub setup: ServerSetup,
+    pub(super) optimizer: Optimizer,
 }
 
 impl ProgramSubject {
     /// A program that speaks Maelstrom's protocol itself.
     pub fn new(name: PluginName, program: SimulatedProgram) -> ProgramSubject {
-        ProgramSubject { name, program, server: None, setup: ServerSetup::default() }
+        let optimizer = Optimizer::new(&program.executable, None);
+        ProgramSubject { name, program, server: None, setup: ServerSetup::default(), optimizer }
     }
 
     fn nodes(&self, test: &Test) -> ProgramCluster<'_> {
@@ -164,8 +166,12 @@ impl Subject for ProgramSubject {
         self.server.is_none()
     }
 
+    fn optimizer(&self) -> Option<&Optimizer> {
+        Some(&self.optimizer)
+    }
+
     fn uses_disk(&self, test: &Test) -> bool {
-        cluster_keeps_state(|| self.nodes(test), test)
+        self.optimizer.run(test, |_| cluster_keeps_state(|| self.nodes(test), test))
     }
 
     fn instrumented(&self, _: &Test, loader: &dyn Loader) -> Result<(Arc<dyn Subject>, Probes)> {

@@ -21,7 +21,7 @@ use serde::{Deserialize, Deserializer};
 
 use self::client::ClientTable;
 use super::program::{CAPABILITIES, ProgramSubject, command_line, process_options};
-use super::{Capabilities, Source, Subject};
+use super::{Capabilities, Optimizer, Source, Subject};
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::{TestSpec, toml_file};
 use crate::{Loader, Request};
@@ -356,6 +356,7 @@ impl Source for ServerSource {
             |executable, options| SimulatedProgram { executable, options, fallback: FALLBACK.to_owned() };
         Ok(Arc::new(ProgramSubject {
             name,
+            optimizer: Optimizer::new(&built.executable, Some(&client.executable)),
             program: program(built.executable, options),
             server: Some(Server { client: program(client.executable, client_options), files }),
             setup: ServerSetup { has_built_in_client, first, startup: self.table.startup(model) },

@@ -9,12 +9,9 @@ use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::{Guest, LinearMemory, PAGE};
-use super::tiers::{Policy, Source, Tiers};
+use super::tiers::{Source, Tiers};
 use super::{rewrite, threads, wasi};
 use crate::sandbox::{Cache, Sandbox, Tier, exception, heap, proposals, shortage};
-
-/// The number of events was measured on Go programs.
-const POLICY: Policy = Policy { break_even_events: 80_000, is_cumulative: false };
 
 #[derive(Clone)]
 pub(super) struct Command {
@@ -36,10 +33,10 @@ impl Command {
             _ => bail!("this is not a WebAssembly module"),
         }
         let rewrite::Prepared { wasm, has_threads } = rewrite::prepare(wasm).map_err(invalid)?;
-        Tiers::load(cache, &Source { wasm: &wasm, has_threads }, POLICY, Command::compile)
+        Tiers::load(cache, &Source { wasm: &wasm, has_threads, is_permanent: false }, Command::compile)
     }
 
-    fn compile(cache: &Cache, &Source { wasm, has_threads }: &Source<'_>, tier: Tier) -> Result<Command> {
+    fn compile(cache: &Cache, &Source { wasm, has_threads, .. }: &Source<'_>, tier: Tier) -> Result<Command> {
         let sandbox = sandbox(tier, has_threads)?;
         let explain = |error| {
             // A failure of the baseline tier is never shown.

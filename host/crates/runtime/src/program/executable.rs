@@ -2,6 +2,8 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
 
 use anyhow::Result;
 
@@ -10,6 +12,7 @@ use super::kernel::Thread;
 use super::model::ProcessModel;
 use super::script::{Interpreter, Script};
 use super::tiers::Tiers;
+use super::upgrade::Upgrade;
 use crate::sandbox::{Cache, Sandbox};
 
 /// A program that is compiled and ready to start.
@@ -84,18 +87,17 @@ impl Executable {
     /// Announces about how many events the next processes will handle. If that justifies faster code, it is compiled now.
     #[doc(hidden)]
     pub fn prepare_for(&self, expected_events: u64) {
-        match &self.format {
-            Format::Command(tiers) => tiers.prepare_for(expected_events),
-            Format::Script { interpreter, .. } => interpreter.prepare_for(expected_events),
+        let pays = |upgrade: &&Upgrade| upgrade.pays(typical_time(expected_events), Duration::MAX);
+        if let Some(upgrade) = pending_upgrade(self).filter(pays) {
+            upgrade.apply(&AtomicBool::new(false));
         }
     }
 
     /// Reports how many events some processes have handled, which counts towards [`Executable::prepare_for`].
     #[doc(hidden)]
     pub fn count_events(&self, events: u64) {
-        match &self.format {
-            Format::Command(tiers) => tiers.count(events),
-            Format::Script { interpreter, .. } => interpreter.count(events),
+        if let Some(upgrade) = pending_upgrade(self) {
+            upgrade.record(typical_time(events));
         }
     }
 
@@ -120,6 +122,19 @@ impl Executable {
 /// A hash of all the code that the processes of an executable run. For a script, that includes the interpreter.
 pub fn code_hash(executable: &Executable) -> blake3::Hash {
     executable.code_hash
+}
+
+/// The optimization of an executable whose new processes still run baseline code.
+pub fn pending_upgrade(executable: &Executable) -> Option<&Upgrade> {
+    match &executable.format {
+        Format::Command(tiers) => tiers.pending_upgrade(),
+        Format::Script { interpreter, .. } => interpreter.pending_upgrade(),
+    }
+}
+
+/// Converts the events of the released methods to the CPU time that they take a Go program.
+fn typical_time(events: u64) -> Duration {
+    Duration::from_micros(events.saturating_mul(100))
 }
 
 impl Launcher {

@@ -128,7 +128,7 @@ pub(super) struct Kernel {
     /// The last reading of the monotonic clock, which may be slightly ahead of the driver's time.
     reading_ns: u64,
     random: ChaCha8Rng,
-    deadline: Deadline,
+    pub deadline: Deadline,
 }
 
 impl Kernel {

@@ -4,6 +4,7 @@
 //! [`Node`](crate::node::Node), a process does no I/O: a driver passes in the time and the input, and takes the output.
 
 mod command;
+mod compilation;
 mod descriptors;
 mod engines;
 mod executable;
@@ -20,10 +21,12 @@ mod script;
 mod sockets;
 mod threads;
 mod tiers;
+pub mod upgrade;
 mod wasi;
 
+pub use self::compilation::{CompilationDisplay, show_compilations};
 pub use self::engines::end_calls;
-pub use self::executable::{Executable, code_hash};
+pub use self::executable::{Executable, code_hash, pending_upgrade};
 pub use self::exit::{Exit, Stop};
 pub use self::files::{Damage, DiskCommand, DiskRequest, SyncScope};
 pub use self::kernel::{Options, Output, PIPE_BYTES, Time};

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use glomers_protocol::interface::Origin;
 
 use super::descriptors::Stream;
-use super::executable::{Executable, Fiber, Launcher};
+use super::executable::{Executable, Fiber, Launcher, pending_upgrade};
 use super::exit::{Exit, Stop};
 use super::files::DiskCommand;
 use super::kernel::{Kernel, Options, Output, Thread, Time};
@@ -17,6 +17,7 @@ use crate::node::disk::Contents;
 /// One incarnation of a program. Dropping it kills the program.
 pub struct Process {
     main: Thread,
+    executable: Executable,
     launcher: Launcher,
     fibers: BTreeMap<ThreadId, Fiber>,
     exit: Option<Exit>,
@@ -44,7 +45,7 @@ impl Process {
             deadline,
         ));
         let fibers = BTreeMap::from([(MAIN, launcher.launch(main.clone(), None))]);
-        Process { main, launcher, fibers, exit: None }
+        Process { main, executable: executable.clone(), launcher, fibers, exit: None }
     }
 
     /// Gives the process its machine's network stack, before it first runs. Software with sockets is written for Linux
@@ -143,7 +144,14 @@ impl Process {
         let fiber = self.fibers.get_mut(&id).expect("every thread has a fiber");
         match fiber.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Pending => {}
-            Poll::Ready(Err(error)) => self.end(Exit::of(&error, id == MAIN)),
+            Poll::Ready(Err(error)) => {
+                let depends_on_tier = self.main.kernel().deadline.has_expired
+                    || error.downcast_ref() == Some(&wasmtime::Trap::StackOverflow);
+                if let Some(upgrade) = pending_upgrade(&self.executable).filter(|_| depends_on_tier) {
+                    upgrade.require();
+                }
+                self.end(Exit::of(&error, id == MAIN));
+            }
             Poll::Ready(Ok(())) if id == MAIN => self.end(Exit { stop: Stop::Status(0), frames: Vec::new() }),
             Poll::Ready(Ok(())) => {
                 self.fibers.remove(&id);

@@ -77,9 +77,9 @@ pub(crate) fn ensure_shared_growth(memory: &wasmtime::SharedMemory, more: usize)
     Ok(())
 }
 
-/// Whether guests may take more address space and writable memory. A part of each limit is kept for the host, whose own
+/// Whether guests or a compiler may take more address space and writable memory. A part of each limit is kept for the host, whose own
 /// allocations abort the process when they fail.
-fn has_room(address_space: usize, data: usize) -> bool {
+pub(crate) fn has_room(address_space: usize, data: usize) -> bool {
     const HOST_BYTES: u64 = 64 << 20;
     let limits = ProcessLimits::get();
     if limits.address_space.is_none() && limits.data.is_none() {

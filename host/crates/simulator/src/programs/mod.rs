@@ -11,6 +11,7 @@ mod server;
 mod streams;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use rand::{Rng, RngExt};
 use smol_str::SmolStr;
@@ -25,8 +26,10 @@ use glomers_protocol::interface::Origin;
 use glomers_protocol::segment::client_of;
 use glomers_runtime::guest::TrapCause;
 use glomers_runtime::node::disk::Disk;
+use glomers_runtime::program::upgrade::thread_time;
 use glomers_runtime::program::{
-    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop, properties,
+    self, DiskCommand, Executable, Hosts, Options, Preemption, Process, SharedStack, Stop, pending_upgrade,
+    properties,
 };
 
 use self::streams::Streams;
@@ -83,6 +86,8 @@ pub struct ProgramCluster<'p> {
     has_read_back: bool,
     /// How often a node has run.
     events: u64,
+    /// The thread's CPU time when the cluster was created.
+    began: Duration,
 }
 
 struct Slot {
@@ -111,6 +116,9 @@ struct Slot {
 impl<'p> ProgramCluster<'p> {
     /// The nodes of a test, none of them started.
     pub fn new(program: &'p SimulatedProgram, test: &Test) -> Self {
+        // A campaign decides this itself. An embedder's operation takes about a message and a reply for each node.
+        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
+        program.executable.prepare_for((2.0 * operations * test.options.nodes.len() as f64) as u64);
         ProgramCluster::with_server(program, None, test)
     }
 
@@ -121,11 +129,6 @@ impl<'p> ProgramCluster<'p> {
             0 => IDLE_MACHINE,
             max_delay_ns => Preemption { one_in: BUSY_ONE_IN, max_delay_ns },
         };
-        // An operation takes about a message and a reply for each node.
-        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
-        let events = (2.0 * operations * test.options.nodes.len() as f64) as u64;
-        program.executable.prepare_for(events);
-        server.iter().for_each(|server| server.client.executable.prepare_for(0));
         let (names, has_sockets) = (&test.options.nodes, program.executable.has_sockets());
         let model = program.executable.model();
         let new_disk = || match properties(model).syncs_each_file {
@@ -168,6 +171,7 @@ impl<'p> ProgramCluster<'p> {
             has_synced: false,
             has_read_back: false,
             events: 0,
+            began: thread_time(),
         }
     }
 
@@ -240,6 +244,19 @@ impl<'p> ProgramCluster<'p> {
             });
         }
         process
+    }
+
+    /// Divides the run's CPU time between the program and its client, in proportion to their events.
+    fn record_cpu_time(&self) {
+        let time = thread_time().saturating_sub(self.began);
+        let client_events: u64 =
+            self.nodes.iter().flat_map(|slot| &slot.client).map(|client| client.events).sum();
+        let client = self.server.map(|server| (&server.client, client_events));
+        for (program, events) in client.into_iter().chain([(self.program, self.events)]) {
+            if let Some(upgrade) = pending_upgrade(&program.executable) {
+                upgrade.record(time.mul_f64(events as f64 / (self.events + client_events).max(1) as f64));
+            }
+        }
     }
 
     fn drop_process(&mut self, node: usize) {
@@ -401,12 +418,11 @@ impl Cluster for ProgramCluster<'_> {
     }
 
     fn stop(&mut self) -> Vec<Log> {
-        self.program.executable.count_events(std::mem::take(&mut self.events));
+        self.record_cpu_time();
         for node in 0..self.nodes.len() {
             self.kill(node);
             let Slot { name, client, streams, .. } = &mut self.nodes[node];
-            if let (Some(client), Some(server)) = (client.take(), self.server) {
-                server.client.executable.count_events(client.events);
+            if let Some(client) = client.take() {
                 client.add_log(name, &mut streams.log);
             }
         }

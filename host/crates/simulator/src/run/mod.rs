@@ -143,7 +143,9 @@ enum Phase {
 /// A run in progress.
 pub(super) struct Loop<'t> {
     test: &'t Test,
-    progress: &'t mut dyn FnMut(Progress),
+    /// Returns whether the run should continue.
+    progress: &'t mut dyn FnMut(Progress) -> bool,
+    is_abandoned: bool,
     phase: Phase,
     /// Whether `--slow-timers` still applies. It ends with the other faults.
     has_slow_timers: bool,
@@ -169,7 +171,7 @@ impl<'t> Loop<'t> {
         test: &'t Test,
         workload: &'t mut dyn Workload,
         cluster: &'t mut dyn Cluster,
-        progress: &'t mut dyn FnMut(Progress),
+        progress: &'t mut dyn FnMut(Progress) -> bool,
     ) -> Loop<'t> {
         let mut world = World::new(test);
         if let Some(machines) = cluster.machines() {
@@ -179,6 +181,7 @@ impl<'t> Loop<'t> {
         Loop {
             test,
             progress,
+            is_abandoned: false,
             phase: Phase::Preparation,
             has_slow_timers: !test.variation.slow_timers.is_empty(),
             world,
@@ -448,6 +451,7 @@ impl<'t> Loop<'t> {
             || self.test.variation.budget.is_some_and(|budget| budget.is_spent(events, messages))
             || self.test.ends_at_crash && !self.incidents.crashes.is_empty()
             || self.test.given_up.load(Relaxed)
+            || self.is_abandoned
             || matches!(self.incidents.aborted, Some(Aborted { failure: Failure::Unsupported { .. }, .. }))
     }
 
@@ -462,7 +466,7 @@ impl<'t> Loop<'t> {
     }
 
     fn tell_progress(&mut self) {
-        (self.progress)(Progress {
+        self.is_abandoned |= !(self.progress)(Progress {
             time_ns: if self.phase == Phase::Preparation { 0 } else { self.world.since_load_ns() },
             ops: self.operations.completed,
             faults: self.incidents.faults.active(),

@@ -123,14 +123,14 @@ fn answer(node: usize, kind: &str, message: Delivery<'_>) -> Vec<(String, String
 fn run(test: &Test, answer: Answer) -> Run {
     let mut workload = test.workload.begin(&test.options).unwrap();
     let mut fake = Fake::new(test, answer);
-    Loop::new(test, &mut *workload, &mut fake, &mut |_| {}).run()
+    Loop::new(test, &mut *workload, &mut fake, &mut |_| true).run()
 }
 
 /// Prepares a cluster, has `act` do something to it, and returns what its nodes were told from then on.
 fn told(test: &Test, act: impl FnOnce(&mut Loop<'_>)) -> Vec<String> {
     let mut workload = test.workload.begin(&test.options).unwrap();
     let mut fake = Fake::new(test, answer);
-    let mut quiet = |_| {};
+    let mut quiet = |_| true;
     let mut begun = Loop::new(test, &mut *workload, &mut fake, &mut quiet);
     begun.prepare();
     assert!(begun.incidents.aborted.is_none());

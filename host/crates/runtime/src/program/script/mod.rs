@@ -16,16 +16,13 @@ use super::engines::sandbox;
 use super::exit::Stop;
 use super::kernel::Thread;
 use super::memory::Guest;
-use super::tiers::{Policy, Source, Tiers};
+use super::tiers::{Source, Tiers};
 use crate::sandbox::{Cache, Sandbox, Tier};
 
 /// The WIT text of the world `script`, which interpreters implement.
 pub const SCRIPT_WORLD: &str = include_str!("script.wit");
 
 type Context<'a> = StoreContextMut<'a, Guest>;
-
-/// The time to optimize an interpreter grows with its size, and so does the number of events that repay it.
-const BYTES_PER_BREAK_EVEN_EVENT: u64 = 100;
 
 /// A compiled interpreter.
 #[derive(Clone)]
@@ -44,10 +41,8 @@ impl Interpreter {
         if let Some(tiers) = loaded().get(&key).and_then(Weak::upgrade) {
             return Ok(tiers);
         }
-        let break_even_events = wasm.len() as u64 / BYTES_PER_BREAK_EVEN_EVENT;
-        let policy = Policy { break_even_events, is_cumulative: true };
-        let source = Source { wasm, has_threads: false };
-        let tiers = Arc::new(Tiers::load(cache, &source, policy, Interpreter::compile)?);
+        let source = Source { wasm, has_threads: false, is_permanent: true };
+        let tiers = Arc::new(Tiers::load(cache, &source, Interpreter::compile)?);
         loaded().insert(key, Arc::downgrade(&tiers));
         Ok(tiers)
     }
@@ -83,7 +78,10 @@ impl Script {
             ),
             (None, None) => Stop::host_failure(&error),
         };
-        Err(stop.into())
+        Err(match error.downcast_ref::<Trap>() {
+            Some(trap) => wasmtime::Error::from(*trap).context(stop),
+            None => stop.into(),
+        })
     }
 
     async fn interpret(&self, thread: Thread) -> Result<()> {

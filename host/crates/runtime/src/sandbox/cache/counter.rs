@@ -1,4 +1,4 @@
-//! A count of the work that some code has done, which all processes that use the cache add to. It is an ordinary entry whose
+//! The time for which some code has run, which all processes that use the cache add to. It is an ordinary entry whose
 //! artefact holds the number, so it is checked and evicted like any other.
 
 use wasmtime::Engine;
@@ -11,7 +11,7 @@ pub(crate) struct Counter(Entry);
 impl Counter {
     /// The counter of `wasm`. `None` if the cache has no directory.
     pub fn of(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Counter> {
-        Some(Counter(Entry { dir: cache.dir.as_ref()?.join(format!("count-{}", key(engine, wasm))) }))
+        Some(Counter(Entry { dir: cache.dir.as_ref()?.join(format!("time-{}", key(engine, wasm))) }))
     }
 
     pub fn get(&self) -> u64 {

@@ -1,0 +1,144 @@
+//! Optimizes a subject's programs before a run, or during one that turns out to be long. A process cannot change its tier, so such a
+//! run starts again. It is deterministic, and gives the same result.
+
+use std::mem;
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use glomers_runtime::program::upgrade::{SAVED_SHARE, Upgrade, thread_time};
+use glomers_runtime::program::{Executable, pending_upgrade};
+use glomers_simulator::{Progress, Test};
+
+/// A forecast needs a sample of this much load, or of a tenth of a shorter load.
+const SAMPLE_NS: u64 = 1_000_000_000;
+
+/// Forecasts are this much CPU time apart.
+const FORECAST_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The programs of a subject.
+pub struct Optimizer {
+    program: Executable,
+    client: Option<Executable>,
+    /// When the runs will end, if that is known.
+    end: Mutex<Option<Instant>>,
+}
+
+/// Restores the previous end of the runs when it is dropped.
+pub(crate) struct TimeLimit<'o> {
+    optimizer: &'o Optimizer,
+    previous: Option<Instant>,
+}
+
+impl Optimizer {
+    pub(super) fn new(program: &Executable, client: Option<&Executable>) -> Optimizer {
+        Optimizer { program: program.clone(), client: client.cloned(), end: Mutex::default() }
+    }
+
+    /// Prevents optimizations that the runs of the `remaining` time cannot repay.
+    pub(crate) fn limit(&self, remaining: Duration) -> TimeLimit<'_> {
+        TimeLimit { optimizer: self, previous: self.replace_end(Instant::now().checked_add(remaining)) }
+    }
+
+    fn replace_end(&self, end: Option<Instant>) -> Option<Instant> {
+        mem::replace(&mut self.end.lock().unwrap_or_else(PoisonError::into_inner), end)
+    }
+
+    /// The most CPU time that the further runs can take.
+    fn available(&self) -> Duration {
+        let end = *self.end.lock().unwrap_or_else(PoisonError::into_inner);
+        let remaining = end.map_or(Duration::MAX, |end| end.saturating_duration_since(Instant::now()));
+        remaining.saturating_mul(rayon::current_num_threads() as u32)
+    }
+
+    fn upgrades(&self) -> Vec<&Upgrade> {
+        [&self.program].into_iter().chain(&self.client).filter_map(pending_upgrade).collect()
+    }
+
+    /// Calls `attempt` until a run of `test` needs no further optimization. Its argument says whether the run should continue.
+    pub(super) fn run<T>(
+        &self,
+        test: &Test,
+        mut attempt: impl FnMut(&mut dyn FnMut(Progress) -> bool) -> T,
+    ) -> T {
+        let mut due = self.upgrades();
+        due.retain(|upgrade| upgrade.pays(Duration::ZERO, self.available()));
+        loop {
+            due.iter().for_each(|upgrade| upgrade.apply(&test.given_up));
+            let is_cancelled = !due.drain(..).all(Upgrade::is_done);
+            let (baseline, main) = (self.upgrades(), pending_upgrade(&self.program));
+            if is_cancelled || baseline.is_empty() {
+                return attempt(&mut |_| true);
+            }
+            let mut forecast = Forecast::new(test.time_limit_ns, thread_time());
+            let result = attempt(&mut |progress| {
+                if let Some(rest) = forecast.long_rest(progress.time_ns, thread_time()) {
+                    due.extend(
+                        main.filter(|upgrade| upgrade.is_done() || upgrade.pays(rest, self.available())),
+                    );
+                }
+                due.is_empty()
+            });
+            due.extend(baseline.into_iter().filter(|upgrade| upgrade.is_required()));
+            if due.is_empty() {
+                return result;
+            }
+        }
+    }
+}
+
+impl Drop for TimeLimit<'_> {
+    fn drop(&mut self) {
+        self.optimizer.replace_end(self.previous);
+    }
+}
+
+/// Extrapolates the CPU time of a run's load. Durations are readings of the thread's CPU clock.
+struct Forecast {
+    load_ns: u64,
+    began: Duration,
+    /// The first reading during the load, with its virtual time. The start of the nodes says nothing about the load.
+    first: Option<(u64, Duration)>,
+    latest: Duration,
+}
+
+impl Forecast {
+    fn new(load_ns: u64, now: Duration) -> Forecast {
+        Forecast { load_ns, began: now, first: None, latest: now }
+    }
+
+    /// The CPU time of the rest of the load, if optimized code would finish sooner even though it has to start again.
+    fn long_rest(&mut self, time_ns: u64, now: Duration) -> Option<Duration> {
+        let rest_ns = self.load_ns.checked_sub(time_ns).filter(|_| time_ns > 0)?;
+        let (first_ns, first) = *self.first.get_or_insert((time_ns, now));
+        let sample_ns = time_ns.saturating_sub(first_ns);
+        if sample_ns <= SAMPLE_NS.min(self.load_ns / 10) || now < self.latest + FORECAST_INTERVAL {
+            return None;
+        }
+        self.latest = now;
+        let rest = now.saturating_sub(first).mul_f64(rest_ns as f64 / sample_ns as f64);
+        (rest.mul_f64(SAVED_SHARE) > now.saturating_sub(self.began).mul_f64(1.0 - SAVED_SHARE))
+            .then_some(rest)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The forecasts of a 20-second load, with a reading of the CPU clock in each second.
+    fn forecasts(cpu_seconds: impl Fn(u64) -> u64) -> Vec<(u64, u64)> {
+        let mut forecast = Forecast::new(20 * SAMPLE_NS, Duration::ZERO);
+        let rest = |second| {
+            let rest = forecast.long_rest(second * SAMPLE_NS, Duration::from_secs(cpu_seconds(second)))?;
+            Some((second, rest.as_secs_f64().round() as u64))
+        };
+        (0..30).filter_map(rest).collect()
+    }
+
+    #[test]
+    fn only_the_early_part_of_a_costly_load_is_worth_repeating() {
+        assert_eq!(forecasts(|second| second), [(3, 17), (4, 16), (5, 15), (6, 14), (7, 13)]);
+        assert_eq!(forecasts(|_| 5), [], "only the start of the nodes is costly");
+        assert_eq!(forecasts(|second| second.saturating_sub(15)), [], "only the end is costly");
+    }
+}
