@@ -218,6 +218,6 @@ impl Counterexample {
         shrunk: Shrunk,
         problem: &Problem,
     ) -> Result<Counterexample> {
-        Replay::of(spec, &trial.current(), &shrunk.candidate)?.store(keeping, shrunk, problem)
+        Replay::of(spec, &trial.current(), &shrunk.candidate, &[])?.store(keeping, shrunk, problem)
     }
 }

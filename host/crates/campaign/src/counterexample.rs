@@ -67,7 +67,14 @@ pub(crate) struct Replay {
 impl Replay {
     /// Runs a candidate of `spec`. The test is rebuilt from the flags that will be stored, so that nothing else can affect
     /// the run: a fault that the schedule no longer contains, for example, would still be healed in the history.
-    pub fn of(spec: &TestSpec, trial: &Trial, candidate: &Candidate) -> Result<Replay> {
+    ///
+    /// `known` has the [fingerprints](crate::trial::rerun::fingerprint) of earlier runs. If the candidate's is among them, it runs only once.
+    pub fn of(
+        spec: &TestSpec,
+        trial: &Trial,
+        candidate: &Candidate,
+        known: &[blake3::Hash],
+    ) -> Result<Replay> {
         let original = candidate.scripted();
         let spec = spec.for_schedule(&original);
         let mut test = spec.test(original.workload, original.seed)?;
@@ -80,8 +87,7 @@ impl Replay {
         test.variation.environment = original.variation.environment;
         // The user is waiting for this one run.
         let _limit = trial.subject.optimizer().map(|optimizer| optimizer.limit(Duration::ZERO));
-        let mut outcome = trial.run_as(&test, &mut |_| {});
-        trial.look_inside(&test, &mut outcome);
+        let outcome = trial.run_with_states(&test, known);
         ensure!(!test.given_up.load(Relaxed), "the run was cancelled");
         Ok(Replay { spec, test, outcome })
     }

@@ -9,9 +9,8 @@ use anyhow::Result;
 use glomers_checker::checker::{Problem, Valid};
 use glomers_search::MAX_EVENTS;
 use glomers_search::hunt::{Found, Hunt, Shard, Tally, Wanted};
-use glomers_simulator::Test;
 use glomers_simulator::random::Seed;
-use glomers_simulator::results::Results;
+use glomers_simulator::{Test, livelock};
 
 use super::corpus::Corpus;
 use super::deadline::Deadline;
@@ -20,6 +19,7 @@ use super::{Campaign, Event, FIRST_SEED, Loader, Plan};
 use crate::counterexample::{Counterexample, Replay};
 use crate::preparation::Preparation;
 use crate::trial::Outcome;
+use crate::trial::rerun::fingerprint;
 use crate::verdict::{Verdict, is_limitation};
 
 /// The time limit for shrinking one finding.
@@ -131,11 +131,19 @@ impl Campaign<'_> {
         // The lowest seed that reached a limitation of the simulator, and the reason.
         let limitation = Mutex::new(None::<(u64, String)>);
         let doubts = Mutex::new(Doubts::default());
+        // The fingerprints of the current batch's failing runs, if their nodes have states to capture.
+        let failures = Mutex::new(Vec::new());
         let observer = |test: &Test, outcome: &Outcome| {
-            doubts.lock().unwrap_or_else(PoisonError::into_inner).add(test, &outcome.results);
+            let is_failure =
+                outcome.results.gravest().is_some_and(|finding| !finding.kind.is_mere_unavailability());
+            if is_failure && self.plan.trial.has_states(&outcome.run) && !test.inspection.looks() {
+                let hash = fingerprint(outcome);
+                failures.lock().unwrap_or_else(PoisonError::into_inner).push(hash);
+            }
+            doubts.lock().unwrap_or_else(PoisonError::into_inner).add(test, outcome);
             if is_limitation(&outcome.results) {
                 let mut lowest = limitation.lock().unwrap_or_else(PoisonError::into_inner);
-                *lowest = lowest.take().into_iter().chain([(test.seed.0, outcome.results.reason())]).min();
+                keep_lowest(&mut lowest, test.seed, outcome.results.reason());
             }
             emit(Event::RunFinished(test, outcome));
         };
@@ -170,9 +178,16 @@ impl Campaign<'_> {
             if is_futile(&hunt.tally) {
                 break;
             }
+            let failures = mem::take(&mut *failures.lock().unwrap_or_else(PoisonError::into_inner));
             for found in found {
                 let shrinks = !options.stops_at_first && findings.len() < MAX_SHRUNK;
-                hunt.wanted.extend(self.handle_finding(&found, shrinks, &mut corpus, &deadline)?);
+                hunt.wanted.extend(self.handle_finding(
+                    &found,
+                    &failures,
+                    shrinks,
+                    &mut corpus,
+                    &deadline,
+                )?);
                 findings.push(found);
             }
             self.emit(Event::HuntProgress(&hunt.tally, findings.len()))?;
@@ -216,12 +231,13 @@ impl Campaign<'_> {
     fn handle_finding(
         &self,
         found: &Found,
+        known: &[blake3::Hash],
         shrinks: bool,
         corpus: &mut Option<Corpus>,
         deadline: &Deadline,
     ) -> Result<Option<Wanted>> {
         let (Plan { spec, trial, keeping, .. }, Found { problem, candidate, .. }) = (self.plan, found);
-        let replay = Replay::of(spec, trial, candidate)?;
+        let replay = Replay::of(spec, trial, candidate, known)?;
         self.emit(Event::Found(found, &replay.outcome))?;
         let stored = match replay.store(keeping.clone(), unshrunk(candidate.clone()), problem) {
             Ok(stored) => stored,
@@ -269,6 +285,8 @@ struct Doubts {
     first: Option<(u64, String)>,
     /// The first that neither a short load nor heavy faults explain, which a hunt has in many runs.
     first_unexplained: Option<(u64, String)>,
+    /// The first that a message loop or the limit on events has ended.
+    first_unfinished: Option<(u64, String)>,
     has_valid_run: bool,
 }
 
@@ -276,25 +294,35 @@ impl Doubts {
     /// Faults do not explain a doubt if this share of the operations succeeded.
     const MIN_AVAILABILITY: f64 = 0.9;
 
-    fn add(&mut self, test: &Test, results: &Results) {
+    fn add(&mut self, test: &Test, Outcome { run, results, .. }: &Outcome) {
+        if let Some(reason) = livelock::why_unfinished(test, run) {
+            let branches = test.variation.branches.iter();
+            let flags: String =
+                branches.map(|branch| format!(" --branch {}={}", branch.at_ns, branch.seed)).collect();
+            let reason = if flags.is_empty() { reason } else { format!("continued by{flags}, {reason}") };
+            return keep_lowest(&mut self.first_unfinished, test.seed, reason);
+        }
         self.has_valid_run |= Verdict::of(results) == Verdict::Valid;
         // A seed does not repeat a continuation.
         let Some(doubt) = results.doubt.as_ref().filter(|_| test.variation.branches.is_empty()) else {
             return;
         };
-        let note = |lowest: &mut Option<_>| {
-            *lowest = lowest.take().into_iter().chain([(test.seed.0, doubt.clone())]).min()
-        };
-        note(&mut self.first);
+        keep_lowest(&mut self.first, test.seed, doubt.clone());
         let is_checked = !results.warnings.iter().any(|warning| warning.says_that_nothing_was_judged());
         if is_checked && results.availability.ok_fraction >= Self::MIN_AVAILABILITY {
-            note(&mut self.first_unexplained);
+            keep_lowest(&mut self.first_unexplained, test.seed, doubt.clone());
         }
     }
 
     fn of_hunt(&self) -> Option<(u64, String)> {
-        self.first_unexplained.clone().or_else(|| self.first.clone().filter(|_| !self.has_valid_run))
+        let of_all_runs = self.first.as_ref().filter(|_| !self.has_valid_run);
+        self.first_unfinished.as_ref().or(self.first_unexplained.as_ref()).or(of_all_runs).cloned()
     }
+}
+
+/// Keeps the reason with the lowest seed, so that the order in which runs finish does not matter.
+fn keep_lowest(lowest: &mut Option<(u64, String)>, seed: Seed, reason: String) {
+    *lowest = lowest.take().into_iter().chain([(seed.0, reason)]).min();
 }
 
 fn keep(corpus: &mut Option<Corpus>, problem: &Problem, run: &Counterexample) -> Result<()> {

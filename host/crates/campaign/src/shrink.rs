@@ -42,7 +42,7 @@ impl Campaign<'_> {
         let Some((from, shrunk)) = best else { return Ok(None) };
         let Plan { spec, trial, keeping, .. } = self.plan;
         let counterexample =
-            Replay::of(spec, trial, &shrunk.candidate)?.store(keeping.clone(), shrunk, problem)?;
+            Replay::of(spec, trial, &shrunk.candidate, &[])?.store(keeping.clone(), shrunk, problem)?;
         self.emit(Event::Shrunk { problem, counterexample: &counterexample, from, wall: began.elapsed() })?;
         Ok(Some(counterexample))
     }

@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use glomers_checker::checker::{Anomaly, Problem};
 use glomers_simulator::Test;
+use glomers_simulator::livelock;
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Schedule, Scripted};
 use rayon::iter::{IndexedParallelIterator, IntoParallelIterator, ParallelIterator};
@@ -128,7 +129,7 @@ impl Candidate {
     pub fn of(test: &Test, outcome: &Outcome) -> Candidate {
         let workload = test.workload.begin(&test.options).expect("it has just been run");
         let entries = outcome.run.decisions(&test.options, &*workload).collect();
-        Candidate { test: test.clone(), entries }
+        Candidate { test: livelock::for_replay(test, &outcome.run), entries }
     }
 
     /// The same as a test that can be run.

@@ -11,6 +11,7 @@ pub mod decisions;
 pub mod disks;
 pub mod inspection;
 pub mod journal;
+pub mod livelock;
 pub mod liveness;
 pub mod log;
 pub mod machines;
@@ -177,6 +178,12 @@ impl Test {
     #[doc(hidden)]
     pub fn stops_loops(&self) -> bool {
         self.variation.message_loops.map_or(self.script.is_none(), |loops| loops == MessageLoops::Stop)
+    }
+
+    /// Whether long chains of messages are slowed down. By default only a search does that, unless it demands availability.
+    pub(crate) fn slows_loops(&self) -> bool {
+        let is_default = self.is_search() && self.script.is_none() && self.availability.is_none();
+        self.variation.message_loops.map_or(is_default, |loops| loops == MessageLoops::Slow)
     }
 
     /// Whether the run uses search strategies, as a hunt does. Only such runs may differ from those of earlier releases.

@@ -208,6 +208,7 @@ impl Results {
             .chain(nodes.refusals())
             .chain(swaps::unverified(run))
             .chain(server::local_refusal(run))
+            .chain(crate::livelock::warning(run))
             .chain(fault_coverage::warning(test, run));
         let mut warnings: Vec<Finding> =
             offences.chain(malformed).chain(checked.warnings.iter().cloned()).collect();

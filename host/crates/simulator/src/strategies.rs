@@ -114,6 +114,8 @@ pub enum MessageLoops {
     Stop,
     /// Continue up to the fixed limits on messages.
     Allow,
+    /// Continue, and delay long chains of messages so that they take fewer events.
+    Slow,
 }
 
 /// A run ends once it has taken `events`, and its nodes have sent more than `messages` to each other and to services.

@@ -12,7 +12,7 @@ use glomers_simulator::readiness::Failure;
 use glomers_simulator::rejection::has_muted_node;
 use glomers_simulator::results::{Conditions, Verdict};
 use glomers_simulator::schedule::Names;
-use glomers_simulator::{Run, Test};
+use glomers_simulator::{Run, Test, livelock};
 
 use super::Outcome;
 use super::scenario::{self, Header, PluginName};
@@ -204,7 +204,9 @@ fn write_schedule(test: &Test, header: &Header, run: &Run, folder: &Path) -> Res
     let mut header = header.clone();
     let is_loop =
         run.aborted.as_ref().is_some_and(|aborted| matches!(aborted.failure, Failure::Storm { .. }));
-    if is_loop && test.stops_loops() && test.variation.message_loops.is_none() {
+    if livelock::was_slowed(run) && test.variation.message_loops.is_none() {
+        header.test.push_str(" --message-loops slow");
+    } else if is_loop && test.stops_loops() && test.variation.message_loops.is_none() {
         header.test.push_str(" --message-loops stop");
     }
     if test.variation.protocol_violations.is_none() && has_muted_node(run) {

@@ -34,7 +34,7 @@ impl Trial {
     /// Adds the nodes' events and states to a run that is not valid, by running it again with inspection. Adds a warning
     /// instead if inspection changes the run. A run that was inspected on request is checked the other way round.
     pub fn look_inside(&self, test: &Test, outcome: &mut Outcome) {
-        if !self.subject.can_inspect() && !outcome.run.declaration.has_state {
+        if !self.has_states(&outcome.run) {
             return;
         }
         let run_with = |inspection| self.run_as(&Test { inspection, ..test.clone() }, &mut |_| {}).run;
@@ -56,6 +56,27 @@ impl Trial {
             .results
             .warnings
             .extend(warning.map(|text| Finding::overall(Anomaly::UnstableInspection, text)));
+    }
+
+    /// Repeats a failing run, with the result of [`Trial::look_inside`]. A run with inspection is enough if it equals one of the
+    /// `known` runs, or if invariants inspect the nodes anyway.
+    pub(crate) fn run_with_states(&self, test: &Test, known: &[blake3::Hash]) -> Outcome {
+        let has_invariants = !test.inspection.invariants.is_empty();
+        if !test.inspection.remembers && (has_invariants || !known.is_empty()) {
+            let inspection = Inspection { remembers: true, ..test.inspection.clone() };
+            let outcome = self.run_as(&Test { inspection, ..test.clone() }, &mut |_| {});
+            if has_invariants || known.contains(&fingerprint(&outcome)) {
+                return outcome;
+            }
+        }
+        let mut outcome = self.run_as(test, &mut |_| {});
+        self.look_inside(test, &mut outcome);
+        outcome
+    }
+
+    /// Whether the nodes of this run expose their state.
+    pub(crate) fn has_states(&self, run: &Run) -> bool {
+        self.subject.can_inspect() || run.declaration.has_state
     }
 
     /// Runs a test and records every event of its nodes. Node states are recorded too, unless that would change the run. If
@@ -92,6 +113,12 @@ impl Trial {
         let was_stored_with_inspection = plain.difference.is_some() && inspected.difference.is_none();
         if was_stored_with_inspection { inspected } else { plain }
     }
+}
+
+/// A hash of a run's messages and problems.
+pub(crate) fn fingerprint(Outcome { run, results, .. }: &Outcome) -> blake3::Hash {
+    let problems: Vec<String> = results.problems().iter().map(ToString::to_string).collect();
+    blake3::keyed_hash(run.journal.hash().as_bytes(), problems.join("\n").as_bytes())
 }
 
 const SIDE_EFFECT: &str =

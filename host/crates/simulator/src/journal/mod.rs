@@ -70,6 +70,10 @@ pub struct Journal {
     pub(super) local_refusal: Option<(String, String, String)>,
     /// Advice for a node whose timers were so short that their duration probably lacks a unit.
     pub(super) timer_advice: Option<String>,
+    /// The messages of long chains that were delayed.
+    pub(super) delayed: u64,
+    /// The line that names the cycle of those chains, or of a run that exhausted its events.
+    pub(super) cycle: Option<String>,
     /// The lines that show why servers did not start, or served nothing.
     pub(super) server_evidence: Vec<String>,
     /// The result of a run that measures its failover time.

@@ -325,10 +325,7 @@ impl Network {
         if ordered.is_some_and(|link| self.connections.state(link) != State::Open) {
             return Err(DropReason::Disconnected);
         }
-        let mut odds = self.odds(link);
-        if receiver == Receiver::Machine && self.is_calm {
-            odds.latency = odds.latency.calmed();
-        }
+        let odds = self.odds(link, self.latency(receiver));
         match chance.passage(now_ns, ends, odds) {
             Passage::Lost => {
                 if let Some(link) = ordered {
@@ -348,9 +345,14 @@ impl Network {
         }
     }
 
-    /// What may become of a message on a link, or of one that crosses none: to a service, or to its own sender.
-    fn odds(&self, link: Option<(usize, usize)>) -> Odds {
+    /// The usual latency of a message to this part of a node.
+    pub(crate) fn latency(&self, receiver: Receiver) -> Latency {
         let latency = self.options.latency;
+        if receiver == Receiver::Machine && self.is_calm { latency.calmed() } else { latency }
+    }
+
+    /// What may become of a message on a link, or of one that crosses none: to a service, or to its own sender.
+    fn odds(&self, link: Option<(usize, usize)>, latency: Latency) -> Odds {
         let Some(link) = link else {
             return Odds { latency, slow: None, loss: Probability::NEVER, duplication: Probability::NEVER };
         };

@@ -138,10 +138,15 @@ impl Loop<'_> {
     /// Lets a node do something, and takes what comes of it.
     pub(super) fn turn(&mut self, node: usize, cause: Cause, act: impl FnOnce(&mut dyn Cluster, &World)) {
         let first = self.world.journal.messages().end;
-        self.loops.note_turn(node, self.world.now_ns, cause, first);
+        let now_ns = self.world.now_ns;
+        self.world.on_throttle(|throttle| {
+            throttle.begin_turn(node, now_ns, cause, self.loops.has_due_timer(node, now_ns))
+        });
+        self.loops.note_turn(node, now_ns, cause, first);
         act(self.nodes.cluster, &self.world);
         self.plan_alarm(node);
         self.collect_outputs(cause);
+        self.world.on_throttle(|throttle| throttle.follow(None));
         if self.test.inspection.covers {
             self.inside.coverage.add_turn(cause, first, &self.world.shapes);
         }

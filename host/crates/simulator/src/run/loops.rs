@@ -1,12 +1,14 @@
 //! Stops a run whose nodes send messages without end, and names the cycle. The decision depends only on the run's events.
 //!
 //! An ordinary run pays for a few comparisons per event. Only when its traffic outgrows the load does [`Watch`] rebuild the causal
-//! [`trace`] of the latest messages and apply the [`rules`]. Two fixed limits end the loops that no rule recognizes.
+//! [`trace`] of the latest messages and apply the [`rules`]. Two fixed limits end the loops that no rule recognizes. A search
+//! also has a [`throttle`] for those.
 
 mod content;
 mod counters;
 mod finding;
 mod rules;
+pub(super) mod throttle;
 mod timers;
 mod trace;
 
@@ -15,6 +17,7 @@ use std::collections::VecDeque;
 use self::counters::Counters;
 use self::finding::Finding;
 use self::rules::Context;
+use self::throttle::Throttle;
 use self::trace::{SLACK_NS, TimedTurn, Trace};
 use super::{Loop, QUIET_NS};
 use crate::inspection::turns::Cause;
@@ -102,14 +105,20 @@ impl Watch {
         }
     }
 
+    #[inline]
+    pub fn has_due_timer(&self, node: usize, now_ns: u64) -> bool {
+        self.nodes[node].timer_ns.is_some_and(|timer_ns| timer_ns <= now_ns)
+    }
+
     /// Notes that a node is about to run. If a timer is due, the journal alone would blame its messages on the last delivery.
     #[inline]
     pub fn note_turn(&mut self, node: usize, now_ns: u64, cause: Cause, first: MessageId) {
+        let has_due_timer = self.has_due_timer(node, now_ns);
         let timing = &mut self.nodes[node];
         if matches!(cause, Cause::Message(_)) {
             timing.delivered_ns = now_ns;
         }
-        if timing.timer_ns.is_none_or(|timer_ns| timer_ns > now_ns) {
+        if !has_due_timer {
             return;
         }
         if !matches!(cause, Cause::Message(_)) {
@@ -164,11 +173,21 @@ impl Loop<'_> {
         self.world.journal.timer_advice = Some(advice);
     }
 
+    /// Keeps the cycle of a run that has exhausted its events, or in which the throttle has delayed messages.
+    pub(super) fn name_cycle(&mut self) {
+        let is_suspect = self.world.journal.delayed > 0 || self.world.planned() >= self.test.max_events;
+        if is_suspect && self.world.journal.cycle.is_none() && !self.world.journal.is_empty() {
+            self.world.journal.cycle = Finding::at_limit(&self.trace(2)).cycle(&self.world.journal);
+        }
+    }
+
     #[cold]
     fn look_for_loop(&mut self, is_at_limit: bool, stands_still: bool) {
         let stretch = self.loops.add_checkpoint(&self.world.journal, self.world.now_ns);
+        let is_at_limit = is_at_limit || self.world.throttle.as_ref().is_some_and(Throttle::is_exhausted);
+        self.name_cycle();
         let finding =
-            if is_at_limit { Some(Finding::at_limit(&self.trace())) } else { self.examine(stretch) };
+            if is_at_limit { Some(Finding::at_limit(&self.trace(WINDOW))) } else { self.examine(stretch) };
         let Some(finding) = finding else { return };
         let is_instant = stands_still || finding.is_prompt() && self.test.scheduling_jitter_ns == 0;
         let is_timeless = is_instant && self.test.network.latency.mean_ms == 0;
@@ -180,7 +199,9 @@ impl Loop<'_> {
     /// Applies the rules, if the traffic between two checkpoints calls for it. They cannot tell what segments mean.
     fn examine(&mut self, [from, to]: [Checkpoint; 2]) -> Option<Finding> {
         let traffic = traffic(&self.world.journal);
-        if traffic < self.loops.next_examination || !self.test.stops_loops() || self.world.has_segments {
+        // The replay of a throttled run has no rules.
+        let has_rules = self.test.stops_loops() && self.world.journal.delayed == 0;
+        if traffic < self.loops.next_examination || !has_rules || self.world.has_segments {
             return None;
         }
         let (context, messages) = (self.context(to.operations), u64::from(to.messages - from.messages));
@@ -192,7 +213,7 @@ impl Loop<'_> {
         if !is_busy && !has_long_bodies {
             return None;
         }
-        let mut trace = self.trace();
+        let mut trace = self.trace(WINDOW);
         let watch = &mut self.loops;
         watch.counters.mark(&mut trace);
         // Long chains get a few more looks even at the same rate, because their evidence grows with time.
@@ -206,11 +227,12 @@ impl Loop<'_> {
         rules::find(&trace, &context)
     }
 
-    fn trace(&self) -> Trace {
+    /// The trace of the messages since this many checkpoints ago.
+    fn trace(&self, checkpoints: usize) -> Trace {
         let (watch, world) = (&self.loops, &self.world);
         Trace::of(
             &world.journal,
-            watch.checkpoints[0].messages,
+            watch.checkpoints[watch.checkpoints.len().saturating_sub(checkpoints)].messages,
             &watch.timed_turns,
             self.nodes.names,
             world.now_ns,

@@ -33,6 +33,7 @@ use self::incidents::Incidents;
 use self::inside::Inside;
 use self::lacking::Support;
 use self::loops::Watch;
+use self::loops::throttle::{LOAD_ALLOWANCE, RECOVERY_ALLOWANCE};
 use self::nodes::{Life, Nodes};
 use self::operations::Operations;
 use self::supervisor::Supervisor;
@@ -213,11 +214,15 @@ impl<'t> Loop<'t> {
         } else if self.incidents.aborted.is_none() && self.test.liveness.baselines.is_measuring {
             refusals = self.measure_refusals();
         } else if self.incidents.aborted.is_none() {
+            self.world.on_throttle(|throttle| throttle.begin_phase(Some(LOAD_ALLOWANCE)));
             self.load();
             let lasting = self.incidents.faults.lasting();
             if self.operations.workload.has_final_phase() {
+                // Final operations are not repeated, so a delay could make them wrong.
+                self.world.on_throttle(|throttle| throttle.begin_phase(None));
                 self.finish();
             }
+            self.world.on_throttle(|throttle| throttle.begin_phase(Some(RECOVERY_ALLOWANCE)));
             recovery = self.check_recovery(&lasting);
             self.await_joins();
         }
@@ -233,6 +238,7 @@ impl<'t> Loop<'t> {
         self.world.journal.local_refusal =
             refusal.map(|(node, clause, advice)| (self.nodes.names[node].clone(), clause, advice));
         self.name_short_timers();
+        self.name_cycle();
         // A run that was cut short after its start may have had no time to serve a request.
         let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
         let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();

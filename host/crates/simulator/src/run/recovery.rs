@@ -31,7 +31,7 @@ const FIRST_PAUSE_NS: u64 = 100 * NS_PER_MS;
 const LONGEST_PAUSE_NS: u64 = 10_000 * NS_PER_MS;
 
 /// A stage that has taken this many events gives up once a tenth of the recovery time has passed. Nodes in a livelock would
-/// otherwise exceed a search's limit on events, and the whole run would be discarded.
+/// otherwise exceed a search's limit on events, and the whole run would have no verdict. Events that the throttle has saved count too.
 const MAX_STAGE_EVENTS: u64 = 500_000;
 
 /// Operations drawn for each node to find a read and a write.
@@ -172,13 +172,14 @@ impl Loop<'_> {
         Deadline {
             at_ns: now_ns.saturating_add(wait_ns),
             least_ns: now_ns.saturating_add(wait_ns / 10),
-            events: self.world.planned() + MAX_STAGE_EVENTS,
+            events: self.world.unthrottled_events() + MAX_STAGE_EVENTS,
         }
     }
 
     fn has_passed(&self, deadline: Deadline) -> bool {
         let now_ns = self.world.now_ns;
-        now_ns >= deadline.at_ns || now_ns >= deadline.least_ns && self.world.planned() >= deadline.events
+        now_ns >= deadline.at_ns
+            || now_ns >= deadline.least_ns && self.world.unthrottled_events() >= deadline.events
     }
 
     fn is_cut_short(&self) -> bool {

@@ -10,7 +10,7 @@ use crate::Test;
 use crate::decisions::Deferral;
 use crate::decisions::planner::Observation;
 use crate::journal::MessageId;
-use crate::network::{Receiver, Transit};
+use crate::network::Transit;
 use crate::random::Seed;
 use crate::workload::Draws;
 use crate::workload::probes::{Data, SparseLoad};
@@ -67,14 +67,13 @@ impl World {
     }
 
     /// Looks at a message that is about to be dispatched. Returns whether a round holds it instead.
-    pub(super) fn intercept(&mut self, message: MessageId, receiver: Receiver, transit: Transit) -> bool {
+    pub(super) fn intercept(&mut self, message: MessageId, sent_ns: u64, transit: Transit) -> bool {
         let (src, dest) = (self.journal.src(message), self.journal.dest(message));
         let is_between_nodes = self.network.node(src).and(self.network.node(dest)).is_some() && src != dest;
         let ends = self.network.ends(src, dest).filter(|_| transit.duplicate_due_ns.is_none());
         let (Some(director), Some(ends)) = (&mut self.director, ends) else { return false };
         let Some(deferral) = self.decisions.defer(ends, is_between_nodes) else { return false };
         let ticket = self.scheduler.reserve();
-        let sent_ns = self.now_ns + receiver.overhead_ns();
         let sent = Sent { message, dest: ends.1 as usize, sent_ns, transit, deferral, ticket };
         if deferral.is_held { &mut director.held } else { &mut director.repeatable }.push(sent);
         deferral.is_held

@@ -3,10 +3,11 @@
 
 use glomers_protocol::segment::{Segment, node_of_client};
 use glomers_protocol::services::{Services, kv};
-use glomers_protocol::{Body, json, shape};
+use glomers_protocol::{Body, is_client, json, shape};
 use smol_str::SmolStr;
 
 use super::Event;
+use super::loops::throttle::Throttle;
 use super::rounds::Director;
 use crate::Test;
 use crate::decisions::Decisions;
@@ -28,6 +29,8 @@ pub(super) struct World {
     pub scheduler: Scheduler<Event>,
     /// The load and the deferred messages of rounds, if they are in progress.
     pub director: Option<Director>,
+    /// Present if long chains of messages are slowed down.
+    pub throttle: Option<Throttle>,
     /// Whether nodes can open sockets, and whether they have client programs.
     pub has_sockets: bool,
     pub has_clients: bool,
@@ -64,6 +67,7 @@ impl World {
                 .keeping_in_flight(test.variation.keeps_in_flight)
                 .with_links(test.variation.links),
             director: None,
+            throttle: test.slows_loops().then(|| Throttle::new(test.options.nodes.len())),
             has_sockets: false,
             has_clients: false,
             has_segments: false,
@@ -122,6 +126,11 @@ impl World {
         self.scheduler.planned()
     }
 
+    /// The same with those that the throttle has saved.
+    pub fn unthrottled_events(&self) -> u64 {
+        self.planned() + self.throttle.as_ref().map_or(0, |throttle| throttle.saved_events)
+    }
+
     // Messages
 
     /// Accepts a message and plans its arrival.
@@ -130,9 +139,12 @@ impl World {
         self.notice_message(src, dest, message);
         let receiver = self.receiver(dest, body);
         self.has_segments |= receiver == Receiver::Machine;
-        match self.network.send_to(receiver, self.now_ns, (src, dest), &mut self.decisions) {
+        let sent_ns = self.now_ns + self.delay_ns(dest, receiver);
+        match self.network.send_to(receiver, sent_ns, (src, dest), &mut self.decisions) {
             Err(reason) => self.lose(message, reason),
-            Ok(transit) if self.has_rounds() && self.intercept(message, receiver, transit) => {}
+            Ok(transit)
+                if self.has_rounds()
+                    && self.intercept(message, sent_ns + receiver.overhead_ns(), transit) => {}
             Ok(transit) => {
                 self.dispatch(dest, transit.due_ns, message, transit.incarnation);
                 if let Some(due_ns) = transit.duplicate_due_ns {
@@ -141,6 +153,21 @@ impl World {
             }
         }
         message
+    }
+
+    /// How long the throttle holds back the latest message.
+    fn delay_ns(&mut self, dest: &str, receiver: Receiver) -> u64 {
+        let Some(throttle) = self.throttle.as_mut().filter(|_| !is_client(dest)) else { return 0 };
+        let delay_ns = throttle.delay_ns(self.network.latency(receiver).mean_ms);
+        self.journal.delayed += u64::from(delay_ns > 0);
+        delay_ns
+    }
+
+    #[inline]
+    pub fn on_throttle(&mut self, act: impl FnOnce(&mut Throttle)) {
+        if let Some(throttle) = &mut self.throttle {
+            act(throttle);
+        }
     }
 
     /// The part of a node that a message is for.
@@ -179,6 +206,7 @@ impl World {
             let is_call = Body::scan(body).is_ok_and(|it| it.msg_id.is_some() && it.in_reply_to.is_none());
             self.notice(Observation::Output { node, is_call });
         }
+        self.on_throttle(|throttle| throttle.add_message(is_client(src)));
         self.journal.send(self.now_ns, src, dest, body)
     }
 
@@ -255,7 +283,9 @@ impl World {
         drop(body);
         self.journal.recv(self.now_ns, message);
         if let Ok(reply) = reply {
+            self.on_throttle(|throttle| throttle.follow(Some(message)));
             self.post(&dest, &src, &reply);
+            self.on_throttle(|throttle| throttle.follow(None));
         }
         complaint
     }

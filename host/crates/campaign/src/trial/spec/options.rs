@@ -339,7 +339,7 @@ pub struct TestOptions {
 
     /// What to do when nodes seem to send messages in an endless loop.
     ///
-    /// By default a simulated run stops, and the replay of a schedule does what the recorded run did.
+    /// By default a simulated run stops, and a hunt also slows down the loops that it cannot recognize. The replay of a schedule does what the recorded run did.
     #[arg(long, value_name = "WHAT", help_heading = "Verdict")]
     pub message_loops: Option<MessageLoops>,
 

@@ -1,6 +1,7 @@
 //! Derives the spec of the test that actually ran, after swarm testing or shrinking changed its options.
 
 use glomers_simulator::nemesis::Faults;
+use glomers_simulator::strategies::MessageLoops;
 use glomers_simulator::workload::Descriptor;
 use glomers_simulator::{Strict, Test};
 use serde_json::{Map, Value, json};
@@ -60,6 +61,9 @@ impl TestSpec {
             ..TestOptions::clone(self)
         };
         options.clear_node_names();
+        if test.variation.message_loops == Some(MessageLoops::Slow) {
+            options.message_loops = Some(MessageLoops::Slow);
+        }
         options.slow_timers.retain(|(node, _)| test.options.nodes.contains(node));
         options.node_plugin.retain(|(node, _)| test.options.nodes.contains(node));
         if test.liveness.scope.is_some() {

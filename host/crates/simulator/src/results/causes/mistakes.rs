@@ -1,4 +1,4 @@
-//! Names common mistakes that leave no trace in a log: rounded IDs, nodes that never talk, timers without a unit, and a slow server.
+//! Names common mistakes that leave no trace in a log: rounded IDs, nodes that never talk, timers without a unit, a livelock, and a slow server.
 
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Anomaly, Valid};
@@ -13,10 +13,18 @@ const MAX_EXACT: f64 = (1u64 << 53) as f64;
 /// The causes that the run supports, for its most serious finding.
 pub(super) fn find(results: &Results, finding: &Finding, nodes: &[String], run: &Run) -> Vec<String> {
     let timer = run.journal.timer_advice.clone();
-    [rounded_ids(results, run), silence(results, finding, nodes, run), timer, slow_server(results, finding)]
-        .into_iter()
-        .flatten()
-        .collect()
+    let is_stuck = matches!(finding.kind, Anomaly::NoProgress | Anomaly::NotConverged);
+    let livelock = crate::livelock::warning(run).filter(|_| is_stuck).map(|warning| warning.text);
+    [
+        rounded_ids(results, run),
+        silence(results, finding, nodes, run),
+        timer,
+        livelock,
+        slow_server(results, finding),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 /// Every duplicated ID is a large number with exactly the digits that a double prints.

@@ -83,12 +83,17 @@ impl Finding {
             (node, dest) = (dest, node);
         }
         let failure = Failure::Storm { kind: journal.kind(self.example), dest: dest.to_owned(), is_timeless };
-        let cycle = (!self.cycle.is_empty()).then(|| format!("the cycle: {}", self.describe_cycle(journal)));
+        let cycle = self.cycle(journal);
         let escape = (!matches!(self.evidence, Evidence::Limit)).then(|| {
             "if this traffic does end, `host test --message-loops allow` lets the run continue".to_owned()
         });
         let details = cycle.into_iter().chain([self.describe_evidence(journal)]).chain(escape).collect();
         Aborted { node: node.to_owned(), time_ns, failure, details }
+    }
+
+    /// The line that names its cycle, if it has one.
+    pub fn cycle(&self, journal: &Journal) -> Option<String> {
+        (!self.cycle.is_empty()).then(|| format!("the cycle: {}", self.describe_cycle(journal)))
     }
 
     fn describe_cycle(&self, journal: &Journal) -> String {

@@ -1,0 +1,49 @@
+//! What a finished run shows about chains of messages that did not end. `run/loops` makes the observations.
+
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::Finding;
+
+use crate::readiness::Failure;
+use crate::strategies::MessageLoops;
+use crate::{Run, Test};
+
+/// Whether long chains were slowed down, so that the run's schedule needs `--message-loops slow`.
+pub fn was_slowed(run: &Run) -> bool {
+    run.journal.delayed > 0
+}
+
+/// The test with the rule for loops that a replay of `run` needs.
+pub fn for_replay(test: &Test, run: &Run) -> Test {
+    let mut test = test.clone();
+    if was_slowed(run) {
+        test.variation.message_loops = Some(MessageLoops::Slow);
+    }
+    test
+}
+
+/// Why the run has no verdict, if it was stopped in a message loop or at its limit on events.
+pub fn why_unfinished(test: &Test, run: &Run) -> Option<String> {
+    let (reason, detail) = match &run.aborted {
+        Some(aborted) if matches!(aborted.failure, Failure::Storm { .. }) => {
+            (aborted.sentence(), aborted.details.first())
+        }
+        _ if run.events >= test.max_events => {
+            (format!("the run reached the limit of {} events", test.max_events), run.journal.cycle.as_ref())
+        }
+        _ => return None,
+    };
+    Some(detail.iter().fold(reason, |reason, detail| format!("{reason}; {detail}")))
+}
+
+/// The warning about chains that were slowed down.
+pub(crate) fn warning(run: &Run) -> Option<Finding> {
+    was_slowed(run).then(|| {
+        let cycle = run.journal.cycle.as_ref().map(|cycle| format!("; {cycle}")).unwrap_or_default();
+        let text = format!(
+            "messages kept causing each other without a timer, as in a livelock{cycle}. The simulator delayed {} of them; \
+             `--message-loops allow` turns that off",
+            run.journal.delayed
+        );
+        Finding::overall(Anomaly::Flood, text)
+    })
+}

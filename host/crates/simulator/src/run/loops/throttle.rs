@@ -1,0 +1,98 @@
+//! Slows down long chains of messages, so that a livelock costs a search few events.
+//!
+//! A chain is a sequence of messages that cause each other without a timer or a client. Its contents cannot tell a livelock from a
+//! poller or a long catch-up, so it is delayed and not stopped: timers still get the whole recovery time. The delays depend only on
+//! the run's events, so a schedule records the rule and not each delay.
+
+use super::trace::SLACK_NS;
+use crate::inspection::turns::Cause;
+use crate::journal::MessageId;
+use crate::run::NS_PER_MS;
+
+/// A message is deep if it has this many causes in a row.
+const DEEP: u8 = 32;
+
+/// The deep messages that travel at full speed. The rules that stop loops need about as many as the load gets.
+pub(in crate::run) const LOAD_ALLOWANCE: u64 = 30_000;
+pub(in crate::run) const RECOVERY_ALLOWANCE: u64 = 50_000;
+
+/// Each request of a client adds this many, and adds them again for the recovery, in which a node may catch up on it.
+const ALLOWANCE_PER_REQUEST: u64 = 32;
+
+/// A further deep message is delayed by this many latencies, within the two bounds.
+const DELAY_FACTOR: u64 = 9;
+const MIN_DELAY_MS: u64 = 20;
+const MAX_DELAY_MS: u64 = 100;
+
+/// Chains that have saved this many events are too many for delays to help.
+const MAX_SAVED_EVENTS: u64 = 2_000_000;
+
+/// The depths of a run's messages, and what remains of their allowance.
+#[derive(Default)]
+pub(in crate::run) struct Throttle {
+    /// By message.
+    depths: Vec<u8>,
+    /// The depth of the messages that are sent now.
+    depth: u8,
+    /// For each node, the time of its latest input, and the depth of the effects.
+    inputs: Vec<(u64, u8)>,
+    requests: u64,
+    /// `None` while no message may be delayed.
+    allowance: Option<u64>,
+    /// About how many more messages the chains would have sent at full speed.
+    pub saved_events: u64,
+}
+
+impl Throttle {
+    pub fn new(nodes: usize) -> Throttle {
+        Throttle { inputs: vec![(0, 0); nodes], ..Throttle::default() }
+    }
+
+    /// Begins a phase of the run. Without an allowance, nothing is delayed in it.
+    pub fn begin_phase(&mut self, allowance: Option<u64>) {
+        self.allowance = allowance.map(|base| base + ALLOWANCE_PER_REQUEST * self.requests);
+    }
+
+    /// Sets the cause of the next messages.
+    pub fn follow(&mut self, cause: Option<MessageId>) {
+        self.depth = cause.map_or(0, |message| self.depths[message as usize].saturating_add(1));
+    }
+
+    /// The same for a node's turn. A program may handle its input in a slightly later turn.
+    pub fn begin_turn(&mut self, node: usize, now_ns: u64, cause: Cause, has_due_timer: bool) {
+        if let Cause::Message(message) | Cause::Sync(Some(message)) = cause {
+            self.follow(Some(message));
+            self.inputs[node] = (now_ns, self.depth);
+            return;
+        }
+        let (input_ns, depth) = self.inputs[node];
+        self.depth = if has_due_timer || now_ns - input_ns > SLACK_NS { 0 } else { depth };
+    }
+
+    /// Notes the journal's next message.
+    pub fn add_message(&mut self, is_request: bool) {
+        self.depths.push(if is_request { 0 } else { self.depth });
+        if is_request {
+            self.requests += 1;
+            self.allowance.iter_mut().for_each(|left| *left += ALLOWANCE_PER_REQUEST);
+        }
+    }
+
+    /// The delay of that message, on a network with this mean latency.
+    pub fn delay_ns(&mut self, latency_ms: u64) -> u64 {
+        let Some(left) = self.allowance.as_mut().filter(|_| self.depths.last() >= Some(&DEEP)) else {
+            return 0;
+        };
+        if *left > 0 {
+            *left -= 1;
+            return 0;
+        }
+        let delay_ms = latency_ms.saturating_mul(DELAY_FACTOR).clamp(MIN_DELAY_MS, MAX_DELAY_MS);
+        self.saved_events += DELAY_FACTOR.min(delay_ms / latency_ms.max(1));
+        delay_ms * NS_PER_MS
+    }
+
+    pub fn is_exhausted(&self) -> bool {
+        self.saved_events >= MAX_SAVED_EVENTS
+    }
+}
