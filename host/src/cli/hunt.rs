@@ -297,6 +297,7 @@ fn json(hunt: &HuntSummary) -> serde_json::Value {
     let mut json = serde_json::json!({
         "verdict": hunt.verdict(), "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
+        "hardly-searched": hunt.has_hardly_searched(),
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
     });
     if let Some((seed, reason)) = &hunt.doubt {
@@ -384,6 +385,9 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     };
     let mut lines =
         vec![format!("{} in {wall:.1} s{before}, {events:.1} million events: {wrong}", runs_told(runs))];
+    if hunt.has_hardly_searched() {
+        lines.push("  this hunt has hardly searched, because many bugs take hundreds of runs; raise --for, --runs or --events".to_owned());
+    }
     lines.extend(tally.known.iter().map(|(problem, runs)| match runs {
         0 => format!("  {problem}: in a corpus scenario"),
         runs => format!("  {problem}: in {}", runs_told(*runs)),

@@ -28,6 +28,9 @@ const SHRINK_TIME_PER_FINDING: Duration = Duration::from_secs(20);
 /// The number of findings that are shrunk. Later ones are only stored.
 const MAX_SHRUNK: usize = 5;
 
+/// A quarter of the mutants of the bug benchmark need more runs than this.
+const FEW_RUNS: u64 = 100;
+
 /// The limits of a hunt, and where it resumes.
 #[derive(Clone, Debug)]
 pub struct HuntOptions {
@@ -86,6 +89,11 @@ pub struct Inconclusive {
 }
 
 impl HuntSummary {
+    /// Whether it passes after so few runs that it would have missed many bugs.
+    pub fn has_hardly_searched(&self) -> bool {
+        self.verdict().is_pass() && self.tally.runs < FEW_RUNS
+    }
+
     /// The verdict of the whole hunt.
     pub fn verdict(&self) -> Verdict {
         let unless_found = if self.inconclusive.is_some() { Valid::Unknown } else { Valid::True };

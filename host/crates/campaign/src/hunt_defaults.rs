@@ -35,6 +35,9 @@ const USUAL_WITH_BOTH: [Fault; 1] = [Fault::KillProcess];
 /// The longest failover time that is measured.
 const MAX_FAILOVER: Duration = Duration::from_secs(60);
 
+/// A failover after a partition that takes this many times as long as after a crash stretches only some runs.
+const SLOW_FAILOVER_RATIO: u64 = 4;
+
 /// Adds the defaults of a hunt to `spec` and returns its trial, which `build` creates.
 pub(crate) fn apply(spec: &mut TestSpec, build: impl FnOnce(&TestSpec) -> Result<Trial>) -> Result<Trial> {
     add_flags(spec);
@@ -74,10 +77,24 @@ pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader)
     if spec.actions.is_empty() {
         (spec.actions, trial.test.variation.actions) = (actions.clone(), actions);
     }
-    let measure = || loader.during("measuring the failover time", || measure_failover(&trial));
-    let failover = (trial.subject.has_sockets() && !is_cancelled(&trial)).then(measure).flatten();
+    let measure = |trial: &Trial, fault| {
+        loader.during("measuring the failover time", || measure_failover(trial, fault))
+    };
+    let failover =
+        (trial.subject.has_sockets() && !is_cancelled(&trial)).then(|| measure(&trial, None)).flatten();
     if let Some(time) = failover.filter(|time| *time > spec.failover_time && !spec.is_set("failover-time")) {
         (spec.failover_time, trial.test.variation.failover_ns) = (time, time.as_nanos() as u64);
+        let most = time.as_secs() / SLOW_FAILOVER_RATIO;
+        let after_crash = (most > 0).then(|| measure(&trial, Some(Fault::KillProcess))).flatten();
+        if let Some(short) = after_crash.filter(|short| !short.is_zero() && short.as_secs() <= most) {
+            let seconds = short.as_secs().max(1);
+            (spec.crash_failover, trial.test.variation.crash_failover_ns) =
+                (Some(seconds as u16), Some(seconds * 1_000_000_000));
+            loader.note(&format!(
+                "note: failover takes {time:?} if a node is cut off, but {short:?} if it crashes; look for a call to a peer without a \
+                 timeout. Most runs use the shorter time, unless you pass --failover-time"
+            ));
+        }
     }
     if spec.nemesis.is_none() {
         let (has_disk, has_sockets) = (!is_cancelled(&trial) && remembers(&trial), failover.is_some());
@@ -102,13 +119,15 @@ fn is_cancelled(trial: &Trial) -> bool {
 }
 
 /// How long the cluster needs to get over the loss of a node, to a tenth of a second. `None` if the nodes sent no segment.
-fn measure_failover(trial: &Trial) -> Option<Duration> {
+/// The node is cut off, unless `crash` is the fault that ends it.
+fn measure_failover(trial: &Trial, crash: Option<Fault>) -> Option<Duration> {
     let mut test = Test::plain(trial.test.workload.clone(), trial.test.options.clone());
+    test.faults = crash.into_iter().collect();
     test.given_up = trial.test.given_up.clone();
     (test.variation.measures_failover, test.liveness.recovery_time_ns) =
         (true, MAX_FAILOVER.as_nanos() as u64);
     let journal = trial.subject.run(&test, &mut |_| {}).run.journal;
-    journal.has_segments().then(|| Duration::from_millis(journal.failover_ns / 100_000_000 * 100))
+    journal.has_segments().then(|| Duration::from_millis(journal.failover_ns.div_ceil(100_000_000) * 100))
 }
 
 /// Whether nodes write to their disk, as a short run without faults shows.

@@ -181,6 +181,9 @@ pub struct Variation {
     pub branches: Vec<Branch>,
     /// How long the cluster needs to serve requests again after it has lost a node, if that is known. Otherwise 0.
     pub failover_ns: u64,
+    /// The same after the crash of a process, if that is known to be much shorter.
+    #[doc(hidden)]
+    pub crash_failover_ns: Option<u64>,
     /// Whether the run only measures that time, instead of applying a load.
     #[doc(hidden)]
     pub measures_failover: bool,

@@ -114,9 +114,10 @@ pub trait Subject: Send + Sync + 'static {
         1
     }
 
-    /// Whether a run's cost comes mostly from its operations, and a thousand of them take long enough to delay a hunt.
-    fn has_expensive_operations(&self) -> bool {
-        false
+    /// The number of operations from which a run takes long enough to delay a hunt. A run of rounds has about 50. Smaller runs under
+    /// steady load are not postponed, so that a short hunt still has some.
+    fn expensive_operations(&self) -> Option<u64> {
+        None
     }
 
     /// What optimizes its code, if that starts on the baseline tier.

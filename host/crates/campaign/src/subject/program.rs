@@ -161,9 +161,9 @@ impl Subject for ProgramSubject {
         if self.server.is_some() { SERVER_TIME_FACTOR } else { 1 }
     }
 
-    fn has_expensive_operations(&self) -> bool {
-        // A server is also expensive while it is idle.
-        self.server.is_none()
+    fn expensive_operations(&self) -> Option<u64> {
+        // A server's operation passes through two programs, and often opens a connection.
+        Some(if self.server.is_some() { 350 } else { 1_000 })
     }
 
     fn optimizer(&self) -> Option<&Optimizer> {

@@ -24,8 +24,16 @@ const NS_PER_MS: u64 = 1_000_000;
 const USUAL_FAILOVER_NS: u64 = 1_000 * NS_PER_MS;
 
 /// The factor by which a test's faults and runs are longer than usual, and its load is thinner.
+/// With two failover times, the runs of each get about half of the simulated time.
 fn stretch(test: &Test) -> u64 {
-    (test.variation.failover_ns / USUAL_FAILOVER_NS).max(1)
+    let (usual, long) = (usual_stretch(test), (test.variation.failover_ns / USUAL_FAILOVER_NS).max(1));
+    let is_long = long > usual && test.seed.stream("swarm-stretch", 0).random_range(0..long + usual) < usual;
+    if is_long { long } else { usual }
+}
+
+/// That factor in most runs.
+fn usual_stretch(test: &Test) -> u64 {
+    (test.variation.crash_failover_ns.unwrap_or(test.variation.failover_ns) / USUAL_FAILOVER_NS).max(1)
 }
 
 /// What each run of a swarm has of its own.

@@ -192,6 +192,7 @@ impl TestSpec {
         variation.message_loops = self.message_loops;
         variation.protocol_violations = self.protocol_violations;
         ensure!(self.failover_time.as_secs() <= 600, "--failover-time must be at most 10m");
+        variation.crash_failover_ns = self.crash_failover.map(|seconds| u64::from(seconds) * 1_000_000_000);
         if self.is_set("failover-time") {
             variation.failover_ns = self.failover_time.as_nanos() as u64;
         }

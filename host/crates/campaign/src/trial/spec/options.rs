@@ -381,6 +381,10 @@ pub struct TestOptions {
     #[serde(with = "notation")]
     pub failover_time: Duration,
 
+    /// The failover time after a crash, in whole seconds, if a hunt has measured a much shorter one. Most runs are scaled to it.
+    #[arg(long, value_name = "SECONDS", hide = true, value_parser = clap::value_parser!(u16).range(1..=600))]
+    pub(crate) crash_failover: Option<u16>,
+
     /// Check that an invariant eventually holds after the faults end.
     ///
     /// Takes the same expressions as --invariant. Can be repeated.

@@ -40,6 +40,7 @@ impl TestSpec {
             concurrency: default.concurrency,
             swarm: None,
             strategies: None,
+            crash_failover: None,
             vary: Vec::new(),
             branch: Vec::new(),
             settings: [&self.settings[..], &test.variation.settings].concat(),
