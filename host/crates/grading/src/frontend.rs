@@ -28,6 +28,9 @@ pub trait Frontend: Sync {
         true
     }
 
+    /// The solutions of a challenge are about to be selected, and this many challenges follow.
+    fn on_selecting(&self, _remaining: usize) {}
+
     /// A solution is built, and will be graded on one more challenge.
     fn on_queued(&self) {}
 

@@ -302,7 +302,7 @@ impl Grader<'_> {
         let (trial, is_main) = (&job.plan.trial, matches!(role, Role::Main(_)));
         let is_dropped = || matches!(role, Role::Further(is_needed) if !is_needed());
         (!is_dropped()).then_some(())?;
-        let _slots = self.slots.reserve(need, Priority::of(&trial.test, is_main));
+        let _slots = self.slots.reserve(need, Priority::of(challenge, &trial.test, is_main));
         (!is_dropped()).then_some(())?;
         // A process can be silent for seconds, during which there is no progress to report.
         let given_up = if is_main || solution.is_native() { self.interrupt.clone() } else { Arc::default() };

@@ -209,6 +209,11 @@ const REPLICATED_TRANSACTIONS: &[Series] = &[
     ISOLATED_START,
 ];
 
+/// The challenges by the CPU time that published Go solutions take. The parts of a workload must stay in their order, because the
+/// verdict on one can decide whether the next is tested.
+const CHEAPEST_FIRST: [&str; 14] =
+    ["1", "3a", "4", "3b", "2", "3c", "6a", "6b", "6c", "5a", "5b", "5c", "3d", "3e"];
+
 impl Challenge {
     /// The flags of `host test` that run it in the simulator. Where fly.io sets no latency, messages take about a millisecond:
     /// between real processes some overtake others, and in virtual time none would.
@@ -237,6 +242,11 @@ impl Challenge {
     /// The letter of its part: `c` for `3c`.
     pub fn part(&self) -> Option<char> {
         self.id.chars().nth(1)
+    }
+
+    /// Its place in the order of grading.
+    pub(super) fn rank(&self) -> usize {
+        CHEAPEST_FIRST.iter().position(|id| *id == self.id).expect("every challenge has a rank")
     }
 
     /// Whether it has a latency target, which a busy machine can make a solution miss.

@@ -1,5 +1,6 @@
-//! Overlaps building with grading. The calling thread selects and builds the solutions in the order of the challenges, and each
-//! entry is graded on a thread of its own as soon as it is built. The rows do not depend on the order in which they finish.
+//! Overlaps building with grading. The calling thread selects and builds the solutions, the cheapest challenge first, and each
+//! entry is graded on a thread of its own as soon as it is built. Each core has one simulated entry or one build at a time, so that
+//! later work does not delay the first rows. The rows do not depend on the order in which they finish.
 
 use std::cell::RefCell;
 use std::sync::atomic::AtomicBool;
@@ -15,7 +16,7 @@ use super::grader::Grader;
 use super::list::{CHALLENGES, Challenge};
 use super::row::{Grade, Row};
 use super::selection::{Origin, Selection, Work};
-use super::slots::Slots;
+use super::slots::{Need, Priority, Slots};
 use super::solution::Solution;
 use crate::{Frontend, Summary};
 
@@ -78,7 +79,8 @@ impl Pipeline<'_> {
         select: impl FnOnce(Work<'_>) -> Result<Selection>,
     ) -> Result<(Selection, Vec<Row>)> {
         let _evictions = Deferral::start();
-        let slots = &Slots::of_machine();
+        let (slots, entry_slots) = (&Slots::of_machine(), &Slots::of_machine());
+        let free_core = || entry_slots.reserve(Need::Core, Priority::Selection);
         let (seeds, frontend, interrupt) = (self.seeds, self.frontend, self.interrupt.clone());
         let grader = &Grader { seeds, slots, frontend, interrupt, memory: Default::default() };
         thread::scope(|scope| {
@@ -97,17 +99,23 @@ impl Pipeline<'_> {
                 let earlier: Vec<_> = earlier.map(|(_, verdict, _)| verdict.clone()).collect();
                 let ((promise, verdict), own, are_built) = (Promise::new(), entry.clone(), are_built.clone());
                 frontend.on_queued();
+                // A native entry waits for all builds, so it must not hold them up.
+                let core = (!solution.is_native()).then(free_core);
                 let thread = scope.spawn(move || -> Result<Row> {
+                    let _core = core;
                     let row = self.grade_entry(grader, &own, &solution, &earlier, &are_built)?;
                     promise.keep(row.verdict);
                     Ok(row)
                 });
                 started.push((entry.clone(), verdict, thread));
+                drop(free_core());
             };
             let selection = select(Work { slots, frontend, submit: &submit })?;
             frontend.on_selected(selection.has_native())?;
             builds.keep(());
-            let mut threads = started.into_inner().into_iter().map(|(.., thread)| thread);
+            let mut started = started.into_inner();
+            started.sort_by_key(|(entry, ..)| entry.challenge.id);
+            let mut threads = started.into_iter().map(|(.., thread)| thread);
             let row = |entry: &Entry| match (&entry.solution, &entry.obstacle) {
                 (None, _) => Ok(Row::without_run(entry.challenge, None, Grade::NotStarted)),
                 (Some(solution), Some(obstacle)) => Ok(Row::blocked(entry.challenge, solution, obstacle)),

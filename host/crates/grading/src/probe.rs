@@ -82,7 +82,7 @@ impl Probes {
             let mut plan = solution.test(spec, frontend)?.plan(frontend)?;
             plan.trial.test.max_events = MAX_EVENTS;
             let need = if solution.is_native() { Need::RealTime(&plan.trial.test) } else { Need::Core };
-            let _slots = slots.reserve(need, Priority::Probe);
+            let _slots = slots.reserve(need, Priority::Selection);
             let results = Campaign::new(&plan).run(&plan.trial.test_of(Seed(1)), &mut |_| {}).outcome.results;
             Ok((challenge.number(), Response::of(&results, operation), results.reason()))
         };

@@ -45,7 +45,7 @@ pub(super) struct Selection {
 pub(super) struct Work<'w> {
     pub slots: &'w Slots,
     pub frontend: &'w dyn Frontend,
-    /// Receives each entry as soon as its solution is built.
+    /// Receives each entry as soon as its solution is built, and returns when there is a core for the next build.
     pub submit: &'w dyn Fn(&Entry),
 }
 
@@ -75,8 +75,15 @@ impl Selection {
 
     fn assigned(assignment: &Assignment<'_>, requested: &[&'static Challenge], work: Work<'_>) -> Selection {
         let is_requested = !requested.is_empty();
-        let entries = wanted(requested).flat_map(|challenge| assignment.entries(challenge, is_requested));
-        let mut entries: Vec<_> = entries.inspect(|entry| (work.submit)(entry)).collect();
+        let (mut challenges, mut entries) = (wanted(requested).collect::<Vec<_>>(), Vec::new());
+        challenges.sort_by_key(|challenge| challenge.rank());
+        for (done, challenge) in challenges.iter().enumerate() {
+            work.frontend.on_selecting(challenges.len() - done - 1);
+            entries.extend(
+                assignment.entries(challenge, is_requested).into_iter().inspect(|entry| (work.submit)(entry)),
+            );
+        }
+        entries.sort_by_key(|entry| entry.challenge.id);
         assignment.place_broken(&mut entries).iter().for_each(work.submit);
         let unused = assignment.unused(&entries);
         let mut selection = Selection { entries, ..Selection::default() };

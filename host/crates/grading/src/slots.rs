@@ -10,6 +10,8 @@ use std::thread;
 
 use glomers_simulator::Test;
 
+use super::list::Challenge;
+
 /// The slots of one core. A node of a real-time run takes one.
 const PER_CORE: usize = 8;
 
@@ -31,21 +33,26 @@ struct State {
     tickets: u64,
 }
 
-/// The order in which waiting runs start. Long runs start early, so that short ones keep all cores busy at the end.
+/// The order in which waiting runs start.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Priority {
-    /// Later builds wait for its result.
-    Probe,
-    /// Its result decides whether further runs count.
-    Main(Reverse<u64>),
-    Further(Reverse<u64>),
+    /// Later builds wait for it.
+    Selection,
+    Run {
+        /// The cheapest challenge finishes first.
+        rank: usize,
+        /// The main run decides whether further runs count.
+        is_further: bool,
+        /// Long runs start early, so that short ones keep all cores busy at the end.
+        cost: Reverse<u64>,
+    },
 }
 
 impl Priority {
-    pub fn of(test: &Test, is_main: bool) -> Priority {
+    pub fn of(challenge: &Challenge, test: &Test, is_main: bool) -> Priority {
         let operations = test.rate * test.time_limit_ns as f64 / 1e9;
         let cost = Reverse(operations as u64 * test.options.nodes.len() as u64);
-        if is_main { Priority::Main(cost) } else { Priority::Further(cost) }
+        Priority::Run { rank: challenge.rank(), is_further: !is_main, cost }
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 use std::sync::Once;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use anyhow::Result;
 use glomers_campaign::Loader;
@@ -25,6 +27,8 @@ pub(super) struct Console {
     pub reads_cache: bool,
     bar: ProgressBar,
     first_cause: Once,
+    /// The rows that are graded or in progress.
+    queued: AtomicU64,
     /// The defaults of `host test`, which load what belongs to no test.
     defaults: host_test::Arguments,
 }
@@ -37,6 +41,7 @@ impl Console {
             installs_signal_handlers: false,
             reads_cache: true,
             first_cause: Once::new(),
+            queued: AtomicU64::new(0),
             bar: terminal::bar(is_quiet, 0, "{bar:30} {elapsed}: {wide_msg}"),
             defaults: host_test::Arguments::default(),
         }
@@ -83,7 +88,12 @@ impl Frontend for Console {
         self.announce_cause(row);
     }
 
+    fn on_selecting(&self, remaining: usize) {
+        self.bar.set_length(self.queued.load(Relaxed) + remaining as u64);
+    }
+
     fn on_queued(&self) {
+        self.queued.fetch_add(1, Relaxed);
         self.bar.inc_length(1);
     }
 
