@@ -89,7 +89,8 @@ fn searches(arguments: &Arguments) -> Vec<Search> {
     let strategies: Vec<&str> = Strategy::all().map(Strategy::as_str).collect();
     for without in strategies.iter().copied().chain(Parts::NAMES).filter(is_left_out) {
         let needs_it = |name: &str| {
-            name == without || without == "rounds" && matches!(name, "triggers" | "holds" | "continuations")
+            name == without
+                || without == "rounds" && matches!(name, "triggers" | "holds" | "continuations" | "overlaps")
         };
         let rest = |names: &[&str]| {
             names.iter().copied().filter(|name| !needs_it(name)).collect::<Vec<_>>().join(",")

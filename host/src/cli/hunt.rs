@@ -297,7 +297,7 @@ fn json(hunt: &HuntSummary) -> serde_json::Value {
     let mut json = serde_json::json!({
         "verdict": hunt.verdict(), "findings": findings, "runs": runs, "events": events, "operations": operations, "invalid": invalid,
         "undecided": undecided, "endless": endless, "faults": faults, "seconds": hunt.search_time.as_secs_f64(),
-        "hardly-searched": hunt.has_hardly_searched(),
+        "hardly-searched": hunt.has_hardly_searched(), "combinations-not-reached": hunt.unreached,
         "cpu-seconds": cpu_time::ProcessTime::now().as_duration().as_secs_f64(),
     });
     if let Some((seed, reason)) = &hunt.doubt {
@@ -409,6 +409,11 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let untried: Vec<_> = untried.map(Fault::as_str).collect();
     if !untried.is_empty() {
         lines.push(format!("  faults not tried: {}; add them with --nemesis", untried.join(", ")));
+    }
+    let unreached: Vec<_> = hunt.unreached.iter().map(|faults| faults.join(" with ")).collect();
+    if !unreached.is_empty() {
+        lines
+            .push(format!("  fault combinations never reached on different nodes: {}", unreached.join(", ")));
     }
     let (features, last, all) = (tally.features.len(), tally.last_new, tally.runs);
     lines.push(format!(

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use glomers_checker::checker::{Problem, Valid};
 use glomers_search::MAX_EVENTS;
-use glomers_search::hunt::{Found, Hunt, Shard, Tally, Wanted};
+use glomers_search::hunt::{Combination, Found, Hunt, Shard, Tally, Wanted};
 use glomers_simulator::random::Seed;
 use glomers_simulator::{Test, livelock};
 
@@ -76,6 +76,8 @@ pub struct HuntSummary {
     pub inconclusive: Option<Inconclusive>,
     /// Why it proves little even if it passes, and the seed that shows this.
     pub doubt: Option<(u64, String)>,
+    /// The combinations of its faults that no run of this hunt had.
+    pub unreached: Vec<Combination>,
 }
 
 /// Why a hunt has no verdict.
@@ -114,6 +116,7 @@ impl Campaign<'_> {
                 findings,
                 inconclusive: obstacle.clone(),
                 doubt: None,
+                unreached: Vec::new(),
             });
         }
         let deadline = Deadline::new(options.budget.saturating_sub(*elapsed), &self.interrupt);
@@ -201,6 +204,7 @@ impl Campaign<'_> {
             self.emit(Event::HuntProgress(&hunt.tally, findings.len()))?;
         }
         let (tally, wanted) = (mem::take(&mut hunt.tally), mem::take(&mut hunt.wanted));
+        let unreached = hunt.unreached.iter().copied().collect();
         if let Some(corpus) = &corpus {
             corpus.save(&tally)?;
         }
@@ -232,7 +236,7 @@ impl Campaign<'_> {
             }
         }
         let doubt = doubts.lock().unwrap_or_else(PoisonError::into_inner).of_hunt();
-        Ok(HuntSummary { tally, runs, search_time, findings, inconclusive, doubt })
+        Ok(HuntSummary { tally, runs, search_time, findings, inconclusive, doubt, unreached })
     }
 
     /// Reports and stores a finding, and only then shrinks it. Returns a request for more runs if the result is still large.

@@ -1,6 +1,7 @@
 //! A search for runs that go wrong. Each seed gives a run with a configuration of its own, or continues an earlier run from a
 //! rare situation. Runs are planned in batches and counted in order, so the same seeds find the same on any number of cores.
 
+mod combinations;
 mod frontier;
 mod order;
 mod shard;
@@ -14,6 +15,7 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use rustc_hash::FxHashSet;
 use serde::{Deserialize, Serialize};
 
+pub use self::combinations::Combination;
 use self::frontier::Frontier;
 use self::order::Order;
 pub use self::shard::Shard;
@@ -53,6 +55,8 @@ pub struct Hunt<'a> {
     pub tally: Tally,
     /// Of what a smaller run would be welcome.
     pub wanted: Vec<Wanted>,
+    /// The combinations of faults that none of its runs has had. A resumed hunt does not know those of earlier ones.
+    pub unreached: BTreeSet<Combination>,
     order: Order,
     frontier: Frontier,
     volume: Volume,
@@ -145,6 +149,7 @@ struct Lesson {
     /// Whether the workload's checker and the invariants have come to a verdict.
     is_judged: bool,
     faults: BTreeSet<String>,
+    combinations: Vec<Combination>,
     features: FxHashSet<u64>,
     assertions: Assertions,
     /// Of a run in which nothing is wrong.
@@ -168,6 +173,7 @@ impl<'a> Hunt<'a> {
             cancelled,
             tally,
             wanted,
+            unreached: combinations::possible(runner.test()),
             order,
             frontier,
             volume,
@@ -266,6 +272,7 @@ impl<'a> Hunt<'a> {
         tally.events += lesson.events;
         tally.operations += lesson.operations;
         lesson.faults.into_iter().for_each(|fault| *tally.faults.entry(fault).or_default() += 1);
+        self.unreached.retain(|combination| !lesson.combinations.contains(combination));
         let before = tally.features.len();
         tally.features.extend(lesson.features);
         if tally.features.len() > before {
@@ -342,6 +349,7 @@ impl Lesson {
             is_judged: results.aborted.is_none()
                 && results.workload.valid != Valid::Unknown
                 && has_invariants_judged,
+            combinations: combinations::reached(&run.faults),
             faults: run.faults.into_iter().map(|fault| fault.family).collect(),
             features: run.coverage.features,
             assertions: run.assertions,

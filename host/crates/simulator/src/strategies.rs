@@ -26,17 +26,19 @@ pub enum Strategy {
     Timers,
     /// A hunt continues runs from their rare situations with other seeds.
     Continuations,
+    /// A round slows down the disk or the links of one node while it disrupts others.
+    Overlaps,
 }
 
 impl Strategy {
-    /// The strategies that shape a single run.
+    /// The first five strategies. The length of this array is released, so it cannot grow.
     pub const ALL: [Strategy; 5] =
         [Strategy::Rounds, Strategy::Triggers, Strategy::Restarts, Strategy::Holds, Strategy::Timers];
 
     /// Every strategy, including those of a whole hunt.
     #[doc(hidden)]
     pub fn all() -> impl Iterator<Item = Strategy> {
-        Strategy::ALL.into_iter().chain([Strategy::Continuations])
+        Strategy::ALL.into_iter().chain([Strategy::Continuations, Strategy::Overlaps])
     }
 
     /// Its name on the command line.
@@ -48,6 +50,7 @@ impl Strategy {
             Strategy::Holds => "holds",
             Strategy::Timers => "timers",
             Strategy::Continuations => "continuations",
+            Strategy::Overlaps => "overlaps",
         }
     }
 }
@@ -86,7 +89,7 @@ impl FromStr for Strategies {
         }
         let enabled = Strategy::all().filter(|strategy| names.contains(&strategy.as_str())).collect();
         let strategies = Strategies { enabled, ..Strategies::default() };
-        match [Strategy::Triggers, Strategy::Holds, Strategy::Continuations]
+        match [Strategy::Triggers, Strategy::Holds, Strategy::Continuations, Strategy::Overlaps]
             .into_iter()
             .find(|strategy| strategies.contain(*strategy))
         {

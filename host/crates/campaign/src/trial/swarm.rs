@@ -223,3 +223,22 @@ fn lay_ambushes(test: &mut Test, rng: &mut Stream) {
     test.faults = left;
     test.adversary.ambushes = Probability::percent(one_of(&[10, 30, 100], rng));
 }
+
+#[cfg(test)]
+mod tests {
+    use glomers_simulator::workload::Definition;
+
+    use super::*;
+    use crate::trial::spec::TestSpec;
+
+    #[test]
+    fn a_quick_failover_after_crashes_leaves_a_few_long_runs() {
+        let long_runs = |flags: &str| {
+            let spec: TestSpec = format!("-w echo --failover-time 30s {flags}").parse().unwrap();
+            let test = spec.test(Definition::named("echo").unwrap(), Seed(0)).unwrap();
+            (0..620).filter(|seed| stretch(&Test { seed: Seed(*seed), ..test.clone() }) == 30).count()
+        };
+        assert_eq!(long_runs(""), 620);
+        assert!((10..30).contains(&long_runs("--crash-failover 1")));
+    }
+}

@@ -5,6 +5,7 @@
 
 mod branch;
 mod faults;
+mod overlaps;
 mod repeats;
 mod style;
 mod triggers;
@@ -33,6 +34,8 @@ struct Round {
     began_ns: u64,
     disruption: Disruption,
     victims: Vec<usize>,
+    /// Another node, whose disk or links are slow.
+    straggler: Option<usize>,
     faults: Vec<FaultAction>,
     /// What ends it early, and from when on.
     trigger: Option<(Trigger, u64)>,
@@ -50,6 +53,7 @@ impl Round {
             began_ns,
             disruption: Disruption::None,
             victims: Vec::new(),
+            straggler: None,
             faults: Vec::new(),
             trigger: None,
             actor: None,
@@ -110,7 +114,7 @@ impl Rounds {
     pub fn new(test: &Test, scale_ms: u64) -> Rounds {
         let (mut rng, mut tails) = streams(test.seed);
         let nodes = test.options.nodes.len();
-        let style = Style::draw(test, scale_ms, &mut rng, &mut tails);
+        let style = Style::draw(test, scale_ms, &mut rng, &mut tails).with_overlaps(test, test.seed);
         Rounds {
             rng,
             tails,
@@ -197,6 +201,7 @@ impl Rounds {
         let next = Round { disruption, victims, faults, ..Round::new(round + 1, now_ns, self.nodes) };
         let last = mem::replace(&mut self.round, next);
         let busiest = last.traffic.busiest();
+        self.add_straggler();
         self.hand_over(last);
         let length_ns = self.plan_end();
         self.plan_load(length_ns);
@@ -219,7 +224,8 @@ impl Rounds {
     /// Mostly the node that has just acted or that sends most, which is the leader if there is one.
     fn choose_victims(&mut self) -> Vec<usize> {
         let busiest = self.round.traffic.busiest();
-        let (likeliest, any) = (self.round.actor.unwrap_or(busiest), self.rng.random_range(0..self.nodes));
+        let likeliest = self.node_ahead().or(self.round.actor).unwrap_or(busiest);
+        let any = self.rng.random_range(0..self.nodes);
         let other = one_of(&[busiest, any, any], &mut self.rng);
         let mut victims = vec![if self.percent(self.style.focus) { likeliest } else { other }];
         let minority = (self.nodes - 1) / 2;
@@ -239,6 +245,7 @@ impl Rounds {
         }
         self.round.faults.clone().into_iter().for_each(|fault| self.at_once(Step::Act(fault)));
         last.faults.into_iter().for_each(|fault| self.at_once(Step::End(fault)));
+        self.restart_straggler(last.straggler);
         if self.percent(self.style.restarts) {
             let is_all = self.percent(30);
             self.restart(

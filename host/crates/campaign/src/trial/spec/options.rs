@@ -268,8 +268,10 @@ pub struct TestOptions {
     /// `timers` slows down one node's timers.
     ///
     /// `continuations` lets a hunt continue runs from their rare situations with other seeds.
+    ///
+    /// `overlaps` slows down one node's disk or links while others are crashed or cut off.
     #[arg(long, value_name = "LIST", num_args = 0..=1, require_equals = true,
-        default_missing_value = "rounds,triggers,restarts,holds,timers,continuations", help_heading = "Faults")]
+        default_missing_value = "rounds,triggers,restarts,holds,timers,continuations,overlaps", help_heading = "Faults")]
     #[serde(with = "notation")]
     pub strategies: Option<Strategies>,
 

@@ -9,8 +9,11 @@ use super::{NS_PER_MS, one_of};
 use crate::Test;
 use crate::nemesis::Fault;
 use crate::network::LinkMode;
-use crate::random::{Stream, heavy_tail};
+use crate::random::{Seed, Stream, heavy_tail};
 use crate::strategies::Strategy;
+
+/// The percentage of runs that combine faults across nodes.
+const OVERLAP_PERCENT: u32 = 15;
 
 /// The choices of one run. Fields that are `u32` are percentages, except `patience`.
 #[derive(Debug)]
@@ -46,6 +49,8 @@ pub(super) struct Style {
     /// A node that often restarts right after a rare message.
     pub flaky: Option<usize>,
     pub slow_disk: Option<usize>,
+    /// The faults from which each round chooses one for a node that it does not disrupt.
+    pub slowdowns: Vec<Fault>,
     /// Whether rounds swap the plugin of a node.
     pub swaps: bool,
 }
@@ -81,6 +86,7 @@ impl Style {
             flaky: (can_restart && rng.random_ratio(1, 4)).then(|| rng.random_range(0..nodes)),
             slow_disk: (faults.has(Fault::SlowDisk) && rng.random_ratio(1, 4))
                 .then(|| rng.random_range(0..nodes)),
+            slowdowns: Vec::new(),
             swaps: faults.successor().is_some(),
         };
         match rng.random_range(0..20) {
@@ -91,6 +97,33 @@ impl Style {
             _ if can_cut => mixed,
             _ => mixed.with_a_fault(faults.kinds(), rng),
         }
+    }
+
+    /// Makes some runs combine faults across nodes. The choice has a stream of its own, so the other runs do not change.
+    pub fn with_overlaps(self, test: &Test, seed: Seed) -> Style {
+        let rng = &mut seed.stream("rounds/overlaps", 0);
+        let allowed = |faults: &[Fault]| -> Vec<Fault> {
+            faults.iter().copied().filter(|fault| test.faults.has(*fault)).collect()
+        };
+        let slowdowns = allowed(&[Fault::SlowDisk, Fault::SlowDisk, Fault::SlowDisk, Fault::Slow]);
+        let outages = allowed(&[Fault::Partition, Fault::Partition, Fault::Partition, Fault::Kill]);
+        let is_possible = test.strategies.contain(Strategy::Overlaps)
+            && !slowdowns.is_empty()
+            && test.options.nodes.len() > 1;
+        if !is_possible || !rng.random_ratio(OVERLAP_PERCENT, 100) {
+            return self;
+        }
+        if outages.is_empty() || rng.random_ratio(1, 3) {
+            return Style { slowdowns, ..self };
+        }
+        // A bare quorum acknowledges a write, and then loses both of its copies.
+        let usual_disruption = if one_of(&outages, rng) == Fault::Kill {
+            Disruption::Fault(Fault::Kill)
+        } else {
+            Disruption::Isolate
+        };
+        let usual_trigger = Some(Trigger { cue: Cue::Acknowledgement, nth: one_of(&[1, 1, 2, 3], rng) });
+        Style { slowdowns, usual_disruption, usual_trigger, victim_writes: 0, ..self.focused() }
     }
 
     /// Makes one of the requested faults the usual disruption, if the run would otherwise inject none of them.

@@ -1,0 +1,71 @@
+//! Tracks which slowdowns a hunt has combined with which outages: at the same time, and on different nodes.
+
+use std::collections::BTreeSet;
+
+use glomers_simulator::Test;
+use glomers_simulator::nemesis::{Fault, Span};
+
+const SLOWDOWNS: [Fault; 2] = [Fault::SlowDisk, Fault::Slow];
+const OUTAGES: [Fault; 4] = [Fault::Partition, Fault::Kill, Fault::KillProcess, Fault::Pause];
+
+/// The names of a slowdown and an outage.
+pub type Combination = [&'static str; 2];
+
+fn all() -> impl Iterator<Item = [Fault; 2]> {
+    SLOWDOWNS.into_iter().flat_map(|slowdown| OUTAGES.map(|outage| [slowdown, outage]))
+}
+
+/// The combinations that the faults and the nodes of a test allow.
+pub(super) fn possible(test: &Test) -> BTreeSet<Combination> {
+    let faults = test.all_faults();
+    let is_possible =
+        |pair: &[Fault; 2]| test.options.nodes.len() > 1 && pair.iter().all(|fault| faults.has(*fault));
+    all().filter(is_possible).map(|pair| pair.map(Fault::as_str)).collect()
+}
+
+/// The combinations among the faults of a run.
+pub(super) fn reached(spans: &[Span]) -> Vec<Combination> {
+    let named = |name: &'static str| spans.iter().filter(move |span| span.family == name);
+    let is_reached = |&[slowdown, outage]: &Combination| {
+        named(slowdown).any(|slow| named(outage).any(|down| overlap(slow, down)))
+    };
+    all().map(|pair| pair.map(Fault::as_str)).filter(is_reached).collect()
+}
+
+/// One round's faults begin just before the last one's end, which is no combination. An instant restart within a slowdown is one.
+fn overlap(slow: &Span, down: &Span) -> bool {
+    const MARGIN_NS: u64 = 1_000_000;
+    let end_ns = |span: &Span| span.to_ns.unwrap_or(u64::MAX);
+    slow.from_ns + MARGIN_NS < end_ns(down)
+        && down.from_ns + MARGIN_NS < end_ns(slow)
+        && slow.nodes.iter().any(|node| down.nodes.iter().any(|other| other != node))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn span(family: &str, node: &str, from_us: u64, to_us: Option<u64>) -> Span {
+        let (effect, losses) = Default::default();
+        let (from_ns, to_ns) = (from_us * 1_000, to_us.map(|us| us * 1_000));
+        Span { family: family.to_owned(), from_ns, to_ns, nodes: vec![node.to_owned()], effect, losses }
+    }
+
+    #[test]
+    fn faults_combine_only_at_the_same_time_on_different_nodes() {
+        for (node, from_us, to_us, is_reached) in [
+            ("n1", 0, None, true),
+            ("n1", 15_000, Some(15_005), true),
+            ("n0", 0, None, false),
+            ("n1", 19_995, None, false),
+            ("n1", 0, Some(10_005), false),
+        ] {
+            let spans = [span("slow-disk", "n0", 10_000, Some(20_000)), span("kill", node, from_us, to_us)];
+            assert_eq!(
+                reached(&spans),
+                Vec::from_iter(is_reached.then_some(["slow-disk", "kill"])),
+                "{spans:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,39 @@
+//! Combines faults on different nodes. While a round disrupts its victims, the cluster depends on all the others, and one of those
+//! is slow. That straggler may crash as the round ends, and the next round takes out a node that was ahead of it.
+
+use rand::RngExt;
+use rand::seq::IteratorRandom;
+
+use super::{Rounds, one_of};
+use crate::nemesis::{Fault, FaultAction, Targets};
+
+impl Rounds {
+    /// Slows down a node that the new round does not disrupt, if the run combines faults.
+    pub(super) fn add_straggler(&mut self) {
+        if self.style.slowdowns.is_empty() {
+            return;
+        }
+        let others = (0..self.nodes).filter(|node| !self.round.victims.contains(node));
+        let Some(node) = others.choose(&mut self.tails) else { return };
+        let targets = Targets { share: None, nodes: vec![node] };
+        self.round.faults.push(match one_of(&self.style.slowdowns, &mut self.tails) {
+            Fault::SlowDisk => FaultAction::StartSlowDisk(targets),
+            _ => FaultAction::StartSlow(targets),
+        });
+        self.round.straggler = Some(node);
+    }
+
+    /// A node that the current round neither disrupts nor slows down, if it has a straggler.
+    pub(super) fn node_ahead(&mut self) -> Option<usize> {
+        let straggler = self.round.straggler?;
+        let others = (0..self.nodes).filter(|node| *node != straggler && !self.round.victims.contains(node));
+        others.choose(&mut self.tails)
+    }
+
+    /// Usually restarts the straggler of the round that has ended, which loses what it has not synced.
+    pub(super) fn restart_straggler(&mut self, straggler: Option<usize>) {
+        if let Some(node) = straggler.filter(|_| self.style.can_restart && self.tails.random_ratio(3, 4)) {
+            self.restart(vec![node]);
+        }
+    }
+}
