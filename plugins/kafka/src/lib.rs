@@ -25,12 +25,11 @@
 //!
 //! **Costs**, with n nodes and an interval T, at most n·(n−1) messages per interval, and none when there is nothing
 //! new. A `send` to a foreign log takes up to two network latencies if its owner is idle. If both nodes are busy, it
-//! takes up to 2 T more, T on average. Other operations do not wait for the network. In challenge 5c, with 2 nodes and
-//! T = 50 ms, this is 0.10 messages per operation. A longer T hardly helps, because Maelstrom's four clients then wait
-//! longer and send fewer operations. With one owner, whose clients never wait, it is 0.04.
+//! takes up to 2 T more, T on average. Other operations do not wait for the network. A longer T saves messages, but Maelstrom's
+//! clients then wait longer and send fewer operations.
 //!
-//! Settings: `interval-ms`, the T above (default 50); `owners`, how many nodes own logs, counted from the first
-//! (default all); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the T above (default 5 for each pair of nodes, and at most 50); `owners`, how many nodes own
+//! logs, counted from the first (default all); the thresholds in `plugins/README.md`.
 
 mod broker;
 mod patience;
@@ -52,7 +51,11 @@ use thresholds::Table;
 use broker::{Broker, Change, Item, Limits, Placement, Ticket};
 use patience::Patience;
 
-const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(50).unwrap();
+/// A busy cluster of up to five nodes sends 400 batches per second, so a small one answers sooner.
+fn default_interval_ms(nodes: usize) -> NonZeroU32 {
+    let pairs = (nodes * nodes.saturating_sub(1) / 2).clamp(1, 10);
+    NonZeroU32::new(5 * pairs as u32).expect("there is at least one pair")
+}
 
 #[derive(Serialize, Deserialize)]
 struct Kafka {
@@ -98,7 +101,8 @@ impl Handler for Kafka {
     fn init(context: &Context) -> Result<Self> {
         mesh::check_settings(context, &[&["interval-ms", "owners"], Limits::KEYS].concat())?;
         Limits::read(&context.settings)?;
-        let interval_ms = context.settings.get_or("interval-ms", DEFAULT_INTERVAL_MS)?;
+        let interval_ms =
+            context.settings.get_or("interval-ms", default_interval_ms(context.node_ids.len()))?;
         let interval = Duration::from_millis(interval_ms.get().into());
         let owners = context.settings.get_or("owners", NonZeroU32::MAX)?;
         let broker = Broker::new(context, owners, interval);
