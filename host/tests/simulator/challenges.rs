@@ -151,3 +151,31 @@ fn programs_can_read_what_came_of_it() {
         assert_eq!(challenges(words).status.code(), Some(254), "{words}");
     }
 }
+
+#[test]
+fn one_core_finishes_the_cheapest_challenges_first_and_the_table_keeps_its_order() {
+    let mut host = Command::new(host_executable());
+    host.args("challenges --no-cache 1 2 3a 4".split(' ')).env("GLOMERS_PLUGINS", plugins());
+    let output = host.env("RAYON_NUM_THREADS", "1").output().unwrap();
+    let order = |bytes: &[u8]| {
+        let text = String::from_utf8_lossy(bytes);
+        text.lines()
+            .filter(|line| line.contains("): pass") || line.contains("| pass"))
+            .filter_map(|line| line.split(' ').nth(1))
+            .collect::<Vec<_>>()
+            .join(" ")
+    };
+    assert_eq!([order(&output.stderr), order(&output.stdout)], ["1 3a 4 2", "1 2 3a 4"]);
+}
+
+#[test]
+fn the_bundled_log_serves_most_of_the_load_of_5c_with_few_messages() {
+    let flags =
+        "-w kafka --plugin kafka --node-count 2 --concurrency 2n --time-limit 20 --rate 1000 --seed 1";
+    let run = test(&format!("{flags} --no-report --target msgs-per-op=0.5"));
+    assert!(
+        run.status() == 0 && run.results()["stats"]["ok-count"].as_u64() >= Some(16_000),
+        "{}",
+        run.stdout()
+    );
+}

@@ -226,3 +226,26 @@ fn where_one_operation_never_succeeds_the_others_still_prove_something() {
         "Maelstrom's verdict stays"
     );
 }
+
+#[test]
+fn a_short_hunt_says_that_it_has_hardly_searched() {
+    for (runs, is_short) in [(4, true), (100, false)] {
+        let text = told(&hunt(&format!("-w unique-ids --plugin unique-ids --seed 1000 --runs {runs}"), &[]));
+        assert!(
+            text.contains("no violations found") && text.contains("hardly searched") == is_short,
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn rounds_combine_faults_across_nodes_and_the_summary_names_missing_combinations() {
+    // None of these seeds has steady load, whose faults are independent of each other.
+    let flags = "-w unique-ids --plugin unique-ids --nemesis slow,kill --seed 2000 --runs 24 --swarm=none";
+    let missing = |more: &[&str]| {
+        told(&hunt(flags, more)).contains("never reached on different nodes: slow with kill\n")
+    };
+    assert!(missing(&["--strategies=rounds"]));
+    assert!(!missing(&["--strategies=rounds,overlaps"]));
+    assert!(!missing(&["--strategies=rounds", "--node-count=1"]), "one node has no combinations");
+}

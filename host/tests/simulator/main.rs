@@ -22,6 +22,7 @@ mod inspection;
 #[cfg(target_os = "linux")]
 mod kin;
 mod library;
+mod livelocks;
 mod liveness;
 mod machine;
 #[cfg(target_os = "linux")]

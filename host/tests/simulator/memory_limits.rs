@@ -133,3 +133,17 @@ fn runs_that_do_not_fit_side_by_side_take_turns() {
         directory.test(LIMIT, "-w unique-ids --plugin large.wasm --node-count 2 --seeds 200");
     assert_eq!(status, 0, "{output}");
 }
+
+#[test]
+fn a_module_with_as_many_data_segments_as_a_go_server_compiles_under_a_limit() {
+    let directory = Directory::new();
+    let segments: String =
+        (0..90_000).map(|at| format!(r#"(data (i32.const {}) "x")"#, 4096 + 10 * at)).collect();
+    let plugin = PLUGIN
+        .replace("INITIAL)", &format!("16) {segments}"))
+        .replace("PAGES", "0")
+        .replace("BELOW_END", "1");
+    directory.write("segments.wasm", &plugin);
+    let (status, output) = directory.test(LIMIT, "-w unique-ids --plugin segments.wasm");
+    assert_eq!(status, 0, "{output}");
+}

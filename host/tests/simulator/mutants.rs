@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::process::Command;
 
+use glomers_test_support::host_executable;
 use glomers_test_support::mutant::{self, Mutant};
 use glomers_test_support::runs::{Finished, test_with};
 
@@ -65,4 +67,14 @@ fn the_real_plugins_pass_the_sweeps_that_look_for_their_mutants() {
 #[test]
 fn there_are_at_least_twenty_mutants() {
     assert!(mutants().len() >= 20, "there are {}", mutants().len());
+}
+
+#[test]
+#[ignore = "suite: mutants"]
+fn a_hunt_finds_a_bug_that_needs_faults_on_three_nodes() {
+    let mutant = mutants().into_iter().find(|mutant| mutant.name == "commits-before-its-own-sync").unwrap();
+    let (wasm, directory) = (mutant.build().unwrap(), tempfile::tempdir().unwrap());
+    let mut hunt = Command::new(host_executable());
+    hunt.args("hunt -w lin-kv --first --runs 300 --for 1h --no-report --plugin".split(' ')).arg(wasm);
+    assert_eq!(hunt.current_dir(&directory).output().unwrap().status.code(), Some(1));
 }

@@ -298,3 +298,16 @@ fn a_placeholder_in_a_file_that_may_be_the_servers_own_gets_a_warning() {
         }
     });
 }
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn the_hunt_of_a_server_begins_with_its_cheap_runs() {
+    with_language("go", |_| {
+        let session = store("", RESP);
+        let table = std::fs::read_to_string(session.path().join("host.toml")).unwrap();
+        session.write("host.toml", &table.replace("3 --rate 20 --time-limit 3", "1"));
+        let text = session.expect(0, "hunt --nemesis pause --runs 16 --for 1h --json", session.path());
+        let hunt: serde_json::Value = serde_json::from_str(text.lines().next().unwrap()).unwrap();
+        assert!(hunt["runs"] == 16 && hunt["operations"].as_u64().unwrap() < 1_500, "{hunt}");
+    });
+}

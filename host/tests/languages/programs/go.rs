@@ -202,23 +202,20 @@ fn a_seed_gives_the_same_run_before_and_after_the_program_is_optimized() {
         let cache = session.path().join("cache");
         let run = |flags: &str| {
             let mut host = Command::new(host_executable());
-            host.current_dir(session.path()).env("GLOMERS_CACHE", &cache).args(flags.split(' '));
-            let output =
-                glomers_test_support::process::output(host.args(["--seed", "3", "--program"]).arg(go));
+            host.current_dir(session.path()).env("GLOMERS_CACHE", &cache);
+            host.args(["test", "--seed", "3", "--program"]).arg(go).args(flags.split(' '));
+            let output = glomers_test_support::process::output(&mut host);
             let compiled =
                 snapshot(&cache).into_keys().filter(|path| path.extension() == Some("cwasm".as_ref()));
             (output.status.code(), compiled.count())
         };
-        let light = "test -w broadcast --time-limit 8 --nemesis partition,pause --nemesis-interval 1";
+        let light = "-w broadcast --time-limit 8 --nemesis partition,pause --nemesis-interval 1";
         let files = || (session.latest("journal.jsonl"), session.latest("node-logs/n1.log"));
         assert_eq!(run(light), (Some(0), 1));
         let before = files();
-        // The load of this run justifies the optimization. The memory limit ends it at once.
+        // Optimized code might stay within the limit on CPU time, so it decides this run.
         let tiers = if cfg!(target_arch = "x86_64") { 2 } else { 1 };
-        assert_eq!(
-            run("test -w unique-ids --rate 1000 --time-limit 60 --max-memory 1MiB"),
-            (Some(255), tiers)
-        );
+        assert_eq!(run("-w echo --event-timeout 100ms -- endless"), (Some(255), tiers));
         assert_eq!(run(light), (Some(0), tiers));
         assert!(files() == before);
     });

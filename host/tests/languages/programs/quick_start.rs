@@ -52,7 +52,7 @@ fn light_commands_add_up_to_an_optimized_interpreter_that_gives_the_same_run() {
         assert!(first.1.contains(" 1000\n"), "{}", first.1);
         assert_eq!(tiers(), 1);
         if cfg!(target_arch = "x86_64") {
-            let is_optimized = (0..20).any(|_| {
+            let is_optimized = (0..1000).any(|_| {
                 assert!(run() == first);
                 tiers() == 2
             });

@@ -145,3 +145,23 @@ fn large_servers_are_deterministic_and_their_scenarios_fail() {
         }
     });
 }
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn a_failover_that_is_slow_only_after_a_partition_stretches_only_some_runs() {
+    with_language("go", |_| {
+        let (session, program) = (Session::new(), source("failover"));
+        for (more, is_split) in [("-- crash", true), ("-- lease", false), ("--failover-time 12s", false)] {
+            let words = format!(
+                "hunt -w unique-ids --node-count 3 --nemesis reset --latency 1 --runs 2 --for 1h --program {{}} {more}"
+            );
+            let text = session.expect(0, &words, &program);
+            assert!(text.contains("--failover-time"), "{text}");
+            assert_eq!(
+                [text.contains("--crash-failover 1"), text.contains("if it crashes")],
+                [is_split; 2],
+                "{text}"
+            );
+        }
+    });
+}
