@@ -99,7 +99,9 @@ fn each_program_gets_the_challenges_of_its_name_or_of_its_requests() {
         assert_eq!(repository.rows("", 0), ["1 first.js pass", "3a ch3b.js pass", "3b ch3b.js pass"]);
         let (table, notes) = repository.run_in(".", "--no-cache --junit report.xml", 0);
         assert_eq!(table.matches("| not started |").count(), 11, "{table}");
-        assert_eq!((notes.lines().count(), notes.matches("): pass").count()), (3, 3), "{notes}");
+        // Any command may be the one that optimizes the shared interpreter.
+        let others = notes.lines().filter(|line| !line.contains("MB of WebAssembly"));
+        assert_eq!((others.count(), notes.matches("): pass").count()), (3, 3), "{notes}");
         assert!(
             fs::read_to_string(repository.path().join("report.xml"))
                 .unwrap()
