@@ -8,11 +8,11 @@ use wasmparser::{Parser, Payload};
 use crate::sandbox::Tier;
 use crate::sandbox::reservation::has_room;
 
-/// The CPU time for a byte of code, as measured on Go programs and the interpreters.
+/// The CPU time for a byte of code, as measured on Go programs. Other languages use the same rates.
 const BASELINE_NS_PER_BYTE: u64 = 300;
 const OPTIMIZED_NS_PER_BYTE: u64 = 1_400;
 
-/// An upper estimate of the memory that Cranelift needs for a byte of code with bounds checks.
+/// An unmeasured estimate of the memory that Cranelift needs for a byte of code with bounds checks.
 const MEMORY_PER_BYTE: usize = 150;
 
 /// Shows an activity with its estimated CPU time, and calls the function that does the work once.
