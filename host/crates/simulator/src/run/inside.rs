@@ -14,7 +14,7 @@ use crate::inspection::{Breach, Inspection, Invariant, difference};
 use crate::journal::MessageId;
 
 /// Bytes of all states that are looked at to remember how they change: some seconds of work.
-const MAX_READ: usize = 4 << 30;
+pub(super) const MAX_READ: usize = 4 << 30;
 
 /// Bytes of all changes that are remembered.
 const MAX_REMEMBERED: usize = 512 << 20;
@@ -37,7 +37,7 @@ pub(super) struct Inside<'t> {
     /// If states are sampled, the nodes of the events since the last sample.
     unsampled: Option<Vec<usize>>,
     /// Bytes of states and of changes, as far as turns are remembered.
-    read: usize,
+    pub read: usize,
     remembered: usize,
     pub turns: Vec<Turn>,
     pub breaches: Vec<Breach>,
@@ -70,9 +70,15 @@ impl<'t> Inside<'t> {
         }
     }
 
+    /// Whether the recording has reached its size limit. Invariants still get every state.
+    fn is_full(&self) -> bool {
+        self.read > MAX_READ || self.remembered > MAX_REMEMBERED
+    }
+
     /// How a node's state differs from the one that was remembered last.
     fn change(&mut self, node: usize) -> Option<Value> {
-        let Some(value) = self.texts[node].as_deref().map(parse) else {
+        let text = self.texts[node].as_deref().map(|text| if self.is_full() { TOO_MUCH } else { text });
+        let Some(value) = text.map(parse) else {
             self.values[node] = None;
             return Some(serde_json::json!([]));
         };
@@ -203,7 +209,7 @@ impl Loop<'_> {
             }
             return;
         }
-        let text = match self.inside.read > MAX_READ || self.inside.remembered > MAX_REMEMBERED {
+        let text = match self.inside.is_full() && self.test.inspection.invariants.is_empty() {
             _ if self.test.inspection.omits_states => None,
             true => self.nodes.all[node].is_up().then(|| TOO_MUCH.to_owned()),
             false => self.nodes.state(node, self.world.now_ns),

@@ -8,6 +8,8 @@ use glomers_protocol::Body;
 
 use super::*;
 use crate::cluster::{Death, Delivery, Output, Written};
+use crate::inspection::Invariant;
+use crate::inspection::condition::Condition;
 use crate::log::Log;
 use crate::nemesis::{FaultAction, FaultEpisode, Share, Skew, Targets};
 use crate::network::{self, Latency};
@@ -405,6 +407,34 @@ fn a_node_may_start_as_late_as_a_schedule_likes() {
     assert!(run(&patient, answer_and_tell).aborted.is_none());
     // A search ends what takes too long, and the node may not have started by then.
     run(&Test { max_events: 3, ..patient }, answer_and_tell);
+}
+
+#[test]
+fn a_run_that_exhausts_its_events_says_so() {
+    let reason = |test: &Test| crate::livelock::why_unfinished(test, &run(test, answer_and_tell));
+    let test = test("unique-ids", 3);
+    assert_eq!(reason(&test), None);
+    assert_eq!(reason(&Test { max_events: 30, ..test }).unwrap(), "the run reached the limit of 30 events");
+}
+
+#[test]
+fn invariants_see_states_that_are_too_large_to_record() {
+    let mut test = test("unique-ids", 1);
+    let condition = Condition::parse("nodes.all(n, n.state.term < 2)").unwrap();
+    test.inspection.invariants = [Invariant { name: "early".to_owned(), condition }].into();
+    test.inspection.remembers = true;
+    told(&test, |run| {
+        run.inside.read = inside::MAX_READ + 1;
+        for (term, breaches) in [(1, 0), (2, 1)] {
+            run.nodes.all[0].declared_state = Some(format!(r#"{{"term":{term}}}"#));
+            run.look(0, Cause::Timer, 0);
+            assert_eq!(run.inside.breaches.len(), breaches);
+        }
+        assert_eq!(run.inside.breaches[0].undecided, None);
+        let recorded: String =
+            run.inside.turns.iter().flat_map(|turn| &turn.change).map(ToString::to_string).collect();
+        assert!(recorded.contains("omitted") && !recorded.contains("term"), "{recorded}");
+    });
 }
 
 #[test]
