@@ -61,7 +61,7 @@ impl ProgramSubject {
     }
 
     fn nodes(&self, test: &Test) -> ProgramCluster<'_> {
-        self.setup.apply(ProgramCluster::with_server(&self.program, self.server.as_ref(), test))
+        self.setup.cluster(&self.program, self.server.as_ref(), test)
     }
 }
 

@@ -116,15 +116,25 @@ struct Slot {
 impl<'p> ProgramCluster<'p> {
     /// The nodes of a test, none of them started.
     pub fn new(program: &'p SimulatedProgram, test: &Test) -> Self {
-        // A campaign decides this itself. An embedder's operation takes about a message and a reply for each node.
-        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
-        program.executable.prepare_for((2.0 * operations * test.options.nodes.len() as f64) as u64);
         ProgramCluster::with_server(program, None, test)
     }
 
     /// The same. With a `server`, the program is one, and does not speak Maelstrom's protocol itself.
     #[doc(hidden)]
     pub fn with_server(program: &'p SimulatedProgram, server: Option<&'p Server>, test: &Test) -> Self {
+        // An operation takes about a message and a reply for each node.
+        let operations = test.rate * test.time_limit_ns as f64 / 1e9;
+        program.executable.prepare_for((2.0 * operations * test.options.nodes.len() as f64) as u64);
+        server.iter().for_each(|server| server.client.executable.prepare_for(0));
+        ProgramCluster::with_setup(program, server, &server::DEFAULT_SETUP, test)
+    }
+
+    fn with_setup(
+        program: &'p SimulatedProgram,
+        server: Option<&'p Server>,
+        setup: &'p ServerSetup,
+        test: &Test,
+    ) -> Self {
         let preemption = match test.scheduling_jitter_ns {
             0 => IDLE_MACHINE,
             max_delay_ns => Preemption { one_in: BUSY_ONE_IN, max_delay_ns },
@@ -158,7 +168,7 @@ impl<'p> ProgramCluster<'p> {
         ProgramCluster {
             program,
             server,
-            setup: &server::DEFAULT_SETUP,
+            setup,
             options,
             latency_ms: test.options.latency_ms,
             seed: test.seed,

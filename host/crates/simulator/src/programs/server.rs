@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use glomers_runtime::program::Options;
 
 use super::{Placeholders, ProgramCluster, SimulatedProgram, Startup};
+use crate::Test;
 
 /// What a server needs besides its own [`SimulatedProgram`], whose arguments and variables may have placeholders.
 #[derive(Clone)]
@@ -41,10 +42,14 @@ pub struct FirstNode {
 pub(super) static DEFAULT_SETUP: LazyLock<ServerSetup> = LazyLock::new(ServerSetup::default);
 
 impl ServerSetup {
-    /// Applies the setup to a cluster that has not started.
-    pub fn apply<'p>(&'p self, mut cluster: ProgramCluster<'p>) -> ProgramCluster<'p> {
-        cluster.setup = self;
-        cluster
+    /// The nodes of a test with this setup. The caller decides when their code is optimized.
+    pub fn cluster<'p>(
+        &'p self,
+        program: &'p SimulatedProgram,
+        server: Option<&'p Server>,
+        test: &Test,
+    ) -> ProgramCluster<'p> {
+        ProgramCluster::with_setup(program, server, self, test)
     }
 
     /// How one node is started. `common` has the placeholders.
