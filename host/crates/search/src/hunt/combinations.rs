@@ -1,6 +1,6 @@
 //! Tracks which slowdowns a hunt has combined with which outages: at the same time, and on different nodes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Fault, Span};
@@ -38,17 +38,46 @@ fn overlap(slow: &Span, down: &Span) -> bool {
     let end_ns = |span: &Span| span.to_ns.unwrap_or(u64::MAX);
     slow.from_ns + MARGIN_NS < end_ns(down)
         && down.from_ns + MARGIN_NS < end_ns(slow)
-        && slow.nodes.iter().any(|node| down.nodes.iter().any(|other| other != node))
+        && victims(down).iter().any(|victim| slow.nodes.iter().any(|node| node != victim))
+}
+
+/// The nodes that an outage takes out. A partition's span names both sides; its victims are the nodes that lose the most links.
+fn victims(outage: &Span) -> Vec<String> {
+    let Ok((_, cut)) = serde_json::from_str::<(String, BTreeMap<String, Vec<String>>)>(&outage.effect) else {
+        return outage.nodes.clone();
+    };
+    let mut lost_links = BTreeMap::<&String, usize>::new();
+    for node in cut.iter().flat_map(|(dest, sources)| sources.iter().flat_map(move |src| [src, dest])) {
+        *lost_links.entry(node).or_default() += 1;
+    }
+    let most = lost_links.values().copied().max();
+    lost_links.into_iter().filter(|(_, links)| Some(*links) == most).map(|(node, _)| node.clone()).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use glomers_simulator::nemesis::{FaultAction, FaultEpisode};
+    use glomers_simulator::network::Links;
+
     use super::*;
 
     fn span(family: &str, node: &str, from_us: u64, to_us: Option<u64>) -> Span {
         let (effect, losses) = Default::default();
         let (from_ns, to_ns) = (from_us * 1_000, to_us.map(|us| us * 1_000));
         Span { family: family.to_owned(), from_ns, to_ns, nodes: vec![node.to_owned()], effect, losses }
+    }
+
+    #[test]
+    fn a_partition_of_the_slow_node_itself_is_no_combination() {
+        for (isolated, is_one_way) in [(0, false), (0, true), (1, false), (1, true)] {
+            let cut = Links::such_that(3, |src, dest| {
+                src != dest && (src == isolated || dest == isolated && !is_one_way)
+            });
+            let partition =
+                FaultEpisode { from_ns: 0, until_ns: None, action: FaultAction::StartPartition(None, cut) };
+            let spans = [span("slow", "n0", 0, None), partition.span(&["n0", "n1", "n2"].map(String::from))];
+            assert_eq!(reached(&spans).is_empty(), isolated == 0, "{spans:?}");
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use rand::RngExt;
 use rand::seq::IteratorRandom;
 
 use super::{Rounds, one_of};
-use crate::nemesis::{Fault, FaultAction, Targets};
+use crate::nemesis::{Targets, describe};
 
 impl Rounds {
     /// Slows down a node that the new round does not disrupt, if the run combines faults.
@@ -16,10 +16,8 @@ impl Rounds {
         let others = (0..self.nodes).filter(|node| !self.round.victims.contains(node));
         let Some(node) = others.choose(&mut self.tails) else { return };
         let targets = Targets { share: None, nodes: vec![node] };
-        self.round.faults.push(match one_of(&self.style.slowdowns, &mut self.tails) {
-            Fault::SlowDisk => FaultAction::StartSlowDisk(targets),
-            _ => FaultAction::StartSlow(targets),
-        });
+        let slowdown = one_of(&self.style.slowdowns, &mut self.tails);
+        self.round.faults.extend(describe(slowdown).start_on(targets));
         self.round.straggler = Some(node);
     }
 
