@@ -49,6 +49,7 @@ mod strategies;
 mod swap;
 mod sweep;
 mod targets;
+mod tiers;
 mod timelines;
 mod user_files;
 mod verdicts;

@@ -48,6 +48,19 @@ fn a_bug_that_inspection_hides_is_shown_without_states() {
 }
 
 #[test]
+fn a_hunt_keeps_a_finding_that_inspection_hides() {
+    let run = observed("");
+    let hunt = host(
+        &run,
+        "hunt -w echo --plugin observed --set shy=true --node-count 1 --first --runs 1 --for 1h --no-report",
+        b"",
+    );
+    let results = fs::read_to_string(run.store.path().join("store/latest/results.json")).expect(&hunt);
+    assert_eq!(serde_json::from_str::<serde_json::Value>(&results).unwrap()["valid?"], false, "{hunt}");
+    assert!(results.contains("side effect"), "{results}");
+}
+
+#[test]
 fn a_valid_verdict_that_depends_on_inspection_has_a_warning() {
     let run = observed("--set shy=true --inspect");
     assert!(run.status() == 0 && run.stdout().contains("side effect"), "{}", run.stdout());

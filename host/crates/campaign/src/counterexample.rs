@@ -86,7 +86,7 @@ impl Replay {
         test.variation.settings = original.variation.settings;
         test.variation.environment = original.variation.environment;
         // The user is waiting for this one run.
-        let _limit = trial.subject.optimizer().map(|optimizer| optimizer.limit(Duration::ZERO));
+        let _limit = trial.subject.limit_optimization(Duration::ZERO);
         let outcome = trial.run_with_states(&test, known);
         ensure!(!test.given_up.load(Relaxed), "the run was cancelled");
         Ok(Replay { spec, test, outcome })

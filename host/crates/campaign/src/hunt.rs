@@ -120,8 +120,7 @@ impl Campaign<'_> {
             });
         }
         let deadline = Deadline::new(options.budget.saturating_sub(*elapsed), &self.interrupt);
-        let _limit =
-            self.plan.trial.subject.optimizer().map(|optimizer| optimizer.limit(deadline.remaining()));
+        let _limit = self.plan.trial.subject.limit_optimization(deadline.remaining());
         let first = self.plan.request.seed.map_or(FIRST_SEED, |seed| seed.0);
         let (mut corpus, mut tally) = (None, Tally { next: first, ..Tally::default() });
         let mut without_verdict = None;

@@ -45,7 +45,7 @@ pub(crate) fn prepare(
     let (began, budget) =
         (Instant::now(), request.hunt_budget.unwrap_or_else(|| default_budget(&*unprepared.subject)));
     let deadline = Deadline::new(budget, &Arc::default());
-    let _limit = subject.optimizer().map(|optimizer| optimizer.limit(budget));
+    let _limit = subject.limit_optimization(budget);
     let stopped = |obstacle| Preparation { elapsed: began.elapsed(), obstacle: Some(obstacle), doubt: None };
     let mut doubt = None;
     if unprepared.subject.has_clients() {

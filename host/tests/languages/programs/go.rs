@@ -207,6 +207,10 @@ fn a_seed_gives_the_same_run_before_and_after_the_program_is_optimized() {
             let output = glomers_test_support::process::output(&mut host);
             let compiled =
                 snapshot(&cache).into_keys().filter(|path| path.extension() == Some("cwasm".as_ref()));
+            let log = String::from_utf8_lossy(&output.stderr);
+            if cfg!(target_arch = "x86_64") {
+                assert_eq!(log.contains("optimizing"), flags.contains("endless"), "{log}");
+            }
             (output.status.code(), compiled.count())
         };
         let light = "-w broadcast --time-limit 8 --nemesis partition,pause --nemesis-interval 1";

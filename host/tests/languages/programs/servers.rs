@@ -165,3 +165,19 @@ fn a_failover_that_is_slow_only_after_a_partition_stretches_only_some_runs() {
         }
     });
 }
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn polling_over_a_socket_is_slowed_down_and_fails_only_if_it_never_ends() {
+    with_language("go", |_| {
+        for (duration, status) in [("4m", 0), ("100h", 1)] {
+            let words = format!(
+                "test -w unique-ids --node-count 2 --rate 20 --time-limit 1 --latency 1 --liveness --message-loops slow --seed 1 \
+                 --no-report --program {{}} -- {duration}"
+            );
+            let text = Session::new().expect(status, &words, &source("poller"));
+            assert!(text.contains("as in a livelock"), "{text}");
+            assert_eq!(text.contains("No progress"), status == 1, "{text}");
+        }
+    });
+}

@@ -14,6 +14,7 @@ use std::fmt::Debug;
 use std::panic::RefUnwindSafe;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 use std::time::Instant;
 
 use anyhow::{Result, bail};
@@ -21,6 +22,7 @@ use glomers_runtime::sandbox::shortage::Watch;
 
 pub use self::capabilities::{Capabilities, Transport};
 pub use self::optimizer::Optimizer;
+use self::optimizer::TimeLimit;
 use glomers_checker::checker::Valid;
 use glomers_simulator::cluster::Cluster;
 use glomers_simulator::readiness::{Aborted, Failure};
@@ -137,6 +139,11 @@ pub trait Subject: Send + Sync + 'static {
 }
 
 impl dyn Subject {
+    /// While the result lives, prevents optimizations that the runs of the `remaining` time cannot repay.
+    pub(crate) fn limit_optimization(&self, remaining: Duration) -> Option<TimeLimit<'_>> {
+        self.optimizer().map(|optimizer| optimizer.limit(remaining))
+    }
+
     /// Whether the same decisions always give the same run.
     pub fn is_deterministic(&self) -> bool {
         self.capabilities().virtual_time

@@ -34,8 +34,7 @@ impl Optimizer {
         Optimizer { program: program.clone(), client: client.cloned(), end: Mutex::default() }
     }
 
-    /// Prevents optimizations that the runs of the `remaining` time cannot repay.
-    pub(crate) fn limit(&self, remaining: Duration) -> TimeLimit<'_> {
+    pub(super) fn limit(&self, remaining: Duration) -> TimeLimit<'_> {
         TimeLimit { optimizer: self, previous: self.replace_end(Instant::now().checked_add(remaining)) }
     }
 
@@ -140,5 +139,46 @@ mod tests {
         assert_eq!(forecasts(|second| second), [(3, 17), (4, 16), (5, 15), (6, 14), (7, 13)]);
         assert_eq!(forecasts(|_| 5), [], "only the start of the nodes is costly");
         assert_eq!(forecasts(|second| second.saturating_sub(15)), [], "only the end is costly");
+    }
+
+    /// Makes a run whose first three seconds are costly, after runs that took `earlier`. Returns for each attempt whether its
+    /// code was optimized.
+    #[cfg(target_arch = "x86_64")]
+    fn attempts(earlier: Duration, remaining: Duration) -> Vec<bool> {
+        use glomers_runtime::sandbox::Cache;
+        use glomers_simulator::workload::{Definition, Flags, Options};
+
+        let directory = tempfile::tempdir().unwrap();
+        let wasm =
+            wat::parse_str(r#"(module (memory (export "memory") 1) (func (export "_start")))"#).unwrap();
+        let program = Executable::command(&Cache::at(directory.path(), u64::MAX), &wasm).unwrap();
+        pending_upgrade(&program).unwrap().record(earlier);
+        let options =
+            Options { nodes: vec!["n0".to_owned()], concurrency: 1, latency_ms: 0, flags: Flags::default() };
+        let test = Test {
+            time_limit_ns: 1_000 * SAMPLE_NS,
+            ..Test::plain(Definition::named("echo").unwrap(), options)
+        };
+        let (optimizer, mut attempts) = (Optimizer::new(&program, None), Vec::new());
+        let _limit = optimizer.limit(remaining);
+        let is_complete = optimizer.run(&test, |continues| {
+            attempts.push(pending_upgrade(&program).is_none());
+            (1..=3).all(|second| {
+                let end = thread_time() + FORECAST_INTERVAL / 2;
+                while thread_time() < end {}
+                continues(Progress { time_ns: second * SAMPLE_NS, ops: 0, faults: 0 })
+            })
+        });
+        assert!(is_complete);
+        attempts
+    }
+
+    #[cfg(target_arch = "x86_64")]
+    #[test]
+    fn a_long_run_starts_again_on_optimized_code_unless_no_time_is_left() {
+        let hour = Duration::from_secs(3_600);
+        assert_eq!(attempts(Duration::ZERO, Duration::MAX), [false, true]);
+        assert_eq!(attempts(hour, Duration::MAX), [true]);
+        assert_eq!(attempts(hour, Duration::ZERO), [false]);
     }
 }

@@ -12,7 +12,7 @@ use crate::sandbox::reservation::has_room;
 const BASELINE_NS_PER_BYTE: u64 = 300;
 const OPTIMIZED_NS_PER_BYTE: u64 = 1_400;
 
-/// An unmeasured estimate of the memory that Cranelift needs for a byte of code with bounds checks.
+/// The memory to leave for Cranelift, per byte of code. A Go server with bounds checks took 40 on two threads; the rest is a margin.
 const MEMORY_PER_BYTE: usize = 150;
 
 /// Shows an activity with its estimated CPU time, and calls the function that does the work once.

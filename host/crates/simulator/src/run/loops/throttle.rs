@@ -1,8 +1,8 @@
 //! Slows down long chains of messages, so that a livelock costs a search few events.
 //!
 //! A chain is a sequence of messages that cause each other without a timer or a client. Its contents cannot tell a livelock from a
-//! poller or a long catch-up, so it is delayed and not stopped: timers still get the whole recovery time. The delays depend only on
-//! the run's events, so a schedule records the rule and not each delay.
+//! poller or a long catch-up, so it is delayed and not stopped: timers get as much time as at full speed. The delays depend
+//! only on the run's events, so a schedule records the rule and not each delay.
 
 use super::trace::SLACK_NS;
 use crate::inspection::turns::Cause;
