@@ -15,12 +15,13 @@ pub(super) const WORKLOAD_CONTRACT: &str = include_str!("../../../../wit/workloa
 const PACKAGE: &str = "glomers:node/";
 
 /// What adds an optional interface to a module's world: an export of it.
-const OPTIONAL: [(&str, &str); 5] = [
+const OPTIONAL: [(&str, &str); 6] = [
     ("batch", "batching"),
     ("expiry", "expirable"),
     ("inspect", "inspectable"),
     ("migrate", "migratable"),
     ("tasks", "task-listing"),
+    ("handover", "swappable"),
 ];
 
 /// The world that [`with_whole_world`] adds.
