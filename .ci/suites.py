@@ -22,13 +22,14 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from lint import ROOT, tree_files
+from lint import CHECKS, ROOT, tree_files
 
 CONFIGURATION = Path(".ci/suites.toml")
 PASSES = Path(".ci/passes.toml")
 PASSES_HEADING = "# The hash of each suite's inputs when it last passed. Only .ci/suites.py writes this file.\n"
 # The name under which the tests of `every-run` are shown.
 EVERY_RUN = "each-language"
+SOURCE_SUFFIXES = {".rs", ".wit", *CHECKS}
 
 
 @dataclass(frozen=True, order=True)
@@ -58,6 +59,15 @@ class Decision:
     reason: str
 
 
+def matches(root: Path, patterns: list[str], owner: str) -> list[str]:
+    """Expands patterns, each of which must match. A Rust file includes the directory of its submodules."""
+    if missing := [path for path in patterns if not any(root.glob(path))]:
+        sys.exit(f"{CONFIGURATION}: the input {missing[0]} of `{owner}` does not exist")
+    files = [file for path in patterns for file in root.glob(path)]
+    submodules = [file.with_suffix("") for file in files if file.suffix == ".rs"]
+    return [str(file.relative_to(root)) for file in files + submodules]
+
+
 def load(root: Path, labels: dict[Test, str]) -> tuple[list[Suite], Suite]:
     """Returns the suites, and the tests of every run. `labels` has the reason of each ignored test."""
     configuration = tomllib.loads((root / CONFIGURATION).read_text())
@@ -65,9 +75,7 @@ def load(root: Path, labels: dict[Test, str]) -> tuple[list[Suite], Suite]:
     for suite in suites.values():
         groups = configuration["groups"]
         expanded = [path for name in ["@all", *suite.inputs] for path in groups.get(name, [name])]
-        if missing := [path for path in expanded if not any(root.glob(path))]:
-            sys.exit(f"{CONFIGURATION}: the input {missing[0]} of `{suite.name}` does not exist")
-        suite.inputs = [str(file.relative_to(root)) for path in expanded for file in root.glob(path)]
+        suite.inputs = matches(root, expanded, suite.name)
     for test, label in sorted(labels.items()):
         names = label.removeprefix("suite: ").split() if label.startswith("suite: ") else []
         if not names or not suites.keys() >= set(names):
@@ -81,6 +89,15 @@ def load(root: Path, labels: dict[Test, str]) -> tuple[list[Suite], Suite]:
     if unknown := [test.name for test in sample if test not in labels]:
         sys.exit(f"{CONFIGURATION}: `every-run` names {unknown[0]}, which is not a test of the second tier")
     return list(suites.values()), Suite(EVERY_RUN, tests=sample)
+
+
+def untested_sources(root: Path, suites: list[Suite]) -> list[str]:
+    """Returns the source files that are neither an input of a suite nor declared in `first-tier` or `exempt`."""
+    configuration = tomllib.loads((root / CONFIGURATION).read_text())
+    declared = [path for key in ("first-tier", "exempt") for path in matches(root, configuration[key], key)]
+    prefixes = tuple(f"{path}/" for path in declared + [path for suite in suites for path in suite.inputs])
+    sources = [str(file) for file in tree_files(root) if file.suffix in SOURCE_SUFFIXES]
+    return sorted(file for file in sources if not f"{file}/".startswith(prefixes))
 
 
 def input_hashes(root: Path, suites: list[Suite]) -> dict[str, str]:
@@ -168,9 +185,14 @@ class Runner:
     def call(self, command: list[str]) -> tuple[bool, str, float]:
         """Returns whether a command succeeded, its output and its CPU time."""
         # A pipe would stay open for as long as any descendant lives.
-        with tempfile.TemporaryFile("w+", errors="replace") as log:
+        with (
+            tempfile.TemporaryFile("w+", errors="replace") as log,
+            tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as temporary,
+        ):
+            # Browsers, package managers and killed compilers do not remove their temporary files.
+            environment = {**self.environment, "TMPDIR": temporary}
             child = subprocess.Popen(
-                command, cwd=self.root, env=self.environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log
+                command, cwd=self.root, env=environment, stdin=subprocess.DEVNULL, stdout=log, stderr=log
             )
             _, status, usage = os.wait4(child.pid, 0)
             child.returncode = status

@@ -4,6 +4,7 @@
 import contextlib
 import io
 import shutil
+import subprocess
 import tempfile
 import tomllib
 import unittest
@@ -64,6 +65,26 @@ class Selection(unittest.TestCase):
         files = [str(file) for file in tree_files(self.root) if str(file).startswith(code)]
         self.assertEqual([file for file in files if not f"{file}/".startswith(inputs)], [])
 
+    def test_a_submodule_selects_the_suites_of_its_parent(self) -> None:
+        self.assertEqual(self.due_after("host/src/cli/cluster/upgrade.rs", "changed"), {"guide", "nats"})
+
+    def test_code_of_the_first_tier_selects_nothing(self) -> None:
+        self.assertEqual(self.due_after("host/crates/simulator/src/workload/echo.rs", "changed"), set())
+
+    def test_every_source_file_has_a_suite_or_is_declared(self) -> None:
+        advice = f"in {suites.CONFIGURATION}, add these to the inputs of the suites that test them, or to `first-tier`"
+        # The guide has the whole CLI as an input, but runs only some of its commands.
+        others = [suite for suite in self.suites if suite.name != "guide"]
+        self.assertEqual(suites.untested_sources(self.root, others), [], advice)
+
+    def test_a_new_source_file_is_untested_unless_its_directory_is_listed(self) -> None:
+        names = ["host/crates/new/src/lib.rs", "host/crates/protocol/src/new.rs", "host/crates/drivers/src/new.rs"]
+        for file in (self.root / name for name in names):
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.touch()
+            self.addCleanup(file.unlink)
+        self.assertEqual(set(suites.untested_sources(self.root, self.suites)) & set(names), {names[0]})
+
     def test_the_rotation_adds_one_suite_and_reaches_each(self):
         def running(passes, turn):
             return {name for name, it in suites.select(self.suites, self.passes, passes, turn).items() if it.runs}
@@ -113,6 +134,18 @@ class Recording(unittest.TestCase):
         self.assertEqual(failed, ["failing", "shares-a-failure", "incomplete", "failing-command"])
         self.assertEqual(suites.read_passes(root), {"failing": "old", "left-out": "old", "passing": "new"})
         self.assertEqual(sorted(runner.calls), ["absent", "bad", "good", "good_shared"])
+
+
+class TemporaryFiles(unittest.TestCase):
+    def test_a_command_fails_if_it_leaves_a_file(self) -> None:
+        for script, status in [('rm "$(mktemp)"', 0), ("mktemp", 1), ('mkdir "$TMPDIR/../once"', 1), ("exit 7", 7)]:
+            command = [ROOT / ".ci/no-leftovers.sh", "sh", "-c", script]
+            self.assertEqual(subprocess.run(command, capture_output=True, check=False).returncode, status, script)
+
+    def test_the_files_of_a_suite_are_removed(self) -> None:
+        succeeded, output, _ = Runner(ROOT, [], {}).call(["mktemp"])
+        self.assertTrue(succeeded)
+        self.assertFalse(Path(output.strip()).exists())
 
 
 if __name__ == "__main__":

@@ -183,7 +183,7 @@ fn what_makes_no_sense_is_refused_in_a_line() {
         let refused = refused(words);
         assert!(refused.contains(told), "{refused}");
     }
-    let schedule = std::env::temp_dir().join("glomers-a-lock-s-schedule.json");
+    let schedule = tempfile::NamedTempFile::with_suffix(".json").expect("a file").into_temp_path();
     let text = r#"{"plugin": {"name": "objects"}, "test": "-w lock",
         "schedule": [{"at": 1, "node": "n1", "f": "release", "value": "mine"}]}"#;
     std::fs::write(&schedule, text).expect("it can be written");

@@ -30,8 +30,12 @@ pub fn scratch() -> &'static Path {
     &PATH
 }
 
-/// The directory above `deps`, which holds the running executable.
+/// The directory of the build's profile, such as `target/debug`.
 fn profile_directory() -> PathBuf {
     let executable = env::current_exe().expect("the test has an executable");
-    executable.ancestors().nth(2).expect("the executable is in a target directory").to_owned()
+    match executable.parent().filter(|parent| parent.ends_with("deps")).and_then(Path::parent) {
+        Some(directory) => directory.to_owned(),
+        // rustdoc links a doctest in the system's temporary directory.
+        None => root().join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into())).join("debug"),
+    }
 }
