@@ -36,17 +36,17 @@ func (n *Node) RPC(dest string, body any, handler HandlerFunc) error {
 	if err != nil {
 		return err
 	}
-	promised.Add(1)
+	callback := expectCallback(rpcActivity, handler)
 	calls.expect(contractCall(valid(dest), text, milliseconds(rpcPatience)), func(result outcome) {
-		promised.Add(-1)
+		callback.end()
 		if ErrorCode(result.err) == Timeout {
 			return
 		}
-		go func() {
+		goFrom(callback.origin, func() {
 			if err := handler(n.answerFrom(dest, result.body())); err != nil {
 				slog.Error("callback failed", "dest", dest, "error", err)
 			}
-		}()
+		})
 	})
 	return nil
 }
@@ -143,8 +143,10 @@ func (t *table[T]) take(id uint64) func(T) {
 	return then
 }
 
-func (t *table[T]) deliver(id uint64, result T) {
-	if then := t.take(id); then != nil {
+func (t *table[T]) deliver(id uint64, result T) (isKnown bool) {
+	then := t.take(id)
+	if then != nil {
 		then(result)
 	}
+	return then != nil
 }

@@ -35,10 +35,15 @@ func onInit(id string, idsAt, idCount, settingsAt, settingCount uint32) unsafe.P
 // start runs the program and then begin, as far as they go, and returns the outcome.
 func start(id string, ids, pairs []string, begin func() error) unsafe.Pointer {
 	slog.SetDefault(slog.New(hostLog{}))
-	if reason = valid(whyNot(id, ids, pairs, begin)); reason != "" {
-		started.isError = 1
-		started.reason, started.length = addressOf(reason), uint32(len(reason))
+	if failure := whyNot(id, ids, pairs, begin); failure != "" {
+		return startFailure(failure)
 	}
+	return unsafe.Pointer(&started)
+}
+
+func startFailure(text string) unsafe.Pointer {
+	reason = valid(text)
+	started.isError, started.reason, started.length = 1, addressOf(reason), uint32(len(reason))
 	return unsafe.Pointer(&started)
 }
 
@@ -47,16 +52,12 @@ func addressOf(text string) uint32 { return uint32(uintptr(unsafe.Pointer(unsafe
 // whyNot starts the program, and returns why it cannot go on, if so.
 func whyNot(id string, ids, pairs []string, begin func() error) string {
 	go userMain()
+	setLabel(nil)
 	settle()
 	if running == nil {
 		return "main did not call Node.Run"
 	}
-	running.id, running.nodeIDs = id, ids
-	for i := 0; i < len(pairs); i += 2 {
-		running.settings = append(running.settings, setting{pairs[i], pairs[i+1]})
-	}
-	declareAll()
-	running.recordDefaults()
+	running.configure(id, ids, pairs)
 	isStarting, failure := true, ""
 	go func() {
 		err := begin()
@@ -74,6 +75,17 @@ func whyNot(id string, ids, pairs []string, begin func() error) string {
 	return failure
 }
 
+// configure gives the node its context, once main has called Run.
+func (n *Node) configure(id string, ids, pairs []string) {
+	n.id, n.nodeIDs = id, ids
+	for i := 0; i < len(pairs); i += 2 {
+		n.settings = append(n.settings, setting{pairs[i], pairs[i+1]})
+	}
+	declareAll()
+	n.recordDefaults()
+	recordMainTimers()
+}
+
 // initialise calls the handler for "init", if there is one.
 func (n *Node) initialise() error {
 	handler, ok := n.handlers["init"]
@@ -84,7 +96,7 @@ func (n *Node) initialise() error {
 	if err != nil {
 		return err
 	}
-	return handler(Message{Dest: n.id, Body: body})
+	return runHandler("init", handler, Message{Dest: n.id, Body: body})
 }
 
 //go:wasmexport glomers:node/node@0.1.1#on-message
@@ -110,8 +122,11 @@ func onReply(call uint64, failed bool, first, second, third uint32) {
 
 //go:wasmexport glomers:node/events@0.1.1#on-timer
 func onTimer(timer uint64) {
-	timers.deliver(timer, struct{}{})
+	if isKnown := timers.deliver(timer, struct{}{}); !isKnown {
+		leaks.isWanted = true
+	}
 	settle()
+	searchLeaksIfWanted()
 }
 
 //go:wasmexport glomers:node/expiry@0.1.1#on-expired

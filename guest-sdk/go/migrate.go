@@ -6,16 +6,17 @@ import (
 	"fmt"
 	"math"
 	"sync"
-	"sync/atomic"
 )
 
 // Migrate lets the plugin be swapped while its node runs, for a new version of itself or for another plugin that understands
 // its state. It is for main, before [Node.Run].
 //
 // The state is a pointer to all that a successor has to know. [json.Marshal] saves it, and [json.Unmarshal] reads it in the
-// successor, after main and in place of the handler for "init", into what main has put there: so a new field keeps the value
-// that main gave it. Increase the version when what older versions saved can no longer be read like this, and let the state
-// be a [Converter].
+// successor, after main and the handler for "init", whose effects the host discards. Saved values replace those of init. A new
+// field keeps its initial value, and so does one that is tagged `json:"-"`, also in the elements of maps and slices, which are
+// matched by key and by position. A new field with omitempty looks like an empty one, so set it in main.
+//
+// Increase the version when what older versions saved can no longer be read like this, and let the state be a [Converter].
 //
 //	type state struct {
 //		Sum       int `json:"sum"`
@@ -35,10 +36,9 @@ import (
 // type or a sync.Map, two fields with one JSON name, invalid UTF-8, or an interface that holds a type which decoding does not
 // produce, such as an int. To reset a field in a swap, tag it `json:"-"`. Locks, loggers, a [Node] and a [KV] need no tag.
 //
-// A node is swapped when it is at rest: no handler is under way, no goroutine that one has started, and no function waits that
-// was given to [Node.RPC] or [Node.AfterFunc]. Until then requests are held back, for up to 4 s. Start work that never ends in
-// [Node.OnStart]. Requests that wait for an answer stay open: a [Message] in the state can be answered by the
-// successor.
+// A swap waits for the handlers that have not replied, and for the goroutines, timers and callbacks whose work the state and
+// [Node.OnStart] would not bring back. Requests that wait for an answer stay open: a [Message] in the state can be answered by
+// the successor.
 //
 // No other goroutine runs while the state is saved, so it needs no lock.
 func (n *Node) Migrate(version int, state any) {
@@ -50,6 +50,9 @@ func (n *Node) Migrate(version int, state any) {
 
 // Converter is a state that can be made from other forms than its own: from what an older version has saved, or another
 // plugin. An error leaves the predecessor running; for a version that it does not know it is [ErrUnknownVersion].
+//
+// During Convert, the maps and slices that init has filled are empty. One gets its contents back if Convert leaves it alone
+// and the saved state has no field of that name.
 type Converter interface {
 	Convert(version int, saved []byte) error
 }
@@ -72,8 +75,8 @@ func (n *Node) OnStart(fn func()) {
 	n.start(resident{fn: fn, isFromStart: !n.hasBegun, isHook: true})
 }
 
-// Background runs a function in a goroutine that a swap ends where it waits, instead of waiting for it. If the node has not
-// started yet, the function waits until it has, as a start hook does.
+// Background runs a function in a goroutine. If the node has not started yet, the function waits until it has, as a start
+// hook does.
 //
 // If a handler calls it, then a start hook must start that work again from the state. Otherwise the swap is refused.
 func (n *Node) Background(fn func()) {
@@ -95,7 +98,11 @@ func (n *Node) start(task resident) {
 	residents.mu.Lock()
 	entry := residents.running.PushBack(task)
 	residents.mu.Unlock()
-	go func() {
+	origin := currentLabel()
+	if task.isFromStart {
+		origin = fromStart
+	}
+	goFrom(origin, func() {
 		defer func() {
 			residents.mu.Lock()
 			defer residents.mu.Unlock()
@@ -105,7 +112,7 @@ func (n *Node) start(task resident) {
 			}
 		}()
 		task.fn()
-	}()
+	})
 }
 
 // startBackground starts the functions that were added before the node started.
@@ -122,6 +129,3 @@ var residents struct {
 	running list.List // of resident
 	hooks   []string  // the goroutines of the start hooks that have returned
 }
-
-// promised counts the functions that will be called when an event comes. A successor could not call them.
-var promised atomic.Int64

@@ -23,8 +23,9 @@ var (
 )
 
 //go:wasmexport glomers:node/migrate@0.1.1#save
-func onSave() unsafe.Pointer {
-	state, err := running.save()
+func onSave() unsafe.Pointer { return saveResult(running.save()) }
+
+func saveResult(state []byte, err error) unsafe.Pointer {
 	switch {
 	case err != nil:
 		savedText = valid(err.Error())
@@ -65,13 +66,18 @@ func (n *Node) recordDefaults() {
 
 // save returns the state for a successor, or nil while the node is not at rest.
 func (n *Node) save() ([]byte, error) {
+	if n.state != nil && !isAtRest() {
+		return nil, nil
+	}
+	return unnoticed(n.snapshot)
+}
+
+// snapshot returns the state, whatever work is pending.
+func (n *Node) snapshot() ([]byte, error) {
 	if n.state == nil {
 		return nil, errors.New("the plugin does not call Node.Migrate")
 	}
-	if !isAtRest() {
-		return nil, nil
-	}
-	return unnoticed(func() ([]byte, error) { return marshalState(n.state, n.defaults) })
+	return marshalState(n.state, n.defaults)
 }
 
 // load takes over what a predecessor has saved.

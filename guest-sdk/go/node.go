@@ -27,8 +27,8 @@
 //
 // What is different:
 //   - [Node.Sleep], [Node.After] and [Node.AfterFunc] are exact, and so is the deadline of a context for a call, which is
-//     the host's to watch. Go's own timers are checked at each event, and every 10 ms while a goroutine waits for
-//     something other than the host. So time.Sleep and tickers work, up to 10 ms late; [time.AfterFunc] may be later.
+//     the host's to watch. Go's own timers are checked at each event, and every 10 ms while one may be
+//     waiting. So time.Sleep, tickers and [time.AfterFunc] work, up to 10 ms late.
 //   - A call whose context has no deadline waits for one second.
 //   - A message of a type without a handler is answered with error 10 and does not end the node. A panic does.
 //   - One event must not take longer than 5 s (host --event-timeout). A loop that waits for others with runtime.Gosched
@@ -70,6 +70,9 @@ type setting struct{ key, value string }
 // running is the node that Run was called for.
 var running *Node
 
+// onRun continues the start of a successor on the goroutine of main.
+var onRun func(*Node)
+
 // NewNode returns a node without handlers.
 func NewNode() *Node {
 	return &Node{handlers: make(map[string]HandlerFunc)}
@@ -90,6 +93,9 @@ func (n *Node) Run() error {
 		return errors.New("a node is already running")
 	}
 	running, n.hasBegun = n, true
+	if onRun != nil {
+		onRun(n)
+	}
 	newWait[struct{}]().begin()
 	return nil
 }
@@ -162,7 +168,7 @@ func (n *Node) dispatch(msg Message) {
 		return
 	}
 	spawn(func() {
-		if err := handler(msg); err != nil {
+		if err := runHandler(typ, handler, msg); err != nil {
 			failure := failureOf(err)
 			if failure.Code == Crash {
 				slog.Error("handler failed", "type", typ, "error", err)

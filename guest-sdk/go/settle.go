@@ -21,6 +21,7 @@ func newWait[T any]() wait[T] { return wait[T]{make(chan T, 1)} }
 
 func (w wait[T]) begin() T {
 	parked.Add(1)
+	suspendUntil(func() bool { return len(w.result) > 0 })
 	return <-w.result
 }
 
@@ -33,9 +34,14 @@ func (w wait[T]) end(result T) {
 // settle runs all goroutines until each of them waits. There is one thread and no preemption, so the scheduler's metrics are
 // exact here.
 func settle() {
+	if isExclusive {
+		if resumeExclusive(); isExclusive {
+			return
+		}
+	}
 	for {
 		runtime.Gosched()
-		if int64(runtime.NumGoroutine()) == parked.Load()+1 {
+		if int64(runtime.NumGoroutine()) == parked.Load()+1 && !mayHaveFuncTimers() {
 			return // All others wait for the host.
 		}
 		if runnable() == 0 {
@@ -55,7 +61,7 @@ func settle() {
 }
 
 // Go cannot ask the host to wake it when a goroutine in time.Sleep is due. So while there are goroutines that do not wait
-// for the host, an empty event comes from time to time and lets those continue whose time has passed.
+// for the host, or timers of time.AfterFunc, an empty event comes from time to time and lets those continue whose time has passed.
 const pulseInterval = 10 * time.Millisecond
 
 // pulse is the timer of the next such event, or zero.

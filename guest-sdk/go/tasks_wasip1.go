@@ -1,6 +1,6 @@
 package glomers
 
-// This file tells the host what is in progress, so that a swap loses no work.
+// This file exports the interface `tasks`, for the hosts and stored schedules that predate `handover`.
 
 import (
 	"fmt"
@@ -44,14 +44,14 @@ func onPending() unsafe.Pointer {
 	return unsafe.Pointer(&listed.result)
 }
 
-// otherGoroutines counts all but the one that handles events, main, idle workers and those in residents.running.
+// otherGoroutines counts all but the one that handles events, main, standIn, idle workers and those in residents.running.
 func otherGoroutines() int {
-	return runtime.NumGoroutine() - 2 - idleWorkers() - residents.running.Len()
+	return runtime.NumGoroutine() - 2 - coroutine.standIns - idleWorkers() - residents.running.Len()
 }
 
 // isAtRest reports whether nothing is in progress that a swap must wait for.
 func isAtRest() bool {
-	if promised.Load() > 0 {
+	if waitingCallbacks() > 0 {
 		return false
 	}
 	isAtRest := otherGoroutines() == 0
@@ -85,7 +85,7 @@ func pendingTasks() (tasks []task) {
 			tasks = append(tasks, task{name: "a handler"})
 		}
 	}
-	for range promised.Load() {
+	for range waitingCallbacks() {
 		tasks = append(tasks, task{name: "a callback of AfterFunc or RPC"})
 	}
 	return tasks

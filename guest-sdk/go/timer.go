@@ -3,15 +3,18 @@ package glomers
 import "time"
 
 // Timer is a call of a function that was put off by [Node.AfterFunc].
-type Timer struct{ id uint64 }
+type Timer struct {
+	id       uint64
+	callback *activity
+}
 
 // AfterFunc calls fn in a goroutine of its own once d has passed, in whole milliseconds, at least one.
 func (n *Node) AfterFunc(d time.Duration, fn func()) *Timer {
-	promised.Add(1)
+	callback := expectCallback(timerActivity, fn)
 	return &Timer{setTimer(d, func(struct{}) {
-		promised.Add(-1)
-		go fn()
-	})}
+		callback.end()
+		goFrom(callback.origin, fn)
+	}), callback}
 }
 
 // Stop keeps the function from being called. It returns false if it has been called or stopped already.
@@ -19,7 +22,7 @@ func (t *Timer) Stop() bool {
 	contractCancelTimer(t.id)
 	wasWaiting := timers.take(t.id) != nil
 	if wasWaiting {
-		promised.Add(-1)
+		t.callback.end()
 	}
 	return wasWaiting
 }

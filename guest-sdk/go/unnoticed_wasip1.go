@@ -18,6 +18,14 @@ func unnoticed(encode func() ([]byte, error)) ([]byte, error) {
 	return encode()
 }
 
+// quietly is unnoticed for a function without a result.
+func quietly(fn func()) {
+	_, _ = unnoticed(func() ([]byte, error) {
+		fn()
+		return nil, nil
+	})
+}
+
 // source is where random numbers come from, those of math/rand/v2 as well as the runtime's own: chacha8rand.State.
 type source struct {
 	buffer              [32]uint64

@@ -46,7 +46,10 @@ const FOLDERS: &[&str] = &["go"];
 
 /// The same sources give the same bytes, wherever they lie. Names of functions are kept for backtraces.
 pub(super) const BUILD: [&str; 5] =
-    ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w"];
+    ["build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false", "-ldflags=-w -checklinkname=0"];
+
+/// Tells the SDK that [`BUILD`] lets it link to the runtime's private functions, with which it lists pending work.
+const SDK_TAG: &str = "-tags=glomers_linkname";
 
 /// The Go compiler, set up for the plugin in one directory.
 pub(super) struct Compiler {
@@ -82,7 +85,7 @@ impl Compiler {
         let mut command = self.go.command();
         command.current_dir(&self.directory).env("PWD", &self.directory);
         // Settings that the user has for other programs do not count, and no newer toolchain is fetched.
-        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", "")]);
+        command.envs([("GOOS", "wasip1"), ("GOARCH", "wasm"), ("GOENV", "off"), ("GOFLAGS", SDK_TAG)]);
         command.envs([("GOTOOLCHAIN", "local"), ("GOEXPERIMENT", "")]);
         command.env("GOWORK", self.workspace.as_deref().unwrap_or(Path::new("off")));
         command

@@ -1,0 +1,55 @@
+//go:build wasip1 && glomers_linkname && !go1.28
+
+package glomers
+
+// This file uses private functions of the runtime, so it is limited to the versions of Go that have them. `host build` sets
+// the tag, and the linker flag that it needs. Other builds get runtime_unknown.go.
+
+import (
+	"time"
+	"unsafe"
+)
+
+// currentLabel returns the profiler label of this goroutine. A new goroutine inherits the label of its parent.
+//
+//go:linkname currentLabel runtime/pprof.runtime_getProfLabel
+func currentLabel() *label
+
+//go:linkname setLabel runtime/pprof.runtime_setProfLabel
+func setLabel(*label)
+
+//go:linkname profileAll runtime.pprof_goroutineProfileWithLabels
+func profileAll(stacks []stack, labels []*label) (count int, fits bool)
+
+// profileLeaked lists the goroutines that the last collectLeaks has found.
+//
+//go:linkname profileLeaked runtime.pprof_goroutineLeakProfileWithLabels
+func profileLeaked(stacks []stack, labels []*label) (count int, fits bool)
+
+// collectLeaks runs a garbage collection that also finds the goroutines which wait on unreachable channels and locks.
+//
+//go:linkname collectLeaks runtime/pprof.runtime_goroutineLeakGC
+func collectLeaks()
+
+// hasUsedTimers reports whether the runtime has started its poller, which the first timer does.
+//
+//go:linkname hasUsedTimers runtime.netpollinited
+func hasUsedTimers() bool
+
+// findTimerHeap follows a new timer to the runtime's heap. It returns nil if the layout is not the expected one.
+func findTimerHeap() *timerHeap {
+	fn := func() {}
+	probe := time.AfterFunc(time.Hour, fn)
+	defer probe.Stop()
+	timer := (*runtimeTimer)(unsafe.Add(unsafe.Pointer(probe), unsafe.Sizeof(*probe)))
+	words := func(value *any) [2]uintptr { return *(*[2]uintptr)(unsafe.Pointer(value)) }
+	if expected := any(fn); words(&timer.argument) != words(&expected) || timer.when < int64(time.Hour) || timer.heap == nil {
+		return nil
+	}
+	for _, entry := range timer.heap.entries {
+		if entry.timer == timer {
+			return timer.heap
+		}
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+//go:build !wasip1 || !glomers_linkname || go1.28
+
+package glomers
+
+// This file replaces runtime_known.go with the runtime's public interface. A swap then waits for more: no goroutine counts
+// as leaked, or as a descendant of the start. Go's timers are not listed, but they fire when the host runs a copy ahead.
+
+import "runtime"
+
+func currentLabel() *label { return nil }
+
+func setLabel(*label) {}
+
+func profileAll(stacks []stack, _ []*label) (count int, fits bool) {
+	records := make([]runtime.StackRecord, len(stacks))
+	count, fits = runtime.GoroutineProfile(records)
+	for i := range records {
+		stacks[i] = records[i].Stack()
+	}
+	return count, fits
+}
+
+func profileLeaked([]stack, []*label) (count int, fits bool) { return 0, true }
+
+func collectLeaks() {}
+
+func hasUsedTimers() bool { return true }
+
+func findTimerHeap() *timerHeap { return nil }
