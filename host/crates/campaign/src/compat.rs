@@ -73,7 +73,7 @@ impl Subject {
                 plugin: Plugin::clone(plugin),
                 successor: successor.as_deref().cloned(),
                 setup: setup.clone(),
-                swap_model: glomers_runtime::node::SwapModel::Draining,
+                swap_model: glomers_runtime::node::SwapModel::Forecasting,
             }),
             Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),
             Subject::SimulatedProgram { name, program } => {

@@ -70,7 +70,8 @@ impl Source for PluginSource {
         let swap_model = match spec.swap_model {
             Some(1) => SwapModel::Unverified,
             Some(2) => SwapModel::Verified,
-            _ => SwapModel::Draining,
+            Some(3) => SwapModel::Draining,
+            _ => SwapModel::Forecasting,
         };
         Ok(Arc::new(PluginSubject { name, plugin, successor, setup, swap_model }))
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use wasmtime::Result;
 use wasmtime::component::InstancePre;
 
-use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task};
+use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task, Work};
 use crate::sandbox::{Contract, Rejected};
 
 /// The WIT package and version that this host implements for nodes.
@@ -22,6 +22,7 @@ pub(super) struct Exports {
     pub inspect: Option<String>,
     pub migrate: Option<String>,
     pub tasks: Option<String>,
+    pub handover: Option<String>,
 }
 
 impl From<BTreeMap<String, String>> for Exports {
@@ -34,6 +35,7 @@ impl From<BTreeMap<String, String>> for Exports {
             inspect: names.remove("inspect"),
             migrate: names.remove("migrate"),
             tasks: names.remove("tasks"),
+            handover: names.remove("handover"),
         }
     }
 }
@@ -62,6 +64,15 @@ pub(super) fn check_exports<T: 'static>(pre: &InstancePre<T>, exports: &Exports)
     }
     if let Some(tasks) = &exports.tasks {
         CONTRACT.check_export::<T, (), (Vec<Task>,)>(pre, tasks, "pending")?;
+    }
+    if let Some(handover) = &exports.handover {
+        type Started = (Result<(), String>,);
+        CONTRACT.check_export::<T, (), (Result<Option<Saved>, String>,)>(pre, handover, "snapshot")?;
+        CONTRACT.check_export::<T, (), (Vec<Work>,)>(pre, handover, "pending")?;
+        CONTRACT.check_export::<T, (Context<'_>, bool), Started>(pre, handover, "prepare")?;
+        CONTRACT.check_export::<T, (&Saved,), Started>(pre, handover, "restore")?;
+        CONTRACT.check_export::<T, (), Started>(pre, handover, "start")?;
+        CONTRACT.check_export::<T, (bool,), ()>(pre, handover, "set-probation")?;
     }
     Ok(())
 }

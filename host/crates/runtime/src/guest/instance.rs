@@ -1,11 +1,14 @@
 //! Running guests: one instance of a plugin, the events that go into it, and the traps that end it. What an event
 //! causes comes out through the instance's [`Host`].
 
+mod handover;
+
 use std::any::Any;
 
 use wasmtime::component::{ComponentNamedList, Instance, Lift, TypedFunc};
 use wasmtime::{Result, Store};
 
+use self::handover::Handover;
 use super::contract::Exports;
 use super::host::Host;
 use super::plugin::Plugin;
@@ -33,6 +36,7 @@ struct Functions {
     state: Option<TypedFunc<(), (String,)>>,
     migrate: Option<Migrate>,
     tasks: Option<TypedFunc<(), (Vec<Task>,)>>,
+    handover: Option<Handover>,
 }
 
 type OnMessages = TypedFunc<(&'static str, &'static [Entry]), (Answers,)>;
@@ -132,7 +136,7 @@ impl<H: Host> Guest<H> {
     }
 
     pub(crate) fn lists_tasks(&self) -> bool {
-        self.functions.tasks.is_some()
+        self.functions.tasks.is_some() || self.has_handover()
     }
 
     /// `tasks.pending`. A guest that does not export it has none.
@@ -277,6 +281,11 @@ impl Functions {
             on_expired,
             state,
             migrate,
+            handover: exports
+                .handover
+                .as_ref()
+                .map(|name| Handover::find(instance, store, name))
+                .transpose()?,
             tasks: exports
                 .tasks
                 .as_ref()

@@ -15,11 +15,11 @@ mod types;
 pub use host::Host;
 pub use instance::Guest;
 pub use plugin::Plugin;
-pub(crate) use types::Task;
 pub use types::{
     Answer, Answers, Assertion, Change, Claim, Context, DiskError, Entries, Entry, Failure, Message, Saved,
     Store,
 };
+pub(crate) use types::{Task, Work};
 
 // Re-exported because all code that runs guests needs them.
 pub use crate::sandbox::{

@@ -38,6 +38,15 @@ impl Plugin {
         self.exports.inspect.is_some()
     }
 
+    pub(crate) fn has_handover(&self) -> bool {
+        self.exports.handover.is_some()
+    }
+
+    /// Whether its runtime has timers of its own, which it checks in every event.
+    pub(crate) fn polls_timers(&self) -> bool {
+        self.toolchain == Toolchain::Go
+    }
+
     /// Whether it imports a disk.
     pub fn has_disk(&self) -> bool {
         let component = self.pre.component();

@@ -1,4 +1,4 @@
-//! Recognizes the toolchains whose crashes need their own explanation.
+//! Recognizes the toolchains whose crashes or timers need their own treatment.
 
 use wasmparser::{Parser, Payload};
 
@@ -12,6 +12,8 @@ pub(super) fn of(component: &[u8]) -> Toolchain {
     let has_clang = producers.iter().any(|producer| producer.name.to_lowercase().contains("clang"));
     if wasi.is_empty() && has_module_that_needs_wasi(component) {
         Toolchain::StubbedWasi
+    } else if languages.clone().any(|language| language.name == "Go") {
+        Toolchain::Go
     } else if has_clang && languages.all(|language| language.name.starts_with('C')) {
         Toolchain::C
     } else {

@@ -120,3 +120,16 @@ pub(crate) struct Task {
     #[component(name = "is-from-start")]
     pub is_from_start: bool,
 }
+
+/// Pending work of a guest: `handover.work`.
+#[derive(Clone, Debug, ComponentType, Lift)]
+#[component(record)]
+pub(crate) struct Work {
+    pub name: String,
+    #[component(name = "is-from-start")]
+    pub is_from_start: bool,
+    #[component(name = "is-calling")]
+    pub is_calling: bool,
+    /// The request that it handles.
+    pub request: Option<u64>,
+}

@@ -1,11 +1,14 @@
 //! Outstanding calls and timers, and the conversion of a reply into the outcome of its call.
 
+mod links;
+
 use std::collections::{BTreeSet, HashMap};
 
 use glomers_protocol::{Body, ErrorCode, Names, json, quote, write_error_body};
 use rustc_hash::FxBuildHasher;
 
-use super::backoffs::{Backoffs, Identity};
+use self::links::Link;
+use super::swap::Backoffs;
 use crate::guest::Failure;
 
 /// The limit on outstanding calls, and separately on timers. It far exceeds what an algorithm needs, at little memory.
@@ -13,6 +16,9 @@ const MAX_OUTSTANDING: usize = 1 << 20;
 
 /// The limit on interned destination names. A timeout message does not name a destination beyond this limit.
 const MAX_NAMES: usize = u16::MAX as usize;
+
+/// The opening time of a call that has not left the node.
+pub(super) const UNSENT_NS: u64 = u64::MAX / 2;
 
 const NANOS_PER_MILLI: u64 = 1_000_000;
 
@@ -32,6 +38,13 @@ enum Alarm {
 pub(super) enum Wakeup {
     Call(u64),
     Timer(u64),
+}
+
+/// A call's destination and arguments.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Identity {
+    pub dest: u32,
+    pub digest: u64,
 }
 
 /// An alarm that is due, with the data that the guest needs for it.
@@ -64,6 +77,7 @@ pub(super) enum CallKind {
 /// An outstanding call. There may be a million of these, so it is kept small.
 #[derive(Clone, Debug)]
 struct Open {
+    opened_ns: u64,
     deadline_ns: u64,
     kind: CallKind,
     /// The index of the destination's interned name; see [`MAX_NAMES`].
@@ -83,6 +97,8 @@ impl Open {
 pub(super) struct Calls {
     calls: HashMap<u64, Open, FxBuildHasher>,
     names: Names,
+    /// By the index of the name.
+    links: Vec<Link>,
     timers: HashMap<u64, u64, FxBuildHasher>,
     alarms: BTreeSet<(u64, Alarm)>,
     calls_given: u64,
@@ -120,7 +136,11 @@ impl Calls {
             true => self.names.number(dest),
             false => self.names.known(dest).unwrap_or(u32::MAX),
         };
-        self.calls.insert(call, Open { deadline_ns, kind, dest, digest: 0 });
+        self.links.resize_with(self.names.all().len(), Link::default);
+        if let Some(link) = self.links.get_mut(dest as usize) {
+            link.note_call(now_ns);
+        }
+        self.calls.insert(call, Open { opened_ns: now_ns, deadline_ns, kind, dest, digest: 0 });
         self.alarms.insert((deadline_ns, Alarm::Call(call)));
         Ok(call)
     }
@@ -131,6 +151,23 @@ impl Calls {
 
     pub fn destination(&self, call: Identity) -> &str {
         self.names.all().get(call.dest as usize).map_or("its receiver", String::as_str)
+    }
+
+    /// The kind of an open call, and the hash of its arguments.
+    pub fn get(&self, call: u64) -> Option<(CallKind, u64)> {
+        self.calls.get(&call).map(|open| (open.kind, open.digest))
+    }
+
+    /// Changes the times of a call. Returns false if it is not open.
+    pub fn reschedule(&mut self, call: u64, opened_ns: u64, timeout_ms: u32) -> bool {
+        let Some(open) = self.calls.get_mut(&call) else { return false };
+        self.alarms.remove(&(open.deadline_ns, Alarm::Call(call)));
+        (open.opened_ns, open.deadline_ns) = (opened_ns, deadline_ns(opened_ns, timeout_ms));
+        self.alarms.insert((open.deadline_ns, Alarm::Call(call)))
+    }
+
+    pub fn newest_call(&self) -> u64 {
+        self.calls_given
     }
 
     /// The ID of the newest timer.
@@ -154,13 +191,16 @@ impl Calls {
     }
 
     /// Closes a call because its answer is here; `None` if there is no such call (any more).
-    pub fn close(&mut self, call: u64) -> Option<(CallKind, Identity)> {
+    pub fn close(&mut self, call: u64, now_ns: u64) -> Option<(CallKind, Identity)> {
         // A message cannot complete a disk sync, even if its `in_reply_to` matches the sync's ID.
         if self.calls.get(&call).is_none_or(|open| open.kind == CallKind::Sync) {
             return None;
         }
         let open = self.calls.remove(&call)?;
         self.alarms.remove(&(open.deadline_ns, Alarm::Call(call)));
+        if let Some(link) = self.links.get_mut(open.dest as usize) {
+            link.note_reply(open.opened_ns, now_ns);
+        }
         Some((open.kind, open.identity()))
     }
 
@@ -215,7 +255,10 @@ impl Calls {
     /// Postpones every deadline.
     pub fn postpone(&mut self, by_ns: u64) {
         let later = |deadline_ns: u64| deadline_ns.saturating_add(by_ns);
-        self.calls.values_mut().for_each(|call| call.deadline_ns = later(call.deadline_ns));
+        self.calls.values_mut().for_each(|call| {
+            (call.opened_ns, call.deadline_ns) = (later(call.opened_ns), later(call.deadline_ns))
+        });
+        self.links.fill_with(Link::default);
         self.timers.values_mut().for_each(|deadline_ns| *deadline_ns = later(*deadline_ns));
         let alarms = std::mem::take(&mut self.alarms);
         self.alarms = alarms.into_iter().map(|(deadline_ns, alarm)| (later(deadline_ns), alarm)).collect();
@@ -223,7 +266,8 @@ impl Calls {
 
     /// Opens a call again whose outcome the guest has not handled. It times out at `at_ns`; a sync completes then.
     pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
-        self.calls.insert(call, Open { deadline_ns: at_ns, kind, dest: u32::MAX, digest: 0 });
+        self.calls
+            .insert(call, Open { opened_ns: at_ns, deadline_ns: at_ns, kind, dest: u32::MAX, digest: 0 });
         self.alarms
             .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
     }
@@ -275,9 +319,10 @@ impl Calls {
         self.timers.values().copied().max()
     }
 
-    /// Names what the oldest open call waits for, if there is one.
-    pub fn describe_open(&self) -> Option<String> {
-        let (_, oldest) = self.calls.iter().min_by_key(|(call, _)| **call)?;
+    /// Names what the oldest of the selected calls waits for, if there is one.
+    pub fn describe(&self, is_selected: impl Fn(u64) -> bool) -> Option<String> {
+        let (_, oldest) =
+            self.calls.iter().filter(|(call, _)| is_selected(**call)).min_by_key(|(call, _)| **call)?;
         let first = match (oldest.kind, self.names.all().get(oldest.dest as usize)) {
             (CallKind::Sync, _) => "a disk sync".to_owned(),
             (_, Some(dest)) => format!("a reply from {}", quote(dest)),
@@ -309,7 +354,13 @@ impl Calls {
         }
         self.alarms.remove(&(deadline, alarm));
         Some(match alarm {
-            Alarm::Call(call) => Due::Unanswered(call, self.calls.remove(&call)?.identity()),
+            Alarm::Call(call) => {
+                let open = self.calls.remove(&call)?;
+                if let Some(link) = self.links.get_mut(open.dest as usize) {
+                    link.note_timeout(now_ns);
+                }
+                Due::Unanswered(call, open.identity())
+            }
             Alarm::Sync(call) => {
                 self.calls.remove(&call);
                 Due::Synced(call)

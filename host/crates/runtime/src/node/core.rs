@@ -1,6 +1,8 @@
 //! The part of a node that the guest's [`imports`] can access: the outbox, and pending calls, timers and requests.
 
+mod gate;
 mod imports;
+mod isolation;
 mod undo;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,6 +12,8 @@ use glomers_protocol::json::SyntaxError;
 use glomers_protocol::{ErrorCode, MsgId, Stamp};
 use smol_str::SmolStr;
 
+pub(super) use self::gate::Gate;
+pub(super) use self::isolation::{ScratchDisk, VirtualWorld};
 use super::calls::{self, Calls};
 use super::environment::Environment;
 use super::outbox::{Mark, Outbox};
@@ -56,6 +60,13 @@ pub(super) struct Core<E> {
     inspection_random: u64,
     /// A reusable buffer for the bodies that the host builds.
     scratch: String,
+    pub(super) gate: Gate,
+    /// While it is present, disk writes go only here.
+    pub(super) scratch_disk: Option<ScratchDisk>,
+    /// Present while a temporary instance runs.
+    pub(super) world: Option<VirtualWorld>,
+    /// The requests that the host has failed because their handlers crashed.
+    pub(super) abandoned: BTreeSet<u64>,
 }
 
 /// The guest's outstanding calls and timers, and the requests that it has yet to reply to.
@@ -88,6 +99,10 @@ impl<E: Environment> Core<E> {
             has_acted_in_inspect: false,
             inspection_random: 0,
             scratch: String::new(),
+            gate: Gate::default(),
+            scratch_disk: None,
+            world: None,
+            abandoned: BTreeSet::new(),
         }
     }
 
@@ -176,6 +191,28 @@ impl<E: Environment> Core<E> {
         };
         let posted = self.post(&request.src, &calls::error_body(code.0, text), Stamp::Reply(&request.msg_id));
         debug_assert!(posted.is_ok(), "an error body is an object");
+    }
+
+    /// The node's clocks, stopped.
+    pub(super) fn present(&mut self) -> VirtualWorld {
+        let now_ns = self.environment.now_ns();
+        VirtualWorld { now_ns, wall_clock_ns: self.environment.wall_clock_ns(), seed: now_ns }
+    }
+
+    /// Fails an open request whose handler has crashed. A later reply to it is dropped without a warning.
+    pub(super) fn abandon_request(&mut self, request: u64) {
+        self.abandoned.extend(self.requests.get(request).map(|_| request));
+        if self.abandoned.len() > MAX_FORGOTTEN {
+            self.abandoned.pop_first();
+        }
+        self.fail_request(request, ErrorCode::CRASH, "the plugin crashed before it finished this request");
+    }
+
+    /// Whether the guest has not replied to a request. The host may have done so.
+    pub(super) fn is_unanswered(&self, request: u64) -> bool {
+        self.requests.get(request).is_some()
+            || self.forgotten.contains(&request)
+            || self.abandoned.contains(&request)
     }
 
     /// A copy of the pending calls, timers and requests.

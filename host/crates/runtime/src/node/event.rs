@@ -2,7 +2,9 @@
 
 use std::borrow::Cow;
 
-use super::calls::Wakeup;
+use glomers_protocol::ErrorCode;
+
+use super::calls::{Wakeup, failure};
 use crate::guest::{Failure, Guest, Host, Message, Trap};
 
 /// One call into the guest after it has started.
@@ -20,13 +22,21 @@ pub(super) enum Event<'a> {
     Synced(u64),
     Timer(u64),
     Expired(u64),
-    /// These three must not change the state, but they can change the guest's memory, so a replay repeats them.
+    /// The others must not change the state, but they can change the guest's memory, so a replay repeats them.
     Inspect,
     Save,
     ListTasks,
+    Snapshot,
+    ListWork,
+    Probation(bool),
 }
 
 impl Event<'_> {
+    /// The outcome of a call in a temporary instance, which has no network.
+    pub fn timeout(call: u64) -> Event<'static> {
+        Event::Reply { call, outcome: Err(failure(ErrorCode::TIMEOUT, "no answer in time")) }
+    }
+
     #[inline]
     pub fn deliver<H: Host>(&self, guest: &mut Guest<H>) -> Result<(), Trap> {
         match self {
@@ -40,12 +50,20 @@ impl Event<'_> {
             Event::Inspect => guest.state().map(drop),
             Event::Save => guest.save_with_headroom().map(drop),
             Event::ListTasks => guest.tasks().map(drop),
+            Event::Snapshot => guest.snapshot().map(drop),
+            Event::ListWork => guest.work().map(drop),
+            Event::Probation(is_on) => guest.set_probation(*is_on),
         }
     }
 
     /// Whether it can change the guest's state.
     pub fn is_input(&self) -> bool {
-        !matches!(self, Event::Inspect | Event::Save | Event::ListTasks)
+        matches!(self, Event::Message { .. } | Event::Expired(_)) || self.wakeup().is_some()
+    }
+
+    /// The request that it opens.
+    pub fn request(&self) -> Option<u64> {
+        if let Event::Message { request, .. } = self { *request } else { None }
     }
 
     /// The call or timer whose outcome it is.
@@ -81,6 +99,9 @@ impl Event<'_> {
             Event::Inspect => Event::Inspect,
             Event::Save => Event::Save,
             Event::ListTasks => Event::ListTasks,
+            Event::Snapshot => Event::Snapshot,
+            Event::ListWork => Event::ListWork,
+            Event::Probation(is_on) => Event::Probation(is_on),
         }
     }
 }

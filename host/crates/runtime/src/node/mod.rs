@@ -3,7 +3,6 @@
 //! random source. A driver supplies the clock and the randomness as an [`Environment`], so the same code runs under
 //! `stdio` in real time and in the simulator in virtual time.
 
-mod backoffs;
 mod batch;
 mod calls;
 mod core;
@@ -25,7 +24,6 @@ use std::time::Duration;
 
 use glomers_protocol::{Body, Envelope, ErrorCode, MsgId, Stamp, json};
 
-use self::backoffs::Identity;
 use self::batch::Batch;
 use self::calls::Due;
 use self::core::Core;
@@ -39,12 +37,12 @@ use self::outbox::Mark;
 pub use self::outbox::Outbox;
 use self::recorder::Recorder;
 pub use self::swap::{
-    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
-    crash_next_event, degradation, is_on_probation, known_versions, refuse_swap, rejected_version,
+    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped, crash_count,
+    degradation, first_crash, is_on_probation, known_versions, refuse_swap, rejected_version,
     running_version, swap_with, take_swap_event,
 };
 use self::swap::{Standby, Versions};
-use crate::guest::{Failure, Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
+use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
 pub use glomers_protocol::interface::{DropCause, DroppedReply, OPERATOR, disk, is_declaration, log_prefix};
 
 /// A node of a cluster: a guest and the bookkeeping around it.
@@ -108,14 +106,9 @@ impl<E: Environment> Node<E> {
         timeouts: Timeouts,
         settings: Vec<(String, String)>,
     ) -> Result<Node<E>, Trap> {
-        new_node(
-            plugin,
-            environment,
-            limits,
-            timeouts,
-            settings,
-            (SwapModel::Draining, Protection::InProcess),
-        )
+        // A swap compares a copy of the running instance, and a library must not fork its caller to get one.
+        let protection = if plugin.can_migrate() { Protection::Replay } else { Protection::InProcess };
+        new_node(plugin, environment, limits, timeouts, settings, (SwapModel::Forecasting, protection))
     }
 
     fn core(&mut self) -> &mut Core<E> {
@@ -311,6 +304,7 @@ impl<E: Environment> Node<E> {
             intern_node_ids(json::field(message.body, "node_ids").expect("it has just been read"));
         self.settings = settings;
         started?;
+        self.note_init();
         if let Some(tape) = &mut self.guest.host().tape {
             tape.commit();
         }
@@ -380,7 +374,8 @@ impl<E: Environment> Node<E> {
 
     /// Delivers a reply as the outcome of its call. Drops the reply if that call is not open.
     fn deliver_reply(&mut self, call: u64, src: &str, body: &str, fields: &Body<'_>) -> Result<(), Trap> {
-        let Some((kind, identity)) = self.core().calls.close(call) else {
+        let now_ns = self.core().now_ns;
+        let Some((kind, identity)) = self.core().calls.close(call, now_ns) else {
             self.log(
                 Level::Debug,
                 &format!("dropped a late or unexpected reply from {src}: in_reply_to {call}"),
@@ -388,28 +383,6 @@ impl<E: Environment> Node<E> {
             return Ok(());
         };
         self.run_outcome(call, identity, kind.outcome(body, fields))
-    }
-
-    /// Delivers the outcome of a call, and notes whether the guest may repeat that call later.
-    fn run_outcome(
-        &mut self,
-        call: u64,
-        identity: Identity,
-        outcome: Result<&str, Failure>,
-    ) -> Result<(), Trap> {
-        let has_failed =
-            outcome.as_ref().is_err_and(|failure| failure.code != ErrorCode::KEY_DOES_NOT_EXIST.0);
-        let (mark, newest_timer) = (self.core().outbox.mark(), self.core().calls.newest_timer());
-        self.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
-        let Core { calls, outbox, now_ns, .. } = self.core();
-        if has_failed && calls.has_timers() && outbox.bytes_since(mark) == 0 {
-            let new_timers = newest_timer + 1..=calls.newest_timer();
-            let wakes_ns = new_timers.filter_map(|timer| calls.timer_deadline_ns(timer)).max();
-            calls.backoffs.fail(identity, *now_ns, wakes_ns);
-        } else {
-            calls.backoffs.settle(identity);
-        }
-        Ok(())
     }
 
     /// Sets the time of the next event. The time does not advance in [`Phase::Holding`].

@@ -86,6 +86,10 @@ impl Kind {
 }
 
 impl Import {
+    pub fn sets_timer_of(&self, after_ms: u32) -> bool {
+        self.arguments == FxBuildHasher.hash_one(("set-timer", after_ms))
+    }
+
     /// The call or timer that it has started.
     pub fn wakeup(&self) -> Option<Wakeup> {
         match (self.kind, &self.result) {
@@ -281,10 +285,17 @@ impl<E: Environment> Recorder<E> {
         &mut self,
         kind: Kind,
         arguments: impl Hash,
+        timeout_ms: u32,
         import: impl FnOnce(&mut Core<E>) -> Result<u64>,
     ) -> Result<u64> {
         let digest = FxBuildHasher.hash_one(arguments);
-        let open = |core: &mut Core<E>| import(core).inspect(|call| core.calls.set_digest(*call, digest));
+        let open = |core: &mut Core<E>| {
+            let mark = core.outbox.mark();
+            let call = import(core)?;
+            core.calls.set_digest(call, digest);
+            core.filter_call(mark, call, timeout_ms);
+            Ok(call)
+        };
         let call = match &mut self.tape {
             None => open(&mut self.core),
             Some(tape) => tape.pass(kind, digest, || open(&mut self.core)),
@@ -313,7 +324,7 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn call(&mut self, dest: &str, body: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::Call, ("call", dest, body), |core| core.call(dest, body, timeout_ms))
+        self.open_call(Kind::Call, ("call", dest, body), timeout_ms, |core| core.call(dest, body, timeout_ms))
     }
 
     fn set_timer(&mut self, after_ms: u32) -> Result<u64> {
@@ -330,11 +341,11 @@ impl<E: Environment> Host for Recorder<E> {
     }
 
     fn kv_read(&mut self, store: Store, key: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::Query, ("kv-read", key), |core| core.kv_read(store, key, timeout_ms))
+        self.open_call(Kind::Query, ("kv-read", key), timeout_ms, |core| core.kv_read(store, key, timeout_ms))
     }
 
     fn kv_write(&mut self, store: Store, key: &str, value: &str, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::ServiceWrite, ("kv-write", key, value), |core| {
+        self.open_call(Kind::ServiceWrite, ("kv-write", key, value), timeout_ms, |core| {
             core.kv_write(store, key, value, timeout_ms)
         })
     }
@@ -348,13 +359,13 @@ impl<E: Environment> Host for Recorder<E> {
         create: bool,
         timeout_ms: u32,
     ) -> Result<u64> {
-        self.open_call(Kind::Call, ("kv-cas", key, from, to), |core| {
+        self.open_call(Kind::Call, ("kv-cas", key, from, to), timeout_ms, |core| {
             core.kv_cas(store, key, from, to, create, timeout_ms)
         })
     }
 
     fn timestamp(&mut self, timeout_ms: u32) -> Result<u64> {
-        self.open_call(Kind::Query, "timestamp", |core| core.timestamp(timeout_ms))
+        self.open_call(Kind::Query, "timestamp", timeout_ms, |core| core.timestamp(timeout_ms))
     }
 
     fn disk_read(&mut self, key: &[u8]) -> Result<Result<Option<Vec<u8>>, DiskError>> {
@@ -381,6 +392,9 @@ impl<E: Environment> Host for Recorder<E> {
             return Ok(Ok(()));
         }
         self.log_undo(|core| {
+            if core.scratch_disk.is_some() {
+                return Vec::new();
+            }
             // Without a disk, the write traps and has no effect.
             let previous = |Change { key, .. }: &Change| {
                 let value = core.disk_read(key).ok()?;
@@ -396,7 +410,7 @@ impl<E: Environment> Host for Recorder<E> {
 
     fn disk_sync(&mut self) -> Result<u64> {
         let is_ahead = self.ahead_ns() > 0;
-        self.open_call(Kind::Query, "disk-sync", |core| {
+        self.open_call(Kind::Query, "disk-sync", 0, |core| {
             if is_ahead { core.calls.open_sync() } else { core.disk_sync() }
         })
     }

@@ -59,6 +59,11 @@ impl Requests {
         older.insert(number, request);
     }
 
+    pub fn get(&self, number: u64) -> Option<&Request> {
+        let recent = self.recent.iter().find(|(other, _)| *other == number).map(|(_, request)| request);
+        recent.or_else(|| self.of_clients.get(&number)).or_else(|| self.of_nodes.get(&number))
+    }
+
     pub fn remove(&mut self, number: u64) -> Option<Request> {
         match self.recent.iter().position(|(other, _)| *other == number) {
             Some(0) => self.recent.pop_front().map(|(_, request)| request),

@@ -13,6 +13,7 @@ use super::{async_abi, exception, shortage};
 pub(crate) enum Toolchain {
     /// C or C++.
     C,
+    Go,
     /// The component has replaced its WASI imports with stubs.
     StubbedWasi,
     Other,
@@ -124,7 +125,7 @@ impl Seen {
                         .to_owned()
                 }
                 Toolchain::StubbedWasi => format!("the plugin aborted without a message; {STUBBED_WASI}"),
-                Toolchain::Other => {
+                Toolchain::Go | Toolchain::Other => {
                     "the plugin aborted without a message; add logging to find the place".to_owned()
                 }
             },

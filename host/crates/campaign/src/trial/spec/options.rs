@@ -307,8 +307,8 @@ pub struct TestOptions {
     #[arg(long, help_heading = "Faults")]
     pub swap_fresh: bool,
 
-    /// Version of the swap model. Schedules record it. Version 1 neither verifies a swap nor rolls it back, and version 2 does not wait for open calls.
-    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=3))]
+    /// Version of the swap model. Schedules record it, so that they replay with the rules of their release.
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=4))]
     pub(crate) swap_model: Option<u8>,
 
     /// Minimum fraction of operations that must succeed.

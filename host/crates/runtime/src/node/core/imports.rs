@@ -9,7 +9,7 @@ use wasmtime::{Result, bail, ensure, format_err};
 use super::super::calls::{self, CallKind};
 use super::super::disk::Disk;
 use super::super::{DropCause, DroppedReply, Environment, is_declaration};
-use super::Core;
+use super::{Core, VirtualWorld};
 use crate::guest::{
     Assertion, Change, DiskError, Entries, Failure, Host, Level, Origin, Store, Surroundings,
 };
@@ -27,7 +27,9 @@ impl<E: Environment> Host for Core<E> {
     fn send(&mut self, dest: &str, body: &str) -> Result<()> {
         if is_declaration(dest, body) {
             self.check_effect_allowed("sent a message")?;
-            self.environment.declare(body);
+            if self.world.is_none() {
+                self.environment.declare(body);
+            }
             return Ok(());
         }
         self.post_guest(dest, body, Stamp::None)
@@ -93,6 +95,9 @@ impl<E: Environment> Host for Core<E> {
     }
 
     fn disk_read(&mut self, key: &[u8]) -> Result<Result<Option<Vec<u8>>, DiskError>> {
+        if let Some(value) = self.scratch_disk.as_ref().and_then(|disk| disk.values.get(key)) {
+            return Ok(Ok(value.clone()));
+        }
         Ok(self.disk()?.contents().read(key))
     }
 
@@ -102,11 +107,18 @@ impl<E: Environment> Host for Core<E> {
         end: Option<&[u8]>,
         limit: usize,
     ) -> Result<Result<Entries, DiskError>> {
-        Ok(self.disk()?.contents().scan(start, end, limit))
+        let written = self.scratch_disk.as_ref().map_or(0, |disk| disk.values.len());
+        let real = self.disk()?.contents().scan(start, end, limit.saturating_add(written));
+        let Some(scratch) = &self.scratch_disk else { return Ok(real) };
+        Ok(real.map(|real| scratch.scan(real, start, end, limit)))
     }
 
     fn disk_write(&mut self, changes: Vec<Change>, is_whole: bool) -> Result<Result<(), DiskError>> {
         self.check_effect_allowed("wrote to the disk")?;
+        if let Some(scratch) = &mut self.scratch_disk {
+            scratch.write(changes);
+            return Ok(Ok(()));
+        }
         let disk = self.disk()?;
         Ok(disk.contents().write(&changes).map(|()| disk.write(changes, is_whole)))
     }
@@ -114,7 +126,7 @@ impl<E: Environment> Host for Core<E> {
     fn disk_sync(&mut self) -> Result<u64> {
         self.check_effect_allowed("wrote to the disk")?;
         let call = self.calls.open_sync()?;
-        if self.disk()?.sync(call) {
+        if self.scratch_disk.is_some() || self.disk()?.sync(call) {
             self.calls.synced(self.now_ns, call);
         }
         Ok(call)
@@ -141,11 +153,11 @@ impl<E: Environment> Host for Core<E> {
 
 impl<E: Environment> Surroundings for Core<E> {
     fn now_ns(&mut self) -> u64 {
-        self.environment.now_ns()
+        self.world.map_or_else(|| self.environment.now_ns(), |world| world.now_ns)
     }
 
     fn wall_clock_ns(&mut self) -> u64 {
-        self.environment.wall_clock_ns()
+        self.world.map_or_else(|| self.environment.wall_clock_ns(), |world| world.wall_clock_ns)
     }
 
     fn random(&mut self) -> u64 {
@@ -155,7 +167,7 @@ impl<E: Environment> Surroundings for Core<E> {
             self.inspection_random = self.inspection_random.wrapping_add(0x9e37_79b9_7f4a_7c15);
             return self.inspection_random;
         }
-        self.environment.random()
+        self.world.as_mut().map_or_else(|| self.environment.random(), VirtualWorld::random)
     }
 
     fn log(&mut self, level: Level, origin: Origin, text: &str) {
@@ -193,6 +205,9 @@ impl<E: Environment> Core<E> {
     /// Adds a message from the guest to the outbox, and enforces the event's output limit.
     fn post_guest(&mut self, dest: &str, body: &str, stamp: Stamp<'_>) -> Result<()> {
         self.check_effect_allowed("sent a message")?;
+        if !self.gate.silenced.is_empty() && !self.gate.is_draining && self.gate.silenced.contains(dest) {
+            return Ok(());
+        }
         let posted = self.outbox.post(&self.id, dest, body, stamp);
         posted.map_err(|error| not_json("a body that is not a JSON object", error, body))?;
         if self.outbox.bytes_since(self.event) > MAX_EVENT_OUTPUT {
@@ -203,12 +218,17 @@ impl<E: Environment> Core<E> {
 
     fn answer(&mut self, to: u64, body: &str) -> Result<()> {
         let Some(request) = self.requests.remove(to) else {
+            if self.world.is_some() || self.abandoned.remove(&to) {
+                return Ok(());
+            }
             let why = if self.forgotten.remove(&to) { DropCause::TooLate } else { DropCause::SecondReply };
             self.drop_answer(why, body);
             return Ok(());
         };
         if self.has_expired(&request) {
-            self.drop_answer(DropCause::TooLate, body);
+            if self.world.is_none() {
+                self.drop_answer(DropCause::TooLate, body);
+            }
             return Ok(());
         }
         let posted = self.post_guest(&request.src, body, Stamp::Reply(&request.msg_id));

@@ -1,121 +1,280 @@
-//! Attempts the swap or the rollback that waits, and decides what happens if the guest is not ready.
+//! Attempts the swap or the rollback that waits, and decides what happens if something is in the way.
 
-use glomers_protocol::{Body, is_client};
+use std::sync::Arc;
+
+use glomers_protocol::ErrorCode;
 
 use super::super::environment::Environment;
-use super::super::inbox::Waiting;
 use super::super::{Node, Phase};
-use super::drain::{Drain, Occasion};
-use super::handover::{Harm, Installation, Refusal};
-use super::outcome::{SwapEvent, Swapped};
+use super::drain::Occasion;
+use super::handover::{Direction, Harm, Installation, Refusal};
+use super::obstacle::{LostWork, Obstacle, summarize};
+use super::outcome::{Otherwise, SwapEvent, Swapped};
 use super::saving::{Protection, Readiness};
-use super::unfinished::Obstacle;
 use super::{Request, refuse_swap};
-use crate::guest::Trap;
+use crate::guest::{Plugin, Trap};
+
+/// What a node is trying to run.
+pub(super) enum Goal {
+    /// The requested version.
+    Swap,
+    /// The previous version, after a crash.
+    Rollback,
+    /// A new instance of the version that crashed, which has no crashed tasks and an empty recording.
+    Reload,
+}
 
 impl<E: Environment> Node<E> {
+    pub(super) fn goal(&self) -> Option<Goal> {
+        let pending = self.versions.pending.as_ref()?;
+        match &pending.rollback {
+            Some(rollback) if rollback.degradation.is_none() => Some(Goal::Rollback),
+            _ if pending.request.is_some() => Some(Goal::Swap),
+            Some(rollback) if rollback.can_retry => Some(Goal::Rollback),
+            _ => self.needs_reload().then_some(Goal::Reload),
+        }
+    }
+
     /// Makes one attempt, if one is due. Returns whether another may follow at once.
     pub(super) fn attempt(&mut self, now_ns: u64) -> Result<bool, Trap> {
-        let Some(pending) = &mut self.versions.pending else { return Ok(false) };
-        let Some(occasion) = pending.drain.take_occasion(now_ns) else { return Ok(false) };
-        // A degraded node takes a corrected file instead of rolling back.
-        let is_degraded = pending.rollback.as_ref().is_some_and(|rollback| rollback.degradation.is_some());
-        let request = pending.request.clone().filter(|_| pending.rollback.is_none() || is_degraded);
-        let obstacle = match &request {
-            Some(request) => self.attempt_swap(now_ns, request, occasion)?,
-            None => self.attempt_rollback(now_ns, occasion)?,
+        let (Some(goal), Some(pending)) = (self.goal(), &mut self.versions.pending) else {
+            return self.end_hold(now_ns).map(|()| false);
         };
-        let Some(obstacle) = obstacle else { return Ok(true) };
-        match (occasion, request) {
-            (Occasion::Event, _) => return Ok(self.swap_deadline_ns().is_some_and(|at_ns| at_ns <= now_ns)),
-            (Occasion::EndOfWindow, _) => self.end_window(now_ns)?,
-            (Occasion::Deadline, None) => {
-                let reason = format!("it {}", self.describe(&obstacle)?);
-                self.give_up_rollback(now_ns, &reason, true)?;
-            }
-            (Occasion::Deadline, Some(request)) => {
-                let is_retried = !request.options.is_single_attempt;
-                let sequel = if is_retried { ". The node swaps when that has ended" } else { "" };
-                let harm =
-                    if matches!(obstacle, Obstacle::Timers) { Harm::LostTimers } else { Harm::AbandonedWork };
-                let reason = format!("the running plugin {}{sequel}", self.describe(&obstacle)?);
-                self.refuse_request(&request, Refusal { reason, harm: Some(harm) });
-                self.pending_since(now_ns).request.take_if(|_| !is_retried);
-                self.end_hold(Drain::retrying(now_ns))?;
-            }
+        let core = &mut self.guest.host().core;
+        core.gate.is_draining = matches!(goal, Goal::Swap);
+        let has_sent = pending.finding.as_mut().is_some_and(|finding| finding.note_output(core));
+        let Some(occasion) = pending.drain.take_occasion(now_ns).or(has_sent.then_some(Occasion::Event))
+        else {
+            return Ok(false);
+        };
+        let obstacle = match goal {
+            Goal::Swap => self.attempt_swap(now_ns, occasion)?,
+            Goal::Rollback => self.attempt_rollback(now_ns, occasion)?,
+            Goal::Reload => self.attempt_reload(now_ns, occasion)?,
+        };
+        obstacle.map_or(Ok(true), |obstacle| self.wait_for(&obstacle, now_ns, occasion))
+    }
+
+    /// Starts, continues or ends a hold. Returns whether that may have changed the outcome of an attempt.
+    fn wait_for(&mut self, obstacle: &Obstacle, now_ns: u64, occasion: Occasion) -> Result<bool, Trap> {
+        let Some(pending) = &mut self.versions.pending else { return Ok(false) };
+        let (core, drain) = (&mut self.guest.host().core, &mut pending.drain);
+        if matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _)) && drain.give_up_at(now_ns) {
+            return Ok(true);
         }
-        Ok(true)
+        let (is_calls, has_unreachable) =
+            (matches!(obstacle, Obstacle::Calls(_)), core.calls.has_unreachable(core.now_ns));
+        let is_futile = match obstacle {
+            Obstacle::Handlers(_) | Obstacle::Busy => has_unreachable && occasion == Occasion::EndOfWindow,
+            _ => pending.finding.as_ref().is_some_and(|finding| !finding.may_end_soon(core, is_calls)),
+        };
+        if !drain.is_holding() {
+            drain.poll_later(now_ns, is_calls);
+            if !is_futile && drain.begin_hold(now_ns, !has_unreachable) {
+                drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
+            }
+            return Ok(false);
+        }
+        if is_futile || occasion >= Occasion::EndOfHold {
+            return self.end_hold(now_ns).map(|()| true);
+        }
+        if occasion == Occasion::EndOfWindow {
+            return self.end_window(now_ns).map(|()| true);
+        }
+        if !is_calls {
+            core.send_withheld();
+        }
+        Ok(false)
+    }
+
+    /// Serves the peers. If loops keep some call open at all times, the next window withholds new calls and defers timers.
+    fn end_window(&mut self, now_ns: u64) -> Result<(), Trap> {
+        let Some(pending) = &mut self.versions.pending else { return Ok(()) };
+        let core = &mut self.guest.host().core;
+        let oldest = core.calls.oldest_awaited(core.now_ns, false);
+        // A call whose data is not in the state must be sent, so after such a finding only every other hold withholds.
+        let withholds = oldest.is_some_and(|(_, opened_ns)| pending.drain.is_turnover(opened_ns))
+            && (pending.finding.is_none() || pending.drain.holds % 2 == 1);
+        pending.drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
+        core.send_withheld();
+        let work = if withholds { self.work()? } else { Vec::new() };
+        let withholds = withholds && self.open_handlers(&work).is_none();
+        self.release_peers()?;
+        if withholds && self.versions.pending.as_ref().is_some_and(|pending| pending.is_holding()) {
+            self.core().gate.withheld.get_or_insert_default();
+        }
+        Ok(())
+    }
+
+    /// Delivers the requests that have waited.
+    pub(super) fn end_hold(&mut self, now_ns: u64) -> Result<(), Trap> {
+        let Some(pending) = &mut self.versions.pending else { return Ok(()) };
+        let (core, held) = (&mut self.guest.host().core, std::mem::take(&mut pending.held));
+        pending.drain.pause(now_ns, core.requests.len());
+        core.send_withheld();
+        core.gate.is_draining &= pending.request.is_some();
+        self.versions.pending.take_if(|pending| pending.request.is_none() && pending.rollback.is_none());
+        self.deliver(&held)
+    }
+
+    /// Whether `plugin` can take over without losing work.
+    pub(super) fn readiness_or_obstacle(
+        &mut self,
+        plugin: &Plugin,
+        occasion: Occasion,
+    ) -> Result<Result<Readiness, Obstacle>, Trap> {
+        let has_state =
+            self.guest.can_migrate() && plugin.can_migrate() && !matches!(self.phase, Phase::Waiting(_));
+        if !has_state || self.versions.rejected == Some(plugin.digest) {
+            return self.readiness(plugin).map(Ok);
+        }
+        let work = match self.work_or_obstacle(occasion)? {
+            Ok(work) => work,
+            Err(obstacle) => return Ok(Err(obstacle)),
+        };
+        Ok(match self.save()? {
+            Readiness::Busy => {
+                let core = self.core();
+                core.calls.expire_lost(core.now_ns);
+                Err(Obstacle::Busy)
+            }
+            Readiness::With(saved) => {
+                self.lost_work(plugin, &saved, work).map_or(Ok(Readiness::With(saved)), Err)
+            }
+            other => Ok(other),
+        })
     }
 
     /// Swaps, refuses for good, or returns what is in the way.
-    fn attempt_swap(
-        &mut self,
-        now_ns: u64,
-        request: &Request,
-        occasion: Occasion,
-    ) -> Result<Option<Obstacle>, Trap> {
-        let plugin = &request.plugin;
-        let may_abandon = request.accepted.contains(&Harm::AbandonedWork) && occasion == Occasion::Deadline;
-        let abandoned = if may_abandon { self.obstacle_before_save(Occasion::Event)? } else { None };
-        // Abandoned work takes its timers with it.
-        let with_timers;
-        let request = if may_abandon {
-            with_timers = Request {
-                accepted: [&request.accepted[..], &[Harm::LostTimers]].concat(),
-                ..request.clone()
-            };
-            &with_timers
-        } else {
-            request
-        };
-        let must_drain = !may_abandon
-            && self.guest.can_migrate()
-            && plugin.can_migrate()
-            && self.versions.rejected != Some(plugin.digest);
-        if must_drain && let Some(obstacle) = self.obstacle_before_save(occasion)? {
-            return Ok(Some(obstacle));
+    fn attempt_swap(&mut self, now_ns: u64, occasion: Occasion) -> Result<Option<Obstacle>, Trap> {
+        let request = self.pending_since(now_ns).request.clone().expect("it is the goal");
+        if self.swap_by_replay(now_ns, &request)? {
+            return Ok(None);
         }
-        let mut readiness = self.readiness(plugin)?;
-        if may_abandon && matches!(readiness, Readiness::Busy) && self.abandon_handlers() {
-            readiness = self.readiness(plugin)?;
+        let mut outcome = self.readiness_or_obstacle(&request.plugin, occasion)?;
+        let is_last = occasion == Occasion::Deadline;
+        if (is_last || outcome.is_ok()) && self.has_half_update()? {
+            outcome = Err(Obstacle::HalfUpdate);
         }
-        match &readiness {
-            Readiness::Busy => return Ok(Some(self.calls_obstacle().unwrap_or(Obstacle::Busy))),
-            Readiness::With(saved) if must_drain => {
-                if let Some(obstacle) = self.obstacle_after_save(plugin, saved)? {
-                    return Ok(Some(obstacle));
+        let installed = match outcome {
+            Ok(readiness) => self.install_request(&request, readiness, None, Vec::new())?,
+            Err(obstacle) if is_last || matches!(obstacle, Obstacle::HalfUpdate) => {
+                match self.force_or_refuse(&request, &obstacle)? {
+                    Some(installed) => installed,
+                    None => return Ok(Some(obstacle)),
                 }
             }
-            _ => {}
+            // A plugin that cannot save has nothing to wait for.
+            Err(obstacle) if request.otherwise == Otherwise::StartCold && occasion > Occasion::Event => {
+                match self.save()? {
+                    never @ Readiness::Never(_) => self.install_request(&request, never, None, Vec::new())?,
+                    _ => return Ok(Some(obstacle)),
+                }
+            }
+            Err(obstacle) => return Ok(Some(obstacle)),
+        };
+        self.end_request(now_ns, &request, installed).map(|()| None)
+    }
+
+    /// Decides about work that has not ended in time. Returns `None` if the swap is refused for now, and stays pending.
+    fn force_or_refuse(
+        &mut self,
+        request: &Request,
+        obstacle: &Obstacle,
+    ) -> Result<Option<Result<Installation, Refusal>>, Trap> {
+        self.core().send_withheld();
+        let cause = self.explain(obstacle)?;
+        let may_abandon = request.options.is_forced || self.prefers_cure_to(obstacle);
+        let mut readiness = self.readiness(&request.plugin)?;
+        let mut omitted = Vec::new();
+        // Leaving out the unanswered handlers also removes their locks and their partial updates from the state.
+        if (request.options.is_forced || matches!(readiness, Readiness::Busy))
+            && let Some((saved, requests)) = self.state_without_handlers()
+        {
+            (readiness, omitted) = (Readiness::With(saved), requests);
         }
+        let is_retried = !request.options.is_single_attempt && !matches!(obstacle, Obstacle::HalfUpdate);
+        let may_end = is_retried && !matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _));
+        let sequel = if may_end { ". The node swaps when that has ended" } else { "" };
+        let reason = format!("the running plugin {cause}{}{sequel}", obstacle.remedy());
+        let refusal = match readiness {
+            Readiness::Busy => Refusal::failure(reason),
+            // One refusal names everything that force would accept, and it advises force only if that would work.
+            Readiness::With(saved) if !may_abandon => {
+                match self.hand_over(&request.plugin, Some(Arc::new(saved)), Direction::Check, &[]) {
+                    Err(Refusal { reason, .. }) if request.otherwise == Otherwise::StartCold => {
+                        return self
+                            .install_request(request, Readiness::Never(reason), None, omitted)
+                            .map(Some);
+                    }
+                    Err(failure @ Refusal { harm: None, .. }) => return Ok(Some(Err(failure))),
+                    Err(loss) => Refusal { reason: format!("{reason}. Also, {}", loss.reason), ..loss },
+                    Ok(_) => Refusal { reason, harm: Some(Harm::AbandonedWork) },
+                }
+            }
+            readiness => return self.install_request(request, readiness, Some(cause), omitted).map(Some),
+        };
+        if !is_retried {
+            return Ok(Some(Err(refusal)));
+        }
+        self.refuse_request(request, refusal);
+        Ok(None)
+    }
+
+    /// Installs the requested version. `cause` describes an obstacle that is overruled; the `requests` and those of all handlers then fail.
+    fn install_request(
+        &mut self,
+        request: &Request,
+        readiness: Readiness,
+        cause: Option<String>,
+        mut requests: Vec<u64>,
+    ) -> Result<Result<Installation, Refusal>, Trap> {
+        let cause = cause
+            .or_else(|| (!self.crashed_tasks().is_empty()).then(|| "had a task that crashed".to_owned()));
+        let work = if cause.is_some() { self.work()? } else { Vec::new() };
         let before = self.core().outbox.mark();
         let installed = self.upgrade(request, readiness);
         self.hold_since(before);
-        let waited_ns = now_ns.saturating_sub(self.pending_since(now_ns).began_ns);
+        Ok(installed.map(|mut installation| {
+            let Some(cause) = cause else { return installation };
+            requests.extend(work.iter().filter_map(|work| work.request));
+            for open in requests.into_iter().filter(|_| !request.options.is_check) {
+                self.core().fail_request(open, ErrorCode::CRASH, "a swap abandoned this request");
+            }
+            let names = summarize(work.iter().filter(|work| !work.is_from_start).map(|work| &*work.name));
+            let how = if request.options.is_forced { "it was forced, and" } else { "it" };
+            let text = format!(
+                "{how} abandoned {}, when the old plugin {cause}",
+                names.as_deref().unwrap_or("unfinished work")
+            );
+            installation.warning =
+                Some(installation.warning.into_iter().fold(text, |text, more| format!("{text}; {more}")));
+            installation
+        }))
+    }
+
+    /// Reports the outcome of a request, and serves again.
+    pub(super) fn end_request(
+        &mut self,
+        now_ns: u64,
+        request: &Request,
+        installed: Result<Installation, Refusal>,
+    ) -> Result<(), Trap> {
+        let pending = self.pending_since(now_ns);
+        let (waited_ns, inherited) =
+            (now_ns.saturating_sub(pending.began_ns), std::mem::take(&mut pending.inherited));
+        (pending.request, pending.finding) = (None, None);
         match installed {
-            Ok(Installation { state, warning }) if request.options.is_check => {
-                let doubt = warning.map(|warning| format!("; but {warning}")).unwrap_or_default();
+            Ok(Installation { state, warning, remark }) if request.options.is_check => {
+                let doubt = warning.or(remark).map(|warning| format!("; but {warning}")).unwrap_or_default();
                 let text = format!("it can be swapped {}{doubt}", Swapped { waited_ns, held: 0, state });
                 self.versions.report(SwapEvent::Checked { outcome: Ok(text) });
             }
-            Ok(mut installation) => {
-                let abandoned =
-                    abandoned.map(|obstacle| format!("it was forced while the old plugin {obstacle}"));
-                installation.warning = abandoned
-                    .into_iter()
-                    .chain(installation.warning)
-                    .reduce(|one, other| format!("{one}; {other}"));
-                self.report_swap(installation, waited_ns);
-            }
-            Err(Refusal { harm: Some(Harm::LostTimers), .. }) => {
-                self.findings().drops_timers = true;
-                self.wait_only_for_timers();
-                return Ok(Some(Obstacle::Timers));
-            }
+            Ok(installation) => self.report_swap(installation, waited_ns),
             Err(refusal) => self.refuse_request(request, refusal),
         }
-        self.pending_since(now_ns).request = None;
-        self.end_hold(Drain::retrying(now_ns)).map(|()| None)
+        self.pass_on(inherited).into_iter().try_for_each(|event| self.run(event))?;
+        self.end_hold(now_ns)
     }
 
     fn refuse_request(&mut self, request: &Request, Refusal { mut reason, harm }: Refusal) {
@@ -137,42 +296,5 @@ impl<E: Environment> Node<E> {
         } else {
             refuse_swap(self, reason);
         }
-    }
-
-    /// Fires the timers that are due, and delivers the requests of peers.
-    fn end_window(&mut self, now_ns: u64) -> Result<(), Trap> {
-        if matches!(self.phase, Phase::Running) {
-            self.fire_alarms(now_ns, true)?;
-        }
-        let Some(pending) = &mut self.versions.pending else { return Ok(()) };
-        let released = pending.held.extract(|message| !is_client(&message.src));
-        let mut messages = released.iter();
-        while let Some(Waiting { src, body, arrived_ns }) = messages.next() {
-            let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
-            if let Err(trap) = self.dispatch(src, body, fields, *arrived_ns) {
-                self.fail_queued(messages, &trap.reason);
-                return Err(trap);
-            }
-        }
-        Ok(())
-    }
-
-    /// Delivers the requests that have waited. If a swap or a rollback remains, it continues with `next`.
-    pub(super) fn end_hold(&mut self, next: Drain) -> Result<(), Trap> {
-        let Some(pending) = &mut self.versions.pending else { return Ok(()) };
-        let held = std::mem::take(&mut pending.held);
-        pending.drain = next;
-        if pending.request.is_none() && pending.rollback.is_none() {
-            self.versions.pending = None;
-        }
-        self.deliver(&held)?;
-        self.note_event_for_swap();
-        Ok(())
-    }
-
-    pub(super) fn note_event_for_swap(&mut self) {
-        let Some(pending) = &mut self.versions.pending else { return };
-        let can_retry = pending.request.is_some() || pending.rollback.as_ref().is_some_and(|it| it.can_retry);
-        pending.drain.note_event(can_retry && !self.guest.host().core.calls.has_calls());
     }
 }

@@ -28,6 +28,8 @@ pub(super) struct Loss {
     pub is_rounding: bool,
     /// Whether the value is gone, or has become empty or zero.
     pub is_erasure: bool,
+    /// Whether its key or its element is gone.
+    pub is_dropped: bool,
     /// Whether a number has become `null`, or a flag has become false.
     pub clears_mark: bool,
     /// Whether the value in the first state is empty, zero or false.
@@ -58,7 +60,7 @@ pub(super) fn losses(before: &[u8], after: &[u8], uses_shapes: bool) -> Option<V
 }
 
 /// One level of a JSON value. Members stay text until they are needed.
-enum Json<'a> {
+pub(super) enum Json<'a> {
     Empty,
     Scalar(&'a str),
     Array(Vec<&'a str>),
@@ -66,7 +68,7 @@ enum Json<'a> {
 }
 
 impl<'a> Json<'a> {
-    fn parse(text: &'a str, depth: usize) -> Json<'a> {
+    pub fn parse(text: &'a str, depth: usize) -> Json<'a> {
         let parsed = match text.as_bytes().first() {
             _ if depth > MAX_DEPTH => None,
             Some(b'n') => Some(Json::Empty),
@@ -219,6 +221,7 @@ impl<'a> Comparison<'a> {
             path: path.to_owned(),
             description: format!("changes from {} to {}", quote(before), quote(after)),
             is_rounding,
+            is_dropped: false,
             is_erasure: is_blank(after, depth) && !is_blank(before, depth),
             clears_mark: after == "null" && before.parse::<f64>().is_ok()
                 || (before, after) == ("true", "false"),
@@ -315,7 +318,15 @@ fn is_blank(text: &str, depth: usize) -> bool {
 fn dropped(path: String, value: &str) -> Loss {
     let description = format!("is dropped (it holds {})", quote(value));
     let was_blank = value == "false" || is_blank(value, 0);
-    Loss { path, description, is_rounding: false, is_erasure: true, clears_mark: false, was_blank }
+    Loss {
+        path,
+        description,
+        is_rounding: false,
+        is_erasure: true,
+        is_dropped: true,
+        clears_mark: false,
+        was_blank,
+    }
 }
 
 #[cfg(test)]

@@ -1,87 +1,153 @@
-//! Decides which inputs wait while a swap or a rollback waits for the guest to become idle.
+//! The schedule on which a node holds requests, so that its work can end.
 //!
-//! Clients wait until the end. Peers and timers wait only for a window, which doubles each time: two nodes that swap together
-//! need each other's replies, but a node that always serves its peers may never be idle. If the guest stays busy, the node serves
-//! again, and retries at idle moments.
+//! Clients wait for a whole hold. Peers wait only for a window of it, because neighbours that swap together need each other's replies.
+//! The windows differ between nodes, so that one of them wins. Between holds the node serves, and swaps if it happens to be idle.
 
-const NANOS_PER_MILLI: u64 = 1_000_000;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
 
-/// How long clients wait at most. It is less than their timeout of 5 s, so that their requests can still be served.
-pub(super) const PATIENCE_NS: u64 = 4000 * NANOS_PER_MILLI;
+const MS: u64 = 1_000_000;
 
-const FIRST_WINDOW_NS: u64 = 50 * NANOS_PER_MILLI;
+/// The time after which the operator gets an outcome. It is less than a client's timeout of 5 s.
+pub(super) const PATIENCE_NS: u64 = 4000 * MS;
 
-/// The least time between two retries, each of which calls `save`.
-const RETRY_INTERVAL_NS: u64 = 100 * NANOS_PER_MILLI;
+/// A hold outlasts the second after which a reply counts as lost.
+const HOLD_NS: u64 = 1200 * MS;
 
-pub(super) enum Drain {
-    /// Requests wait.
-    Holding { deadline_ns: u64, window_ns: u64, window_end_ns: u64 },
-    /// The node serves as usual. A retry is due if an event has left it without open calls.
-    Retrying { not_before_ns: u64, is_due: bool },
-}
+/// Peers usually give up a call after a second.
+const MAX_WINDOW_NS: u64 = 700 * MS;
 
-/// The occasion of an attempt to swap.
-#[derive(Clone, Copy, PartialEq, Eq)]
+const MAX_PAUSE_NS: u64 = 60_000 * MS;
+
+/// The occasion of an attempt to swap. Each includes the earlier ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Occasion {
     Event,
     EndOfWindow,
+    EndOfHold,
     Deadline,
 }
 
+#[derive(Clone)]
+pub(super) struct Drain {
+    began_ns: u64,
+    deadline_ns: Option<u64>,
+    hold: Option<Hold>,
+    /// The number of holds that have run to their end.
+    pub holds: u32,
+    next_hold_ns: u64,
+    /// Between holds: the time of the next attempt, and whether each event before it causes one too.
+    poll_ns: u64,
+    is_watching: bool,
+    /// The number of open requests after the first window, and whether some but not all of them ended in the last hold.
+    requests: usize,
+    has_slow_handlers: bool,
+    random: ChaCha8Rng,
+}
+
+#[derive(Clone)]
+struct Hold {
+    end_ns: u64,
+    window: std::ops::Range<u64>,
+    windows: u32,
+}
+
 impl Drain {
-    pub fn holding(now_ns: u64) -> Drain {
-        Drain::Holding {
-            deadline_ns: now_ns.saturating_add(PATIENCE_NS),
-            window_ns: FIRST_WINDOW_NS,
-            window_end_ns: now_ns.saturating_add(FIRST_WINDOW_NS),
+    pub fn new(now_ns: u64, node: &str) -> Drain {
+        Drain::with_random(now_ns, ChaCha8Rng::from_seed(blake3::hash(node.as_bytes()).into()))
+    }
+
+    fn with_random(now_ns: u64, random: ChaCha8Rng) -> Drain {
+        let hold = Hold { end_ns: now_ns + HOLD_NS, window: now_ns..now_ns + 50 * MS, windows: 0 };
+        Drain {
+            began_ns: now_ns,
+            deadline_ns: Some(now_ns + PATIENCE_NS),
+            hold: Some(hold),
+            holds: 0,
+            next_hold_ns: 0,
+            poll_ns: 0,
+            is_watching: false,
+            requests: 0,
+            has_slow_handlers: false,
+            random,
         }
     }
 
-    pub fn retrying(now_ns: u64) -> Drain {
-        Drain::Retrying { not_before_ns: now_ns.saturating_add(RETRY_INTERVAL_NS), is_due: false }
+    /// A new schedule, in which the requests that are waiting already wait no longer than before.
+    pub fn restarted(&self, now_ns: u64) -> Drain {
+        let drain = Drain::with_random(now_ns, self.random.clone());
+        Drain { hold: self.hold.clone().or(drain.hold), ..drain }
     }
 
     pub fn is_holding(&self) -> bool {
-        matches!(self, Drain::Holding { .. })
+        self.hold.is_some()
     }
 
-    /// Ends the wait at `at_ns`. If the deadline comes before that, waiting is in vain, and ends now.
-    pub fn wait_only_until(&mut self, now_ns: u64, at_ns: u64) {
-        if let Drain::Holding { deadline_ns, .. } = self {
-            *deadline_ns = if at_ns <= *deadline_ns { at_ns } else { now_ns };
-        }
+    /// Brings the deadline forward, unless it has passed. Returns whether it has not.
+    pub fn give_up_at(&mut self, at_ns: u64) -> bool {
+        self.deadline_ns = self.deadline_ns.map(|deadline_ns| deadline_ns.min(at_ns));
+        self.deadline_ns.is_some()
     }
 
-    /// Notes that an event has been handled.
-    pub fn note_event(&mut self, is_idle: bool) {
-        if let Drain::Retrying { is_due, .. } = self {
-            *is_due = is_idle;
-        }
+    pub fn next_alarm_ns(&self) -> u64 {
+        let next_ns = self.hold.as_ref().map_or(self.poll_ns, |hold| hold.window.end.min(hold.end_ns));
+        next_ns.min(self.deadline_ns.unwrap_or(u64::MAX))
     }
 
-    pub fn next_alarm_ns(&self) -> Option<u64> {
-        match *self {
-            Drain::Holding { deadline_ns, window_end_ns, .. } => Some(deadline_ns.min(window_end_ns)),
-            Drain::Retrying { not_before_ns, is_due } => is_due.then_some(not_before_ns),
-        }
-    }
-
-    /// Whether to make an attempt now. This starts the next window or the next interval, if one has ended.
     pub fn take_occasion(&mut self, now_ns: u64) -> Option<Occasion> {
-        match self {
-            Drain::Holding { deadline_ns, .. } if now_ns >= *deadline_ns => Some(Occasion::Deadline),
-            Drain::Holding { window_ns, window_end_ns, .. } if now_ns >= *window_end_ns => {
-                *window_ns *= 2;
-                *window_end_ns = now_ns.saturating_add(*window_ns);
-                Some(Occasion::EndOfWindow)
-            }
-            Drain::Holding { .. } => Some(Occasion::Event),
-            Drain::Retrying { not_before_ns, is_due: true } if now_ns >= *not_before_ns => {
-                *self = Drain::retrying(now_ns);
-                Some(Occasion::Event)
-            }
-            Drain::Retrying { .. } => None,
+        if self.deadline_ns.take_if(|deadline_ns| now_ns >= *deadline_ns).is_some() {
+            return Some(Occasion::Deadline);
         }
+        match &self.hold {
+            Some(hold) if now_ns >= hold.end_ns => Some(Occasion::EndOfHold),
+            Some(hold) if now_ns >= hold.window.end => Some(Occasion::EndOfWindow),
+            hold => (hold.is_some() || self.is_watching || now_ns >= self.poll_ns).then_some(Occasion::Event),
+        }
+    }
+
+    /// Starts a window that outlasts a round trip. Those of the first hold are as short as possible, so that they cause no election.
+    pub fn begin_window(&mut self, now_ns: u64, round_trip_ns: u64, requests: usize) {
+        let shortest_ns = (round_trip_ns * 5 / 4)
+            .clamp(if self.holds == 0 { 80 * MS } else { 250 * MS }, MAX_WINDOW_NS / 2);
+        let length_ns = self.random.random_range(shortest_ns..=MAX_WINDOW_NS.min(shortest_ns * 5 / 2));
+        let Some(hold) = &mut self.hold else { return };
+        if hold.windows == 0 {
+            self.requests = requests;
+        }
+        (hold.window, hold.windows) = (now_ns..now_ns + length_ns, hold.windows + 1);
+    }
+
+    /// Whether the calls have turned over: even the oldest was opened in the window that is ending.
+    pub fn is_turnover(&self, opened_ns: u64) -> bool {
+        self.hold.as_ref().is_some_and(|hold| hold.windows > 0 && opened_ns > hold.window.start)
+    }
+
+    /// Ends the hold. The pauses grow, unless a hold was given up early and so cost little.
+    pub fn pause(&mut self, now_ns: u64, requests: usize) {
+        let Some(hold) = self.hold.take() else { return };
+        let is_complete = now_ns >= hold.end_ns;
+        self.holds += u32::from(is_complete);
+        self.has_slow_handlers = is_complete && (1..self.requests).contains(&requests);
+        let longest_ns = (300 * MS) << self.holds.saturating_sub(2).clamp(u32::from(!is_complete), 8);
+        self.next_hold_ns = now_ns + self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_PAUSE_NS);
+        self.poll_later(now_ns, false);
+    }
+
+    /// Starts another hold, if one is due. Handlers that outlast a hold would never all end under load, so they finally get a long one.
+    pub fn begin_hold(&mut self, now_ns: u64, may_be_long: bool) -> bool {
+        if now_ns < self.next_hold_ns {
+            return false;
+        }
+        let is_long = may_be_long && self.has_slow_handlers && self.holds >= 2;
+        let end_ns = now_ns + if is_long { PATIENCE_NS } else { HOLD_NS };
+        self.deadline_ns = self.deadline_ns.map(|it| if is_long { end_ns } else { it });
+        self.hold = Some(Hold { end_ns, window: now_ns..now_ns, windows: 0 });
+        true
+    }
+
+    /// `is_watching` means that the obstacle is cheap to check.
+    pub fn poll_later(&mut self, now_ns: u64, is_watching: bool) {
+        let interval_ns = (now_ns.saturating_sub(self.began_ns) / 40).clamp(100 * MS, 1000 * MS);
+        (self.poll_ns, self.is_watching) = (now_ns + interval_ns, is_watching);
     }
 }

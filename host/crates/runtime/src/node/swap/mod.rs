@@ -1,44 +1,59 @@
 //! Hot swap: replaces the guest of a running node (`migrate` in `wit/node.wit`). The node keeps its name, requests, calls and timers.
 //!
-//! Requests wait until the guest is idle (`drain`, `attempt`) and has saved its state (`saving`). A new instance loads it (`handover`),
-//! and the host checks that all of it arrived (`verification`) and that no other work is lost (`unfinished`, `probes`). Otherwise the old guest keeps
-//! running. The new version is then on probation: the node records its events (`recording`, `standby`), so that it can rebuild the instance after a
-//! crash (`recovery`, `omission`) and return the current state to the old version (`rollback`).
+//! | step | files |
+//! |---|---|
+//! | wait until no work would be lost | `attempt`, `drain`, `obstacle` |
+//! | find such work, by comparing copies that run ahead | `lost_work`, `forecast`, `traffic`, `copies` |
+//! | save, start the new instance, and verify its state | `saving`, `handover`, `startup`, `verification`, `start_checks`, `comparison` |
+//! | record the probation | `recording`, `standby` |
+//! | recover from a crash | `recovery`, `crashed`, `omission`, `rollback` |
 
 mod attempt;
 mod comparison;
 mod compat;
+mod copies;
+mod crashed;
 mod drain;
+mod forecast;
 mod handover;
+mod lost_work;
+mod obstacle;
 mod omission;
 mod outcome;
-mod probes;
 mod recording;
 mod recovery;
 mod rollback;
 mod saving;
 mod standby;
-mod unfinished;
+mod start_checks;
+mod startup;
+mod traffic;
 mod verification;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+pub(super) use self::compat::Backoffs;
+use self::compat::OldWait;
+pub use self::compat::SwapModel;
+use self::crashed::CrashedTask;
 use self::drain::Drain;
+use self::forecast::Changes;
 use self::handover::{Baseline, Direction, Harm, Installation, Refusal};
+use self::lost_work::Finding;
 pub use self::outcome::{Handover, Otherwise, SwapEvent, SwapOptions, Swapped};
 use self::recording::Recording;
 use self::rollback::{Probation, Rollback};
 use self::saving::Readiness;
-pub use self::saving::{Protection, Subprocess, SwapModel};
+pub use self::saving::{Protection, Subprocess};
 pub(super) use self::standby::Standby;
-use self::unfinished::Findings;
-use glomers_protocol::{Body, Envelope};
+use self::startup::{InitCalls, Step};
+use glomers_protocol::{Body, Envelope, is_client};
 
 use super::environment::Environment;
-use super::inbox::Inbox;
+use super::inbox::{Inbox, Waiting};
 use super::{Node, Phase};
-use crate::guest::{Level, Plugin, Trap};
+use crate::guest::{Level, Plugin, Trap, TrapCause};
 
 /// The number of events that are kept for a driver that does not take them.
 const MAX_EVENTS: usize = 64;
@@ -60,7 +75,7 @@ pub(super) struct Versions {
     /// The outcome of the last swap, until the driver takes it.
     outcome: Option<Result<Swapped, String>>,
     events: VecDeque<SwapEvent>,
-    is_crash_planted: bool,
+    init_calls: InitCalls,
 }
 
 /// A swap or a rollback that waits for the guest.
@@ -72,14 +87,13 @@ pub(super) struct Pending {
     /// The requests that arrived meanwhile.
     pub held: Inbox,
     drain: Drain,
-    findings: Findings,
-}
-
-impl Pending {
-    /// Whether requests wait.
-    pub fn is_holding(&self) -> bool {
-        self.drain.is_holding()
-    }
+    /// The work that the last comparison found.
+    finding: Option<Finding>,
+    /// What the running copy of that comparison changed in its state.
+    changes: Changes,
+    /// The crashed tasks of a version that has just been replaced.
+    inherited: Vec<CrashedTask>,
+    old: Option<OldWait>,
 }
 
 #[derive(Clone)]
@@ -89,6 +103,8 @@ struct Request {
     options: SwapOptions,
     /// The harms that the operator has accepted.
     accepted: Vec<Harm>,
+    /// Whether the recording of a degraded node has been tried in this version.
+    was_replayed: bool,
 }
 
 impl Versions {
@@ -98,15 +114,20 @@ impl Versions {
             protection,
             running: plugin.clone(),
             pending: None,
-            recording: matches!(protection, Protection::Replay).then(|| Box::new(Recording::new(None))),
+            recording: matches!(protection, Protection::Replay)
+                .then(|| Box::new(Recording::new(None, vec![Step::Init]))),
             baseline: None,
             probation: None,
             rejected: None,
             named_harms: None,
             outcome: None,
             events: VecDeque::new(),
-            is_crash_planted: false,
+            init_calls: InitCalls::default(),
         }
+    }
+
+    fn rollback(&self) -> Option<&Rollback> {
+        self.pending.as_ref()?.rollback.as_ref()
     }
 
     fn report(&mut self, event: SwapEvent) {
@@ -135,14 +156,19 @@ pub fn rejected_version<E: Environment>(node: &Node<E>) -> Option<blake3::Hash> 
     node.versions.rejected
 }
 
-/// Makes the next event during a probation crash at its end, so that a test can roll any plugin back at any event.
-pub fn crash_next_event<E: Environment>(node: &mut Node<E>) {
-    node.versions.is_crash_planted = true;
+/// How often the running version has crashed without being replaced.
+pub fn crash_count<E: Environment>(node: &Node<E>) -> usize {
+    node.versions.rollback().map_or(0, |rollback| rollback.crashes)
+}
+
+/// The first of those crashes, and the limit that caused it.
+pub fn first_crash<E: Environment>(node: &Node<E>) -> Option<(&Trap, Option<TrapCause>)> {
+    node.versions.rollback().map(|rollback| (&rollback.trap, rollback.cause))
 }
 
 /// Why the node is degraded: its version has crashed during its probation, and it has not rolled back.
 pub fn degradation<E: Environment>(node: &Node<E>) -> Option<&str> {
-    node.versions.pending.as_ref()?.rollback.as_ref()?.degradation.as_deref()
+    node.versions.rollback()?.degradation.as_deref()
 }
 
 /// Whether the running version is on probation.
@@ -176,16 +202,9 @@ pub fn swap_with<E: Environment>(
         node.versions.named_harms.take().filter(|(hash, _)| options.is_forced && *hash == plugin.digest);
     let accepted = named.map(|(_, harms)| harms).unwrap_or_default();
     let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
-    let model = node.versions.model;
-    let pending = node.pending_since(now_ns);
-    pending.request = Some(Request { plugin: plugin.clone(), otherwise, options, accepted });
-    pending.findings = Findings::default();
-    // Requests that are waiting already keep their deadline.
-    if !pending.is_holding() {
-        (pending.began_ns, pending.drain) = (now_ns, Drain::holding(now_ns));
-    } else if model != SwapModel::Draining && pending.rollback.is_none() {
-        pending.began_ns = now_ns;
-    }
+    node.pending_since(now_ns).request =
+        Some(Request { plugin: plugin.clone(), otherwise, options, accepted, was_replayed: false });
+    node.begin_swap(now_ns);
     node.continue_swap(now_ns)
 }
 
@@ -215,50 +234,37 @@ impl<E: Environment> Node<E> {
                 rollback: None,
                 began_ns,
                 held: Inbox::default(),
-                drain: Drain::holding(began_ns),
-                findings: Findings::default(),
+                drain: Drain::new(began_ns, &self.guest.host().core.id),
+                finding: None,
+                changes: Changes::new(),
+                inherited: Vec::new(),
+                old: OldWait::of(self.versions.model, began_ns),
             })
         })
     }
 
-    /// When a swap that waits has something to do.
-    pub(super) fn swap_deadline_ns(&self) -> Option<u64> {
-        let pending = self.versions.pending.as_ref()?;
-        match self.versions.model {
-            SwapModel::Draining => pending.drain.next_alarm_ns(),
-            _ => Some(pending.began_ns.saturating_add(compat::PATIENCE_NS)),
-        }
-    }
-
-    /// Whether timers wait for the end of a window, so that they start no new calls while the open ones end.
-    #[inline]
-    pub(super) fn defers_timers(&mut self) -> bool {
-        self.versions.pending.as_ref().is_some_and(|pending| pending.is_holding())
-            && self.versions.model == SwapModel::Draining
-            && self.guest.host().core.calls.has_calls()
-    }
-
-    /// Keeps a message until the swap is over, if there is one and the message wants an answer.
+    /// Keeps a message until the swap is over, if there is one and the message wants an answer. A silent node drops a peer's message.
     pub(super) fn hold_back(&mut self, message: &Envelope<'_>, fields: &Body<'_>) -> bool {
         let Some(pending) = &mut self.versions.pending else { return false };
         let now_ns = self.guest.host().core.now_ns;
+        if fields.in_reply_to.is_none() && self.guest.host().core.gate.silenced.contains(&*message.src) {
+            return true;
+        }
         let is_request = fields.msg_id.is_some() && fields.in_reply_to.is_none();
         is_request && pending.is_holding() && pending.held.keep(&message.src, message.body, now_ns)
     }
 
-    /// Carries out the swap or rollback that waits, if the guest is ready, or gives it up, if it is too late. Then the queued
-    /// messages are delivered to the guest that is running.
-    #[inline]
-    pub(super) fn continue_swap(&mut self, now_ns: u64) -> Result<(), Trap> {
-        if self.versions.pending.is_none() {
-            return Ok(());
-        }
-        if self.versions.model == SwapModel::Draining {
-            self.note_event_for_swap();
-            while self.attempt(now_ns)? {}
-            self.restart_recording()?;
-        } else {
-            while self.advance_old_swap(now_ns)? {}
+    /// Delivers the requests of peers that have waited.
+    fn release_peers(&mut self) -> Result<(), Trap> {
+        let Some(pending) = &mut self.versions.pending else { return Ok(()) };
+        let released = pending.held.extract(|message| !is_client(&message.src));
+        let mut messages = released.iter();
+        while let Some(Waiting { src, body, arrived_ns }) = messages.next() {
+            let fields = Body::scan(body).map_err(|error| Trap::new(format!("malformed body: {error}")))?;
+            if let Err(trap) = self.dispatch(src, body, fields, *arrived_ns) {
+                self.fail_queued(messages, &trap.reason);
+                return Err(trap);
+            }
         }
         Ok(())
     }
@@ -288,7 +294,7 @@ impl<E: Environment> Node<E> {
                 failure("this file crashed and was rolled back; fix the plugin and build it again")
             }
             Readiness::Without if request.options.is_check => {
-                Ok(Installation { state: Handover::Nothing, warning: None })
+                Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
             }
             Readiness::Without => self.hand_over(plugin, None, Direction::Forward, &[]),
             Readiness::Never(reason) if otherwise == Otherwise::Refuse => {
@@ -299,7 +305,7 @@ impl<E: Environment> Node<E> {
                 let direction = if request.options.is_check { Direction::Check } else { Direction::Forward };
                 match self.hand_over(plugin, Some(Arc::new(saved)), direction, &request.accepted) {
                     Err(Refusal { reason, harm })
-                        if otherwise == Otherwise::StartCold && harm != Some(Harm::LostTimers) =>
+                        if otherwise == Otherwise::StartCold && harm != Some(Harm::AbandonedWork) =>
                     {
                         self.start_cold(plugin, &reason)
                     }
@@ -319,14 +325,14 @@ impl<E: Environment> Node<E> {
         self.hand_over(plugin, None, Direction::Forward, &[])
     }
 
-    fn report_swap(&mut self, Installation { state, warning }: Installation, waited_ns: u64) {
+    fn report_swap(&mut self, Installation { state, warning, remark }: Installation, waited_ns: u64) {
         let held = self.versions.pending.as_ref().map_or(0, |pending| pending.held.len());
         let swapped = Swapped { waited_ns, held, state };
-        match &warning {
-            None => self.log(Level::Info, &format!("swapped the plugin {swapped}")),
-            Some(warning) => self.log(Level::Warn, &format!("swapped the plugin {swapped}; but {warning}")),
-        }
-        self.versions.report(SwapEvent::Swapped { text: swapped.to_string(), warning });
+        let level = if warning.is_some() || remark.is_some() { Level::Warn } else { Level::Info };
+        let text = format!("{swapped}{}", remark.map(|it| format!("; {it}")).unwrap_or_default());
+        let doubt = warning.as_ref().map(|it| format!("; but {it}")).unwrap_or_default();
+        self.log(level, &format!("swapped the plugin {text}{doubt}"));
+        self.versions.report(SwapEvent::Swapped { text, warning });
         self.versions.outcome = Some(Ok(swapped));
     }
 }

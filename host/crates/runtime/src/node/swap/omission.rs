@@ -5,15 +5,15 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use glomers_protocol::ErrorCode;
-
 use super::super::Node;
 use super::super::calls::Wakeup;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::recorder::{Kind, Tape};
 use super::recording::Recording;
-use crate::guest::Level;
+use crate::guest::Saved;
+
+type Recorded = (Option<Box<Recording>>, Option<Box<Tape>>);
 
 /// Assigns the recorded events to handlers. A handler is named by the index of its message.
 struct Handlers<'a> {
@@ -110,11 +110,11 @@ impl<E: Environment> Node<E> {
         self.omit(omission)?.pop()
     }
 
-    /// Omits every handler that is waiting and has not replied, whatever its effects, and fails its request. This needs the
-    /// operator's consent. Returns whether it succeeded.
-    pub(super) fn abandon_handlers(&mut self) -> bool {
-        let open = self.core().calls.wakeups();
-        let Some(handlers) = self.handlers(0) else { return false };
+    /// Every handler that is waiting or has crashed, and has not replied, whatever its effects.
+    fn unanswered_handlers(&mut self) -> Option<Omission> {
+        let mut open = self.core().calls.wakeups();
+        open.extend(self.crashed_tasks().iter().filter_map(|task| task.event.wakeup()));
+        let handlers = self.handlers(0)?;
         let mut waiting: BTreeSet<_> =
             open.iter().filter_map(|it| handlers.of_wakeups.get(it).copied()).collect();
         waiting
@@ -122,32 +122,38 @@ impl<E: Environment> Node<E> {
         for (handler, _) in handlers.imports().filter(|(_, kind)| *kind == Kind::Reply) {
             waiting.remove(&handler);
         }
-        let omission = (!waiting.is_empty()).then(|| handlers.omission(&waiting));
-        let Some(messages) = omission.and_then(|omission| self.omit(omission)) else { return false };
-        for message in messages {
-            if let Event::Message { src, request: Some(request), body } = message {
-                let text = format!("abandoned the handler of {} from {src}", glomers_protocol::quote(&body));
-                self.log(Level::Warn, &text);
-                self.core().fail_request(request, ErrorCode::CRASH, "a forced swap abandoned this request");
-            }
-        }
-        true
+        (!waiting.is_empty()).then(|| handlers.omission(&waiting))
+    }
+
+    /// The state without those handlers, and their requests. Using it needs the operator's consent.
+    pub(super) fn state_without_handlers(&mut self) -> Option<(Saved, Vec<u64>)> {
+        let omission = self.unanswered_handlers()?;
+        let earlier = self.remove_events(&omission)?;
+        let replica = self.replica();
+        (self.versions.recording, self.guest.host().tape) = earlier;
+        let (saved, _) = self.state_of(replica.ok()?);
+        Some((saved?, omission.messages.iter().filter_map(Event::request).collect()))
     }
 
     /// Replaces the instance and the recording, or changes nothing. Returns the omitted messages.
     fn omit(&mut self, omission: Omission) -> Option<Vec<Event<'static>>> {
-        let (recording, tape) =
-            self.versions.recording.as_ref()?.without(self.guest.host().tape.as_ref()?, &omission.is_kept);
-        self.standby.replica.take_if(|replica| omission.is_kept[..replica.events].contains(&false));
-        let earlier = (
-            self.versions.recording.replace(Box::new(recording)),
-            self.guest.host().tape.replace(Box::new(tape)),
-        );
+        let earlier = self.remove_events(&omission)?;
         if self.replay().is_err() {
             (self.versions.recording, self.guest.host().tape) = earlier;
             return None;
         }
         omission.wakeups.into_iter().for_each(|wakeup| self.core().calls.forget(wakeup));
         Some(omission.messages)
+    }
+
+    /// Returns the recording and the tape as they were before.
+    fn remove_events(&mut self, omission: &Omission) -> Option<Recorded> {
+        let (recording, tape) =
+            self.versions.recording.as_ref()?.without(self.guest.host().tape.as_ref()?, &omission.is_kept);
+        self.standby.replica.take_if(|replica| omission.is_kept[..replica.events].contains(&false));
+        Some((
+            self.versions.recording.replace(Box::new(recording)),
+            self.guest.host().tape.replace(Box::new(tape)),
+        ))
     }
 }

@@ -19,8 +19,8 @@ pub enum Otherwise {
 /// What an operator asks of one swap.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SwapOptions {
-    /// Accept the loss, or abandon the work, for which this version was last refused. Any other harm still refuses the swap, so that the
-    /// operator sees it before accepting it.
+    /// Abandon the work that does not end in time, and accept the loss of state for which this version was last refused. Another loss
+    /// of state still refuses the swap, so that the operator sees it before accepting it.
     pub is_forced: bool,
     /// Only report whether the swap would succeed.
     pub is_check: bool,

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
-use super::super::recorder::Tape;
+use super::super::recorder::{Recorder, Tape};
 use super::super::{Node, Phase};
 use super::saving::Protection;
 use super::standby::{Replica, Standby};
-use crate::guest::{Level, Saved, Trap};
+use super::startup::Step;
+use crate::guest::{Guest, Level, Saved, Trap};
 
 /// A recording ends when it takes this much memory, not counting the state that it starts from.
 const MAX_BYTES: usize = 64 << 20;
@@ -19,9 +20,12 @@ const MAX_BYTES: usize = 64 << 20;
 const MAX_BYTES_WITH_INSPECTIONS: usize = 4 * MAX_BYTES;
 
 /// How an instance started, and its events since. The recorder's tape has the results of its imports.
+#[derive(Default)]
 pub(in crate::node) struct Recording {
     /// The state that it loaded, or `None` if it started with `init`.
     pub(super) start: Option<Arc<Saved>>,
+    /// The calls that started it.
+    pub(super) steps: Vec<Step>,
     pub(super) events: Vec<Event<'static>>,
     /// The position of each event's imports on the tape.
     pub(super) imports: Vec<Range<usize>>,
@@ -36,17 +40,24 @@ pub(in crate::node) struct Recording {
 }
 
 impl Recording {
-    pub(super) fn new(start: Option<Arc<Saved>>) -> Recording {
-        // Verification calls `save` directly after `load`.
-        let events = start.iter().map(|_| Event::Save).collect();
-        let imports = start.iter().map(|_| 0..0).collect();
-        Recording { start, events, imports, inputs: 0, input_bytes: 0, work_ns: 0, tape_bytes: 0 }
+    pub(super) fn new(start: Option<Arc<Saved>>, steps: Vec<Step>) -> Recording {
+        Recording { start, steps, ..Recording::default() }
+    }
+
+    /// The cost of a replay, in units after each of which a degraded node restarts its recording.
+    pub(super) fn size(&self) -> u64 {
+        (self.work_ns / 1_000_000_000).max(self.input_bytes as u64 / (2 << 20))
     }
 
     /// A copy of this recording and its tape, with only the events for which `is_kept` is true.
     pub(super) fn without(&self, tape: &Tape, is_kept: &[bool]) -> (Recording, Tape) {
-        let mut copy =
-            Recording { start: self.start.clone(), events: Vec::new(), imports: Vec::new(), ..*self };
+        let mut copy = Recording {
+            start: self.start.clone(),
+            steps: self.steps.clone(),
+            events: Vec::new(),
+            imports: Vec::new(),
+            ..*self
+        };
         let (mut omitted, mut shift) = (Vec::new(), 0);
         for ((event, imports), is_kept) in self.events.iter().zip(&self.imports).zip(is_kept) {
             if *is_kept {
@@ -68,11 +79,7 @@ impl<E: Environment> Node<E> {
     pub(in crate::node) fn run_recorded(&mut self, event: Event<'_>) -> Result<(), Trap> {
         let began_ns = self.versions.probation.is_some().then(|| self.environment().now_ns());
         let mark = self.core().begin_event();
-        let mut outcome = event.deliver(&mut self.guest);
-        if began_ns.is_some() && std::mem::take(&mut self.versions.is_crash_planted) {
-            outcome = Err(Trap::new("a test has planted a crash"));
-        }
-        if let Err(trap) = outcome {
+        if let Err(trap) = event.deliver(&mut self.guest) {
             return self.recover(mark, trap, event);
         }
         self.record(event);
@@ -100,10 +107,11 @@ impl<E: Environment> Node<E> {
         let all_bytes = tape.bytes + size_of_val(&recording.events[..]);
         let is_full = recording.input_bytes > MAX_BYTES || all_bytes > MAX_BYTES_WITH_INSPECTIONS;
         if is_full || is_input && self.is_probation_over() {
+            self.drop_recording(is_full);
             if self.versions.probation.take().is_some() {
                 self.log(Level::Debug, "the new plugin has passed its probation");
+                self.announce_probation();
             }
-            self.drop_recording(is_full);
         }
     }
 
@@ -131,14 +139,16 @@ impl<E: Environment> Node<E> {
 
     /// Replaces the instance with a new one that has repeated all recorded events.
     pub(super) fn replay(&mut self) -> Result<(), String> {
+        self.replica().map(|replica| self.guest.replace_instance(replica))
+    }
+
+    /// An instance that has repeated all recorded events. It has no host.
+    pub(super) fn replica(&mut self) -> Result<Guest<Recorder<E>>, String> {
         let recorded = self.versions.recording.as_ref().map_or(0, |recording| recording.events.len());
         let Replica { mut guest, position, .. } = self.replay_until(recorded)?;
-        if !guest.host().tape.as_ref().is_some_and(|tape| tape.ends_at(position)) {
-            guest.give_back(&mut self.guest);
-            return Err(replay_failure(DIVERGED));
-        }
-        self.guest = guest;
-        Ok(())
+        let is_complete = guest.host().tape.as_ref().is_some_and(|tape| tape.ends_at(position));
+        let replica = guest.lend_host(&mut self.guest);
+        if is_complete { Ok(replica) } else { Err(replay_failure(DIVERGED)) }
     }
 
     /// Repeats the events before the index `end`, in the standby or else in a new instance. The result has the guest's host.
@@ -153,7 +163,9 @@ impl<E: Environment> Node<E> {
             Some(replica) => (replica.guest.borrow_host(&mut self.guest), replica.events, Ok(())),
             None => match self.guest.successor(&self.versions.running) {
                 Ok(mut guest) => {
-                    let started = self.start_instance(&mut guest, recording.start.as_deref());
+                    let saved = recording.start.as_deref();
+                    let started =
+                        recording.steps.iter().try_for_each(|step| self.run_step(&mut guest, step, saved));
                     (guest, 0, started)
                 }
                 Err(trap) => {

@@ -1,115 +1,141 @@
 //! Keeps a node serving after a crash during probation.
 //!
 //! The node takes back the event that crashed, and rebuilds the instance from its recording. When that instance is idle, it hands its
-//! state to the previous version, which also gets the request that crashed. If that is not safe, the node is degraded: the rebuilt
-//! instance keeps serving, each request that crashes it fails, and a corrected file can take over its state.
+//! state to the previous version. If that is not safe, the node is degraded: it keeps its state, and serves until it gets a new file.
 
 use std::sync::Arc;
 
-use glomers_protocol::ErrorCode;
+use glomers_protocol::{ErrorCode, is_client};
 
 use super::super::Node;
-use super::super::calls::{CallKind, Wakeup};
+use super::super::core::Gate;
 use super::super::environment::Environment;
 use super::super::event::Event;
-use super::drain::{Drain, Occasion};
-use super::handover::Direction;
-use super::outcome::{Otherwise, SwapEvent};
+use super::Request;
+use super::comparison::losses;
+use super::copies::Instance;
+use super::crashed::Risk;
+use super::drain::Occasion;
+use super::handover::{Direction, Installation, migrated};
+use super::obstacle::{LostWork, Obstacle};
+use super::outcome::Otherwise;
 use super::saving::Readiness;
-use super::unfinished::{Findings, Obstacle};
-use crate::guest::{Level, Trap};
+use crate::guest::{Level, Plugin, Saved, Trap};
 
-/// The delay before a timer or an outcome that crashed is delivered again. It doubles with each crash, up to 64 times this.
-const BACKOFF_NS: u64 = 1_000_000_000;
+/// A rollback replays the recording in the previous version only if that takes less than this.
+const MAX_REPLAY_NS: u64 = 1_000_000_000;
 
-/// A degraded node restarts its recording whenever that has grown by this much work or memory.
-const RESTART_NS: u64 = 1_000_000_000;
-const RESTART_BYTES: u64 = 2 << 20;
+/// How long a rollback waits for other work after a task has crashed. That work may be waiting for the task.
+const CRASHED_PATIENCE_NS: u64 = 1_200_000_000;
+
+const UNFINISHED: &str =
+    "the task that crashed may hold unsent data, or have made a call that the old version would repeat";
 
 impl<E: Environment> Node<E> {
-    /// Swaps a degraded node's version for itself at an idle moment. Otherwise each further crash would replay more events, and the
-    /// one after the recording is full would end the node.
-    pub(super) fn restart_recording(&mut self) -> Result<(), Trap> {
-        let Some(recording) = &self.versions.recording else { return Ok(()) };
-        let size = (recording.work_ns / RESTART_NS).max(recording.input_bytes as u64 / RESTART_BYTES);
-        let is_idle = !self.core().calls.has_calls()
-            && self.versions.pending.as_ref().is_some_and(|pending| !pending.is_holding());
-        let Some(rollback) = self.rollback().filter(|it| is_idle && size > it.restart_size) else {
-            return Ok(());
-        };
-        rollback.restart_size = size;
-        let Readiness::With(saved) = self.save()? else { return Ok(()) };
-        let running = self.versions.running.clone();
-        if self.obstacle_after_save(&running, &saved)?.is_none()
-            && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, &[]).is_ok()
-        {
-            // The new recording does not start from a state of the previous version.
-            self.versions.baseline = None;
-            self.rollback().expect("it is in progress").restart_size = 0;
-        }
-        Ok(())
-    }
-
     /// Continues after `event` has crashed and was taken back. The rollback exists already.
     pub(super) fn contain(&mut self, now_ns: u64, event: Event<'static>) -> Result<(), Trap> {
-        let mut is_stuck = false;
-        match event.wakeup().and_then(|wakeup| self.omit_handler(wakeup)) {
-            Some(message) => self.defer(message),
-            None => {
-                is_stuck = self.redeliver_later(now_ns, event);
-                if self.replay().is_err() {
-                    // The state at the swap may still be current. Otherwise the node ends.
-                    let state = self.current_state()?.and_then(|state| state.ok_or("it is busy".to_owned()));
-                    let installed =
-                        self.install_previous(state).map_err(|reason| self.abandon_rollback(&reason))?;
-                    return self.finish(now_ns, installed);
-                }
-            }
+        let omitted = event.wakeup().and_then(|wakeup| self.omit_handler(wakeup));
+        if omitted.is_none()
+            && let Err(reason) = self.replay()
+        {
+            self.defer(event);
+            return self.roll_back_without_replay(now_ns, reason);
         }
+        let event = omitted.unwrap_or(event);
+        let task = event.wakeup().and_then(|_| self.stop_task(event.clone()));
+        let is_in_background = match (&task, &event) {
+            (Some(task), _) => !task.is_of_client || task.request.is_none(),
+            (None, Event::Message { src, .. }) => !is_client(src),
+            (None, _) => false,
+        };
+        // Only a harmless handler is known to leave nothing undone.
+        let may_leave_work =
+            task.as_ref().is_some_and(|task| task.request.is_none() || task.risk > Risk::None);
         let pending = self.pending_since(now_ns);
+        if pending.rollback.as_ref().is_some_and(|rollback| rollback.crashes == 1) {
+            pending.restart(now_ns);
+        }
         let rollback = pending.rollback.as_mut().expect("it is in progress");
         rollback.needs_replay = false;
-        let is_degraded = rollback.degradation.is_some();
-        if is_degraded && pending.request.is_some() {
-            self.settle_deferred(now_ns);
-            return Ok(());
+        rollback.background_crashes += usize::from(is_in_background);
+        rollback.deferred.extend((task.is_none() && event.is_input()).then_some(event));
+        rollback.tasks.extend(task);
+        if rollback.degradation.is_some() {
+            return self.limit_damage();
         }
-        if rollback.crashes == 1 || is_degraded {
-            (pending.drain, pending.findings) = (Drain::holding(now_ns), Findings::default());
+        if !rollback.tasks.is_empty() {
+            pending.drain.give_up_at(now_ns + CRASHED_PATIENCE_NS);
         }
-        // A degraded node has waited before, and a stuck one would wait in vain.
-        if is_degraded || is_stuck {
-            pending.drain.wait_only_until(now_ns, now_ns);
+        let is_short = self.versions.recording.as_ref().is_some_and(|it| it.work_ns < MAX_REPLAY_NS);
+        if let Some(previous) = self.previous_version().filter(|_| may_leave_work && is_short)
+            && let Some((replica, _)) = self.replay_in(&previous)?
+        {
+            let failed = self.continue_with(&previous, replica);
+            self.reject(failed.digest);
+            return self.finish_rollback(now_ns, None);
         }
         self.continue_swap(now_ns)
     }
 
-    fn defer(&mut self, event: Event<'static>) {
-        self.rollback().expect("it is in progress").deferred.extend(event.is_input().then_some(event));
-    }
-
-    /// The instance still waits for an event that crashed it. A reply becomes a timeout, as if the network had lost it. Returns true if
-    /// there is no such substitute, so that the same event has to come again.
-    fn redeliver_later(&mut self, now_ns: u64, event: Event<'static>) -> bool {
-        let later_ns = self.after_backoff_ns(now_ns);
-        let (call, kind, at_ns) = match event {
-            Event::Reply { call, outcome: Err(failure) } if failure.code == ErrorCode::TIMEOUT.0 => {
-                (call, CallKind::Message, later_ns)
-            }
-            Event::Reply { call, .. } => (call, CallKind::Message, now_ns),
-            Event::Synced(call) => (call, CallKind::Sync, later_ns),
-            other => {
-                self.defer(other);
-                return false;
+    /// Replays the recording in another version. If that does and saves the same, it is as if it had been running all along, so it
+    /// can finish the crashed tasks with their real outcomes. Returns it with the state that was compared.
+    fn replay_in(&mut self, plugin: &Plugin) -> Result<Option<(Instance<E>, Arc<Saved>)>, Trap> {
+        let running = std::mem::replace(&mut self.versions.running, plugin.clone());
+        let replica = self.replica();
+        self.versions.running = running;
+        let Ok((state, replica)) = replica.map(|replica| self.state_of(replica)) else { return Ok(None) };
+        let states = match (self.save()?, state) {
+            (Readiness::With(before), Some(after)) => Some((Arc::new(before), after)),
+            // A guest without `handover` does not save while a task waits.
+            _ => {
+                let start = self.versions.recording.as_ref().and_then(|recording| recording.start.clone());
+                start.and_then(|start| self.started_state(plugin, Some(&start)).map(|after| (start, after)))
             }
         };
-        self.core().calls.reopen(call, kind, at_ns);
-        at_ns > now_ns
+        let is_kept = |(before, after): &(Arc<Saved>, Saved)| {
+            **before == *after
+                || losses(&before.bytes, &after.bytes, true)
+                    .is_some_and(|lost| lost.iter().all(|it| it.was_blank && it.is_dropped))
+        };
+        Ok(states.filter(is_kept).map(|(saved, _)| (replica, saved)))
     }
 
-    fn after_backoff_ns(&mut self, now_ns: u64) -> u64 {
-        let crashes = self.rollback().map_or(1, |rollback| rollback.crashes);
-        now_ns.saturating_add(BACKOFF_NS << crashes.saturating_sub(1).min(6))
+    /// Returns the version that has crashed.
+    fn continue_with(&mut self, plugin: &Plugin, replica: Instance<E>) -> Plugin {
+        self.guest.replace_instance(replica);
+        self.core().send_withheld();
+        (self.core().gate, self.versions.baseline) = (Gate::default(), None);
+        std::mem::replace(&mut self.versions.running, plugin.clone())
+    }
+
+    /// Tries once to let a requested version finish the crashed tasks.
+    pub(super) fn swap_by_replay(&mut self, now_ns: u64, request: &Request) -> Result<bool, Trap> {
+        if request.was_replayed
+            || self.crashed_tasks().is_empty()
+            || request.plugin.digest == self.versions.running.digest
+        {
+            return Ok(false);
+        }
+        self.pending_since(now_ns).request = Some(Request { was_replayed: true, ..request.clone() });
+        let Some((replica, saved)) = self.replay_in(&request.plugin)? else { return Ok(false) };
+        if !request.options.is_check {
+            let failed = self.continue_with(&request.plugin, replica);
+            self.begin_probation(failed, request.otherwise);
+        }
+        let installation = Installation { state: migrated(&saved), warning: None, remark: None };
+        self.end_request(now_ns, request, Ok(installation)).map(|()| true)
+    }
+
+    /// Whether a degraded node abandons this work for a new file, without force.
+    pub(super) fn prefers_cure_to(&self, obstacle: &Obstacle) -> bool {
+        self.versions.rollback().is_some_and(|rollback| match obstacle {
+            Obstacle::HalfUpdate | Obstacle::Busy => false,
+            // These end by themselves, unless they depend on a crashed task or on a peer to which the node does not talk.
+            Obstacle::Calls(_) | Obstacle::Lost(LostWork::Message { .. }, _) => {
+                rollback.is_silent || !rollback.tasks.is_empty()
+            }
+            Obstacle::Handlers(_) | Obstacle::Lost(..) => true,
+        })
     }
 
     /// Rolls back, degrades the node, or returns what is in the way.
@@ -118,108 +144,124 @@ impl<E: Environment> Node<E> {
         now_ns: u64,
         occasion: Occasion,
     ) -> Result<Option<Obstacle>, Trap> {
-        let Some(previous) = self.previous_version() else {
-            return self.give_up_rollback(now_ns, "its recording is full", false).map(|()| None);
-        };
-        if let Some(obstacle) = self.obstacle_before_save(occasion)? {
-            return Ok(Some(obstacle));
-        }
-        let Some(state) = self.current_state()?.transpose() else {
-            let calls = &self.guest.host().core.calls;
-            if calls.has_calls() || calls.has_timers() || !self.waits_for_deferred_timer() {
-                return Ok(Some(self.calls_obstacle().unwrap_or(Obstacle::Busy)));
+        let previous = match (self.crash_risk(), self.previous_version()) {
+            (Risk::None, Some(previous)) => previous,
+            (Risk::None, None) => return self.degrade(now_ns, "its recording is full", false),
+            (Risk::LostWork, _) => return self.degrade(now_ns, UNFINISHED, false),
+            (Risk::HalfUpdate, _) => {
+                return self.degrade(now_ns, &format!("it {}", Obstacle::HalfUpdate), false);
             }
-            let reason = "one of its handlers waits for the timer on which it crashed";
-            return self.give_up_rollback(now_ns, reason, true).map(|()| None);
         };
-        if let Ok((saved, _)) = &state
-            && let Some(obstacle) = self.obstacle_after_save(&previous, saved)?
-        {
-            // The retry may wait for the timer that crashed, which fires again only when the node is degraded.
-            if matches!(obstacle, Obstacle::Retry(_)) && self.waits_for_deferred_timer() {
-                return self.give_up_rollback(now_ns, &format!("it {obstacle}"), true).map(|()| None);
-            }
-            return Ok(Some(obstacle));
+        let has_tasks = !self.crashed_tasks().is_empty();
+        if occasion == Occasion::Deadline && has_tasks {
+            self.abandon_blocked_handlers()?;
         }
+        let readiness = match self.readiness_or_obstacle(&previous, occasion)? {
+            Ok(_) if has_tasks && self.has_half_update()? => {
+                return self.degrade(now_ns, &format!("it {}", Obstacle::HalfUpdate), false);
+            }
+            Ok(readiness) => readiness,
+            Err(obstacle) if occasion < Occasion::Deadline => return Ok(Some(obstacle)),
+            Err(obstacle) => {
+                let reason = format!("it {}", self.explain(&obstacle)?);
+                return self.degrade(now_ns, &reason, true);
+            }
+        };
+        let state = self.state_for_previous(readiness).and_then(|state| state.ok_or("it is busy".to_owned()));
         match self.install_previous(state) {
-            Ok(warning) => self.finish(now_ns, warning)?,
-            Err(reason) => self.give_up_rollback(now_ns, &reason, false)?,
+            Ok(warning) => self.finish_rollback(now_ns, warning).map(|()| None),
+            Err(reason) => self.degrade(now_ns, &reason, false),
+        }
+    }
+
+    /// Fails the requests whose handlers have not ended since a task crashed. In Go, the crashed task may be one of them.
+    fn abandon_blocked_handlers(&mut self) -> Result<(), Trap> {
+        for request in self.work()?.iter().filter_map(|work| work.request) {
+            self.core().abandon_request(request);
+        }
+        Ok(())
+    }
+
+    /// Keeps serving with the version that crashed. `can_retry` means that a rollback may succeed when it is idle.
+    fn degrade(&mut self, now_ns: u64, reason: &str, can_retry: bool) -> Result<Option<Obstacle>, Trap> {
+        if self.fallback_policy() == Some(Otherwise::StartCold)
+            && let Ok(warning) = self.install_previous(Err(reason.to_owned()))
+        {
+            return self.finish_rollback(now_ns, warning).map(|()| None);
+        }
+        self.report_degradation(reason, can_retry);
+        self.limit_damage()?;
+        self.end_hold(now_ns)?;
+        if let Some(pending) = self.versions.pending.as_mut().filter(|pending| pending.request.is_some()) {
+            pending.restart(now_ns);
         }
         Ok(None)
     }
 
-    pub(super) fn waits_for_deferred_timer(&mut self) -> bool {
-        self.rollback()
-            .is_some_and(|rollback| rollback.deferred.iter().any(|it| matches!(it, Event::Timer(_))))
+    /// Fails the requests that crashed. A node whose background work keeps crashing, or cannot be restarted, stops talking to its peers:
+    /// its heartbeats would keep them from replacing it.
+    fn limit_damage(&mut self) -> Result<(), Trap> {
+        let has_own_work = self.crashed_tasks().iter().any(|task| task.request.is_none())
+            && self.work()?.iter().any(|work| !work.is_from_start);
+        let may_restart = self.needs_reload();
+        let Some(rollback) = self.rollback() else { return Ok(()) };
+        let has_lost_loop =
+            rollback.tasks.iter().any(|task| task.request.is_none() && !(task.is_of_client && has_own_work));
+        let falls_silent =
+            !rollback.is_silent && (rollback.background_crashes > 1 || has_lost_loop && !may_restart);
+        rollback.is_silent |= falls_silent;
+        for request in std::mem::take(&mut rollback.deferred).iter().filter_map(Event::request) {
+            self.core().fail_request(request, ErrorCode::CRASH, "the plugin crashed on this request");
+        }
+        if falls_silent {
+            self.log(Level::Error, "the plugin crashes outside clients' requests, so the node stops talking to its peers until it gets a corrected file");
+            self.core().gate.silenced = serde_json::from_str(&self.node_ids).unwrap_or_default();
+        }
+        Ok(())
     }
 
-    /// Completes a rollback whose previous version is installed.
-    fn finish(&mut self, now_ns: u64, warning: Option<String>) -> Result<(), Trap> {
-        let deferred = self.report_rollback(now_ns, warning);
-        let pending = self.pending_since(now_ns);
-        let held = std::mem::take(&mut pending.held);
-        (pending.drain, pending.findings) = (Drain::holding(now_ns), Findings::default());
-        if pending.request.is_none() {
-            self.versions.pending = None;
-        }
-        if let Err(trap) = deferred.into_iter().try_for_each(|event| self.run(event)) {
-            self.fail_queued(held.iter(), &trap.reason);
-            return Err(trap);
-        }
-        self.deliver(&held)
+    /// A reload frees what harmless crashed tasks hold. It also restarts the recording: each further crash would replay more events,
+    /// and the one after the recording is full would end the node.
+    pub(super) fn needs_reload(&self) -> bool {
+        let (Some(rollback), Some(recording)) = (self.versions.rollback(), &self.versions.recording) else {
+            return false;
+        };
+        // A guest without an SDK may keep its tasks in its state, so the next version must get their events.
+        let can_drop_tasks =
+            rollback.tasks.is_empty() || self.crash_risk() == Risk::None && self.guest.lists_tasks();
+        let has_new_task = rollback.tasks.len() > rollback.tasks_at_reload && !rollback.is_silent;
+        !rollback.can_retry && can_drop_tasks && (has_new_task || recording.size() > rollback.restart_size)
     }
 
-    /// Keeps serving with the version that crashed. `can_retry` means that a rollback may succeed when it is idle.
-    pub(super) fn give_up_rollback(
+    pub(super) fn attempt_reload(
         &mut self,
         now_ns: u64,
-        reason: &str,
-        can_retry: bool,
-    ) -> Result<(), Trap> {
-        if self.fallback_policy() == Some(Otherwise::StartCold)
-            && let Ok(warning) = self.install_previous(Err(reason.to_owned()))
-        {
-            return self.finish(now_ns, warning);
-        }
-        self.settle_deferred(now_ns);
-        let rollback = self.rollback().expect("it is in progress");
-        rollback.can_retry = can_retry;
-        let text = format!("{}; the node cannot roll back: {reason}", rollback.trap.reason);
-        let (trap, cause) =
-            (Trap { reason: text.clone(), frames: rollback.trap.frames.clone() }, rollback.cause);
-        if rollback.degradation.replace(text).is_none() {
-            let summary = "the new plugin crashed, and the node is degraded until it gets a corrected file";
-            self.log_crash(summary, &trap);
-            self.versions.report(SwapEvent::Degraded { trap, cause });
-        }
-        let has_request = self.pending_since(now_ns).request.is_some();
-        self.end_hold(if has_request { Drain::holding(now_ns) } else { Drain::retrying(now_ns) })
-    }
-
-    /// Fails the requests that crashed, and sets the timers that crashed again.
-    fn settle_deferred(&mut self, now_ns: u64) {
-        let later_ns = self.after_backoff_ns(now_ns);
-        for event in std::mem::take(&mut self.rollback().expect("it is in progress").deferred) {
-            if let Some(Wakeup::Timer(timer)) = event.wakeup() {
-                self.core().calls.put_timer(timer, later_ns);
-                self.core().calls.backoffs.postpone(now_ns, later_ns);
-            } else if let Event::Message { request: Some(request), .. } = event {
-                self.core().fail_request(request, ErrorCode::CRASH, "the plugin crashed on this request");
+        occasion: Occasion,
+    ) -> Result<Option<Obstacle>, Trap> {
+        let running = self.versions.running.clone();
+        let readiness = match self.readiness_or_obstacle(&running, occasion)? {
+            Err(obstacle) if occasion < Occasion::EndOfHold && !matches!(obstacle, Obstacle::Lost(..)) => {
+                return Ok(Some(obstacle));
             }
-        }
-    }
-
-    /// Logs the 2nd, 4th, 8th and further crashes of a degraded node, because there can be one for each request.
-    pub(super) fn log_further_crash(&mut self, trap: &Trap) {
-        let Some(rollback) = self.rollback().filter(|rollback| rollback.degradation.is_some()) else {
-            return;
+            readiness => readiness.ok(),
         };
-        let count = rollback.crashes + 1;
-        if count.is_power_of_two() {
-            self.log(
-                Level::Error,
-                &format!("the degraded plugin has crashed {count} times: {}", trap.reason),
-            );
+        let (silenced, before) = (self.core().gate.silenced.clone(), self.core().outbox.mark());
+        if let Some(Readiness::With(saved)) = readiness
+            && !self.has_half_update()?
+            && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, &[]).is_ok()
+        {
+            let core = self.core();
+            let sent = core.outbox.split_off(before);
+            core.outbox.append(&sent, |dest| !silenced.contains(dest));
+            // The new recording does not start from a state of the previous version.
+            (core.gate.silenced, self.versions.baseline) = (silenced, None);
+            self.announce_probation();
+            self.rollback().expect("it is in progress").tasks.clear();
         }
+        let size = self.versions.recording.as_ref().map_or(0, |recording| recording.size());
+        let rollback = self.rollback().expect("it is in progress");
+        (rollback.restart_size, rollback.tasks_at_reload) = (size, rollback.tasks.len());
+        self.limit_damage()?;
+        self.end_hold(now_ns).map(|()| None)
     }
 }

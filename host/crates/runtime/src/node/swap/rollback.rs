@@ -8,9 +8,10 @@ use super::super::environment::Environment;
 use super::super::event::Event;
 use super::super::outbox::Mark;
 use super::super::{Node, Phase};
+use super::crashed::CrashedTask;
 use super::handover::{Direction, hash};
 use super::outcome::{Otherwise, SwapEvent};
-use super::saving::{Readiness, SwapModel};
+use super::saving::Readiness;
 use crate::guest::{Level, Plugin, Saved, Trap, TrapCause};
 
 /// A probation lasts for at least this time and this many events, unless its recording is full earlier. The second condition
@@ -22,7 +23,7 @@ const PROBATION_EVENTS: usize = 1000;
 const MAX_FALLBACKS: usize = 4;
 
 /// The state that includes every completed event, `None` if the version that crashed is busy, or why there is no such state.
-type CurrentState = Result<Option<(Arc<Saved>, Direction)>, String>;
+pub(super) type CurrentState = Result<Option<(Arc<Saved>, Direction)>, String>;
 
 /// The running version is not confirmed yet.
 pub(super) struct Probation {
@@ -41,15 +42,22 @@ pub(super) struct Rollback {
     pub cause: Option<TrapCause>,
     /// The events that crashed, which the previous version gets.
     pub deferred: Vec<Event<'static>>,
+    /// The tasks that have crashed. They remain in the instance, but nothing wakes them.
+    pub tasks: Vec<CrashedTask>,
     pub crashes: usize,
+    /// The number of crashes outside the requests of clients.
+    pub background_crashes: usize,
+    /// Whether the node has stopped talking to its peers.
+    pub is_silent: bool,
     /// Whether the guest is the instance that has trapped.
     pub needs_replay: bool,
     /// The crash and the reason why the node has not rolled back, once it serves again without having done so.
     pub degradation: Option<String>,
     /// Whether that reason may end by itself.
     pub can_retry: bool,
-    /// The size of the recording at the last attempt to restart it.
+    /// The size of the recording, and the number of crashed tasks, after the last attempt to reload the instance.
     pub restart_size: u64,
+    pub tasks_at_reload: usize,
 }
 
 impl<E: Environment> Node<E> {
@@ -57,8 +65,10 @@ impl<E: Environment> Node<E> {
     pub(super) fn begin_probation(&mut self, previous: Plugin, otherwise: Otherwise) {
         let running = self.versions.running.digest;
         // A degraded node must not return to the version that crashed.
-        let has_crashed =
-            self.versions.pending.as_mut().and_then(|pending| pending.rollback.take()).is_some();
+        let has_crashed = self.versions.rollback().is_some();
+        if let Some(pending) = &mut self.versions.pending {
+            pending.inherited = pending.rollback.take().map(|rollback| rollback.tasks).unwrap_or_default();
+        }
         if previous.digest != running {
             self.versions.rejected = has_crashed.then_some(previous.digest);
         }
@@ -85,6 +95,15 @@ impl<E: Environment> Node<E> {
         });
         if self.versions.probation.is_none() {
             self.drop_recording(false);
+        }
+        self.announce_probation();
+    }
+
+    pub(super) fn deliver_probation(&mut self) {
+        let event = Event::Probation(self.versions.probation.is_some());
+        // After a trap here, the next event fails too, and handles it.
+        if !matches!(self.phase, Phase::Waiting(_)) && event.deliver(&mut self.guest).is_ok() {
+            self.record(event);
         }
     }
 
@@ -113,19 +132,20 @@ impl<E: Environment> Node<E> {
             trap,
             cause,
             deferred: Vec::new(),
+            tasks: Vec::new(),
             crashes: 0,
+            background_crashes: 0,
+            is_silent: false,
             needs_replay: true,
             degradation: None,
             can_retry: true,
             restart_size: 0,
+            tasks_at_reload: 0,
         });
         rollback.needs_replay = true;
         rollback.crashes += 1;
         undone.map_err(|reason| self.abandon_rollback(&reason))?;
-        match self.versions.model {
-            SwapModel::Draining => self.contain(now_ns, event.into_owned()),
-            _ => self.begin_old_rollback(now_ns, event.into_owned()),
-        }
+        self.continue_after_crash(now_ns, event.into_owned())
     }
 
     /// The version to which the node would roll back.
@@ -143,32 +163,94 @@ impl<E: Environment> Node<E> {
         &mut self,
         state: Result<(Arc<Saved>, Direction), String>,
     ) -> Result<Option<String>, String> {
-        let Probation { fallbacks, otherwise, .. } =
-            self.versions.probation.as_ref().ok_or("its probation is over")?;
-        let (mut fallbacks, otherwise) = (fallbacks.clone(), *otherwise);
-        let previous = fallbacks.pop().expect("a probation has a fallback");
+        let previous = self.previous_version().ok_or("its probation is over")?;
         let (failed, before) = (self.versions.running.digest, self.guest.host().core.outbox.mark());
         let installed = state.and_then(|(saved, direction)| {
             let installed = self.hand_over(&previous, Some(saved), direction, &[]);
             installed.map_err(|it| format!("the swap back to the previous version failed: {}", it.reason))
         });
         let installed = match installed {
-            Err(reason) if otherwise == Otherwise::StartCold => {
+            Err(reason) if self.fallback_policy() == Some(Otherwise::StartCold) => {
                 self.start_cold(&previous, &reason).map_err(|refusal| refusal.reason)
             }
             installed => installed,
         }?;
         self.hold_since(before);
-        self.set_probation(fallbacks, false, otherwise);
+        self.reject(failed);
+        Ok(installed.warning.or(installed.remark))
+    }
+
+    /// Notes that the previous version has replaced the one with this hash.
+    pub(super) fn reject(&mut self, failed: blake3::Hash) {
         self.versions.rejected = Some(failed);
-        Ok(installed.warning)
+        if let Some(Probation { mut fallbacks, otherwise, .. }) = self.versions.probation.take() {
+            fallbacks.pop();
+            self.set_probation(fallbacks, false, otherwise);
+        }
+    }
+
+    /// Rolls back if the state at the swap is still current. Otherwise the node ends.
+    pub(super) fn roll_back_without_replay(&mut self, now_ns: u64, reason: String) -> Result<(), Trap> {
+        let state = self.state_for_previous(Readiness::Busy).and_then(|state| state.ok_or(reason));
+        let warning = self.install_previous(state).map_err(|reason| self.abandon_rollback(&reason))?;
+        self.finish_rollback(now_ns, warning)
+    }
+
+    /// Keeps an event that crashed for the previous version.
+    pub(super) fn defer(&mut self, event: Event<'static>) {
+        self.rollback().expect("it is in progress").deferred.extend(event.is_input().then_some(event));
+    }
+
+    /// Completes a rollback whose previous version is installed.
+    pub(super) fn finish_rollback(&mut self, now_ns: u64, warning: Option<String>) -> Result<(), Trap> {
+        let deferred = self.report_rollback(now_ns, warning);
+        let pending = self.pending_since(now_ns);
+        let held = std::mem::take(&mut pending.held);
+        pending.restart(now_ns);
+        if pending.request.is_none() {
+            self.versions.pending = None;
+        }
+        if let Err(trap) = deferred.into_iter().try_for_each(|event| self.run(event)) {
+            self.fail_queued(held.iter(), &trap.reason);
+            return Err(trap);
+        }
+        self.deliver(&held)
+    }
+
+    /// Notes why the node has not rolled back. `can_retry` means that this reason may end by itself.
+    pub(super) fn report_degradation(&mut self, reason: &str, can_retry: bool) {
+        let rollback = self.rollback().expect("it is in progress");
+        rollback.can_retry = can_retry;
+        let text = format!("{}; the node cannot roll back: {reason}", rollback.trap.reason);
+        let (trap, cause) =
+            (Trap { reason: text.clone(), frames: rollback.trap.frames.clone() }, rollback.cause);
+        if rollback.degradation.replace(text).is_none() {
+            let summary = "the new plugin crashed, and the node is degraded until it gets a corrected file";
+            self.log_crash(summary, &trap);
+            self.versions.report(SwapEvent::Degraded { trap, cause });
+        }
+    }
+
+    /// Logs the 2nd, 4th, 8th and further crashes of a degraded node, because there can be one for each request.
+    fn log_further_crash(&mut self, trap: &Trap) {
+        let Some(rollback) = self.rollback().filter(|rollback| rollback.degradation.is_some()) else {
+            return;
+        };
+        let count = rollback.crashes + 1;
+        if count.is_power_of_two() {
+            self.log(
+                Level::Error,
+                &format!("the degraded plugin has crashed {count} times: {}", trap.reason),
+            );
+        }
     }
 
     /// Ends the rollback, and returns the events that the previous version must get.
     pub(super) fn report_rollback(&mut self, now_ns: u64, warning: Option<String>) -> Vec<Event<'static>> {
         let pending = self.pending_since(now_ns);
         pending.began_ns = now_ns;
-        let Rollback { trap, cause, deferred, .. } = pending.rollback.take().expect("it is in progress");
+        let Rollback { trap, cause, deferred, tasks, .. } =
+            pending.rollback.take().expect("it is in progress");
         self.log_crash(
             "the new plugin crashed, so the node rolled back and the old plugin keeps running",
             &trap,
@@ -177,36 +259,27 @@ impl<E: Environment> Node<E> {
             self.log(Level::Warn, &format!("in the rollback, {warning}"));
         }
         self.versions.report(SwapEvent::RolledBack { trap, cause });
-        deferred
+        self.pass_on(tasks).into_iter().chain(deferred).collect()
     }
 
-    /// Recovers the state for the previous version. An error ends the node.
-    pub(super) fn current_state(&mut self) -> Result<CurrentState, Trap> {
+    /// The state for the previous version, given what the version that crashed has saved.
+    pub(super) fn state_for_previous(&mut self, readiness: Readiness) -> CurrentState {
         let (Some(recording), Some(probation)) = (&self.versions.recording, &self.versions.probation) else {
-            return Ok(Err("its events were not recorded".to_owned()));
+            return Err("its events were not recorded".to_owned());
         };
         let has_written = self.guest.host().tape.as_ref().is_none_or(|tape| tape.has_written);
         let baseline = self.versions.baseline.as_ref().filter(|_| probation.is_direct && !has_written);
         let original = baseline.and_then(|baseline| Some((recording.start.clone()?, baseline.hash)));
-        if let Some((original, _)) = original.as_ref().filter(|_| recording.inputs == 0) {
-            return Ok(Ok(Some((Arc::clone(original), Direction::Resume))));
-        }
-        if !self.guest.can_migrate() {
-            return Ok(Err("it does not export `migrate`".to_owned()));
-        }
-        if self.rollback().is_some_and(|rollback| std::mem::take(&mut rollback.needs_replay))
-            && let Err(reason) = self.replay()
-        {
-            return Ok(Err(reason));
-        }
-        Ok(match (self.save()?, original) {
+        match (readiness, original) {
+            (_, Some((original, _))) if recording.inputs == 0 => Ok(Some((original, Direction::Resume))),
+            _ if !self.guest.can_migrate() => Err("it does not export `migrate`".to_owned()),
             (Readiness::With(saved), Some((original, loaded))) if loaded == Some(hash(&saved)) => {
                 Ok(Some((original, Direction::Resume)))
             }
             (Readiness::With(saved), _) => Ok(Some((Arc::new(saved), Direction::Back))),
             (Readiness::Never(reason), _) => Err(reason),
             _ => Ok(None),
-        })
+        }
     }
 
     pub(super) fn rollback(&mut self) -> Option<&mut Rollback> {

@@ -8,21 +8,11 @@ use std::time::Duration;
 use super::super::Node;
 use super::super::environment::Environment;
 use super::super::event::Event;
-use crate::guest::{Saved, Trap};
+use super::super::recorder::Recorder;
+use crate::guest::{Guest, Saved, Trap};
 
 /// Runs a task in a copy of the process, for at most the given CPU time. Returns the task's output, or why there is none.
 pub type Subprocess = fn(&mut dyn FnMut() -> Vec<u8>, Duration) -> Result<Vec<u8>, String>;
-
-/// The rules of a swap. A schedule records their number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SwapModel {
-    /// Model 1: nothing is verified or rolled back.
-    Unverified,
-    /// Model 2: the state is verified, and a crash is rolled back or ends the node.
-    Verified,
-    /// Model 3, which real nodes have: open calls end first, and a node that cannot roll back is degraded.
-    Draining,
-}
 
 /// How a node survives a failure of `save`.
 #[derive(Clone, Copy, Debug)]
@@ -50,45 +40,54 @@ pub(super) enum Readiness {
 }
 
 /// The result of `migrate.save`.
-type SaveResult = Result<Option<Saved>, String>;
+pub(super) type SaveResult = Result<Option<Saved>, String>;
 
-impl<E: Environment> Node<E> {
-    /// Calls `save`. An error ends the node.
-    pub(super) fn save(&mut self) -> Result<Readiness, Trap> {
-        let mut result = Ok(None);
-        match self.versions.protection {
-            Protection::Subprocess(subprocess) => result = self.save_in(subprocess),
-            _ if self.versions.model == SwapModel::Unverified => {
-                self.event(|guest| guest.save().map(|saved| result = saved))?
-            }
-            Protection::InProcess | Protection::Replay => {
-                let mark = self.guest.host().core.begin_event();
-                result = match self.guest.save_with_headroom() {
-                    Ok(result) => {
-                        self.record(Event::Save);
-                        result
-                    }
-                    Err(trap) => match self.restore_instance(mark) {
-                        Ok(()) => Err(crashed(&trap)),
-                        Err(_) => return Err(self.die(mark, trap)),
-                    },
-                };
-            }
-        }
-        Ok(match result {
+/// An export that only reads the guest.
+pub(super) type Query<E, T> = fn(&mut Guest<Recorder<E>>) -> Result<T, Trap>;
+
+impl From<SaveResult> for Readiness {
+    fn from(result: SaveResult) -> Readiness {
+        match result {
             Ok(None) => Readiness::Busy,
             Ok(Some(saved)) => Readiness::With(saved),
             Err(reason) => Readiness::Never(format!("the running plugin cannot save its state: {reason}")),
-        })
+        }
     }
+}
 
-    fn save_in(&mut self, subprocess: Subprocess) -> SaveResult {
+impl<E: Environment> Node<E> {
+    /// Calls `save`, which a replay repeats as `event`. An error ends the node.
+    pub(super) fn save_with(
+        &mut self,
+        event: Event<'_>,
+        save: Query<E, SaveResult>,
+    ) -> Result<Readiness, Trap> {
+        let Protection::Subprocess(subprocess) = self.versions.protection else {
+            return Ok(self.query(event, save)?.unwrap_or_else(|trap| Err(crashed(&trap))).into());
+        };
         let timeout = self.guest.limits().event_timeout;
         let mut task = || {
-            self.guest.host().core.begin_event();
-            encode(self.guest.save_with_headroom().unwrap_or_else(|trap| Err(crashed(&trap))))
+            self.core().begin_event();
+            encode(save(&mut self.guest).unwrap_or_else(|trap| Err(crashed(&trap))))
         };
-        subprocess(&mut task, timeout).and_then(decode)
+        Ok(subprocess(&mut task, timeout).and_then(decode).into())
+    }
+
+    /// Lists the work of the running guest. An error ends the node.
+    pub(super) fn list<T>(&mut self, event: Event<'_>, list: Query<E, Vec<T>>) -> Result<Vec<T>, Trap> {
+        if !self.guest.lists_tasks() || self.rollback().is_some_and(|rollback| rollback.needs_replay) {
+            return Ok(Vec::new());
+        }
+        Ok(self.query(event, list)?.unwrap_or_default())
+    }
+
+    /// The inner error is a trap after which the instance was rebuilt.
+    fn query<T>(&mut self, event: Event<'_>, query: Query<E, T>) -> Result<Result<T, Trap>, Trap> {
+        let mark = self.core().begin_event();
+        match query(&mut self.guest) {
+            Err(trap) if self.restore_instance(mark).is_err() => Err(self.die(mark, trap)),
+            result => Ok(result.inspect(|_| self.record(event))),
+        }
     }
 }
 

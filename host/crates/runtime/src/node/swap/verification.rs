@@ -11,8 +11,6 @@ use super::super::Node;
 use super::super::environment::Environment;
 use super::comparison::{CHANGES, Loss, losses};
 use super::handover::Direction;
-use super::probes::Start;
-use super::saving::SwapModel;
 use crate::guest::{Level, Plugin, Saved};
 
 /// The number of differences that a message names.
@@ -40,11 +38,11 @@ impl Difference {
     }
 }
 
-pub(super) fn difference(before: &Saved, after: &Saved, model: SwapModel) -> Difference {
+pub(super) fn difference(before: &Saved, after: &Saved, uses_shapes: bool) -> Difference {
     if before == after {
         return Difference::None;
     }
-    match losses(&before.bytes, &after.bytes, model == SwapModel::Draining) {
+    match losses(&before.bytes, &after.bytes, uses_shapes) {
         Some(losses) if losses.is_empty() => Difference::None,
         Some(losses) => Difference::Losses(losses),
         // A binary format grows at its end.
@@ -61,57 +59,62 @@ struct Control {
     initial: Option<Saved>,
 }
 
+/// A handover whose state is verified.
+pub(super) struct Verification<'a, E: Environment> {
+    pub incoming: &'a Plugin,
+    pub saved: &'a Saved,
+    /// Whether the new instance has sent or written something while it started.
+    pub has_sent: bool,
+    pub direction: Direction,
+    /// Returns what a temporary instance saves after it has loaded a state, or after `init`.
+    pub reload: fn(&mut Node<E>, &Plugin, Option<&Saved>) -> Option<Saved>,
+    /// The paths whose changes are known to be harmless.
+    pub exempt: FxHashSet<String>,
+}
+
 impl<E: Environment> Node<E> {
     /// Compares the state that the running version saved with the one that the incoming version saved after loading it, unless it
-    /// was busy. Returns an error if the handover must be refused. Only swap model 2 returns a warning.
-    pub(super) fn verify(
-        &mut self,
-        incoming: &Plugin,
-        saved: &Saved,
-        resaved: Option<&Saved>,
-        start: &Start,
-        direction: Direction,
-    ) -> Result<Option<String>, String> {
-        if self.versions.model != SwapModel::Draining {
-            return self.verify_old(saved, resaved, direction);
+    /// was busy. Returns an error if the handover must be refused.
+    pub(super) fn verify(&mut self, it: &Verification<'_, E>, resaved: Option<&Saved>) -> Result<(), String> {
+        if it.direction == Direction::Resume {
+            return Ok(());
         }
-        let later = if resaved.is_none() { self.round_trip(incoming, saved) } else { None };
+        let later = if resaved.is_none() { (it.reload)(self, it.incoming, Some(it.saved)) } else { None };
         match resaved.or(later.as_ref()) {
-            Some(resaved) => self.compare(incoming, saved, resaved, start, direction)?,
+            Some(resaved) => self.compare(it, resaved)?,
             // A rollback needs certainty, because no operator watches it.
-            None if direction == Direction::Back => {
+            None if it.direction == Direction::Back => {
                 return Err(format!("the state cannot be verified, because {BUSY}"));
             }
             None => self.log(Level::Info, &format!("the two states are not compared, because {BUSY}")),
         }
-        Ok(None)
+        Ok(())
     }
 
-    fn compare(
-        &mut self,
-        incoming: &Plugin,
-        saved: &Saved,
-        resaved: &Saved,
-        start: &Start,
-        direction: Direction,
-    ) -> Result<(), String> {
-        let model = self.versions.model;
+    fn compare(&mut self, verification: &Verification<'_, E>, resaved: &Saved) -> Result<(), String> {
+        let Verification { incoming, saved, has_sent, direction, reload, ref exempt } = *verification;
+        let difference = |after: &Saved| match difference(saved, after, true) {
+            Difference::Losses(found) => {
+                Difference::Losses(found.into_iter().filter(|loss| !exempt.contains(&loss.path)).collect())
+            }
+            other => other,
+        };
         // Another version number announces a conversion, which only its author can check.
         if resaved.version != saved.version {
             return Ok(());
         }
-        let found = difference(saved, resaved, model);
+        let found = difference(resaved);
         if matches!(found, Difference::None) {
             return Ok(());
         }
         let outgoing = self.versions.running.clone();
         let control = Control {
-            difference: self.round_trip(&outgoing, saved).map(|control| difference(saved, &control, model)),
-            initial: self.initial_state(&outgoing),
+            difference: reload(self, &outgoing, Some(saved)).map(|control| difference(&control)),
+            initial: reload(self, &outgoing, None),
         };
         let judge = |found: &Difference, after: &Saved| match found {
             Difference::None => Ok(()),
-            Difference::Losses(found) => control.judge_losses(found, after, start, direction),
+            Difference::Losses(found) => control.judge_losses(found, after, has_sent, direction),
             Difference::Bytes => control.judge_bytes(saved, after),
         };
         // A new version that renames a field would otherwise replace an unchanged initial value, such as a balance, with zero.
@@ -120,9 +123,11 @@ impl<E: Environment> Node<E> {
         let is_dispensable = |loss: &Loss| loss.was_blank || of_both.contains(loss.path.as_str());
         let may_drop_defaults = earlier.any(|plugin| plugin.digest == incoming.digest)
             || matches!(&found, Difference::Losses(found) if found.iter().all(is_dispensable));
-        let is_restorable = |again: Saved| judge(&difference(saved, &again, model), &again).is_ok();
+        let is_restorable = |again: Saved| judge(&difference(&again), &again).is_ok();
         match judge(&found, resaved) {
-            Err(_) if may_drop_defaults && self.round_trip(&outgoing, resaved).is_some_and(is_restorable) => {
+            Err(_)
+                if may_drop_defaults && reload(self, &outgoing, Some(resaved)).is_some_and(is_restorable) =>
+            {
                 Ok(())
             }
             verdict => verdict,
@@ -153,7 +158,7 @@ impl Control {
         &self,
         found: &[Loss],
         after: &Saved,
-        start: &Start,
+        has_sent: bool,
         direction: Direction,
     ) -> Result<(), String> {
         let of_both = self.paths();
@@ -172,7 +177,7 @@ impl Control {
         };
         // A loop that sends in its first tick also counts that, and clears the flag or the time that made it due.
         let is_first_tick =
-            |loss: &Loss| start.has_sent && (loss.clears_mark || loss.was_blank && !loss.is_erasure);
+            |loss: &Loss| has_sent && (loss.clears_mark || loss.was_blank && !loss.is_erasure);
         erased.retain(|loss| (loss.is_erasure || is_initial(&loss.path)) && !is_first_tick(loss));
         if erased.is_empty() {
             return Ok(());

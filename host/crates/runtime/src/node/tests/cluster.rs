@@ -64,7 +64,7 @@ impl Cluster {
                 Limits::default(),
                 timeouts,
                 settings,
-                (model, Protection::InProcess),
+                (model, Protection::Replay),
             )
             .unwrap()
         };

@@ -2,16 +2,14 @@
 //!
 //! Each probe runs a temporary instance whose effects are taken back, so it works for any guest, with or without an SDK.
 
-use glomers_protocol::ErrorCode;
-
-use super::super::Node;
-use super::super::backoffs::Identity;
-use super::super::calls::{self, CallKind, Due};
-use super::super::environment::Environment;
-use super::super::event::Event;
-use super::super::recorder::{Kind, Recorder};
-use super::handover::hash;
 use crate::guest::{Guest, Plugin, Saved};
+use crate::node::Node;
+use crate::node::calls::Identity;
+use crate::node::calls::{CallKind, Due};
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::recorder::{Kind, Recorder};
+use crate::node::swap::handover::{REPEATED_WRITE, hash};
 
 /// A probe saves the state after each event, so it delivers at most this many.
 const MAX_EVENTS: usize = 256;
@@ -81,10 +79,6 @@ impl<'a, E: Environment> Probe<'a, E> {
     }
 }
 
-fn timeout(call: u64) -> Event<'static> {
-    Event::Reply { call, outcome: Err(calls::failure(ErrorCode::TIMEOUT, "no answer in time")) }
-}
-
 /// Lets time pass for a temporary instance until `is_done`: its timers fire, its syncs complete, and its calls time out.
 pub(super) fn run_ahead<E: Environment>(
     instance: &mut Guest<Recorder<E>>,
@@ -100,7 +94,7 @@ pub(super) fn run_ahead<E: Environment>(
         let event = match core.calls.pop_due(due_ns, true) {
             Some(Due::Timer(timer)) => Event::Timer(timer),
             Some(Due::Synced(call)) => Event::Synced(call),
-            Some(Due::Unanswered(call, _)) => timeout(call),
+            Some(Due::Unanswered(call, _)) => Event::timeout(call),
             None => continue,
         };
         if event.deliver(instance).is_err() || is_done(instance) {
@@ -136,10 +130,11 @@ impl<E: Environment> Node<E> {
 
     /// Whether an instance of `plugin` with this state reacts to the outcome of each open call.
     pub(super) fn takes_over_calls(&mut self, plugin: &Plugin, saved: &Saved) -> bool {
-        let outcome = |(call, kind)| if kind == CallKind::Sync { Event::Synced(call) } else { timeout(call) };
+        let outcome =
+            |(call, kind)| if kind == CallKind::Sync { Event::Synced(call) } else { Event::timeout(call) };
         let outcomes: Vec<_> = self.core().calls.open_calls().into_iter().map(outcome).collect();
         let reacts_to_all = |instance: &mut Guest<Recorder<E>>| {
-            let mut probe = Probe::new(instance, &timeout(UNKNOWN_ID))?;
+            let mut probe = Probe::new(instance, &Event::timeout(UNKNOWN_ID))?;
             Some(outcomes.iter().all(|event| probe.reacts(event, Kind::leaves_the_node) == Some(true)))
         };
         outcomes.len() <= MAX_EVENTS && self.with_temporary(plugin, Some(saved), reacts_to_all) == Some(true)
@@ -186,7 +181,6 @@ impl<E: Environment> Node<E> {
         if !of_init.unwrap_or_default().iter().any(|write| start.writes.contains(write)) {
             return Ok(());
         }
-        Err("the new plugin repeats a write of its `init` to a key-value service, which would overwrite later values. \
-             Write the key only if it is missing".to_owned())
+        Err(REPEATED_WRITE.to_owned())
     }
 }

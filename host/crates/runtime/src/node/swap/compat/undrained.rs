@@ -5,15 +5,17 @@
 
 use glomers_protocol::ErrorCode;
 
-use super::super::environment::Environment;
-use super::super::event::Event;
-use super::super::{Node, calls};
-use super::comparison::Loss;
-use super::handover::Direction;
-use super::refuse_swap;
-use super::saving::Readiness;
-use super::verification::{Difference, change_message, difference, is_permutation, list, loss_message};
 use crate::guest::{Saved, Trap};
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::swap::comparison::Loss;
+use crate::node::swap::handover::Direction;
+use crate::node::swap::refuse_swap;
+use crate::node::swap::saving::Readiness;
+use crate::node::swap::verification::{
+    Difference, change_message, difference, is_permutation, list, loss_message,
+};
+use crate::node::{Node, calls};
 
 /// How long a guest may be busy.
 pub(super) const PATIENCE_NS: u64 = 5_000_000_000;
@@ -100,22 +102,21 @@ impl<E: Environment> Node<E> {
         let Some(resaved) = resaved else {
             return unverified("the plugin is busy directly after `load`", direction);
         };
-        let model = self.versions.model;
         if resaved.version != saved.version && direction == Direction::Forward {
             return Ok(None);
         }
-        let mut found = difference(saved, resaved, model);
+        let mut found = difference(saved, resaved, false);
         let outgoing = self.versions.running.clone();
         if direction == Direction::Back
             && !matches!(found, Difference::None)
-            && let Some(again) = self.round_trip(&outgoing, resaved)
+            && let Some(again) = self.old_round_trip(&outgoing, resaved)
         {
-            found = difference(saved, &again, model);
+            found = difference(saved, &again, false);
         }
         if matches!(found, Difference::None) {
             return Ok(None);
         }
-        let control = self.round_trip(&outgoing, saved).map(|control| difference(saved, &control, model));
+        let control = self.old_round_trip(&outgoing, saved).map(|control| difference(saved, &control, false));
         let Difference::Losses(found) = found else {
             if matches!(control, Some(Difference::None)) && !is_permutation(&saved.bytes, &resaved.bytes) {
                 return Err(change_message(saved, resaved));

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::node::calls::Identity;
+
 /// A retry is expected for at least this long. The host does not see every sleep: Go's share one short timer.
 const MIN_WAIT_NS: u64 = 1_000_000_000;
 
@@ -17,13 +19,6 @@ const MEMORY_NS: u64 = 60_000_000_000;
 /// A further failure replaces the oldest. One call is enough to delay a swap.
 const MAX_CALLS: usize = 64;
 
-/// A call's destination and arguments.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Identity {
-    pub dest: u32,
-    pub digest: u64,
-}
-
 #[derive(Clone, Debug)]
 struct Failure {
     dest: u32,
@@ -34,7 +29,7 @@ struct Failure {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Backoffs {
+pub(in crate::node) struct Backoffs {
     /// By the digest of the call.
     failures: BTreeMap<u64, Failure>,
     /// The digest of each destination's last call, if that has failed.

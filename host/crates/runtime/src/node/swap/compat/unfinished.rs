@@ -3,21 +3,18 @@
 //! Each is harmless if the next instance takes it over. Finding that out costs a `load`, so the node remembers a negative result and
 //! then only watches for that work to end.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use glomers_protocol::quote;
 
-use super::super::Node;
-use super::super::backoffs::Identity;
-use super::super::core::Core;
-use super::super::environment::Environment;
-use super::super::event::Event;
 use super::drain::{Occasion, PATIENCE_NS};
-use crate::guest::{Plugin, Saved, Task, Trap};
-
-/// The number of tasks that a message names.
-const MAX_NAMED: usize = 3;
+use crate::guest::{Guest, Plugin, Saved, Task, Trap};
+use crate::node::Node;
+use crate::node::calls::Identity;
+use crate::node::core::Core;
+use crate::node::environment::Environment;
+use crate::node::event::Event;
+use crate::node::swap::obstacle::summarize;
 
 const START_HOOK: &str = "start that work in the start hook, which also runs after a swap";
 
@@ -69,8 +66,8 @@ pub(super) struct Findings {
 impl<E: Environment> Node<E> {
     /// An obstacle that is known without the state. Open calls are probed once early, and again at the deadline.
     pub(super) fn obstacle_before_save(&mut self, occasion: Occasion) -> Result<Option<Obstacle>, Trap> {
-        let Some(pending) = &self.versions.pending else { return Ok(None) };
-        let Findings { ignores_calls, drops_timers, unrepeated, restarted_tasks } = pending.findings;
+        let Some(pending) = &mut self.versions.pending else { return Ok(None) };
+        let Findings { ignores_calls, drops_timers, unrepeated, restarted_tasks } = pending.old().findings;
         if drops_timers && self.core().calls.has_timers() {
             return Ok(Some(Obstacle::Timers));
         }
@@ -97,7 +94,7 @@ impl<E: Environment> Node<E> {
                 return Ok(Some(obstacle));
             }
         }
-        if let Some(obstacle) = self.lost_tasks(plugin, saved)? {
+        if let Some(obstacle) = self.old_lost_tasks(plugin, saved)? {
             return Ok(Some(obstacle));
         }
         // A new version may change its messages. It is enough that the old one finds their data in the state.
@@ -109,7 +106,7 @@ impl<E: Environment> Node<E> {
     }
 
     /// Compares the number of tasks. If the running version does start them all again, the next one drops them on purpose.
-    fn lost_tasks(&mut self, plugin: &Plugin, saved: &Saved) -> Result<Option<Obstacle>, Trap> {
+    fn old_lost_tasks(&mut self, plugin: &Plugin, saved: &Saved) -> Result<Option<Obstacle>, Trap> {
         let tasks = self.tasks()?;
         let Some(names) = names_of(&tasks) else { return Ok(None) };
         let mut restarted = 0;
@@ -131,7 +128,7 @@ impl<E: Environment> Node<E> {
     pub(super) fn wait_only_for_timers(&mut self) {
         let now_ns = self.core().now_ns;
         let last_timer_ns = self.core().calls.last_timer_ns().unwrap_or(now_ns);
-        self.pending_since(now_ns).drain.wait_only_until(now_ns, last_timer_ns);
+        self.pending_since(now_ns).old().drain.wait_only_until(now_ns, last_timer_ns);
     }
 
     /// Describes an obstacle, with the tasks that keep `save` busy.
@@ -151,7 +148,7 @@ impl<E: Environment> Node<E> {
     }
 
     pub(super) fn calls_obstacle(&mut self) -> Option<Obstacle> {
-        self.core().calls.describe_open().map(Obstacle::Calls)
+        self.core().calls.describe(|_| true).map(Obstacle::Calls)
     }
 
     fn expected_retries(&mut self) -> Vec<Identity> {
@@ -168,36 +165,15 @@ impl<E: Environment> Node<E> {
     }
 
     pub(super) fn findings(&mut self) -> &mut Findings {
-        &mut self.versions.pending.as_mut().expect("a swap or a rollback waits").findings
+        &mut self.versions.pending.as_mut().expect("a swap or a rollback waits").old().findings
     }
 
-    /// Asks the running guest. A trap ends the node, unless it can rebuild the instance.
     fn tasks(&mut self) -> Result<Vec<Task>, Trap> {
-        if !self.guest.lists_tasks() || self.rollback().is_some_and(|rollback| rollback.needs_replay) {
-            return Ok(Vec::new());
-        }
-        let mark = self.core().begin_event();
-        match self.guest.tasks() {
-            Ok(tasks) => {
-                self.record(Event::ListTasks);
-                Ok(tasks)
-            }
-            Err(trap) => self.restore_instance(mark).map(|()| Vec::new()).map_err(|_| self.die(mark, trap)),
-        }
+        self.list(Event::ListTasks, Guest::tasks)
     }
 }
 
 /// Names the tasks that are not from the start hook, if there are any.
 fn names_of(tasks: &[Task]) -> Option<String> {
-    let mut counts = BTreeMap::<&str, usize>::new();
-    for task in tasks.iter().filter(|task| !task.is_from_start) {
-        *counts.entry(&task.name).or_default() += 1;
-    }
-    let describe = |(name, count): (&&str, &usize)| match count {
-        1 => quote(name),
-        _ => format!("{} ({count} times)", quote(name)),
-    };
-    let mut names: Vec<String> = counts.iter().take(MAX_NAMED).map(describe).collect();
-    names.extend((counts.len() > MAX_NAMED).then(|| "and more".to_owned()));
-    (!names.is_empty()).then(|| names.join(", "))
+    summarize(tasks.iter().filter(|task| !task.is_from_start).map(|task| &*task.name))
 }

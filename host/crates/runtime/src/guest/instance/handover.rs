@@ -1,0 +1,81 @@
+//! The exports of the interface `handover`. Where `migrate` or `tasks` can stand in for one, a guest without it gets that call.
+
+use wasmtime::component::{Instance, TypedFunc};
+use wasmtime::{Result, Store};
+
+use super::super::host::Host;
+use super::super::types::{Context, Saved, Task, Work};
+use super::Guest;
+use crate::sandbox::{State, Trap, function};
+
+/// The error is the guest's own refusal.
+type Started = Result<(), String>;
+
+#[derive(Clone, Copy)]
+pub(super) struct Handover {
+    snapshot: TypedFunc<(), (Result<Option<Saved>, String>,)>,
+    pending: TypedFunc<(), (Vec<Work>,)>,
+    prepare: TypedFunc<(Context<'static>, bool), (Started,)>,
+    restore: TypedFunc<(&'static Saved,), (Started,)>,
+    start: TypedFunc<(), (Started,)>,
+    set_probation: TypedFunc<(bool,), ()>,
+}
+
+impl Handover {
+    pub fn find(instance: &Instance, store: &mut Store<State<dyn Host>>, name: &str) -> Result<Handover> {
+        Ok(Handover {
+            snapshot: function(instance, store, name, "snapshot")?,
+            pending: function(instance, store, name, "pending")?,
+            prepare: function(instance, store, name, "prepare")?,
+            restore: function(instance, store, name, "restore")?,
+            start: function(instance, store, name, "start")?,
+            set_probation: function(instance, store, name, "set-probation")?,
+        })
+    }
+}
+
+impl<H: Host> Guest<H> {
+    pub(crate) fn has_handover(&self) -> bool {
+        self.functions.handover.is_some()
+    }
+
+    fn handover(&self) -> Result<Handover, Trap> {
+        self.functions.handover.ok_or_else(|| Trap::new("it does not export `handover`"))
+    }
+
+    pub(crate) fn snapshot(&mut self) -> Result<Result<Option<Saved>, String>, Trap> {
+        match self.functions.handover {
+            Some(handover) => self.call_with_headroom(handover.snapshot),
+            None => self.save_with_headroom(),
+        }
+    }
+
+    pub(crate) fn work(&mut self) -> Result<Vec<Work>, Trap> {
+        if let Some(handover) = self.functions.handover {
+            return self.call_with_headroom(handover.pending);
+        }
+        let convert =
+            |Task { name, is_from_start }| Work { name, is_from_start, is_calling: false, request: None };
+        Ok(self.tasks()?.into_iter().map(convert).collect())
+    }
+
+    pub(crate) fn prepare(&mut self, context: Context<'_>, with_init: bool) -> Result<Started, Trap> {
+        let prepare = self.handover()?.prepare;
+        self.enter(|store| prepare.call(store, (context, with_init))).map(|(result,)| result)
+    }
+
+    pub(crate) fn restore(&mut self, saved: &Saved) -> Result<Started, Trap> {
+        let restore = self.handover()?.restore;
+        self.enter(|store| restore.call(store, (saved,))).map(|(result,)| result)
+    }
+
+    pub(crate) fn start(&mut self) -> Result<Started, Trap> {
+        let start = self.handover()?.start;
+        self.enter(|store| start.call(store, ())).map(|(result,)| result)
+    }
+
+    pub(crate) fn set_probation(&mut self, is_on: bool) -> Result<(), Trap> {
+        let Some(Handover { set_probation, .. }) = self.functions.handover else { return Ok(()) };
+        self.enter(|store| set_probation.call(store, (is_on,)))
+    }
+}

@@ -1,0 +1,50 @@
+//! The disk, the clocks and the random numbers of an instance that must have no effects.
+
+use std::collections::BTreeMap;
+
+use crate::guest::{Change, Entries};
+
+/// Writes that lie over the real disk.
+#[derive(Default)]
+pub(in crate::node) struct ScratchDisk {
+    pub values: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+    /// The writes that have not been taken yet, in order.
+    pub log: Vec<Change>,
+}
+
+impl ScratchDisk {
+    pub fn write(&mut self, changes: Vec<Change>) {
+        self.values.extend(changes.iter().map(|change| (change.key.clone(), change.value.clone())));
+        self.log.extend(changes);
+    }
+
+    /// Applies the writes to a scan of the real disk, whose limit must be higher by their number.
+    pub fn scan(&self, real: Entries, start: &[u8], end: Option<&[u8]>, limit: usize) -> Entries {
+        let mut entries: BTreeMap<_, _> = real.into_iter().map(|(key, value)| (key, Some(value))).collect();
+        let is_in_range = |key: &[u8]| start <= key && end.is_none_or(|end| key < end);
+        entries.extend(self.values.clone().into_iter().filter(|(key, _)| is_in_range(key)));
+        entries.into_iter().filter_map(|(key, value)| Some((key, value?))).take(limit).collect()
+    }
+}
+
+/// Clocks that advance only on request, and a random sequence of its own.
+#[derive(Clone, Copy)]
+pub(in crate::node) struct VirtualWorld {
+    pub now_ns: u64,
+    pub wall_clock_ns: u64,
+    pub seed: u64,
+}
+
+impl VirtualWorld {
+    /// The same at a later time, with other random numbers.
+    pub fn after(self, by_ns: u64) -> VirtualWorld {
+        let [now_ns, wall_clock_ns] = [self.now_ns, self.wall_clock_ns].map(|it| it.saturating_add(by_ns));
+        VirtualWorld { now_ns, wall_clock_ns, seed: now_ns }
+    }
+
+    pub fn random(&mut self) -> u64 {
+        let hash = blake3::hash(&self.seed.to_le_bytes());
+        self.seed = u64::from_le_bytes(*hash.as_bytes().first_chunk().expect("a hash has 32 bytes"));
+        self.seed
+    }
+}

@@ -1,0 +1,146 @@
+//! Temporary instances: a copy of the running one, or a new one with a given state. Nothing that they do leaves a trace in the node.
+
+use super::super::Node;
+use super::super::core::{Gate, ScratchDisk, VirtualWorld};
+use super::super::environment::Environment;
+use super::super::recorder::{Recorder, Tape};
+use super::forecast::{Forecast, STEPS};
+use super::saving::Protection;
+use super::startup::{Startup, Step};
+use crate::guest::{Guest, Plugin, Saved};
+
+/// How far the clocks of a temporary instance that runs `init` are ahead, so that its values from a clock match no others.
+pub(super) const INIT_AHEAD_NS: u64 = 3_723_456_789_012;
+
+pub(super) type Instance<E> = Guest<Recorder<E>>;
+
+/// The state of an instance, if it returns one.
+pub(super) fn snapshot<E: Environment>(instance: &mut Instance<E>) -> Option<Saved> {
+    instance.snapshot().ok()?.ok()?
+}
+
+impl<E: Environment> Node<E> {
+    /// Runs `body` with an empty outbox, and then restores everything that a guest can change.
+    fn isolated<T>(&mut self, world: VirtualWorld, body: impl FnOnce(&mut Self) -> T) -> T {
+        let Recorder { core, tape } = self.guest.host();
+        let open = Gate { withheld: core.gate.withheld.clone(), ..Gate::default() };
+        let (outbox, gate) = (std::mem::take(&mut core.outbox), std::mem::replace(&mut core.gate, open));
+        let before = (outbox, gate, core.calls.clone(), core.requests.clone(), core.now_ns, tape.take());
+        tape.insert(Box::<Tape>::default()).is_muted = true;
+        (core.world, core.scratch_disk) = (Some(world), Some(ScratchDisk::default()));
+        core.begin_event();
+        let result = body(self);
+        let Recorder { core, tape } = self.guest.host();
+        (core.outbox, core.gate, core.calls, core.requests, core.now_ns, *tape) = before;
+        (core.world, core.scratch_disk) = (None, None);
+        core.begin_event();
+        result
+    }
+
+    fn with_instance<T>(
+        &mut self,
+        plugin: &Plugin,
+        world: VirtualWorld,
+        body: impl FnOnce(&Self, &mut Instance<E>) -> Option<T>,
+    ) -> Option<T> {
+        self.isolated(world, |node| {
+            let gate = std::mem::take(&mut node.core().gate);
+            node.core().withdraw_unsent(&gate);
+            let mut instance = node.guest.successor(plugin).ok()?;
+            let result = body(node, &mut instance);
+            instance.give_back(&mut node.guest);
+            result
+        })
+    }
+
+    /// Passes `inspect` an instance of `plugin` that has started with `saved`, as a successor would.
+    pub(super) fn with_reloaded<T>(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        world: VirtualWorld,
+        mut inspect: impl FnMut(&mut Instance<E>) -> T,
+    ) -> Option<T> {
+        let mut reload = |with_init| {
+            self.with_instance(plugin, world, |node, instance| {
+                let mut startup = Startup::new(with_init);
+                node.restore(instance, saved, &mut startup).ok()?;
+                node.start(instance, saved, &mut startup).ok().map(|()| inspect(instance))
+            })
+        };
+        plugin.has_handover().then(|| reload(true)).flatten().or_else(|| reload(false))
+    }
+
+    /// Passes `inspect` an instance of `plugin` that has run `init` on a new node.
+    pub(super) fn with_fresh<T>(
+        &mut self,
+        plugin: &Plugin,
+        inspect: impl FnOnce(&mut Instance<E>) -> Option<T>,
+    ) -> Option<T> {
+        let world = self.core().present().after(INIT_AHEAD_NS);
+        self.with_instance(plugin, world, |node, instance| {
+            instance.host().tape.as_mut()?.hides_disk = true;
+            node.run_step(instance, &Step::Init, None).ok().and_then(|()| inspect(instance))
+        })
+    }
+
+    /// What an instance of `plugin` saves as soon as it can, after it has started with a state or without one.
+    pub(super) fn started_state(&mut self, plugin: &Plugin, saved: Option<&Saved>) -> Option<Saved> {
+        let Some(saved) = saved else { return self.with_fresh(plugin, snapshot) };
+        let world = self.core().present();
+        self.with_reloaded(plugin, saved, world, |instance| {
+            let mut forecast = Forecast::new(plugin);
+            (1..=STEPS).find_map(|step| {
+                snapshot(instance).or_else(|| {
+                    forecast.run_until(instance, step);
+                    None
+                })
+            })
+        })?
+    }
+
+    /// What an instance of `plugin` saves before its start hook runs.
+    pub(super) fn restored_state(
+        &mut self,
+        plugin: &Plugin,
+        saved: &Saved,
+        with_init: bool,
+    ) -> Option<Saved> {
+        let world = self.core().present();
+        self.with_instance(plugin, world, |node, instance| {
+            node.restore(instance, saved, &mut Startup::new(with_init)).ok().and_then(|()| snapshot(instance))
+        })
+    }
+
+    /// Lends the host to an instance that has none, and returns that instance with the result.
+    pub(super) fn with_replica<T>(
+        &mut self,
+        replica: Instance<E>,
+        world: VirtualWorld,
+        inspect: impl FnOnce(&mut Instance<E>) -> T,
+    ) -> (T, Instance<E>) {
+        self.isolated(world, |node| {
+            let mut replica = replica.borrow_host(&mut node.guest);
+            (inspect(&mut replica), replica.lend_host(&mut node.guest))
+        })
+    }
+
+    pub(super) fn state_of(&mut self, replica: Instance<E>) -> (Option<Saved>, Instance<E>) {
+        let world = self.core().present();
+        self.with_replica(replica, world, snapshot)
+    }
+
+    /// Runs a copy of the running instance ahead. There is none if the node can neither fork nor replay.
+    pub(super) fn forecast_running(&mut self, saved: &Saved, world: VirtualWorld) -> Option<Forecast> {
+        let plugin = self.versions.running.clone();
+        let run = |instance: &mut Instance<E>| Forecast::of_running(&plugin, instance, saved);
+        let Protection::Subprocess(subprocess) = self.versions.protection else {
+            return self.replica().ok().map(|replica| self.with_replica(replica, world, run).0);
+        };
+        // One share is for the events, and one for `save`.
+        let timeout = self.guest.limits().event_timeout.saturating_mul(2);
+        let mut task =
+            || serde_json::to_vec(&self.isolated(world, |node| run(&mut node.guest))).unwrap_or_default();
+        serde_json::from_slice(&subprocess(&mut task, timeout).ok()?).ok()
+    }
+}

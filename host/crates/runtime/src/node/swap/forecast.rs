@@ -1,0 +1,177 @@
+//! Runs a temporary instance ahead, and notes what it does. Its timers fire, its syncs complete, and its calls time out.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::super::calls::Due;
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::comparison::losses;
+use super::copies::{Instance, snapshot};
+use super::traffic::Traffic;
+use super::verification::is_permutation;
+use crate::guest::{Plugin, Saved, Work};
+
+/// The number of steps of the running copy. They grow fourfold, so that short deadlines and long leases both show.
+pub(super) const STEPS: u32 = 12;
+const FIRST_STEP_NS: u64 = 250_000_000;
+const MAX_STEP_NS: u64 = 3_600_000_000_000;
+
+/// After this step, about as much time has passed as clients can wait.
+const SHORT_STEPS: u32 = 2;
+
+/// The running copy stops after the step in which it exceeds these. The others may do four times as much.
+const MAX_EVENTS: usize = 2048;
+const MAX_BYTES: usize = 2 << 20;
+
+/// An ID that no timer has, and that every language can hold.
+const UNKNOWN_TIMER: u64 = 1 << 52;
+
+/// The paths at which a state has changed, each with whether its value was erased.
+pub(super) type Changes = BTreeMap<String, bool>;
+
+/// The number of tasks with each name.
+pub(super) type Counts = BTreeMap<String, usize>;
+
+#[derive(Default, Serialize, Deserialize)]
+pub(super) struct Forecast {
+    pub traffic: Traffic,
+    pub changes: Changes,
+    /// Its tasks at first, after a short time, and after [`STEPS`].
+    pub tasks: [Counts; 3],
+    /// The names of the tasks that have waited for a call.
+    pub callers: BTreeSet<String>,
+    pub keeps_timers: bool,
+    pub has_trapped: bool,
+    pub step: u32,
+    events: usize,
+    budget: usize,
+    polls_timers: bool,
+}
+
+impl Forecast {
+    pub fn new(plugin: &Plugin) -> Forecast {
+        Forecast { polls_timers: plugin.polls_timers(), budget: 4, ..Forecast::default() }
+    }
+
+    pub fn of_running<E: Environment>(
+        plugin: &Plugin,
+        instance: &mut Instance<E>,
+        saved: &Saved,
+    ) -> Forecast {
+        let mut forecast = Forecast { budget: 1, ..Forecast::new(plugin) };
+        forecast.has_trapped = instance.set_probation(false).is_err();
+        instance.host().core.send_withheld();
+        forecast.run_until(instance, STEPS);
+        forecast.changes = forecast.changes_now(instance, saved).unwrap_or_default();
+        forecast
+    }
+
+    /// What is known without a copy: the work is assumed to last.
+    pub fn of_work(work: &[Work], has_timers: bool) -> Forecast {
+        let mut forecast = Forecast { keeps_timers: has_timers, has_trapped: true, ..Forecast::default() };
+        forecast.note_work(0, work);
+        forecast
+    }
+
+    pub fn is_complete(&self) -> bool {
+        !self.has_trapped && self.step >= STEPS
+    }
+
+    pub fn changes_now<E: Environment>(&self, instance: &mut Instance<E>, saved: &Saved) -> Option<Changes> {
+        if self.has_trapped { None } else { Some(changes(saved, &snapshot(instance)?)) }
+    }
+
+    pub fn run_until<E: Environment>(&mut self, instance: &mut Instance<E>, last_step: u32) {
+        if self.step == 0 {
+            self.observe(instance);
+        }
+        while self.step < last_step
+            && !self.has_trapped
+            && self.events < self.budget * MAX_EVENTS
+            && self.traffic.bytes < self.budget * MAX_BYTES
+        {
+            self.advance(instance);
+            self.observe(instance);
+        }
+    }
+
+    fn advance<E: Environment>(&mut self, instance: &mut Instance<E>) {
+        let step_ns = FIRST_STEP_NS.saturating_mul(4u64.saturating_pow(self.step)).min(MAX_STEP_NS);
+        self.step += 1;
+        let core = &mut instance.host().core;
+        (core.now_ns, core.world) =
+            (core.now_ns.saturating_add(step_ns), core.world.map(|it| it.after(step_ns)));
+        let mut poll = self.polls_timers.then_some(Event::Timer(UNKNOWN_TIMER));
+        // A loop of syncs would never let the step end.
+        for _ in 0..core.calls.wakeups().len() + MAX_EVENTS {
+            let core = &mut instance.host().core;
+            let due = core.calls.pop_due(core.now_ns, true).map(|due| match due {
+                Due::Timer(timer) => Event::Timer(timer),
+                Due::Synced(call) => Event::Synced(call),
+                Due::Unanswered(call, _) => Event::timeout(call),
+            });
+            let Some(event) = due.or(poll.take()).filter(|_| !self.has_trapped) else { break };
+            self.events += 1;
+            self.has_trapped = event.deliver(instance).is_err();
+        }
+    }
+
+    fn observe<E: Environment>(&mut self, instance: &mut Instance<E>) {
+        let core = &mut instance.host().core;
+        core.outbox.messages().for_each(|(dest, body)| self.traffic.add(self.step, dest, body));
+        core.outbox.clear();
+        for change in core.scratch_disk.iter_mut().flat_map(|disk| disk.log.drain(..)) {
+            self.traffic.add_write(self.step, &change);
+        }
+        if self.has_trapped || self.step > STEPS {
+            return;
+        }
+        self.keeps_timers = core.calls.next_alarm_ns(true).is_some();
+        if let Some(sample) = [0, SHORT_STEPS, STEPS].iter().position(|step| *step == self.step) {
+            match instance.work() {
+                Ok(work) => self.note_work(sample, &work),
+                Err(_) => self.has_trapped = true,
+            }
+        }
+    }
+
+    /// The sample also stands for the later ones, in case the copy stops before them.
+    fn note_work(&mut self, sample: usize, work: &[Work]) {
+        self.tasks[sample..].fill(count(work.iter().map(|work| &*work.name)));
+        self.callers.extend(work.iter().filter(|work| work.is_calling).map(|work| work.name.clone()));
+    }
+}
+
+pub(super) fn count<'a>(names: impl Iterator<Item = &'a str>) -> Counts {
+    let mut counts = Counts::new();
+    names.for_each(|name| *counts.entry(name.to_owned()).or_default() += 1);
+    counts
+}
+
+/// A change inside an array counts as a change of the array, and a new entry as a change of its map.
+pub(super) fn changes(before: &Saved, after: &Saved) -> Changes {
+    let (before, after, mut changes) = (&before.bytes, &after.bytes, Changes::new());
+    if before == after {
+        return changes;
+    }
+    let Some((lost, gained)) = losses(before, after, true).zip(losses(after, before, true)) else {
+        return (!is_permutation(before, after)).then(Default::default).into_iter().collect();
+    };
+    for loss in lost {
+        *changes.entry(container(&loss.path).to_owned()).or_default() |= loss.is_erasure && !loss.clears_mark;
+    }
+    for gain in gained {
+        let path = container(&gain.path);
+        let map =
+            path.rsplit_once('.').filter(|(map, _)| !map.is_empty() && gain.is_dropped && path == gain.path);
+        changes.entry(map.map_or(path, |(map, _)| map).to_owned()).or_default();
+    }
+    changes
+}
+
+/// The path up to its first array.
+pub(super) fn container(path: &str) -> &str {
+    path.split_once('[').map_or(path, |(array, _)| array)
+}

@@ -1,0 +1,296 @@
+//! Finds the work that the state and the start hook would not bring back, by comparing a copy of the running instance with a reloaded one.
+//!
+//! A comparison is expensive, so its finding holds until there is a sign that the work has ended.
+
+use glomers_protocol::json;
+
+use super::super::Node;
+use super::super::core::{Core, VirtualWorld};
+use super::super::environment::Environment;
+use super::copies::{INIT_AHEAD_NS, Instance};
+use super::drain::Occasion;
+use super::forecast::{Changes, Counts, Forecast, STEPS, changes, count};
+use super::obstacle::{LostWork, Obstacle, summarize};
+use super::traffic::without_id;
+use crate::guest::{Plugin, Saved, Work};
+
+/// A reloaded copy may be in another phase of its loops, so it runs longer. Its control runs longer still, which shows counters.
+const RELOADED_STEPS: u32 = 32;
+const CONTROL_STEPS: u32 = 40;
+
+/// The least and the most time until the next comparison. Both double with each finding.
+const MIN_INTERVAL_NS: u64 = 50_000_000;
+const MAX_INTERVAL_NS: u64 = 1_000_000_000;
+const MAX_DOUBLINGS: u32 = 5;
+
+pub(super) struct Finding {
+    pub work: LostWork,
+    /// Names the tasks that may hold it.
+    names: Option<String>,
+    /// The tasks of which the running instance has more than a reloaded one, each with the number that comes back.
+    suspects: Counts,
+    /// By how many it has more.
+    surplus: usize,
+    /// Whether the work may end while requests wait.
+    may_end_soon: bool,
+    /// Whether the guest has sent a message like the missing one, or that message is for an unreachable peer.
+    has_sent: bool,
+    doublings: u32,
+    found_ns: u64,
+}
+
+impl Finding {
+    pub fn obstacle(&self) -> Obstacle {
+        Obstacle::Lost(self.work.clone(), self.names.clone())
+    }
+
+    /// Whether holding requests can help. While calls are open, only a hold leads to the next comparison.
+    pub fn may_end_soon<E>(&self, core: &Core<E>, has_calls: bool) -> bool {
+        let is_due = has_calls && self.age_ns(core) >= self.lifetime_ns(core);
+        is_due || self.may_end_soon && !self.is_for_unreachable(core)
+    }
+
+    fn age_ns<E>(&self, core: &Core<E>) -> u64 {
+        core.now_ns.saturating_sub(self.found_ns) >> self.doublings
+    }
+
+    fn lifetime_ns<E>(&self, core: &Core<E>) -> u64 {
+        // Tasks that retry are unlikely to end before their peer is back, and the list shows if they do.
+        if self.surplus > 0 && self.is_for_unreachable(core) { 8 * MAX_INTERVAL_NS } else { MAX_INTERVAL_NS }
+    }
+
+    fn is_for_unreachable<E>(&self, core: &Core<E>) -> bool {
+        matches!(&self.work, LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns))
+    }
+
+    /// Returns true if the guest has just sent a message like the missing one. A batch is empty at that moment.
+    pub fn note_output<E>(&mut self, core: &Core<E>) -> bool {
+        let LostWork::Message { dest, body } = &self.work else { return false };
+        let is_alike =
+            |(to, sent): (&str, &str)| to == dest && json::field(sent, "type") == json::field(body, "type");
+        let is_new = !self.has_sent && core.outbox.messages().any(is_alike);
+        self.has_sent |= is_new;
+        is_new
+    }
+
+    pub fn still_holds<E>(&mut self, core: &Core<E>, work: &[Work], occasion: Occasion) -> bool {
+        let surplus = surplus(&self.suspects, work);
+        // Retries never end in a copy, which has no network. They show themselves by coming and going.
+        self.may_end_soon |= surplus != self.surplus && matches!(self.work, LostWork::Message { .. });
+        let is_batch = self.surplus == 0 && !self.is_for_unreachable(core);
+        match occasion {
+            _ if self.surplus > 0 && surplus == 0 => false,
+            Occasion::EndOfHold if is_batch => false,
+            _ if is_batch && self.has_sent => self.age_ns(core) < MIN_INTERVAL_NS && self.doublings > 0,
+            _ => self.age_ns(core) < self.lifetime_ns(core),
+        }
+    }
+}
+
+fn surplus(suspects: &Counts, work: &[Work]) -> usize {
+    let counts = count(work.iter().map(|work| &*work.name));
+    suspects.iter().map(|(name, restarted)| number(&counts, name).saturating_sub(*restarted)).sum()
+}
+
+fn number(counts: &Counts, name: &str) -> usize {
+    counts.get(name).copied().unwrap_or(0)
+}
+
+/// The running instance, and its copy.
+struct Running<'a> {
+    saved: &'a Saved,
+    work: &'a [Work],
+    forecast: Forecast,
+    world: VirtualWorld,
+}
+
+impl<E: Environment> Node<E> {
+    /// The work that would be lost if `incoming` took over with this state.
+    pub(super) fn lost_work(
+        &mut self,
+        incoming: &Plugin,
+        saved: &Saved,
+        mut work: Vec<Work>,
+    ) -> Option<Obstacle> {
+        let (outgoing, world) = (self.versions.running.clone(), self.core().present());
+        work.retain(|work| work.request.is_none_or(|request| !self.core().abandoned.contains(&request)));
+        let work = &work[..];
+        let has_timers = self.core().calls.has_timers();
+        // Without `handover`, a runtime's own timers are not listed, and `load` may repeat `init` with its calls.
+        let is_opaque = !outgoing.has_handover();
+        let can_act = has_timers
+            || self.core().calls.has_calls()
+            || outgoing.polls_timers() && (is_opaque || !work.is_empty());
+        let copy = if can_act { self.forecast_running(saved, world) } else { None };
+        if copy.is_none()
+            && let Some(calls) = self.core().calls.describe(|_| true)
+        {
+            return Some(Obstacle::Calls(calls));
+        }
+        let forecast = copy.unwrap_or_else(|| Forecast::of_work(work, has_timers));
+        let needs_reload = forecast.traffic.bytes > 0
+            || !forecast.changes.is_empty()
+            || work.iter().any(|work| !work.is_from_start)
+            || is_opaque && (forecast.keeps_timers || self.has_called_in_init());
+        let running = Running { saved, work, forecast, world };
+        let mut finding = if needs_reload { self.compare_with(&outgoing, &running).flatten() } else { None };
+        // The new version may be the first to restart this work.
+        finding.take_if(|_| {
+            incoming.digest != outgoing.digest && matches!(self.compare_with(incoming, &running), Some(None))
+        });
+        // The node does not serve during a comparison, so it spends at most a tenth of its time on them.
+        let rest_ns = 10 * self.environment().now_ns().saturating_sub(world.now_ns);
+        let pending = self.versions.pending.as_mut()?;
+        let doublings =
+            pending.finding.as_ref().map_or(0, |earlier| MAX_DOUBLINGS.min(earlier.doublings + 1));
+        pending.finding = finding.map(|it| Finding { doublings, found_ns: it.found_ns + rest_ns, ..it });
+        pending.changes = running.forecast.changes;
+        pending.finding.as_ref().map(Finding::obstacle)
+    }
+
+    /// Returns `None` if `plugin` cannot load the state.
+    fn compare_with(&mut self, plugin: &Plugin, running: &Running<'_>) -> Option<Option<Finding>> {
+        let (reloaded, mut erased) =
+            self.with_reloaded(plugin, running.saved, running.world, |it| running.run_reloaded(plugin, it))?;
+        if !erased.is_empty()
+            && let Some(started) = self.started_state(plugin, Some(running.saved))
+        {
+            // The verification judges what `load` and the start hook change at once. A task that has crashed changes nothing any more.
+            let at_once = changes(running.saved, &started);
+            erased.retain(|path, _| !at_once.contains_key(path) && self.crashed_tasks().is_empty());
+        }
+        let unexplained = running.forecast.changes.keys().find(|path| !reloaded.changes.contains_key(*path));
+        let work = self
+            .missing_message(plugin, running, &reloaded)
+            .or_else(|| unexplained.cloned().map(LostWork::Change))
+            .or_else(|| self.lost_tasks(running, &reloaded))
+            .or_else(|| erased.into_keys().next().map(LostWork::Erasure));
+        Some(work.map(|work| running.finding(work, &reloaded, self.core())))
+    }
+
+    fn missing_message(
+        &mut self,
+        plugin: &Plugin,
+        running: &Running<'_>,
+        reloaded: &Forecast,
+    ) -> Option<LostWork> {
+        let traffic = &running.forecast.traffic;
+        traffic.first_missing(&reloaded.traffic, None)?;
+        let mut control = Forecast::new(plugin);
+        if reloaded.traffic.bytes > 0 {
+            self.with_reloaded(plugin, running.saved, running.world.after(INIT_AHEAD_NS), |it| {
+                control.run_until(it, CONTROL_STEPS)
+            });
+        }
+        let (dest, body) =
+            traffic.first_missing(&reloaded.traffic, Some((&control.traffic, reloaded.step)))?;
+        Some(LostWork::Message { dest: dest.to_owned(), body: without_id(body) })
+    }
+
+    /// The tasks whose loss does not show in messages or in the state.
+    fn lost_tasks(&self, running: &Running<'_>, reloaded: &Forecast) -> Option<LostWork> {
+        let (own, crashed) = (&running.forecast, self.crashed_tasks());
+        if !self.guest.lists_tasks() {
+            return (own.keeps_timers && !reloaded.keeps_timers).then_some(LostWork::EndlessTasks);
+        }
+        // The calls and timers of a handler that has crashed stay on the list, but its request has failed.
+        if !crashed.is_empty() && crashed.iter().all(|task| task.request.is_some()) {
+            return None;
+        }
+        let most = |forecast: &Forecast, name: &str| {
+            forecast.tasks.iter().map(|it| number(it, name)).max().unwrap_or(0)
+        };
+        // A task that calls is judged by its messages, unless it has crashed before it could send them.
+        let is_caller = |name: &&String| {
+            crashed.is_empty() && (own.callers.contains(*name) || reloaded.callers.contains(*name))
+        };
+        // The start hook may restart a task under another name, so only the totals of the unmatched tasks count.
+        let has_more = |unmatched: &dyn Fn(&Forecast, &Forecast, &str) -> usize| {
+            let lost: usize = running
+                .own_tasks()
+                .keys()
+                .filter(|it| !is_caller(it))
+                .map(|it| unmatched(own, reloaded, it))
+                .sum();
+            lost > reloaded.tasks[0]
+                .keys()
+                .filter(|it| !is_caller(it))
+                .map(|it| unmatched(reloaded, own, it))
+                .sum()
+        };
+        if has_more(&|one, other, name| {
+            number(&one.tasks[0], name).min(number(&one.tasks[2], name)).saturating_sub(most(other, name))
+        }) {
+            return Some(if own.is_complete() { LostWork::EndlessTasks } else { LostWork::Tasks });
+        }
+        // A loop that changes the same values would hide what such a task changes.
+        let may_hide = !own.changes.is_empty();
+        (may_hide
+            && has_more(&|one, other, name| {
+                if most(other, name) == 0 { number(&one.tasks[0], name) } else { 0 }
+            }))
+        .then_some(LostWork::Tasks)
+    }
+}
+
+impl Running<'_> {
+    /// The tasks that no start begins by itself.
+    fn own_tasks(&self) -> Counts {
+        count(self.work.iter().filter(|work| !work.is_from_start).map(|work| &*work.name))
+    }
+
+    /// Runs a reloaded copy for as long as that may explain something. Also returns the values that only it erases after a call.
+    fn run_reloaded<E: Environment>(
+        &self,
+        plugin: &Plugin,
+        instance: &mut Instance<E>,
+    ) -> (Forecast, Changes) {
+        let (own, mut reloaded) = (&self.forecast, Forecast::new(plugin));
+        let mut erased: Option<Changes> = None;
+        // A value may come and go with the phase of a loop, so a difference must show in several steps.
+        for step in STEPS..STEPS + 4 {
+            reloaded.run_until(instance, step);
+            let may_erase = reloaded.traffic.has_calls
+                && (own.is_complete() || !own.keeps_timers)
+                && erased.as_ref().is_none_or(|it| !it.is_empty());
+            if !may_erase && own.changes.keys().all(|path| reloaded.changes.contains_key(path)) {
+                break;
+            }
+            let changes = reloaded.changes_now(instance, self.saved).unwrap_or_default();
+            let is_erased = |path: &String| {
+                may_erase && changes.get(path) == Some(&true) && !own.changes.contains_key(path)
+            };
+            erased.get_or_insert_with(|| changes.clone()).retain(|path, _| is_erased(path));
+            reloaded.changes.extend(changes);
+        }
+        if own.traffic.first_missing(&reloaded.traffic, None).is_some() {
+            reloaded.run_until(instance, RELOADED_STEPS);
+        }
+        (reloaded, erased.unwrap_or_default())
+    }
+
+    fn finding<E>(&self, work: LostWork, reloaded: &Forecast, core: &Core<E>) -> Finding {
+        let [first, soon, _] = &self.forecast.tasks;
+        let restarted = self.own_tasks().into_keys().map(|name| (number(&reloaded.tasks[0], &name), name));
+        let suspects: Counts = restarted
+            .filter(|(count, name)| number(first, name) > *count)
+            .map(|(count, name)| (name, count))
+            .collect();
+        let names = self.work.iter().map(|work| &*work.name);
+        let is_brief = |(name, count): (&String, &usize)| {
+            number(soon, name) <= *count || self.forecast.callers.contains(name)
+        };
+        let mut finding = Finding {
+            names: summarize(names.filter(|name| suspects.is_empty() || suspects.contains_key(*name))),
+            surplus: surplus(&suspects, self.work),
+            may_end_soon: !matches!(work, LostWork::EndlessTasks) && suspects.iter().all(is_brief),
+            work,
+            suspects,
+            has_sent: false,
+            doublings: 0,
+            found_ns: core.now_ns,
+        };
+        finding.has_sent = finding.is_for_unreachable(core);
+        finding
+    }
+}

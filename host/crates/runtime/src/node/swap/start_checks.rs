@@ -1,0 +1,170 @@
+//! Checks what `init`, a conversion and the start hook have done to the state of a new instance.
+
+use glomers_protocol::quote;
+use rustc_hash::FxHashSet;
+
+use super::super::Node;
+use super::super::core::VirtualWorld;
+use super::super::environment::Environment;
+use super::comparison::{Loss, losses};
+use super::copies::snapshot;
+use super::forecast::container;
+use super::handover::{Direction, Harm, REPEATED_WRITE, Refusal};
+use super::startup::Startup;
+use super::verification::{Verification, is_permutation};
+use crate::guest::{Plugin, Saved};
+
+/// A time at which nothing has expired yet. Go takes zero for a broken clock.
+const LONG_AGO: VirtualWorld = VirtualWorld { now_ns: 1, wall_clock_ns: 1_000_000_000, seed: 0 };
+
+fn lost(before: &Saved, after: &Saved) -> Vec<Loss> {
+    losses(&before.bytes, &after.bytes, true).unwrap_or_default()
+}
+
+fn lost_paths(before: &Saved, after: &Saved) -> FxHashSet<String> {
+    lost(before, after).into_iter().map(|loss| loss.path).collect()
+}
+
+impl<E: Environment> Node<E> {
+    /// Checks an instance that has started with `saved`, and then saved `resaved`. Returns a warning if there is a doubt.
+    pub(super) fn check_start(
+        &mut self,
+        incoming: &Plugin,
+        saved: &Saved,
+        resaved: Option<&Saved>,
+        startup: &Startup,
+        direction: Direction,
+        accepted: &[Harm],
+    ) -> Result<Option<String>, Refusal> {
+        let mut verification = Verification {
+            incoming,
+            saved,
+            has_sent: startup.has_sent,
+            direction,
+            reload: Self::started_state,
+            exempt: FxHashSet::default(),
+        };
+        let mut verdict = self.verify(&verification, resaved);
+        if let (Err(_), Some(started)) = (&verdict, resaved) {
+            verification.exempt = self.harmless_changes(incoming, saved, started, startup);
+            verdict =
+                if verification.exempt.is_empty() { verdict } else { self.verify(&verification, resaved) };
+        }
+        let repeated = self.repeats_write(incoming, startup).then(|| REPEATED_WRITE.to_owned());
+        match verdict.err().into_iter().chain(repeated).reduce(|one, other| format!("{one}. Also, {other}")) {
+            Some(reason) if accepted.contains(&Harm::LostState) => {
+                Ok(Some(format!("it was forced, although {reason}")))
+            }
+            Some(reason) => Err(Refusal { reason, harm: Some(Harm::LostState) }),
+            None => Ok(resaved.and_then(|converted| self.emptied_by_conversion(incoming, saved, converted))),
+        }
+    }
+
+    /// The paths that `load` has kept, and that the start hook has changed without losing anything.
+    fn harmless_changes(
+        &mut self,
+        incoming: &Plugin,
+        saved: &Saved,
+        started: &Saved,
+        startup: &Startup,
+    ) -> FxHashSet<String> {
+        let mut found = lost(saved, started);
+        if incoming.has_handover() {
+            let by_load =
+                self.restored_state(incoming, saved, startup.with_init).map(|it| lost_paths(saved, &it));
+            found.retain(|loss| by_load.as_ref().is_some_and(|paths| !paths.contains(&loss.path)));
+        } else {
+            // Its `load` includes the start hook. A change that the old version makes too is not caused by the edit.
+            let of_both = self
+                .started_state(&self.versions.running.clone(), Some(saved))
+                .map(|it| lost_paths(saved, &it));
+            found.retain(|loss| of_both.as_ref().is_some_and(|paths| paths.contains(&loss.path)));
+        }
+        if found.is_empty() {
+            return FxHashSet::default();
+        }
+        let timeless = self
+            .with_reloaded(incoming, saved, LONG_AGO, snapshot)
+            .flatten()
+            .map(|it| lost_paths(saved, &it));
+        let not_initial = self
+            .with_fresh(incoming, snapshot)
+            .map(|initial| lost_paths(started, &initial))
+            .unwrap_or_default();
+        let has_passed_on = startup.has_sent || lost(started, saved).iter().any(|gain| !gain.was_blank);
+        let by_running = self.versions.pending.as_ref().map(|pending| &pending.changes);
+        let is_harmless = |loss: &Loss| {
+            let has_expired = timeless.as_ref().map(|paths| !paths.contains(&loss.path));
+            let is_due = by_running.is_some_and(|changes| changes.get(container(&loss.path)) == Some(&true));
+            // The first tick of a loop has taken it from a queue, as the next tick of the running version would.
+            let is_processed = is_due && (has_passed_on || has_expired.is_none());
+            let has_advanced = incoming.has_handover()
+                && loss.is_replacement()
+                && (loss.was_blank || not_initial.contains(&loss.path));
+            has_expired == Some(true) || is_processed || has_advanced
+        };
+        found.into_iter().filter(is_harmless).map(|loss| loss.path).collect()
+    }
+
+    /// Why `init` must not run before `load`, if a `load` that merges would bring back what the node has removed since.
+    pub(super) fn revived_by_init(
+        &mut self,
+        incoming: &Plugin,
+        saved: &Saved,
+        resaved: &Saved,
+    ) -> Option<String> {
+        if is_permutation(&saved.bytes, &resaved.bytes) {
+            return None;
+        }
+        // A new version may gain fields, so the old one is the better witness.
+        let witness = if self.versions.running.has_handover() {
+            self.versions.running.clone()
+        } else {
+            incoming.clone()
+        };
+        let with_init = self.restored_state(&witness, saved, true).filter(|it| it != saved)?;
+        let without = self.restored_state(&witness, saved, false);
+        // A state that has a clock differs in any case.
+        let anyway = without.as_ref().map(|without| lost_paths(without, saved)).unwrap_or_default();
+        let gain = lost(&with_init, without.as_ref()?)
+            .into_iter()
+            .find(|it| !it.was_blank && !anyway.contains(&it.path))?;
+        Some(format!(
+            "`load` keeps what `init` puts into `{}`; let it replace that value",
+            quote(gain.path.trim_start_matches('.'))
+        ))
+    }
+
+    /// Whether the instance makes a write that it also makes on a new node, but that this node has not made.
+    fn repeats_write(&mut self, incoming: &Plugin, startup: &Startup) -> bool {
+        !startup.writes.is_empty()
+            && self.with_fresh(incoming, |instance| {
+                Some(
+                    instance
+                        .host()
+                        .tape
+                        .as_ref()?
+                        .imports
+                        .iter()
+                        .any(|import| startup.writes.contains(&import.arguments)),
+                )
+            }) == Some(true)
+    }
+
+    fn emptied_by_conversion(
+        &mut self,
+        incoming: &Plugin,
+        saved: &Saved,
+        converted: &Saved,
+    ) -> Option<String> {
+        let outgoing = self.versions.running.clone();
+        let mut has_data = |plugin: &Plugin, state: &Saved| {
+            let initial = self.with_fresh(plugin, snapshot)?;
+            Some(losses(&state.bytes, &initial.bytes, true)?.iter().any(|it| !it.was_blank))
+        };
+        (converted.version != saved.version && !has_data(incoming, converted)? && has_data(&outgoing, saved)?).then(|| {
+            let old = quote(&String::from_utf8_lossy(&saved.bytes));
+            format!("the conversion from version {} left an empty state; check it against the old state, {old}", saved.version)
+        })
+    }
+}

@@ -1,0 +1,220 @@
+//! Starts an instance with a state: `init` without effects, `load`, and then the start hook.
+
+use super::super::calls::{CallKind, Identity};
+use super::super::core::{Core, ScratchDisk};
+use super::super::environment::Environment;
+use super::super::event::Event;
+use super::super::recorder::Recorder;
+use super::super::{Node, with_context};
+use super::obstacle::summarize;
+use crate::guest::{Failure, Guest, Saved, Trap};
+
+/// The number of calls of `init` whose outcomes are kept, and the size of each.
+const MAX_CALLS: usize = 32;
+const MAX_BYTES: usize = 64 << 10;
+
+/// A call into an instance while it starts.
+#[derive(Clone)]
+pub(super) enum Step {
+    Init,
+    Load,
+    Prepare { with_init: bool },
+    Restore,
+    Start,
+    Event(Event<'static>),
+}
+
+/// The calls that the node made when it started, and those that followed from their outcomes.
+#[derive(Default)]
+pub(super) struct InitCalls {
+    open: Vec<u64>,
+    /// Each with the hash of the call's arguments.
+    outcomes: Vec<(u64, Result<String, Failure>)>,
+}
+
+/// How an instance is started, and what it has done so far.
+#[derive(Default)]
+pub(super) struct Startup {
+    pub with_init: bool,
+    pub is_on_probation: bool,
+    pub steps: Vec<Step>,
+    /// Why the instance must be replaced by one that has not run `init`.
+    pub init_problem: Option<String>,
+    /// The number of imports that it called in `init`.
+    init_imports: usize,
+    pub has_sent: bool,
+    pub has_skipped_write: bool,
+    /// The hashes of its unconditional writes to services.
+    pub writes: Vec<u64>,
+}
+
+impl Startup {
+    pub fn new(with_init: bool) -> Startup {
+        Startup { with_init, ..Startup::default() }
+    }
+}
+
+impl<E: Environment> Node<E> {
+    /// Notes that the open calls are those of `init`.
+    pub(in crate::node) fn note_init(&mut self) {
+        let open = self.core().calls.open_calls().into_iter().map(|(call, _)| call).take(MAX_CALLS).collect();
+        self.versions.init_calls = InitCalls { open, outcomes: Vec::new() };
+    }
+
+    /// Delivers the outcome of a call, and keeps it if the call is one of `init`.
+    pub(super) fn run_and_keep_outcome(
+        &mut self,
+        call: u64,
+        identity: Identity,
+        outcome: Result<&str, Failure>,
+    ) -> Result<(), Trap> {
+        let InitCalls { open, outcomes } = &mut self.versions.init_calls;
+        let is_kept = open.extract_if(.., |it| *it == call).next().is_some()
+            && !outcome.as_ref().is_ok_and(|body| body.len() > MAX_BYTES);
+        outcomes.extend(is_kept.then(|| (identity.digest, outcome.clone().map(str::to_owned))));
+        let newest = self.core().calls.newest_call();
+        self.run(Event::Reply { call, outcome: outcome.map(Into::into) })?;
+        if is_kept {
+            let following = newest + 1..=self.core().calls.newest_call();
+            let InitCalls { open, outcomes } = &mut self.versions.init_calls;
+            open.extend(following.take(MAX_CALLS.saturating_sub(open.len() + outcomes.len())));
+        }
+        Ok(())
+    }
+
+    pub(super) fn has_called_in_init(&self) -> bool {
+        !self.versions.init_calls.outcomes.is_empty()
+    }
+
+    /// Gives a new instance the state. Its calls are withheld until [`Node::start`].
+    pub(super) fn restore(
+        &self,
+        instance: &mut Guest<Recorder<E>>,
+        saved: &Saved,
+        startup: &mut Startup,
+    ) -> Result<(), String> {
+        instance.host().core.gate.withheld = Some(Vec::new());
+        if !instance.has_handover() {
+            return self.take_step(instance, Step::Load, saved, startup);
+        }
+        let core = &mut instance.host().core;
+        let (mark, disk) = (core.outbox.mark(), core.scratch_disk.replace(ScratchDisk::default()));
+        let prepared = self.prepare(instance, saved, startup);
+        let Recorder { core, tape } = instance.host();
+        core.outbox.rewind(mark);
+        core.scratch_disk = disk;
+        startup.init_imports = tape.as_ref().map_or(0, |tape| tape.imports.len());
+        let restored = prepared.and_then(|()| self.take_step(instance, Step::Restore, saved, startup));
+        startup.init_problem = restored.clone().err().filter(|_| startup.with_init);
+        restored
+    }
+
+    /// Runs `init`, and answers its calls as they were answered when the node started.
+    fn prepare(
+        &self,
+        instance: &mut Guest<Recorder<E>>,
+        saved: &Saved,
+        startup: &mut Startup,
+    ) -> Result<(), String> {
+        let newest = instance.host().core.calls.newest_call();
+        self.take_step(instance, Step::Prepare { with_init: startup.with_init }, saved, startup)?;
+        let (mut outcomes, mut work) = (self.versions.init_calls.outcomes.clone(), Vec::new());
+        for _ in 0..=MAX_CALLS {
+            work = instance.work().map_err(|trap| trap.reason)?;
+            startup.steps.push(Step::Event(Event::ListWork));
+            // Background work that calls its peers needs their real replies.
+            let is_polling = work.iter().any(|work| work.is_from_start && work.is_calling);
+            let calls = &mut instance.host().core.calls;
+            let answer = |call| match calls.get(call)? {
+                (CallKind::Sync, _) => Some((call, Event::Synced(call))),
+                (CallKind::Message, _) if is_polling => None,
+                (_, digest) => {
+                    let (_, outcome) = outcomes.extract_if(.., |(known, _)| *known == digest).next()?;
+                    Some((call, Event::Reply { call, outcome: outcome.map(Into::into) }))
+                }
+            };
+            let Some((call, event)) = (newest + 1..=calls.newest_call()).find_map(answer) else { break };
+            calls.withdraw(call);
+            self.take_step(instance, Step::Event(event), saved, startup)?;
+        }
+        let left = work.iter().filter(|work| startup.with_init && !work.is_from_start);
+        summarize(left.map(|work| &*work.name)).map_or(Ok(()), |names| {
+            Err(format!(
+                "it sleeps, makes a new call or starts background work ({names}); move that to the start hook"
+            ))
+        })
+    }
+
+    /// Runs the start hook, and sends the calls. A write that `init` has made before would undo later writes, so it only seems to succeed.
+    pub(super) fn start(
+        &self,
+        instance: &mut Guest<Recorder<E>>,
+        saved: &Saved,
+        startup: &mut Startup,
+    ) -> Result<(), String> {
+        if instance.has_handover() {
+            self.take_step(instance, Step::Event(Event::Probation(startup.is_on_probation)), saved, startup)?;
+            self.take_step(instance, Step::Start, saved, startup)?;
+        }
+        for (digest, _) in self.versions.init_calls.outcomes.iter().filter(|(_, outcome)| outcome.is_ok()) {
+            let core = &mut instance.host().core;
+            let Some((call, _)) = withheld_writes(core).find(|(_, write)| write == digest) else { continue };
+            core.calls.withdraw(call);
+            startup.has_skipped_write = true;
+            self.take_step(
+                instance,
+                Step::Event(Event::Reply { call, outcome: Ok("null".into()) }),
+                saved,
+                startup,
+            )?;
+        }
+        let Recorder { core, tape } = instance.host();
+        startup.writes = withheld_writes(core).map(|(_, digest)| digest).collect();
+        startup.has_sent =
+            tape.iter().flat_map(|tape| &tape.imports[startup.init_imports..]).any(|it| it.kind.is_effect());
+        core.send_withheld();
+        Ok(())
+    }
+
+    fn take_step(
+        &self,
+        instance: &mut Guest<Recorder<E>>,
+        step: Step,
+        saved: &Saved,
+        startup: &mut Startup,
+    ) -> Result<(), String> {
+        self.run_step(instance, &step, Some(saved)).map(|()| startup.steps.push(step))
+    }
+
+    pub(super) fn run_step(
+        &self,
+        instance: &mut Guest<Recorder<E>>,
+        step: &Step,
+        saved: Option<&Saved>,
+    ) -> Result<(), String> {
+        let node_id = instance.host().core.id.clone();
+        let node_ids = serde_json::from_str(&self.node_ids).expect("`init` has been read");
+        let saved = || saved.expect("the instance starts with a state");
+        let started = with_context(&node_id, &node_ids, &self.settings, |context| match step {
+            Step::Init => instance.init(context),
+            Step::Load => instance.load(context, saved()),
+            Step::Prepare { with_init } => instance.prepare(context, *with_init),
+            Step::Restore => instance.restore(saved()),
+            Step::Start => instance.start(),
+            Step::Event(event) => event.deliver(instance).map(Ok),
+        });
+        match started {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(reason)) => Err(format!("the new plugin refused to take over: {reason}")),
+            Err(trap) => Err(format!("the new plugin crashed while taking over: {trap}")),
+        }
+    }
+}
+
+/// Each with its hash.
+fn withheld_writes<E>(core: &Core<E>) -> impl Iterator<Item = (u64, u64)> {
+    core.gate.withheld.iter().flatten().filter_map(|unsent| match core.calls.get(unsent.call)? {
+        (CallKind::KvWrite, digest) => Some((unsent.call, digest)),
+        _ => None,
+    })
+}
