@@ -183,11 +183,6 @@ pub fn set_swap_model(cluster: &mut SimulatedCluster<'_>, model: SwapModel) {
     cluster.swap_model = model;
 }
 
-/// Makes a node's next event during a probation crash, for tests of rollbacks.
-pub fn crash_next_event(cluster: &mut SimulatedCluster<'_>, node: usize) {
-    cluster.nodes[node].node.iter_mut().for_each(glomers_runtime::node::crash_next_event);
-}
-
 impl<'p> SimulatedCluster<'p> {
     /// A cluster of so many nodes, none of them started.
     pub fn new(plugin: &'p Plugin, count: usize, setup: Setup, seed: Seed) -> Self {

@@ -9,6 +9,7 @@ use glomers_campaign::trial::load;
 use glomers_campaign::trial::spec::TestSpec;
 use glomers_campaign::{Files, Loader};
 use glomers_checker::checker::Valid;
+use glomers_protocol::json;
 use glomers_runtime::guest::{Plugin, TrapCause};
 use glomers_runtime::node::SwapModel;
 use glomers_search::Outcome;
@@ -22,7 +23,8 @@ use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 use glomers_simulator::results::Results;
 use glomers_simulator::schedule::{Entry, Schedule, Scripted};
-use glomers_simulator::simulated::{SimulatedCluster, crash_next_event, set_swap_model};
+use glomers_simulator::simulated::{SimulatedCluster, set_swap_model};
+use glomers_test_support::crashing::{Events, crashing_on, ignoring_selectors};
 
 /// The flags of every run. A plugin's own flags replace them.
 const FLAGS: &str = "--node-count 3 --rate 40 --time-limit 1 --latency 10";
@@ -53,7 +55,7 @@ impl fmt::Display for Tally {
     }
 }
 
-/// A run without swaps, and two versions of its plugin that differ only in their hash.
+/// A run without swaps, and two versions of its plugin that differ only in that the second can be made to crash.
 pub struct Sweep {
     versions: [Plugin; 2],
     spec: TestSpec,
@@ -68,9 +70,8 @@ type Event = (u64, usize);
 impl Sweep {
     pub fn new(plugin: &Path, flags: &str, model: SwapModel) -> Sweep {
         let wasm = load::read(plugin).unwrap();
-        let custom_section = b"\x00\x05\x04next";
-        let versions =
-            [&wasm[..], &[&wasm[..], custom_section].concat()].map(|it| load::plugin(plugin, it, 1).unwrap());
+        let versions = [ignoring_selectors(&wasm), crashing_on(&wasm, Events::NONE)]
+            .map(|it| load::plugin(plugin, &it, 1).unwrap());
         let spec = FLAGS.parse::<TestSpec>().unwrap().overlay(&flags.parse().unwrap()).unwrap();
         let test = spec.test(Files.workload(&spec.workload, spec.setup().limits).unwrap(), Seed(1)).unwrap();
         let mut sweep = Sweep { versions, spec, model, test, entries: Vec::new() };
@@ -162,6 +163,7 @@ impl Sweep {
         set_swap_model(&mut cluster, self.model);
         let mut cluster = Observer {
             cluster: cluster.with_successor(Some(next)),
+            names: &test.options.nodes,
             crash,
             first_swap_ns: None,
             seen: Observations::default(),
@@ -189,6 +191,7 @@ struct Observations {
 /// Lists the events of a cluster, plants a crash, and keeps that crash out of the verdict.
 struct Observer<'p> {
     cluster: SimulatedCluster<'p>,
+    names: &'p [String],
     crash: Option<Event>,
     /// A run with a crash swaps 1 ns after its load has begun.
     first_swap_ns: Option<u64>,
@@ -196,12 +199,21 @@ struct Observer<'p> {
 }
 
 impl Observer<'_> {
-    fn before_event(&mut self, node: usize, now_ns: u64) {
+    /// Runs an event of this kind. If it is the chosen one, the new version crashes on that kind until the event is over.
+    fn event(&mut self, node: usize, now_ns: u64, kind: Events, run: impl FnOnce(&mut SimulatedCluster<'_>)) {
         self.seen.events.push((now_ns, node));
         let since_load_ns = self.first_swap_ns.map(|swap_ns| now_ns + 1 - swap_ns);
-        if self.crash.take_if(|(at_ns, victim)| *victim == node && since_load_ns >= Some(*at_ns)).is_some() {
-            crash_next_event(&mut self.cluster, node);
+        if self.crash.take_if(|(at_ns, victim)| *victim == node && since_load_ns >= Some(*at_ns)).is_none() {
+            return run(&mut self.cluster);
         }
+        self.crash_on(node, now_ns, kind);
+        run(&mut self.cluster);
+        self.crash_on(node, now_ns, Events::NONE);
+    }
+
+    fn crash_on(&mut self, node: usize, now_ns: u64, events: Events) {
+        let message = Delivery { id: 0, src: &events.selector(), dest: &self.names[node], body: "{}" };
+        self.cluster.deliver(node, now_ns, message);
     }
 }
 
@@ -223,18 +235,17 @@ impl Cluster for Observer<'_> {
     }
 
     fn deliver(&mut self, node: usize, now_ns: u64, message: Delivery<'_>) {
-        self.before_event(node, now_ns);
-        self.cluster.deliver(node, now_ns, message);
+        let is_reply = json::field(message.body, "in_reply_to").is_some();
+        let kind = if is_reply { Events::OUTCOMES } else { Events::MESSAGES };
+        self.event(node, now_ns, kind, |cluster| cluster.deliver(node, now_ns, message));
     }
 
     fn fire(&mut self, node: usize, now_ns: u64) {
-        self.before_event(node, now_ns);
-        self.cluster.fire(node, now_ns);
+        self.event(node, now_ns, Events::ALARMS, |cluster| cluster.fire(node, now_ns));
     }
 
     fn synced(&mut self, node: usize, now_ns: u64, call: u64) {
-        self.before_event(node, now_ns);
-        self.cluster.synced(node, now_ns, call);
+        self.event(node, now_ns, Events::OUTCOMES, |cluster| cluster.synced(node, now_ns, call));
     }
 
     fn take_swap_incidents(&mut self) -> Vec<(usize, SwapIncident)> {

@@ -4,6 +4,7 @@
 
 #[cfg(unix)]
 pub mod chromium;
+pub mod crashing;
 pub mod design;
 pub mod environment;
 pub mod http;
