@@ -8,6 +8,8 @@
 pub mod inspection;
 pub mod migration;
 pub mod plugin;
+#[doc(hidden)]
+pub mod swapping;
 pub mod task_list;
 
 #[cfg(feature = "workload")]

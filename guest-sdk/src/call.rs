@@ -1,10 +1,12 @@
 //! Requests to nodes and services as futures, with timeouts and retries.
 
+use std::panic::Location;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::error::{ErrorCode, Result};
+use crate::executor::Source;
 use crate::host::{Operation, Outcome};
 use crate::runtime::Runtime;
 
@@ -49,14 +51,14 @@ impl<T> Call<T> {
         self
     }
 
-    async fn run(self) -> Result<T> {
+    async fn run(self, source: Source) -> Result<T> {
         let mut retries = 0;
         loop {
-            let outcome = self.runtime.call(&self.operation, self.timeout).await;
+            let outcome = self.runtime.call(&self.operation, self.timeout, source).await;
             let Some(pause) = self.pause_before_retry(&outcome, retries) else {
                 return (self.decode)(outcome);
             };
-            self.runtime.sleep(pause).await;
+            self.runtime.sleep(pause, Some(source)).await;
             retries += 1;
         }
     }
@@ -73,8 +75,9 @@ impl<T: 'static> IntoFuture for Call<T> {
     type Output = Result<T>;
     type IntoFuture = Pin<Box<dyn Future<Output = Result<T>> + Send>>;
 
+    #[track_caller]
     fn into_future(self) -> Self::IntoFuture {
-        Box::pin(self.run())
+        Box::pin(self.run(Location::caller()))
     }
 }
 

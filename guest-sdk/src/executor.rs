@@ -17,7 +17,7 @@ pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// What a hot swap does with a task.
+/// How `migrate.save` and `tasks.pending` treat a task. With `handover`, the host decides from its [`Lineage`].
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Lifetime {
     /// The swap waits for it.
@@ -26,6 +26,30 @@ pub(crate) enum Lifetime {
     Resident,
     /// The same, and the start hook spawns it again.
     FromStart,
+}
+
+/// A place in the plugin's source code.
+pub(crate) type Source = &'static Location<'static>;
+
+/// Where a task comes from.
+#[derive(Clone, Copy, Default)]
+#[cfg_attr(not(target_arch = "wasm32"), allow(dead_code, reason = "only a component lists its tasks"))]
+pub(crate) struct Lineage {
+    /// A handler has none.
+    pub(crate) spawn: Option<Spawn>,
+    /// Whether it descends from the start hook.
+    pub(crate) is_from_start: bool,
+    /// The request whose handler it is or descends from. A resident task has none.
+    pub(crate) request: Option<u64>,
+}
+
+/// The call that spawned a task.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(target_arch = "wasm32"), allow(dead_code, reason = "only a component lists its tasks"))]
+pub(crate) struct Spawn {
+    pub(crate) source: Source,
+    /// The type name of the task's future.
+    pub(crate) future: &'static str,
 }
 
 /// All tasks of a node, polled in the order in which they were woken.
@@ -39,8 +63,10 @@ pub(crate) struct Executor {
 struct Slots {
     all: Vec<Slot>,
     free: Vec<usize>,
-    /// The number of non-resident tasks. A hot swap waits for these to finish.
+    /// The number of non-resident tasks. `migrate.save` declines until these have finished.
     transient: usize,
+    /// The slot whose task is being polled.
+    current: Option<usize>,
 }
 
 /// Holds one task. The waker stays with the slot, so that starting a task allocates nothing but its future. A waker
@@ -48,8 +74,7 @@ struct Slots {
 struct Slot {
     task: Option<Task>,
     lifetime: Lifetime,
-    /// Where it was spawned. A handler has no such place.
-    origin: Option<&'static Location<'static>>,
+    lineage: Lineage,
     /// Absent while the task is polled.
     waker: Option<Waker>,
     queued: Arc<SlotWaker>,
@@ -78,17 +103,29 @@ impl Wake for SlotWaker {
 impl Executor {
     /// Adds a task, to be polled by the next [`run`](Self::run) or by the one in progress.
     #[track_caller]
-    pub(crate) fn spawn(&self, task: Task, lifetime: Lifetime) {
+    pub(crate) fn spawn<F: Future<Output = ()> + Send + 'static>(&self, task: F, lifetime: Lifetime) {
+        let spawn = Spawn { source: Location::caller(), future: std::any::type_name::<F>() };
+        self.add(Box::pin(task), lifetime, spawn);
+    }
+
+    fn add(&self, task: Task, lifetime: Lifetime, spawn: Spawn) {
         let mut slots = lock(&self.slots);
-        let place = slots.place(&self.ready, lifetime, Some(Location::caller()));
+        let parent = slots.current.map(|place| slots.all[place].lineage).unwrap_or_default();
+        let lineage = Lineage {
+            spawn: Some(spawn),
+            is_from_start: parent.is_from_start || lifetime == Lifetime::FromStart,
+            request: parent.request.filter(|_| lifetime == Lifetime::Transient),
+        };
+        let place = slots.place(&self.ready, lifetime, lineage);
         let slot = &mut slots.all[place];
         slot.task = Some(task);
         slot.queued.wake_by_ref();
     }
 
-    /// Adds a task that is not a resident and polls it at once, then those that are woken until none is left.
-    pub(crate) fn run_with(&self, task: Task) {
-        let place = lock(&self.slots).place(&self.ready, Lifetime::Transient, None);
+    /// Adds a handler and polls it at once, then those that are woken until none is left.
+    pub(crate) fn run_with(&self, task: Task, request: Option<u64>) {
+        let lineage = Lineage { request, ..Lineage::default() };
+        let place = lock(&self.slots).place(&self.ready, Lifetime::Transient, lineage);
         self.poll(place, task);
         self.run();
     }
@@ -104,9 +141,14 @@ impl Executor {
 
     /// Polls the task of a slot, which was taken out so that nothing is locked while it runs.
     fn poll(&self, place: usize, mut task: Task) {
-        let waker = lock(&self.slots).all[place].waker.take().expect("a task does not poll itself");
+        let waker = {
+            let mut slots = lock(&self.slots);
+            slots.current = Some(place);
+            slots.all[place].waker.take().expect("a task does not poll itself")
+        };
         let finished = task.as_mut().poll(&mut Context::from_waker(&waker)).is_ready();
         let mut slots = lock(&self.slots);
+        slots.current = None;
         slots.all[place].waker = Some(waker);
         if finished {
             slots.transient -= usize::from(slots.all[place].lifetime == Lifetime::Transient);
@@ -114,6 +156,21 @@ impl Executor {
         } else {
             slots.all[place].task = Some(task);
         }
+    }
+
+    /// The slot of the task that is being polled.
+    pub(crate) fn current(&self) -> Option<usize> {
+        lock(&self.slots).current
+    }
+
+    /// The slot and the lineage of each waiting task whose waker is in use.
+    #[cfg(target_arch = "wasm32")]
+    pub(crate) fn wakeable(&self) -> Vec<(usize, Lineage)> {
+        let slots = lock(&self.slots);
+        // The slot itself holds two references.
+        let wakeable =
+            slots.all.iter().filter(|slot| slot.task.is_some() && Arc::strong_count(&slot.queued) > 2);
+        wakeable.map(|slot| (slot.queued.slot, slot.lineage)).collect()
     }
 
     /// Whether every task is a resident.
@@ -126,9 +183,9 @@ impl Executor {
     pub(crate) fn tasks(&self) -> Vec<(String, Lifetime)> {
         let slots = lock(&self.slots);
         let waiting = slots.all.iter().filter(|slot| slot.task.is_some());
-        let name = |at: &Location<'_>| format!("the task from {}:{}", at.file(), at.line());
+        let name = |Spawn { source: at, .. }| format!("the task from {}:{}", at.file(), at.line());
         waiting
-            .map(|slot| (slot.origin.map_or_else(|| "a handler".to_owned(), name), slot.lifetime))
+            .map(|slot| (slot.lineage.spawn.map_or_else(|| "a handler".to_owned(), name), slot.lifetime))
             .collect()
     }
 
@@ -153,20 +210,15 @@ impl Executor {
 
 impl Slots {
     /// A free slot for a task.
-    fn place(
-        &mut self,
-        ready: &Arc<ReadyQueue>,
-        lifetime: Lifetime,
-        origin: Option<&'static Location<'static>>,
-    ) -> usize {
+    fn place(&mut self, ready: &Arc<ReadyQueue>, lifetime: Lifetime, lineage: Lineage) -> usize {
         self.transient += usize::from(lifetime == Lifetime::Transient);
         if let Some(place) = self.free.pop() {
-            (self.all[place].lifetime, self.all[place].origin) = (lifetime, origin);
+            (self.all[place].lifetime, self.all[place].lineage) = (lifetime, lineage);
             return place;
         }
         let slot = self.all.len();
         let queued = Arc::new(SlotWaker { slot, queued: AtomicBool::new(false), ready: ready.clone() });
-        self.all.push(Slot { task: None, lifetime, origin, waker: Some(queued.clone().into()), queued });
+        self.all.push(Slot { task: None, lifetime, lineage, waker: Some(queued.clone().into()), queued });
         slot
     }
 }
@@ -212,7 +264,7 @@ mod tests {
             })
         };
         executor.spawn(step("a"), Lifetime::Transient);
-        executor.run_with(step("b"));
+        executor.run_with(step("b"), None);
         assert_eq!(*lock(&trace), "baba");
         assert!(executor.is_at_rest());
     }

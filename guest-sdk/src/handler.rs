@@ -21,6 +21,8 @@ pub trait Handler: Sized + Send + 'static {
     type Response: Serialize;
 
     /// Makes the state when the node starts. An error ends the node, with its text as the reason.
+    ///
+    /// A [hot swap](crate::migrate) calls it in the new version too, and takes the values of new fields from its result.
     fn init(context: &Context) -> Result<Self>;
 
     /// Recovers the state from the disk, between [`init`](Self::init) and [`start`](Self::start). An error ends the node,

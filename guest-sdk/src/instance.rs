@@ -32,11 +32,33 @@ impl<S: Handler> Instance<S> {
     where
         S: Migrate,
     {
-        let runtime = Runtime::new(host, context);
-        let state = migrate::load(&runtime, saved)?;
-        let instance = Instance { node: Node::new(runtime, state) };
-        instance.enter().start(|| Ok(()), || S::resume(&instance.node))?;
+        let instance = Self::restore(host, context, saved, None)?;
+        instance.resume()?;
         Ok(instance)
+    }
+
+    /// Loads a predecessor's state without running the start hook. New fields get their values from `initial`, the JSON of the
+    /// state that `init` returned.
+    pub(crate) fn restore(
+        host: impl Host,
+        context: Context,
+        saved: &Saved,
+        initial: Option<&str>,
+    ) -> Result<Self>
+    where
+        S: Migrate,
+    {
+        let runtime = Runtime::new(host, context);
+        let state = migrate::load(&runtime, saved, initial)?;
+        Ok(Instance { node: Node::new(runtime, state) })
+    }
+
+    /// Runs the start hook of a restored node.
+    pub(crate) fn resume(&self) -> Result<()>
+    where
+        S: Migrate,
+    {
+        self.enter().start(|| Ok(()), || S::resume(&self.node))
     }
 
     /// Saves the state for a hot swap. Returns `None` while a handler or a non-resident task is in progress.
@@ -81,7 +103,10 @@ impl<S: Handler> Instance<S> {
             }
         });
         match request {
-            Ok(request) => runtime.executor.run_with(Box::pin(answer(self.node.clone(), request, message))),
+            Ok(request) => {
+                let id = message.request;
+                runtime.executor.run_with(Box::pin(answer(self.node.clone(), request, message)), id);
+            }
             Err(error) => runtime.refuse(&ReplyTo::sender_of(&message), &error),
         }
     }

@@ -133,7 +133,7 @@
 //   settings, message, mailbox, notify
 //   host
 //   runtime
-//   call, disk, origin
+//   call, disk, origin, work
 //   kv
 //   node
 //   handler
@@ -184,6 +184,8 @@ pub mod size;
 pub mod testing;
 #[cfg(target_arch = "wasm32")]
 pub mod wasm;
+#[cfg(target_arch = "wasm32")]
+mod work;
 #[cfg(feature = "workload")]
 pub mod workload;
 
@@ -229,6 +231,7 @@ macro_rules! __export {
     (migrate: $handler:ty) => {
         $crate::__export!(migration: $handler, $crate::Migrate, export_migration);
         $crate::__export!(task_list: $handler, $crate::Migrate, export_task_list);
+        $crate::__export!(swapping: $handler, $crate::Migrate, export_swapping);
     };
     ($module:ident: $handler:ty, $trait:path, $export:ident) => {
         const _: () = {

@@ -4,14 +4,24 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::task::{Context, Poll, Waker};
 
-use crate::executor::lock;
+use crate::executor::{Source, lock};
 
 /// Outcomes expected, by the id under which the host will deliver them.
 pub(crate) struct Mailbox<T>(Mutex<BTreeMap<u64, Letter<T>>>);
 
 enum Letter<T> {
-    Expected(Option<Waker>),
+    Expected(Option<(Waker, Waiter)>),
     Arrived(T),
+}
+
+/// Which task waits for an outcome, and where.
+#[derive(Clone, Copy)]
+#[cfg_attr(not(target_arch = "wasm32"), allow(dead_code, reason = "only a component lists its tasks"))]
+pub(crate) struct Waiter {
+    /// The task's slot in the executor.
+    pub(crate) task: Option<usize>,
+    /// Absent if the SDK began the wait.
+    pub(crate) source: Option<Source>,
 }
 
 impl<T> Default for Mailbox<T> {
@@ -30,24 +40,37 @@ impl<T> Mailbox<T> {
     pub(crate) fn deliver(&self, id: u64, outcome: T) {
         let previous =
             lock(&self.0).get_mut(&id).map(|letter| std::mem::replace(letter, Letter::Arrived(outcome)));
-        if let Some(Letter::Expected(Some(waker))) = previous {
+        if let Some(Letter::Expected(Some((waker, _)))) = previous {
             waker.wake();
         }
     }
 
     /// Takes the outcome if it has arrived, and otherwise stores the waker.
-    pub(crate) fn poll(&self, id: u64, cx: &Context<'_>) -> Poll<T> {
+    pub(crate) fn poll(&self, id: u64, cx: &Context<'_>, waiter: Waiter) -> Poll<T> {
         let mut letters = lock(&self.0);
         match letters.get_mut(&id) {
             // A join polls all its entries whenever one outcome arrives, so update a pending entry in place.
-            Some(Letter::Expected(Some(waker))) => waker.clone_from(cx.waker()),
-            Some(Letter::Expected(waker)) => *waker = Some(cx.waker().clone()),
+            Some(Letter::Expected(Some((waker, previous)))) => {
+                waker.clone_from(cx.waker());
+                *previous = waiter;
+            }
+            Some(Letter::Expected(waker)) => *waker = Some((cx.waker().clone(), waiter)),
             _ => match letters.remove(&id) {
                 Some(Letter::Arrived(outcome)) => return Poll::Ready(outcome),
-                _ => drop(letters.insert(id, Letter::Expected(Some(cx.waker().clone())))),
+                _ => drop(letters.insert(id, Letter::Expected(Some((cx.waker().clone(), waiter))))),
             },
         }
         Poll::Pending
+    }
+
+    /// The waiters of all outcomes that have not arrived.
+    #[cfg(target_arch = "wasm32")]
+    pub(crate) fn waiters(&self) -> Vec<Waiter> {
+        let waiter = |letter: &Letter<T>| match letter {
+            Letter::Expected(Some((_, waiter))) => Some(*waiter),
+            _ => None,
+        };
+        lock(&self.0).values().filter_map(waiter).collect()
     }
 
     /// Stops expecting an outcome. Returns true if it had not arrived.

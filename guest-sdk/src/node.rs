@@ -3,6 +3,7 @@
 use std::any::TypeId;
 use std::fmt::Display;
 use std::ops::{Deref, DerefMut};
+use std::panic::Location;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, TryLockError};
 use std::task::Poll;
@@ -141,7 +142,7 @@ impl<S> Node<S> {
     /// Waits until the node [is writable](Self::is_writable). Await it before each message or reply that may be large.
     pub async fn writable(&self) {
         while !self.is_writable() {
-            self.sleep(Duration::from_millis(1)).await;
+            self.runtime().sleep(Duration::from_millis(1), None).await;
         }
     }
 
@@ -190,31 +191,32 @@ impl<S> Node<S> {
     /// # }
     /// ```
     ///
-    /// A [hot swap](crate::migrate) waits for the task to finish, unless the task was spawned in
-    /// [`Handler::start`](crate::Handler::start), which makes it a [resident task](Node::spawn_resident).
+    /// A [hot swap](crate::migrate) waits for the task, unless the state and [`Handler::start`](crate::Handler::start) would
+    /// bring its work back.
     #[track_caller]
     pub fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn(task);
     }
 
-    /// Runs a resident task: a background task that a [hot swap](crate::migrate) drops at its current `await` instead
-    /// of waiting for it. Its work must be derivable from the state, so that
-    /// [`Migrate::resume`](crate::Migrate::resume) can start it again.
+    /// Runs a resident task: a background task that does not belong to the current request. Its work must be derivable from
+    /// the state, so that [`Migrate::resume`](crate::Migrate::resume) can start it again after a [hot swap](crate::migrate).
+    /// Swap models 1 to 3 wait for every other task that the start hook did not spawn itself.
     #[track_caller]
     pub fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.runtime().spawn_resident(task);
     }
 
     /// Waits at least `duration`, in whole milliseconds, rounded up. The time starts with this call, not when it is awaited.
+    #[track_caller]
     pub fn sleep(&self, duration: Duration) -> Sleep {
-        self.runtime().sleep(duration)
+        self.runtime().sleep(duration, Some(Location::caller()))
     }
 
     /// Gives a future `limit` to finish; if it does not, drops it and returns error 0. With
     /// [`PATIENCE`](crate::PATIENCE) as the limit, a handler replies before its client times out.
     pub async fn timeout<F: Future>(&self, limit: Duration, future: F) -> Result<F::Output> {
         let mut future = pin!(future);
-        let mut sleep = pin!(self.sleep(limit));
+        let mut sleep = pin!(self.runtime().sleep(limit, None));
         std::future::poll_fn(|cx| {
             if let Poll::Ready(output) = future.as_mut().poll(cx) {
                 return Poll::Ready(Ok(output));

@@ -9,9 +9,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::error::{Error, ErrorCode, Result};
-use crate::executor::{Executor, Lifetime, lock};
+use crate::executor::{Executor, Lifetime, Source, lock};
 use crate::host::{CallId, Context, Host, Incoming, Level, Operation, Outcome, RequestId, TimerId};
-use crate::mailbox::Mailbox;
+use crate::mailbox::{Mailbox, Waiter};
 use crate::message::to_body;
 
 /// After this much output, large messages wait for another event.
@@ -91,15 +91,14 @@ impl Runtime {
     #[track_caller]
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
         let lifetime = *lock(&self.lifetime);
-        self.executor.spawn(Box::pin(task), lifetime);
+        self.executor.spawn(task, lifetime);
     }
 
     /// Adds a resident task, which a hot swap may drop at any `await`.
     #[track_caller]
     pub(crate) fn spawn_resident(&self, task: impl Future<Output = ()> + Send + 'static) {
         let is_from_start = *lock(&self.lifetime) == Lifetime::FromStart;
-        self.executor
-            .spawn(Box::pin(task), if is_from_start { Lifetime::FromStart } else { Lifetime::Resident });
+        self.executor.spawn(task, if is_from_start { Lifetime::FromStart } else { Lifetime::Resident });
     }
 
     /// Records that a client's request has expired.
@@ -173,24 +172,33 @@ impl Runtime {
     }
 
     /// Waits for the outcome of an operation.
-    pub(crate) async fn call(self: &Arc<Self>, operation: &Operation, timeout: Duration) -> Outcome {
+    pub(crate) async fn call(
+        self: &Arc<Self>,
+        operation: &Operation,
+        timeout: Duration,
+        source: Source,
+    ) -> Outcome {
         let call = self.host.call(operation, millis(timeout));
         self.calls.expect(call);
-        Waiting { runtime: self.clone(), call }.await
+        Waiting { runtime: self.clone(), call, source: Some(source) }.await
     }
 
     /// Waits until all earlier disk writes are durable.
     pub(crate) async fn sync(self: &Arc<Self>) -> Outcome {
         let call = self.host.disk_sync();
         self.calls.expect(call);
-        Waiting { runtime: self.clone(), call }.await
+        Waiting { runtime: self.clone(), call, source: None }.await
     }
 
     /// Waits for a time.
-    pub(crate) fn sleep(self: &Arc<Self>, duration: Duration) -> Sleep {
+    pub(crate) fn sleep(self: &Arc<Self>, duration: Duration, source: Option<Source>) -> Sleep {
         let timer = self.host.set_timer(millis(duration));
         self.timers.expect(timer);
-        Sleep { runtime: self.clone(), timer }
+        Sleep { runtime: self.clone(), timer, source }
+    }
+
+    fn waiter(&self, source: Option<Source>) -> Waiter {
+        Waiter { task: self.executor.current(), source }
     }
 }
 
@@ -203,13 +211,14 @@ fn millis(duration: Duration) -> u32 {
 struct Waiting {
     runtime: Arc<Runtime>,
     call: CallId,
+    source: Option<Source>,
 }
 
 impl Future for Waiting {
     type Output = Outcome;
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<Outcome> {
-        self.runtime.calls.poll(self.call, cx)
+        self.runtime.calls.poll(self.call, cx, self.runtime.waiter(self.source))
     }
 }
 
@@ -224,13 +233,14 @@ impl Drop for Waiting {
 pub struct Sleep {
     runtime: Arc<Runtime>,
     timer: TimerId,
+    source: Option<Source>,
 }
 
 impl Future for Sleep {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, cx: &mut task::Context<'_>) -> Poll<()> {
-        self.runtime.timers.poll(self.timer, cx)
+        self.runtime.timers.poll(self.timer, cx, self.runtime.waiter(self.source))
     }
 }
 

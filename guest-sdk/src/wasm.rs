@@ -10,9 +10,10 @@ use crate::bindings::migration::exports::glomers::node::migrate;
 use crate::bindings::plugin::exports::glomers::node::{batch, events, expiry, node};
 use crate::bindings::plugin::glomers::node::types::{Context as Introduction, Failure};
 use crate::bindings::plugin::glomers::node::{disk, host as imports, kv, oracle};
+use crate::bindings::swapping::exports::glomers::node::handover;
 use crate::bindings::task_list::exports::glomers::node::tasks;
 use crate::error::Error;
-use crate::executor::Lifetime;
+use crate::executor::{Lifetime, lock};
 use crate::handler::Handler;
 use crate::host::{
     CallId, Change, Context, DiskError, Entry, Host, Incoming, Level, Operation, Outcome, RequestId, Store,
@@ -60,7 +61,7 @@ fn instance() -> &'static dyn Events {
 
 impl<S: Handler> node::Guest for Component<S> {
     fn init(context: node::Context) -> Result<(), String> {
-        begin(context, |context| Instance::<S>::start(Imports, context))
+        install(Instance::<S>::start(Imports, begin(context)))
     }
 
     fn on_message(message: node::Message) {
@@ -109,19 +110,20 @@ fn flush_replies() {
     text.clear();
 }
 
-/// Makes the one node of this component.
-fn begin<S: Handler>(
-    context: Introduction,
-    start: impl FnOnce(Context) -> crate::error::Result<Instance<S>>,
-) -> Result<(), String> {
+/// Sets up the component before any of the plugin's code runs.
+fn begin(context: Introduction) -> Context {
     std::panic::set_hook(Box::new(log_panic));
     assert::declare_all();
-    let context = Context {
+    Context {
         node_id: context.node_id,
         node_ids: context.node_ids,
         settings: Settings::new(context.settings),
-    };
-    let instance = start(context).map_err(|error| error.text)?;
+    }
+}
+
+/// Makes an instance the one node of this component.
+fn install<S: Handler>(instance: crate::error::Result<Instance<S>>) -> Result<(), String> {
+    let instance = instance.map_err(|error| error.text)?;
     INSTANCE.set(Box::new(instance)).map_err(|_| "the node is already running".to_owned())
 }
 
@@ -145,7 +147,7 @@ impl<S: Migrate> migrate::Guest for Component<S> {
 
     fn load(context: Introduction, saved: migrate::Saved) -> Result<(), String> {
         let saved = Saved { version: saved.version, bytes: saved.bytes };
-        begin(context, |context| Instance::<S>::load(Imports, context, &saved))
+        install(Instance::<S>::load(Imports, begin(context), &saved))
     }
 }
 
@@ -157,6 +159,47 @@ impl<S: Handler> tasks::Guest for Component<S> {
         };
         instance_of::<S>().node().runtime().executor.tasks().into_iter().map(task).collect()
     }
+}
+
+/// What `prepare` leaves for `restore`: the context, and the initial state as JSON.
+static PREPARED: Mutex<Option<(Context, Option<String>)>> = Mutex::new(None);
+
+impl<S: Migrate> handover::Guest for Component<S> {
+    fn snapshot() -> Result<Option<handover::State>, String> {
+        let node = instance_of::<S>().node();
+        let Saved { version, bytes } =
+            crate::migrate::save(node.runtime(), &*node.state()).map_err(|error| error.text)?;
+        Ok(Some(handover::State { version, bytes }))
+    }
+
+    fn pending() -> Vec<handover::Work> {
+        // There is no instance before `restore`, and `init` cannot start a task.
+        if INSTANCE.get().is_none() {
+            return Vec::new();
+        }
+        crate::work::pending(instance_of::<S>().node().runtime())
+    }
+
+    fn prepare(context: Introduction, with_init: bool) -> Result<(), String> {
+        let context = begin(context);
+        let initial = with_init.then(|| S::init(&context)).transpose().map_err(|error| error.text)?;
+        let initial = initial.as_ref().map(serde_json::to_string).transpose();
+        let initial = initial.map_err(|error| format!("the initial state cannot be saved: {error}"))?;
+        *lock(&PREPARED) = Some((context, initial));
+        Ok(())
+    }
+
+    fn restore(handover::State { version, bytes }: handover::State) -> Result<(), String> {
+        let (context, initial) = lock(&PREPARED).take().ok_or("the host must call `prepare` first")?;
+        install(Instance::<S>::restore(Imports, context, &Saved { version, bytes }, initial.as_deref()))
+    }
+
+    fn start() -> Result<(), String> {
+        instance_of::<S>().resume().map_err(|error| error.text)
+    }
+
+    /// A panic always traps, so probation changes nothing.
+    fn set_probation(_: bool) {}
 }
 
 impl<S: Handler> events::Guest for Component<S> {

@@ -7,7 +7,7 @@ mod key;
 pub(crate) mod nesting;
 mod normal_form;
 pub(crate) mod raw;
-mod tokens;
+pub(crate) mod tokens;
 
 use std::borrow::Cow;
 use std::fmt;

@@ -1,7 +1,7 @@
 //! Splits JSON text into tokens, without validating it.
 
 /// The strings, numbers, literals and punctuation of a text. Whitespace between them is skipped.
-pub(super) fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn tokens(mut text: &str) -> impl Iterator<Item = &str> {
     std::iter::from_fn(move || {
         text = text.trim_ascii_start();
         let bytes = text.as_bytes();
@@ -20,7 +20,8 @@ fn is_delimiter(byte: u8) -> bool {
     matches!(byte, b'[' | b']' | b'{' | b'}' | b',' | b':' | ..=b' ')
 }
 
-fn string_length(bytes: &[u8]) -> Option<usize> {
+/// The length of the string at the start of `bytes`, with its quotes.
+pub(crate) fn string_length(bytes: &[u8]) -> Option<usize> {
     let mut at = 1;
     loop {
         at += memchr::memchr2(b'"', b'\\', bytes.get(at..)?)?;

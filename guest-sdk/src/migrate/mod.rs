@@ -7,7 +7,7 @@
 //! #[derive(Serialize, Deserialize)]
 //! struct Counter {
 //!     sum: u64,
-//!     /// New in version 2. A field with a default needs no new version; this one, for the example's sake, does.
+//!     /// New in version 2. A new field needs no new version; this one, for the example's sake, does.
 //!     additions: u64,
 //! }
 //!
@@ -57,16 +57,38 @@
 //! guest_sdk::export!(Counter, migrate);
 //! ```
 //!
-//! A node is swapped when it is at rest: no handler is in progress, and no task that a handler spawned. Only resident
-//! tasks may still be waiting, which are those spawned in [`Handler::start`] or by [`Node::spawn_resident`]. The swap
-//! drops them, and [`Migrate::resume`] starts their replacements; if it starts too few, the swap is refused. So keep
-//! anything that must survive a swap in the state, not in a task. Requests whose replies were [deferred](crate::Origin::defer) stay open, because a
-//! [`Deferred`](crate::Deferred) in the state is saved with it.
+//! # Tasks
 //!
-//! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a `Some(None)`. To
-//! reset a field in a swap, mark it `#[serde(skip)]`.
+//! A swap keeps the state, and ends every handler and task. The new version runs [`Handler::init`], loads the state, and runs
+//! [`Migrate::resume`], which calls [`Handler::start`] by default. It skips [`Handler::open`], because the state is newer
+//! than the disk.
+//!
+//! The host waits for handlers that have not replied, and for tasks whose work the state and the start hook would not bring
+//! back. So keep anything that must survive a swap in the state, not in a task. If both a handler and the start hook spawn
+//! a task, write it as one `async fn`, by whose name the host recognizes it. Requests whose replies were
+//! [deferred](crate::Origin::defer) stay open, because a [`Deferred`](crate::Deferred) in the state is saved with it.
+//!
+//! # New fields
+//!
+//! If the [version](Migrate::VERSION) is unchanged, a field that the saved state lacks gets the value that `init` gives it,
+//! with or without `#[serde(default)]`, and also in a nested struct. These fields get their serde default instead, and the
+//! swap is refused if they have none:
+//!
+//! | field | reason |
+//! |---|---|
+//! | has a default that `derive(Default)` could not give, such as 5 from `default = "five"` | That default states what an older state means. The node warns if `init` disagrees. |
+//! | has `skip_serializing_if`, which omits its default | The predecessor may have omitted it. |
+//! | appears while an empty or zero field of the same JSON type disappears | It may have been renamed. The node warns. |
+//! | is in a list, a renamed struct, or a map entry that `init` does not create | `init` has no value at that path. |
+//! | has `#[serde(skip)]` | serde cannot reach it, so every swap resets it. Set it in [`Handler::start`]. |
+//!
+//! Change the version when you remove a `skip_serializing_if`, because an omitted value would then look like a new field.
+//!
+//! A swap is refused if the state has a value that JSON would turn into `null`: NaN, an infinity, or a `Some(None)`.
 
+mod new_fields;
 mod nulls;
+mod outline;
 
 use std::sync::Arc;
 
@@ -75,7 +97,7 @@ use serde::de::DeserializeOwned;
 
 use crate::error::{Error, ErrorCode, Result};
 use crate::handler::Handler;
-use crate::host::Context;
+use crate::host::{Context, Level};
 use crate::json::nesting;
 use crate::node::Node;
 use crate::origin::Loading;
@@ -135,18 +157,28 @@ pub(crate) fn save<S: Migrate>(runtime: &Arc<Runtime>, state: &S) -> Result<Save
     let saved = Saved { version: S::VERSION, bytes };
     // A custom `Deserialize` may restore such values, so reading the state back decides.
     let nulls = nulls::count(state);
-    if nulls > 0 && !load::<S>(runtime, &saved).is_ok_and(|copy| nulls::count(&copy) >= nulls) {
+    if nulls > 0 && !load::<S>(runtime, &saved, None).is_ok_and(|copy| nulls::count(&copy) >= nulls) {
         return Err(Error::new(ErrorCode::Crash, nulls::first(state).unwrap_or_default()));
     }
     Ok(saved)
 }
 
-pub(crate) fn load<S: Migrate>(runtime: &Arc<Runtime>, saved: &Saved) -> Result<S> {
+fn round_trip<S: Serialize + DeserializeOwned>(text: &str) -> serde_json::Result<String> {
+    serde_json::to_string(&nesting::from_stored::<S>(text)?)
+}
+
+pub(crate) fn load<S: Migrate>(runtime: &Arc<Runtime>, saved: &Saved, initial: Option<&str>) -> Result<S> {
     let text = std::str::from_utf8(&saved.bytes)
         .map_err(|_| Error::new(ErrorCode::MalformedRequest, "its state cannot be read: it is not text"))?;
     let _loading = Loading::begin(runtime);
     if saved.version == S::VERSION {
-        from_saved(text).map_err(|error| {
+        let mut warn = |warning: String| runtime.host.log(Level::Warn, &warning);
+        let text = match initial {
+            Some(initial) => new_fields::complete(text, initial, &round_trip::<S>, &mut warn)
+                .map_err(|problem| Error::new(ErrorCode::MalformedRequest, problem))?,
+            None => text.into(),
+        };
+        from_saved(&text).map_err(|error| {
             let advice = "give a new field a serde default; for another form or another plugin's state, \
                           change `Migrate::VERSION` and implement `convert`";
             Error::new(error.code, format!("{}; {advice}", error.text))

@@ -53,7 +53,7 @@ impl Handler for State {
 impl Inspect for State {}
 
 impl Migrate for State {
-    /// A new field needs no new version. To rename or remove one, increase this and implement `convert`.
+    /// A new field gets its value from `init`. To rename or remove a field, increase this and implement `convert`.
     const VERSION: u32 = 1;
 }
 

@@ -8,6 +8,7 @@ use sdk::bindings::inspection::exports::glomers::node::inspect as inspection;
 use sdk::bindings::migration::exports::glomers::node::migrate as migration;
 use sdk::bindings::plugin::exports::glomers::node::{batch, events, expiry, node};
 use sdk::bindings::plugin::glomers::node::types::{Context as Introduction, Failure};
+use sdk::bindings::swapping::exports::glomers::node::handover;
 use sdk::bindings::task_list::exports::glomers::node::tasks;
 use sdk::wasm::Component;
 
@@ -25,6 +26,12 @@ macro_rules! export {
         $node.save = <$component as super::migration::Guest>::save;
         $node.load = <$component as super::migration::Guest>::load;
         $node.pending = <$component as super::tasks::Guest>::pending;
+        $node.snapshot = <$component as super::handover::Guest>::snapshot;
+        $node.work = <$component as super::handover::Guest>::pending;
+        $node.prepare = <$component as super::handover::Guest>::prepare;
+        $node.restore = <$component as super::handover::Guest>::restore;
+        $node.start = <$component as super::handover::Guest>::start;
+        $node.set_probation = <$component as super::handover::Guest>::set_probation;
     };
     ($handler:ty $(, $part:ident)*) => {
         pub(super) const NODE: super::Exports = {
@@ -43,14 +50,30 @@ struct Exports {
     save: fn() -> Result<Option<migration::Saved>, String>,
     load: fn(Introduction, migration::Saved) -> Result<(), String>,
     pending: fn() -> Vec<tasks::Task>,
+    snapshot: fn() -> Result<Option<handover::State>, String>,
+    work: fn() -> Vec<handover::Work>,
+    prepare: fn(Introduction, bool) -> Result<(), String>,
+    restore: fn(handover::State) -> Result<(), String>,
+    start: fn() -> Result<(), String>,
+    set_probation: fn(bool),
+}
+
+fn not_swappable<T>() -> Result<T, String> {
+    Err("this node does not export `migrate`".to_owned())
 }
 
 const NO_EXPORTS: Exports = Exports {
     init: |_| Ok(()),
     state: || "null".to_owned(),
-    save: || Err("this node does not export `migrate`".to_owned()),
-    load: |_, _| Err("this node does not export `migrate`".to_owned()),
+    save: not_swappable,
+    load: |_, _| not_swappable(),
     pending: Vec::new,
+    snapshot: not_swappable,
+    work: Vec::new,
+    prepare: |_, _| not_swappable(),
+    restore: |_| not_swappable(),
+    start: not_swappable,
+    set_probation: |_| (),
 };
 
 static CHOSEN: OnceLock<Exports> = OnceLock::new();
@@ -138,7 +161,34 @@ impl tasks::Guest for Chosen {
     }
 }
 
+impl handover::Guest for Chosen {
+    fn snapshot() -> Result<Option<handover::State>, String> {
+        (chosen().snapshot)()
+    }
+
+    fn pending() -> Vec<handover::Work> {
+        (chosen().work)()
+    }
+
+    fn prepare(mut context: Introduction, with_init: bool) -> Result<(), String> {
+        (choose(&mut context)?.prepare)(context, with_init)
+    }
+
+    fn restore(state: handover::State) -> Result<(), String> {
+        (chosen().restore)(state)
+    }
+
+    fn start() -> Result<(), String> {
+        (chosen().start)()
+    }
+
+    fn set_probation(is_on: bool) {
+        (chosen().set_probation)(is_on);
+    }
+}
+
 sdk::bindings::plugin::export_plugin!(Chosen with_types_in sdk::bindings::plugin);
 sdk::bindings::inspection::export_inspection!(Chosen with_types_in sdk::bindings::inspection);
 sdk::bindings::migration::export_migration!(Chosen with_types_in sdk::bindings::migration);
+sdk::bindings::swapping::export_swapping!(Chosen with_types_in sdk::bindings::swapping);
 sdk::bindings::task_list::export_task_list!(Chosen with_types_in sdk::bindings::task_list);
