@@ -20,7 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use guest_sdk::disk::Disk;
 use guest_sdk::{
-    Backoff, Context, DiskError, Handler, Inspect, JsonKey, Migrate, Node, Origin, Result, size, warn,
+    Backoff, Context, DiskError, Error, ErrorCode, Handler, Inspect, JsonKey, Migrate, Node, Origin, Result,
+    size, try_join_all, warn,
 };
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
@@ -30,6 +31,8 @@ const VALUES: &str = "part/";
 /// The disk keys of the unacknowledged sends and of the neighbours.
 const UNTOLD: &str = "untold/";
 const NEIGHBOURS: &str = "neighbours";
+/// The key prefix of the neighbours that have yet to catch up.
+const BEHIND: &str = "behind/";
 
 #[derive(Serialize, Deserialize)]
 struct Flood {
@@ -37,6 +40,9 @@ struct Flood {
     neighbours: Vec<String>,
     /// The unacknowledged sends, as pairs of neighbour and value.
     untold: BTreeSet<(String, JsonKey)>,
+    /// The neighbours that may lack any value, after a swap from `broadcast`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    behind: BTreeSet<String>,
     /// Whether the state was converted from that of `broadcast`, so that the disk does not have it yet.
     #[serde(skip)]
     is_converted: bool,
@@ -48,6 +54,9 @@ enum Request {
     Topology { topology: BTreeMap<String, Vec<String>> },
     Broadcast { message: JsonKey },
     Read,
+    Compare { checksums: Vec<u64> },
+    Backlog { messages: Vec<JsonKey> },
+    Batch {},
 }
 
 #[derive(Serialize)]
@@ -57,13 +66,16 @@ enum Response {
     TopologyOk,
     BroadcastOk,
     ReadOk { messages: Vec<JsonKey> },
+    CompareOk { differing: Vec<usize> },
 }
 
-/// The message between nodes. It is the same as a client's request.
+/// The messages between nodes. `broadcast` is the same as a client's request.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Forward {
     Broadcast { message: JsonKey },
+    Compare { checksums: Vec<u64> },
+    Backlog { messages: Vec<JsonKey> },
 }
 
 impl Handler for Flood {
@@ -74,7 +86,13 @@ impl Handler for Flood {
         context.settings.expect_only(&[])?;
         let others = context.node_ids.iter().filter(|name| **name != context.node_id);
         let neighbours = others.cloned().collect();
-        Ok(Flood { values: BTreeSet::new(), neighbours, untold: BTreeSet::new(), is_converted: false })
+        Ok(Flood {
+            values: BTreeSet::new(),
+            neighbours,
+            untold: BTreeSet::new(),
+            behind: BTreeSet::new(),
+            is_converted: false,
+        })
     }
 
     /// Restores the state from the disk, and resumes the unacknowledged sends.
@@ -108,6 +126,19 @@ impl Handler for Flood {
                 node.writable().await;
                 Response::ReadOk { messages: node.state().values.iter().cloned().collect() }
             }
+            _ if node.index_of(origin.src()).is_none() => {
+                return Err(Error::new(ErrorCode::NotSupported, "only nodes may send this type of message"));
+            }
+            Request::Compare { checksums } => {
+                Response::CompareOk { differing: catch_up::differing(&node.state().values, &checksums) }
+            }
+            Request::Backlog { mut messages } => {
+                messages.retain(|message| !node.state().values.contains(message));
+                try_join_all(messages.into_iter().map(|message| flood(&node, message, origin.src()))).await?;
+                Response::BroadcastOk
+            }
+            // The sender still runs `broadcast`, and expects no reply. Its values follow when it is swapped.
+            Request::Batch {} => Response::BroadcastOk,
         })
     }
 }
@@ -116,7 +147,7 @@ impl Handler for Flood {
 impl Migrate for Flood {
     const VERSION: u32 = 1;
 
-    /// `broadcast` keeps no topology, and its peers may lack any value, so every value is sent to all other nodes.
+    /// `broadcast` has no topology after a restart, nor in its older builds. All other nodes are then neighbours.
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
@@ -126,6 +157,8 @@ impl Migrate for Flood {
         #[derive(Deserialize)]
         struct Replication {
             replica: Replica,
+            #[serde(rename = "~neighbours")]
+            neighbours: Option<Vec<String>>,
         }
         #[derive(Deserialize)]
         struct Replica {
@@ -145,9 +178,10 @@ impl Migrate for Flood {
         }
         let Broadcast { replication } = guest_sdk::from_saved(saved)?;
         let mut flood = Flood { is_converted: true, ..Flood::init(context)? };
-        for Entry { part } in replication.replica.log.entries.into_values() {
-            flood.untold.extend(flood.neighbours.iter().map(|name| (name.clone(), part.clone())));
-            flood.values.insert(part);
+        flood.values.extend(replication.replica.log.entries.into_values().map(|entry| entry.part));
+        flood.neighbours = replication.neighbours.unwrap_or(flood.neighbours);
+        if !flood.values.is_empty() {
+            flood.behind.extend(flood.neighbours.iter().cloned());
         }
         Ok(flood)
     }
@@ -175,6 +209,7 @@ impl Inspect for Flood {
     fn inspect(&self, _: &Context) -> impl Serialize {
         let mut unconfirmed: BTreeMap<_, _> = self.neighbours.iter().map(|name| (name.as_str(), 0)).collect();
         self.untold.iter().for_each(|(name, _)| *unconfirmed.entry(name).or_default() += 1);
+        unconfirmed.extend(self.behind.iter().map(|name| (name.as_str(), self.values.len())));
         Picture { values: self.values.len(), unconfirmed }
     }
 }
@@ -185,13 +220,15 @@ impl Flood {
     fn store(&self, disk: &Disk) -> Result<(), DiskError> {
         let mut batch = disk.batch();
         self.values.iter().for_each(|value| batch.write(format!("{VALUES}{value}"), value));
-        self.untold.iter().for_each(|untold| batch.write(untold_key(&untold.0, &untold.1), untold));
+        self.behind.iter().for_each(|name| batch.write(format!("{BEHIND}{name}"), name));
+        batch.write(NEIGHBOURS, &self.neighbours);
         batch.write_all()
     }
 
     fn restore(&mut self, disk: &Disk) -> Result<(), DiskError> {
         self.values = disk.scan(VALUES)?.into_iter().map(|(_, value)| value).collect();
         self.untold = disk.scan(UNTOLD)?.into_iter().map(|(_, untold)| untold).collect();
+        self.behind = disk.scan(BEHIND)?.into_iter().map(|(_, name)| name).collect();
         if let Some(neighbours) = disk.read(NEIGHBOURS)? {
             self.neighbours = neighbours;
         }
@@ -227,6 +264,9 @@ fn tell_untold(node: &Node<Flood>) {
     for (neighbour, message) in node.state().untold.clone() {
         node.spawn_resident(tell(node.clone(), neighbour, message));
     }
+    for neighbour in node.state().behind.clone() {
+        node.spawn_resident(catch_up::catch_up(node.clone(), neighbour));
+    }
 }
 
 /// Sends a value to a neighbour, and retries until it is acknowledged.
@@ -239,6 +279,107 @@ async fn tell(node: Node<Flood>, neighbour: String, message: JsonKey) {
     // If a crash undoes this removal, the value is only sent once more.
     node.disk().remove(untold_key(&neighbour, &message));
     node.state().untold.remove(&(neighbour, message));
+}
+
+/// Brings the neighbours up to date after a swap from `broadcast`, whose state does not say which values they have.
+///
+/// The values are split into buckets by their hashes. A node sends the checksum of each bucket, and then only the buckets
+/// whose checksums differ at the neighbour.
+mod catch_up {
+    use std::collections::BTreeSet;
+    use std::hash::{DefaultHasher, Hasher};
+
+    use guest_sdk::size::{Budget, json_bytes};
+    use guest_sdk::{Backoff, ErrorCode, JsonKey, Node, Result};
+    use serde::Deserialize;
+
+    use super::{BEHIND, Flood, Forward, tell, untold_key};
+
+    const VALUES_PER_BUCKET: usize = 16;
+    const MAX_BUCKETS: usize = 4096;
+
+    /// The receiver syncs each new value of a message separately, and all of them at once.
+    const MAX_VALUES_PER_MESSAGE: usize = 256;
+
+    #[derive(Deserialize)]
+    struct CompareOk {
+        differing: BTreeSet<usize>,
+    }
+
+    /// Makes sure that a neighbour has every value that this node has now. Later values reach it by flooding.
+    pub(super) async fn catch_up(node: Node<Flood>, neighbour: String) {
+        match send_differences(&node, &neighbour).await {
+            // If a crash undoes this removal, the nodes only compare once more.
+            Ok(()) => node.disk().remove(format!("{BEHIND}{neighbour}")),
+            // Older builds, and the examples in other languages, understand only single values.
+            Err(_) => send_each(&node, &neighbour),
+        }
+        node.state().behind.remove(&neighbour);
+    }
+
+    /// The buckets in which these values differ from a peer's.
+    pub(super) fn differing(values: &BTreeSet<JsonKey>, theirs: &[u64]) -> Vec<usize> {
+        let ours = checksums(values, theirs.len().max(1));
+        (0..theirs.len()).filter(|&bucket| ours[bucket] != theirs[bucket]).collect()
+    }
+
+    async fn send_differences(node: &Node<Flood>, neighbour: &str) -> Result<()> {
+        let buckets = (node.state().values.len() / VALUES_PER_BUCKET).clamp(1, MAX_BUCKETS);
+        // Each attempt has fresh checksums, because the neighbour may be swapped much later.
+        let differing = loop {
+            node.writable().await;
+            let checksums = checksums(&node.state().values, buckets);
+            match node.call(neighbour, &Forward::Compare { checksums }).await {
+                Ok(CompareOk { differing }) => break differing,
+                Err(error) if error.code == ErrorCode::NotSupported => return Err(error),
+                Err(_) => node.sleep(Backoff::default().max).await,
+            }
+        };
+        let differs = |value: &&JsonKey| differing.contains(&bucket(hash(value), buckets));
+        let values: Vec<_> = node.state().values.iter().filter(differs).cloned().collect();
+        let mut rest = &values[..];
+        while !rest.is_empty() {
+            let mut budget = Budget::default();
+            let fitting =
+                rest.iter().take(MAX_VALUES_PER_MESSAGE).take_while(|value| budget.admit(json_bytes(value)));
+            let messages: Vec<_> = fitting.cloned().collect();
+            rest = &rest[messages.len()..];
+            node.writable().await;
+            node.call::<(), _>(neighbour, &Forward::Backlog { messages }).retry(Backoff::default()).await?;
+        }
+        Ok(())
+    }
+
+    fn send_each(node: &Node<Flood>, neighbour: &str) {
+        let values = node.state().values.clone();
+        let mut batch = node.disk().batch();
+        values.iter().for_each(|value| batch.write(untold_key(neighbour, value), &(neighbour, value)));
+        batch.remove(format!("{BEHIND}{neighbour}"));
+        batch.write_all().unwrap_or_else(|error| panic!("the backlog cannot be stored: {error}"));
+        for value in values {
+            if node.state().untold.insert((neighbour.to_owned(), value.clone())) {
+                node.spawn_resident(tell(node.clone(), neighbour.to_owned(), value));
+            }
+        }
+    }
+
+    /// A checksum has 53 bits, so that every JSON parser preserves it.
+    fn checksums(values: &BTreeSet<JsonKey>, buckets: usize) -> Vec<u64> {
+        let mut checksums = vec![0; buckets];
+        values.iter().map(hash).for_each(|hash| checksums[bucket(hash, buckets)] ^= hash >> 11);
+        checksums
+    }
+
+    fn bucket(hash: u64, buckets: usize) -> usize {
+        (hash % buckets as u64) as usize
+    }
+
+    /// If two builds disagree on this function, they only send more.
+    fn hash(value: &JsonKey) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        hasher.write(value.canonical().text().as_bytes());
+        hasher.finish()
+    }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //! as the value is durable on its own disk, and answers a `read` at once, whatever the state of the network.
 //!
 //! **How**: the nodes form a star. The hub and its leaves exchange new values every `interval-ms`; the details are in
-//! `anti_entropy::hub`. The `topology` message is only advisory, and is ignored.
+//! `anti_entropy::hub`. The `topology` message is only advisory, and is kept only for a swap to `broadcast-flood`.
 //!
 //! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with new
 //! values sends one. For 25 nodes, 100 ms latency and 100 operations a second, half of them reads, this is 2.9 messages
@@ -18,7 +18,9 @@
 use std::num::NonZeroU32;
 
 use anti_entropy::hub::{self, Batch, Replicated, Replication, Standing};
-use guest_sdk::{Context, Handler, Inspect, JsonKey, JsonList, Migrate, Node, Origin, Result};
+use guest_sdk::{
+    Context, Error, ErrorCode, Handler, Inspect, JsonKey, JsonList, Migrate, Node, Origin, Result,
+};
 use serde::{Deserialize, Serialize};
 
 /// Keeps the maximum latency under 600 ms on a network with 100 ms latency (Gossip Glomers 3d), even if the leaf and
@@ -40,6 +42,8 @@ enum Request {
     Broadcast { message: JsonKey },
     Read,
     Batch(Batch<JsonKey>),
+    Compare {},
+    Backlog {},
 }
 
 #[derive(Serialize)]
@@ -65,7 +69,10 @@ impl Handler for Broadcast {
 
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Option<Response>> {
         Ok(match request {
-            Request::Topology {} => Some(Response::TopologyOk),
+            Request::Topology {} => {
+                node.state().replication.neighbours = neighbours_in(origin.body(), node.id());
+                Some(Response::TopologyOk)
+            }
             Request::Broadcast { message } => {
                 node.state().replication.check_capacity(&message)?;
                 hub::join(&node, message).await;
@@ -79,8 +86,23 @@ impl Handler for Broadcast {
                 hub::receive(&node, &origin, &batch)?;
                 None
             }
+            // The sender already runs `broadcast-flood`, and retries until this node does too.
+            Request::Compare {} | Request::Backlog {} => {
+                return Err(Error::new(
+                    ErrorCode::TemporarilyUnavailable,
+                    "this node does not run `broadcast-flood` yet",
+                ));
+            }
         })
     }
+}
+
+/// Finds one node's entry in a `topology` message. In a large cluster, parsing all entries on every node would be slow.
+fn neighbours_in(body: &str, id: &str) -> Option<Vec<String>> {
+    body.split(&format!("\"{id}\"")).skip(1).find_map(|rest| {
+        let list = rest.trim_start().strip_prefix(':')?;
+        guest_sdk::from_saved(list.split_inclusive(']').next()?).ok()
+    })
 }
 
 impl Replicated for Broadcast {
@@ -98,13 +120,14 @@ impl Migrate for Broadcast {
 
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         /// The state of `broadcast-flood`. Its unacknowledged sends are ignored, because this plugin sends every value
-        /// to every peer. All fields are listed, so that another plugin's state with the same version is refused.
+        /// to the hub. All fields are listed, so that another plugin's state with the same version is refused.
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
         struct Flood {
             values: Vec<JsonKey>,
-            #[serde(rename = "neighbours")]
-            _neighbours: serde::de::IgnoredAny,
+            neighbours: Vec<String>,
+            #[serde(rename = "behind", default)]
+            _behind: serde::de::IgnoredAny,
             #[serde(rename = "untold")]
             _untold: serde::de::IgnoredAny,
         }
@@ -112,7 +135,8 @@ impl Migrate for Broadcast {
             return Err(guest_sdk::unknown_version::<Self>(version));
         }
         let mut broadcast = Broadcast::init(context)?;
-        let Flood { values, .. } = guest_sdk::from_saved(saved)?;
+        let Flood { values, neighbours, .. } = guest_sdk::from_saved(saved)?;
+        broadcast.replication.neighbours = Some(neighbours);
         values.into_iter().for_each(|value| broadcast.replication.inherit(value));
         Ok(broadcast)
     }

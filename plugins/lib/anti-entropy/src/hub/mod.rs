@@ -61,6 +61,10 @@ const MAX_SET_BYTES: usize = 24 << 20;
 pub struct Replication<P: Part> {
     replica: Replica<P>,
     clock: Clock,
+    /// This node's neighbours in Maelstrom's topology, kept only for a successor that uses them. Older builds ignore an unknown
+    /// field here, and the `~` lets them drop it.
+    #[serde(rename = "~neighbours", default, skip_serializing_if = "Option::is_none")]
+    pub neighbours: Option<Vec<String>>,
     /// Wakes [`replicate`] when something may be due sooner than it was.
     #[serde(skip)]
     replan: Notify,
@@ -95,6 +99,7 @@ impl<P: Part> Replication<P> {
         Ok(Replication {
             replica,
             clock: Clock::default(),
+            neighbours: None,
             replan: Notify::default(),
             storage: Storage::default(),
             listed: Listed::default(),
