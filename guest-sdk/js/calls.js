@@ -2,7 +2,8 @@
 import { milliseconds, object } from './arguments.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { parse } from './json.js';
-import { AWAITED, START, owner } from './owner.js';
+import { START, isAwaited, owner } from './owner.js';
+import { captureStack, placesIn } from './places.js';
 import { Promise } from './promise.js';
 
 /**
@@ -22,20 +23,36 @@ const waiting = new Map();
  */
 export function outcomeOf(start, how = {}) {
   const { timeoutMs = 1000, asText = false } = object(how, 'the options of a call');
+  // This function, the SDK's method, and its caller.
+  const stack = captureStack(3);
   return new Promise((resolve, reject) => {
     const call = start(milliseconds(timeoutMs, 'timeoutMs'));
-    waiting.set(call, { resolve, reject, asText, owner });
+    waiting.set(call, { resolve, reject, asText, owner, stack });
   });
 }
 
 /** Whether a call is outstanding that has to be over before a swap. */
 export function isWaiting() {
-  return [...waiting.values()].some((call) => call.owner === AWAITED);
+  return [...waiting.values()].some((call) => isAwaited(call.owner));
 }
 
 /** The open calls, as tasks of the contract. */
 export function callTasks() {
   return Array.from(waiting.values(), (call) => ({ name: 'a call', isFromStart: call.owner === START }));
+}
+
+/** @returns {import('./owner.js').Work[]} */
+export function pendingCalls() {
+  return Array.from(waiting.values(), (call) => {
+    const [place] = placesIn(call.stack);
+    const name = place === undefined ? 'a call' : `the call at ${place}`;
+    return { name, isFromStart: call.owner === START, isCalling: true, request: null };
+  });
+}
+
+/** @returns {Set<number>} the owners of the open calls */
+export function callers() {
+  return new Set(Array.from(waiting.values(), (call) => call.owner));
 }
 
 /** Takes the outcome of a call. One that a predecessor made means nothing here. */

@@ -4,16 +4,16 @@ import disk from 'glomers:node/disk@0.1.1';
 import host from 'glomers:node/host@0.1.1';
 import kv from 'glomers:node/kv@0.1.1';
 import oracle from 'glomers:node/oracle@0.1.1';
-import { callTasks, settle } from './calls.js';
+import { callTasks, pendingCalls, settle } from './calls.js';
 import { describe, log } from './console.js';
 import { connect } from './contract.js';
 import { RpcError } from './errors.js';
 import { warnOfFrozenValues } from './frozen.js';
-import { resume, save, startFresh } from './migrate.js';
-import { expire, receive, state } from './node.js';
+import { prepare, restore, resume, save, snapshot, start, startFresh } from './migrate.js';
+import { expire, hasStartHook, pendingHandlers, receive, state } from './node.js';
 import { AWAITED, enter } from './owner.js';
 import { Promise, runJobs } from './promise.js';
-import { fire, timerTasks } from './timers.js';
+import { fire, pendingTimers, timerTasks } from './timers.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */
 function run(event) {
@@ -38,10 +38,28 @@ function reasonOf(error) {
   return String(isDefect(error) ? error : error?.message ?? error).toWellFormed();
 }
 
-/** Starts the node, which may refuse until it first waits. */
-function begin(work) {
+/**
+ * Turns an error into a refusal. It leaves the jobs of promises in their queue.
+ * @template T
+ * @param {() => T} work
+ * @returns {T}
+ */
+function mayRefuse(work) {
+  try {
+    return work();
+  } catch (error) {
+    throw reasonOf(error);
+  }
+}
+
+/** @returns {void} */
+function connectToHost() {
   connect({ assert, disk, host, kv, oracle });
   warnOfFrozenValues();
+}
+
+/** Starts the node, which may refuse until it first waits. */
+function begin(work) {
   let isStarting = true;
   let refusal;
   run(() => {
@@ -56,6 +74,7 @@ function begin(work) {
 
 export const node = {
   init(context) {
+    connectToHost();
     begin(() => startFresh(context));
   },
 
@@ -90,14 +109,11 @@ export const inspect = {
 
 export const migrate = {
   save() {
-    try {
-      return save();
-    } catch (error) {
-      throw reasonOf(error);
-    }
+    return mayRefuse(save);
   },
 
   load(context, saved) {
+    connectToHost();
     begin(() => resume(context, saved));
   },
 };
@@ -106,4 +122,32 @@ export const tasks = {
   pending() {
     return [...timerTasks(), ...callTasks()];
   },
+};
+
+export const handover = {
+  snapshot() {
+    return mayRefuse(snapshot);
+  },
+
+  pending() {
+    return [...pendingHandlers(), ...pendingTimers(), ...pendingCalls()];
+  },
+
+  prepare(context, withInit) {
+    connectToHost();
+    // If `init` is the start hook, its jobs wait for the next event, so that they see the loaded state.
+    (hasStartHook() ? begin : mayRefuse)(() => prepare(context, withInit));
+  },
+
+  restore(saved) {
+    const result = mayRefuse(() => restore(saved));
+    if (typeof result?.then === 'function') begin(() => result);
+  },
+
+  start() {
+    begin(start);
+  },
+
+  // An uncaught error always traps.
+  setProbation() {},
 };

@@ -7,7 +7,7 @@
  * The notes follow the JSON text as one line of spaces and tabs, so every other SDK and release reads the state as before.
  */
 
-/** @typedef {[notes: Note[], fields: string[][], hasOnlyDoubles: boolean]} Attachment */
+/** @typedef {[notes: Note[], fields: string[][], hasOnlyDoubles: boolean, initFields?: string[][]]} Attachment */
 
 /** @typedef {(string | null)[]} Path Names of members. `null` stands for all members or elements. */
 
@@ -90,11 +90,13 @@ export function notesOn(values, path, notes = []) {
  * @param {Note[]} notes
  * @param {string[][]} fields the fields that this version starts with
  * @param {boolean} hasOnlyDoubles
+ * @param {string[][]} [initFields] the fields that its `init` adds
  * @returns {string}
  */
-export function attach(notes, fields, hasOnlyDoubles) {
-  if (notes.length === 0 && fields.length === 0 && !hasOnlyDoubles) return '';
-  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes, fields, ...(hasOnlyDoubles ? [true] : [])]));
+export function attach(notes, fields, hasOnlyDoubles, initFields) {
+  const optional = initFields === undefined ? [hasOnlyDoubles].filter(Boolean) : [hasOnlyDoubles, initFields];
+  if (notes.length === 0 && fields.length === 0 && optional.length === 0) return '';
+  const bytes = new TextEncoder().encode(JSON.stringify([LANGUAGE, notes, fields, ...optional]));
   const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
   return `\n${bits.replaceAll('0', ' ').replaceAll('1', '\t')}`;
 }
@@ -108,8 +110,8 @@ export function attachedTo(text) {
   const bits = text.slice(text.trimEnd().length + 1).replaceAll(' ', '0').replaceAll('\t', '1');
   const bytes = Uint8Array.from(bits.match(/[01]{8}/g) ?? [], (byte) => Number.parseInt(byte, 2));
   try {
-    const [language, notes, fields, hasOnlyDoubles = false] = JSON.parse(new TextDecoder().decode(bytes));
-    return language === LANGUAGE ? [notes, fields, hasOnlyDoubles] : [[], [], false];
+    const [language, notes, fields, hasOnlyDoubles = false, initFields] = JSON.parse(new TextDecoder().decode(bytes));
+    return language === LANGUAGE ? [notes, fields, hasOnlyDoubles, initFields] : [[], [], false];
   } catch {
     return [[], [], false];
   }

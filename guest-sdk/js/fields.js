@@ -12,6 +12,9 @@ const MAX_MEMBERS = 32;
 /** This also ends the walk through a cycle. */
 const MAX_DEPTH = 3;
 
+/** If `init` leaves more fields, it has loaded data, for example from the disk. */
+const MAX_INIT_FIELDS = 256;
+
 /**
  * The fields of a state, and of the objects in it.
  * @param {any} value
@@ -26,17 +29,31 @@ export function fieldsOf(value, parent = []) {
 }
 
 /**
+ * The fields that `init` has added to a state, or `undefined` if they cannot be listed.
+ * @param {any} state
+ * @param {Field[]} declared the fields before `init`
+ * @returns {Field[] | undefined}
+ */
+export function addedByInit(state, declared) {
+  if (!isRecord(state) || Object.keys(state).length > MAX_INIT_FIELDS) return undefined;
+  const known = new Set(declared.map(nameOf));
+  const added = fieldsOf(state).filter((field) => !known.has(nameOf(field)));
+  return added.length > MAX_INIT_FIELDS ? undefined : added;
+}
+
+/**
  * Call this before `load`. It returns a function that describes the first renamed field in the state after `load`, or
  * `undefined` if the two versions' fields rule out a rename.
  * @param {Field[]} inherited the fields that the predecessor started with
+ * @param {Field[]} own the fields that this version starts with
  * @param {unknown} initial this version's state
  * @param {(value: unknown) => string} textOf
  * @returns {((loaded: unknown) => string | undefined) | undefined}
  */
-export function renameCheck(inherited, initial, textOf) {
+export function renameCheck(inherited, own, initial, textOf) {
   const known = new Set(inherited.map(nameOf));
   const removed = inherited.filter((field) => valueAt(initial, field) === undefined);
-  const added = fieldsOf(initial).filter((field) => !known.has(nameOf(field)));
+  const added = own.filter((field) => !known.has(nameOf(field)));
   if (removed.length === 0 || added.length === 0) return undefined;
   const textAt = (/** @type {unknown} */ state, /** @type {Field} */ field) => textOf([valueAt(state, field)]);
   const defaults = added.map((field) => textAt(initial, field));
@@ -53,7 +70,7 @@ export function renameCheck(inherited, initial, textOf) {
  * @param {unknown} value
  * @returns {boolean}
  */
-function isRecord(value) {
+export function isRecord(value) {
   return typeof value === 'object' && value !== null && !(Symbol.iterator in value) && !isRawJson(value);
 }
 
@@ -62,7 +79,7 @@ function isRecord(value) {
  * @param {Field} field
  * @returns {unknown}
  */
-function valueAt(state, field) {
+export function valueAt(state, field) {
   return field.reduce((value, name) => (isRecord(value) && Object.hasOwn(value, name) ? value[name] : undefined), state);
 }
 
@@ -70,6 +87,6 @@ function valueAt(state, field) {
  * @param {Field} field
  * @returns {string}
  */
-function nameOf(field) {
+export function nameOf(field) {
   return `state.${field.join('.')}`;
 }

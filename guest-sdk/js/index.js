@@ -15,7 +15,8 @@
  * whatever depends on this node, the time or random numbers belongs in `node.on('init', ...)`. A node logs a warning with
  * each top-level line that took a random number or the time.
  *
- * `init` runs once. Start background work in `node.onStart(...)`, which also runs after each hot swap.
+ * Set initial values in `init`, and start background work in `node.onStart(...)`. A hot swap repeats `init` without effects, loads
+ * the state, and runs the start hook.
  *
  * A call that fails is rejected with an `RpcError`, and a handler that throws one answers with it. Any other
  * uncaught error ends the node, as in Node.js, and so does an unhandled rejection.

@@ -2,10 +2,11 @@
  * Swapping the plugin while its node runs: the state goes from one version, or one algorithm, to the next, as JSON.
  */
 import { isWaiting as isCalling } from './calls.js';
+import { defaultsOf, fill, fillLoaded, isRequiredBy } from './defaults.js';
 import { attach, attachedTo, firstLoss, notesOn, rawValues } from './fidelity.js';
-import { fieldsOf, renameCheck } from './fields.js';
-import { LARGE_STATE, parseState, stringify } from './json.js';
-import { hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
+import { addedByInit, fieldsOf, renameCheck } from './fields.js';
+import { LARGE_STATE, parse, parseState, stringify } from './json.js';
+import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
 import { START, runAs } from './owner.js';
 import { isWaiting as isSleeping } from './timers.js';
 import { decode, encode } from './utf8.js';
@@ -13,16 +14,38 @@ import { decode, encode } from './utf8.js';
 /** The fields that this version starts with. */
 let fields = [];
 
+/** @type {string[][] | undefined} The fields that `init` has added to those, if they are known. */
+let initFields;
+
 /**
- * A large state as it was loaded, until the first `save`. If the host's check gets the same JSON, the notes still hold.
+ * What a successor keeps from `prepare` until `start`.
+ * @type {{ initial: unknown, notes: import('./fidelity.js').Note[], isInitialized: boolean, started: unknown } | undefined}
+ */
+let prepared;
+
+/**
+ * A large state as it was loaded, until the first `save` after the start. If the host's check gets the same JSON, the notes still hold.
  * @type {string | undefined}
  */
 let loadedText;
 
 /** What a successor has to know. `null` means not yet. */
 export function save() {
+  if (migration !== undefined && (isHandling() || isCalling() || isSleeping())) return null;
+  return serialize(undefined);
+}
+
+/** @returns {{ version: number, bytes: Uint8Array }} the state, whatever work is pending */
+export function snapshot() {
+  return serialize(initFields);
+}
+
+/**
+ * @param {string[][] | undefined} notedInitFields
+ * @returns {{ version: number, bytes: Uint8Array }}
+ */
+function serialize(notedInitFields) {
   if (migration === undefined) throw new Error('the plugin does not call node.migrate');
-  if (isHandling() || isCalling() || isSleeping()) return null;
   const state = migration.save();
   let text;
   try {
@@ -33,45 +56,110 @@ export function save() {
     throw error;
   }
   const loaded = loadedText;
-  loadedText = undefined;
+  if (prepared === undefined) loadedText = undefined;
   if (loaded?.trimEnd() === text) return { version: migration.version, bytes: encode(loaded) };
   rawValues.count = 0;
   const notes = notesOn([state], []);
   if (notes.some(([, kind, becomes]) => becomes === 'array' && kind !== 'Map' && kind !== 'Set')) text = stringify(state, listed);
-  return { version: migration.version, bytes: encode(text + attach(notes, fields, text.length >= LARGE_STATE && rawValues.count === 0)) };
+  const hasOnlyDoubles = text.length >= LARGE_STATE && rawValues.count === 0;
+  return { version: migration.version, bytes: encode(text + attach(notes, fields, hasOnlyDoubles, notedInitFields)) };
 }
 
 /** Starts the node without a predecessor. May return a promise. */
 export function startFresh(context) {
   identify(context);
-  // The fields are listed at the point where `load` would run.
-  const started = hasStartHook() ? undefined : runInit();
-  fields = fieldsOf(initialState());
-  if (!hasStartHook()) return started;
-  const initialized = runInit();
-  return typeof initialized?.then === 'function' ? initialized.then(runStartHooks) : runStartHooks();
-}
-
-/** Starts the node with the state of its predecessor. May return a promise. */
-export function resume(context, saved) {
-  if (migration === undefined) throw new Error('it does not call node.migrate');
-  identify(context);
+  // The fields are listed at the point where `migrate.load` would load.
   const started = hasStartHook() ? undefined : runInit();
   const initial = initialState();
   fields = fieldsOf(initial);
+  const mayGrow = hasStartHook() ? hasInit() : started !== undefined;
+  const listInitFields = () => { initFields = addedByInit(mayGrow ? initialState() : initial, fields); };
+  if (!hasStartHook()) return afterInit(started, listInitFields);
+  return afterInit(runInit(), () => {
+    listInitFields();
+    return runStartHooks();
+  });
+}
+
+/** Starts the node with the state of its predecessor, in one step and without defaults. May return a promise. */
+export function resume(context, saved) {
+  prepare(context, false);
+  load(saved, prepared.initial, false);
+  return start();
+}
+
+/**
+ * The first step of a successor. Without a start hook, `init` takes that hook's place, and always runs.
+ * @param {object} context
+ * @param {boolean} withInit
+ * @returns {unknown} a promise, if `restore` must wait for `init`
+ */
+export function prepare(context, withInit) {
+  if (migration === undefined) throw new Error('it does not call node.migrate');
+  identify(context);
+  const isInitialized = withInit || !hasStartHook() || !hasInit();
+  const started = hasStartHook() ? undefined : afterInit(runInit());
+  const initial = initialState();
+  fields = fieldsOf(initial);
+  prepared = { initial, notes: initialNotes(initial), isInitialized, started };
+  return withInit && hasStartHook() ? afterInit(runInit()) : undefined;
+}
+
+/**
+ * The second step.
+ * @param {{ version: number, bytes: Uint8Array }} saved
+ * @returns {unknown} what the plugin's `load` returns
+ */
+export function restore(saved) {
+  const initial = prepared.isInitialized && hasInit() ? initialState() : prepared.initial;
+  if (prepared.isInitialized) initFields = addedByInit(initial, fields);
+  return load(saved, initial, true);
+}
+
+/** @returns {unknown} The last step may return a promise. */
+export function start() {
+  const { started } = prepared;
+  prepared = undefined;
+  return hasStartHook() ? runStartHooks() : started;
+}
+
+/**
+ * Calls the plugin's `load`, and throws if that loses a class or a renamed field.
+ * @param {{ version: number, bytes: Uint8Array }} saved
+ * @param {unknown} initial
+ * @param {boolean} withDefaults whether new fields keep their initial values
+ * @returns {unknown}
+ */
+function load(saved, initial, withDefaults) {
   const text = decode(saved.bytes);
-  // A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
-  const [inherited, inheritedFields, hasOnlyDoubles] = saved.version === migration.version ? attachedTo(text) : [[], [], false];
   if (text.length >= LARGE_STATE) loadedText = text;
-  const notes = [...inherited, ...initialNotes(initial)];
-  const firstRename = renameCheck(inheritedFields, initial, (value) => stringify(value, listed));
-  runAs(START, () => migration.load(current(parseState(text, hasOnlyDoubles), saved.version)));
+  const [inheritedNotes, inheritedFields, hasOnlyDoubles, inheritedInitFields] = attachedTo(text);
+  const inherited = [...inheritedFields, ...(inheritedInitFields ?? [])];
+  // What `init` adds can be compared only if both versions have listed it.
+  const own = [...fields, ...((inheritedInitFields && initFields) ?? [])];
+  const hasFieldNotes = inherited.length > 0 || inheritedInitFields !== undefined;
+  const defaults = withDefaults && hasFieldNotes ? defaultsOf(inherited, own, initial) : [];
+  const required = defaults.filter(({ field }) => isRequiredBy(migration.load, field));
+
+  // A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
+  const isSameVersion = saved.version === migration.version;
+  const notes = [...(isSameVersion ? inheritedNotes : []), ...prepared.notes];
+  for (const { field, value } of required) notesOn([value], field, notes);
+  const textOf = (value) => stringify(value, listed);
+  const firstRename = isSameVersion ? renameCheck(initFields ? inherited : inheritedFields, own, initial, textOf) : undefined;
+
+  const result = runAs(START, () => {
+    const state = current(parseState(text, isSameVersion && hasOnlyDoubles), saved.version);
+    fill(state, required.map(({ field, value }) => ({ field, value: parse(textOf(value)) })));
+    return migration.load(state);
+  });
+  fillLoaded(() => migration.save(), defaults);
   if (notes.length > 0 || firstRename !== undefined) {
     const loaded = migration.save();
     const loss = firstLoss(loaded, notes) ?? firstRename?.(loaded);
     if (loss !== undefined) throw new Error(loss);
   }
-  return hasStartHook() ? runStartHooks() : started;
+  return result;
 }
 
 /** The state before `load`, if it can be saved then. */

@@ -1,12 +1,13 @@
 /** The node: who it is, what it does with messages, and the messages it sends. */
 import { callable, natural, string } from './arguments.js';
 import { declareExpectations } from './assertions.js';
-import { outcomeOf } from './calls.js';
+import { callers, outcomeOf } from './calls.js';
 import { log, picture } from './console.js';
 import { host, oracle } from './contract.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { MAX_REQUEST_DEPTH, parse, stringifyBody } from './json.js';
-import { RESIDENT, START, owner, runAs } from './owner.js';
+import { RESIDENT, START, enterHandler, owner, runAs } from './owner.js';
+import { placesIn } from './places.js';
 import { Promise } from './promise.js';
 
 /** The last request of a client that the host has forgotten. It forgets them in the order of their numbers. */
@@ -75,8 +76,13 @@ export class Message {
 /** By type of message: what handles it, and the stack of the line that says so. */
 const handlers = new Map();
 
-/** How many handlers wait for something. */
-let underWay = 0;
+/** @typedef {{ handler: { type: string, stack: string }, owner: number, request: number | null }} Invocation */
+
+/** @type {Set<Invocation>} The handlers of messages that wait for something. */
+const underWay = new Set();
+
+/** @type {Invocation | undefined} The handler of `init`, while it waits. */
+let waitingInit;
 
 let show = () => null;
 
@@ -110,7 +116,8 @@ export const node = {
    * body of the answer; `undefined` means none, or one that comes later by `message.reply`. An {@link RpcError} that it
    * throws is answered as such; any other error ends the node. A type without a handler is refused with error 10.
    *
-   * `init` is for the node's first start and gets no message. An error there ends the node, with its text as the reason.
+   * `init` sets initial values, and gets no message. An error there ends the node, with its text as the reason. A hot swap
+   * repeats it without effects before `load`: its messages and writes are dropped, and its calls get their original outcomes.
    * @param {string} type
    * @param {(message: Message) => object | void | Promise<object | void>} handler
    */
@@ -124,7 +131,7 @@ export const node = {
    * Adds a start hook. It runs when `init` has finished, and again in the new version after each hot swap, so it must not
    * reset the state. Start background work here, such as `setInterval(gossip, 200)`.
    *
-   * Without a start hook, a swap runs `init` again before `load`. That form is deprecated, because it repeats effects.
+   * Without a start hook, `init` takes its place. That form is deprecated, because its work starts before `load`.
    * @param {() => unknown} hook
    */
   onStart(hook) {
@@ -142,8 +149,8 @@ export const node = {
 
   /**
    * Lets the plugin be swapped while the node runs, for another version or another algorithm that understands its state.
-   * `save` returns the state, anything that JSON can hold; maps and sets become arrays. In the successor, `load` gets
-   * the state, and then the start hook runs. `version` counts the forms of the state: increase it when older ones can no
+   * `save` returns the state, anything that JSON can hold; maps and sets become arrays. The successor runs `init`, then
+   * `load`, and then the start hook. `version` counts the forms of the state: increase it when older ones can no
    * longer be loaded as they are. `convert` makes today's form of another one, or returns `undefined` if it does not know
    * it; then the old plugin keeps running.
    *
@@ -151,8 +158,9 @@ export const node = {
    * `new Map(saved.offsets)`, or the swap is refused. A class with private fields needs a `toJSON` method. `save` must
    * change nothing: it is also called at the start and after `load`, to detect a renamed field.
    *
-   * The swap waits for handlers, and for their calls and timeouts. It ends the work of the start hook, so keep that work's data
-   * in the state. It also ends other intervals and {@link node.resident} work, but only if the new version starts as many.
+   * A field that the predecessor did not have keeps its initial value, unless `load` gives it another.
+   *
+   * The swap waits for unanswered requests, and for timers and calls that the state and the start hook would not bring back.
    * @param {{ version: number, save: () => unknown, load: (state: any) => void,
    *   convert?: (state: any, version: number) => unknown }} how
    */
@@ -164,7 +172,7 @@ export const node = {
   },
 
   /**
-   * Runs work that a swap need not wait for, because the start hook or `load` starts it again: see {@link node.migrate}.
+   * Runs work that the start hook or `load` starts again. Only swap models 1 to 3 need this mark, to not wait for that work.
    * @template T
    * @param {() => T} work
    * @returns {T}
@@ -208,15 +216,38 @@ export function identify({ nodeId, nodeIds, settings }) {
   declareExpectations();
 }
 
-/** Whether `init` runs only once. */
+/** @returns {boolean} */
+export function hasInit() {
+  return handlers.has('init');
+}
+
+/** Whether the plugin has called `node.onStart`. */
 export function hasStartHook() {
   return startHooks.length > 0;
 }
 
 /** Returns what the handler of `init` returns. Without a start hook, that handler takes its place. */
 export function runInit() {
-  const init = () => handlers.get('init')?.handle();
-  return hasStartHook() ? init() : runAs(START, init);
+  const handler = handlers.get('init');
+  return runAs(hasStartHook() ? owner : START, () => {
+    const result = handler?.handle();
+    if (typeof result?.then === 'function') waitingInit = { handler, owner, request: null };
+    return result;
+  });
+}
+
+/**
+ * Calls `next` when `init` has finished.
+ * @param {any} result what {@link runInit} has returned
+ * @param {() => unknown} [next]
+ * @returns {unknown} the result of `next`, or a promise of it
+ */
+export function afterInit(result, next) {
+  const finish = () => {
+    waitingInit = undefined;
+    return next?.();
+  };
+  return typeof result?.then === 'function' ? result.then(finish) : finish();
 }
 
 /** Returns a promise that is rejected if a hook fails. */
@@ -233,7 +264,17 @@ export function state() {
 
 /** Whether a handler waits for something. */
 export function isHandling() {
-  return underWay > 0;
+  return underWay.size > 0;
+}
+
+/** @returns {import('./owner.js').Work[]} */
+export function pendingHandlers() {
+  const calling = callers();
+  return [...(waitingInit ? [waitingInit] : []), ...underWay].map(({ handler, owner, request }) => {
+    const [place] = placesIn(handler.stack);
+    const name = `the handler of ${handler.type}${place === undefined ? '' : ` at ${place}`}`.toWellFormed();
+    return { name, isFromStart: owner === START, isCalling: calling.has(owner), request };
+  });
 }
 
 /** Handles a message, as far as it goes before it waits. */
@@ -241,6 +282,7 @@ export function receive({ src, request, body: text }) {
   const message = new Message(src, request, text);
   let handler;
   let answer;
+  enterHandler();
   try {
     message.body = src.startsWith('c') ? parse(text, MAX_REQUEST_DEPTH) : parse(text);
     handler = handlerOf(message.body.type);
@@ -249,9 +291,10 @@ export function receive({ src, request, body: text }) {
     return refuse(message, error);
   }
   if (typeof answer?.then !== 'function') return reply(message, answer, handler);
-  underWay++;
+  const invocation = { handler, owner, request };
+  underWay.add(invocation);
   const over = (finish) => (outcome) => {
-    underWay--;
+    underWay.delete(invocation);
     finish(message, outcome, handler);
   };
   answer.then(over(reply), over(refuse));

@@ -3,17 +3,41 @@
  * started them.
  */
 
-/** The swap waits for the work of a handler, and of an `init` that runs only once. */
+/**
+ * Something that waits for an event: `work` in the interface `handover`.
+ * @typedef {{ name: string, isFromStart: boolean, isCalling: boolean, request: number | null }} Work
+ */
+
+/** The work of `init`, in a plugin with a start hook. Each handler has its own number below this one. */
 export const AWAITED = 0;
 
-/** The swap ends the work of `node.resident`, if the new version starts as much. */
+/** The work of `node.resident`. */
 export const RESIDENT = 1;
 
-/** The swap ends the work of the start hook and of `load`, which run again. */
+/** The work of the start hook and of `load`, which every successor runs. */
 export const START = 2;
+
+let lastHandler = AWAITED;
 
 /** The owner of the work that is running. */
 export let owner = AWAITED;
+
+/**
+ * Whether `migrate.save` declines while this owner has work.
+ * @param {number} workOwner
+ * @returns {boolean}
+ */
+export function isAwaited(workOwner) {
+  return workOwner <= AWAITED;
+}
+
+/**
+ * Begins the work of a new handler.
+ * @returns {void}
+ */
+export function enterHandler() {
+  owner = --lastHandler;
+}
 
 /**
  * Continues with the work of this owner.

@@ -21,3 +21,49 @@ export function authored(stack) {
   }
   return frames.join('\n');
 }
+
+/**
+ * The innermost frames of the caller's stack. The cost grows with their number.
+ * @param {number} depth
+ * @returns {string}
+ */
+export function captureStack(depth) {
+  const limit = Error.stackTraceLimit;
+  Error.stackTraceLimit = depth + 1;
+  const { stack = '' } = new Error();
+  Error.stackTraceLimit = limit;
+  return stack;
+}
+
+/**
+ * The author's file and line for a line of the bundle.
+ * @param {number} line
+ * @returns {string | undefined}
+ */
+export function placeOfLine(line) {
+  const { sources, lines } = globalThis.glomersPlaces ?? {};
+  const source = sources?.[lines[2 * (line - 1)]];
+  return source === undefined ? undefined : `${source}:${lines[2 * line - 1]}`;
+}
+
+/**
+ * The results of `placesIn`. Thousands of pending calls can share one stack.
+ * @type {Map<string, string[]>}
+ */
+const placesByStack = new Map();
+
+/**
+ * The author's lines in a stack, innermost first. They end with the innermost async function, because its callers are on the
+ * stack only until its first `await`.
+ * @param {string} stack
+ * @returns {string[]}
+ */
+export function placesIn(stack) {
+  let places = placesByStack.get(stack);
+  if (places === undefined) {
+    const frames = String(stack).split(/at (?:next|throw) \(native\)/)[0].split('\n');
+    places = frames.flatMap((frame) => placeOfLine(Number(FRAME.exec(frame)?.[3])) ?? []);
+    placesByStack.set(stack, places);
+  }
+  return places;
+}

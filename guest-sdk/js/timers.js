@@ -1,20 +1,22 @@
 /** The usual timers, on the host's. */
 import { callable, milliseconds } from './arguments.js';
 import { host } from './contract.js';
-import { AWAITED, START, enter, owner } from './owner.js';
-import { authored } from './places.js';
+import { START, enter, isAwaited, owner } from './owner.js';
+import { authored, captureStack, placeOfLine, placesIn } from './places.js';
 import { Promise, queueJob } from './promise.js';
 
 const running = new Map();
 
 class Timer {
-  constructor(afterMs, callback, isRepeated) {
+  constructor(afterMs, callback, isRepeated, origin) {
     this.afterMs = afterMs;
     this.callback = callback;
     this.isRepeated = isRepeated;
     this.isStopped = false;
     this.isDeadline = false;
     this.owner = owner;
+    /** @type {Function | string} The author's callback, or else the stack that set the timer. */
+    this.origin = origin;
     // Only intervals are rare enough to afford this.
     this.stack = isRepeated ? new Error().stack : undefined;
     this.start();
@@ -62,7 +64,7 @@ function workTimers() {
 
 /** Whether a timer runs that has to fire before a swap. One that is repeated would never be over. */
 export function isWaiting() {
-  return workTimers().some((timer) => timer.owner === AWAITED && !timer.isRepeated);
+  return workTimers().some((timer) => isAwaited(timer.owner) && !timer.isRepeated);
 }
 
 /** The pending timers, as tasks of the contract. */
@@ -74,19 +76,45 @@ export function timerTasks() {
   });
 }
 
+/** @returns {import('./owner.js').Work[]} */
+export function pendingTimers() {
+  return workTimers().map((timer) => ({ name: nameOf(timer), isFromStart: timer.owner === START, isCalling: false, request: null }));
+}
+
+/**
+ * Names a timer by the code that it will run. The host matches work by name, so this omits the delay, which may be random.
+ * @param {Timer} timer
+ * @returns {string}
+ */
+function nameOf({ origin, isRepeated }) {
+  const kind = isRepeated ? 'the interval' : 'the timer';
+  if (typeof origin === 'function') {
+    const place = placeOfLine(origin.lineNumber);
+    return origin.name ? `${kind} that calls ${origin.name} at ${place}` : `${kind} at ${place}`;
+  }
+  const places = placesIn(origin);
+  if (places.length === 0) return `${kind} without a source line`;
+  // A helper such as `delay` has two frames: its own, and its promise's executor.
+  const isInHelper = places.length > 2 && String(origin).includes('at decide ');
+  return `${kind} at ${places[isInHelper ? 2 : 0]}`;
+}
+
 /**
  * Waits at least this many milliseconds.
  * @param {number} timeMs
  */
 export function sleep(timeMs) {
   const afterMs = milliseconds(timeMs, 'the time to sleep');
-  return new Promise((resolve) => new Timer(afterMs, resolve, false));
+  const stack = captureStack(2);
+  return new Promise((resolve) => new Timer(afterMs, resolve, false, stack));
 }
 
 /** As everywhere in JavaScript, a time that is not a number counts as 0. */
 function start(callback, time, args, isRepeated) {
   callable(callback, 'the callback of a timer');
-  return new Timer(milliseconds(Number(time) || 0), () => callback(...args), isRepeated);
+  // A function's line is much cheaper than a stack. Seven frames reach the caller of a helper that wraps the timer in a promise.
+  const origin = placeOfLine(callback.lineNumber) === undefined ? captureStack(7) : callback;
+  return new Timer(milliseconds(Number(time) || 0), () => callback(...args), isRepeated, origin);
 }
 
 export function setTimeout(callback, time, ...args) {
