@@ -15,6 +15,7 @@
 
 What a handler returns is the answer; `None` answers nothing. An `RpcError` that leaves it, its own or that of a call,
 becomes an error reply. Any other exception is a defect: it is logged with its traceback, and its client gets error 13.
+During the probation after a hot swap, such a defect in a handler, a task or a callback rolls the new version back.
 A type without a handler is error 10, a field that `message.body[...]` does not find is error 12.
 
 The event loop is asyncio's, driven by the host: `asyncio.sleep`, `gather`, `timeout`, `Lock`, `Queue` and so on work;
@@ -22,7 +23,8 @@ what needs sockets, threads or processes does not, and `time.sleep` raises an er
 a time. `print` and `logging` go to the node's log; `time` and `random` are the host's, so the same seed gives the same
 run.
 
-`on_init` runs once. Spawn background tasks in `on_start`, which also runs after each hot swap.
+Set initial values in `on_init`, and spawn background tasks in `on_start`. A hot swap repeats `on_init` without effects, loads the
+state, and runs `on_start`.
 
 What a node must not forget when it crashes belongs on its disk:
 

@@ -20,6 +20,11 @@ async def outcome(call: int) -> Any:
     return decode(await future)
 
 
+def open_calls() -> set[asyncio.Future[str]]:
+    """The futures of the calls that have no outcome yet."""
+    return set(_waiting.values())
+
+
 def settle(call: int, result: Result[str, types.Failure]) -> None:
     """Takes the outcome of a call, for which nobody may be waiting any more."""
     future = _waiting.pop(call, None)

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 
 from componentize_py_types import Err, Result
 from wit_world import exports
-from wit_world.exports import migrate, tasks
+from wit_world.exports import handover, migrate, tasks
 from wit_world.imports import types
 
 from . import assertions, building
@@ -17,6 +17,8 @@ from .log import logger, printable
 from .loop import Owner, loop
 from .migration import Refused
 from .node import node
+from .probation import probation
+from .work import mark_top_level_tasks
 
 # It comes last, because `building` must watch its top level.
 import plugin  # isort: skip
@@ -98,6 +100,36 @@ class Tasks(exports.Tasks):
         return [tasks.Task(printable(name), owner is Owner.START) for name, owner in loop.pending()]
 
 
+class Handover(exports.Handover):
+    """Interface `handover`."""
+
+    def snapshot(self) -> handover.State:
+        with may_refuse("the state cannot be saved"):
+            return handover.State(*node.snapshot())
+
+    def pending(self) -> list[handover.Work]:
+        return [handover.Work(*work) for work in node.pending()]
+
+    def prepare(self, context: types.Context, with_init: bool) -> None:
+        probation.is_starting = True
+        with may_refuse("the node cannot start"):
+            node.prepare(context, with_init)
+        loop.turn()
+
+    def restore(self, state: handover.State) -> None:
+        with may_refuse("the saved state cannot be loaded"):
+            node.restore(state.bytes, state.version)
+
+    def start(self) -> None:
+        probation.is_starting = False
+        with may_refuse("the node cannot start"):
+            node.run_start_hook()
+            loop.turn()
+
+    def set_probation(self, is_on: bool) -> None:
+        probation.set(is_on)
+
+
 def read_sources(directory: str) -> None:
     """Keeps the lines that tracebacks show, and finds the assertions in them: there are no files when the node runs."""
     for module in list(sys.modules.values()):
@@ -110,4 +142,5 @@ def read_sources(directory: str) -> None:
 
 
 read_sources(plugin.__file__.removesuffix("plugin.py"))
+mark_top_level_tasks()
 building.end()

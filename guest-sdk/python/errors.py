@@ -3,6 +3,7 @@
 import os
 import traceback
 from enum import IntEnum
+from types import CodeType
 
 
 class ErrorCode(IntEnum):
@@ -43,6 +44,12 @@ class RpcError(Exception):
 
 _SDK = os.path.dirname(__file__) + os.sep
 _PLUGIN = os.path.dirname(os.path.dirname(__file__)) + os.sep
+
+
+def place_of(code: CodeType) -> str | None:
+    """The file and line that define a function, if it is the plugin's own."""
+    is_own = code.co_filename.startswith(_PLUGIN) and not code.co_filename.startswith(_SDK)
+    return f"{code.co_filename.removeprefix(_PLUGIN)}:{code.co_firstlineno}" if is_own else None
 
 
 def summary(error: BaseException) -> str:

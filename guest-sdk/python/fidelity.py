@@ -3,7 +3,7 @@
 `on_load` gets plain JSON values, and the plugin converts them back. To check that it did, the predecessor notes where its state
 has such types, and the successor looks at the same places in its own state after `on_load`.
 
-The notes follow the JSON text as one line of spaces and tabs, so every other SDK and release reads the state as before.
+The notes follow the JSON text as lines of spaces and tabs, so every other SDK and release reads the state as before.
 """
 
 import json
@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator
 from typing import Any, NamedTuple
 
 from .body import Body
+from .defaults import Saved
 from .fields import Field
 
 Step = str | None
@@ -20,7 +21,7 @@ Step = str | None
 
 _ARRAYS: tuple[type[Collection[Any]], ...] = (list, tuple, set, frozenset)
 _SCALARS: frozenset[type] = frozenset({str, int, float, bool, type(None)})
-_PLAIN: frozenset[type] = _SCALARS | {list, dict, Body}
+_PLAIN: frozenset[type] = _SCALARS | {list, dict, Body, Saved}
 
 _MAX_FIELDS: int = 32
 """A dict with more keys is a collection: its members share one path."""
@@ -61,22 +62,33 @@ def notes_on(values: list[Any], path: list[Step]) -> Iterator[Note]:
         yield from notes_on(_children(values, step), [*path, step])
 
 
-def attach(notes: list[Note], fields: list[Field]) -> str:
-    """The whitespace that carries notes, and the fields that this version starts with, behind a JSON text."""
-    if not notes and not fields:
-        return ""
-    data = json.dumps([_LANGUAGE, notes, fields], separators=(",", ":")).encode()
+def attach(notes: list[Note], fields: list[Field], init_fields: list[Field] | None) -> str:
+    """The whitespace that carries notes, and the fields that this version starts with, behind a JSON text. The fields that
+    `on_init` adds have a line of their own, because released SDKs require exactly three items in the last line."""
+    last = _line([_LANGUAGE, notes, fields])
+    if init_fields is not None:
+        return _line(init_fields) + last
+    return last if notes or fields else ""
+
+
+def attached_to(saved: bytes) -> tuple[list[Note], list[Field], list[Field] | None]:
+    """What `attach` has put behind a saved state. Another SDK's notes, and ordinary whitespace, count as none."""
+    try:
+        *first, (language, notes, fields) = map(_value_of, saved[len(saved.rstrip()) :].split(b"\n")[1:])
+        if language == _LANGUAGE:
+            return [Note(*note) for note in notes], fields, first[0] if first else None
+    except (ValueError, TypeError, OverflowError):
+        pass
+    return [], [], None
+
+
+def _line(value: Any) -> str:
+    data = json.dumps(value, separators=(",", ":")).encode()
     return "\n" + f"{int.from_bytes(data):0{8 * len(data)}b}".translate(_TO_BLANKS)
 
 
-def attached_to(saved: bytes) -> tuple[list[Note], list[Field]]:
-    """The notes and fields behind a saved state. Another SDK's notes, and ordinary whitespace, count as none."""
-    bits = saved[len(saved.rstrip(b" \t")) :].translate(_TO_BITS)
-    try:
-        language, notes, fields = json.loads(int(bits, 2).to_bytes(len(bits) // 8))
-        return ([Note(*note) for note in notes], fields) if language == _LANGUAGE else ([], [])
-    except (ValueError, TypeError, OverflowError):
-        return [], []
+def _value_of(line: bytes) -> Any:
+    return json.loads(int(line.translate(_TO_BITS), 2).to_bytes(len(line) // 8))
 
 
 def restore_tuples(state: Any, notes: list[Note]) -> bool:
@@ -113,7 +125,7 @@ def first_loss(state: Any, notes: list[Note]) -> str | None:
             continue
         kinds = Counter(map(type, values))
         kept = sum(number for kind, number in kinds.items() if kind not in _PLAIN)
-        if kept < note.number and any(kind in _PLAIN and kind.__name__ == note.becomes for kind in kinds):
+        if kept < note.number and any(kind in _PLAIN and (dict if kind is Saved else kind).__name__ == note.becomes for kind in kinds):
             return f"{_name(note.path)} has changed from {note.kind} to {note.becomes}: convert it back in on_load"
     return None
 

@@ -12,7 +12,10 @@ _MAX_MEMBERS: int = 32
 _MAX_DEPTH: int = 3
 """This also ends the walk through a cycle."""
 
-_MISSING: object = object()
+_MAX_INIT_FIELDS: int = 256
+"""If `on_init` leaves more fields, it has loaded data, for example from the disk."""
+
+MISSING: object = object()
 
 
 def fields_of(value: Any, parent: Field) -> list[Field]:
@@ -26,13 +29,22 @@ def fields_of(value: Any, parent: Field) -> list[Field]:
     return fields
 
 
+def added_by_init(state: Any, declared: list[Field]) -> list[Field] | None:
+    """The fields that `on_init` has added to the declared ones, or `None` if they cannot be listed."""
+    if not isinstance(state, dict) or len(state) > _MAX_INIT_FIELDS:
+        return None
+    known = {tuple(field) for field in declared}
+    added = [field for field in fields_of(state, []) if tuple(field) not in known]
+    return None if len(added) > _MAX_INIT_FIELDS else added
+
+
 class RenameCheck:
     """Compares the fields that the predecessor started with to this version's state before `on_load`."""
 
-    def __init__(self, inherited: list[Field], initial: Any) -> None:
-        self._removed: list[Field] = [field for field in inherited if _value_at(initial, field) is _MISSING]
-        added = [field for field in fields_of(initial, []) if field not in inherited] if self._removed else []
-        self._defaults: list[tuple[Field, str]] = [(field, repr(_value_at(initial, field))) for field in added]
+    def __init__(self, inherited: list[Field], own: list[Field], initial: Any) -> None:
+        self._removed: list[Field] = [field for field in inherited if value_at(initial, field) is MISSING]
+        added = [field for field in own if field not in inherited] if self._removed else []
+        self._defaults: list[tuple[Field, str]] = [(field, repr(value_at(initial, field))) for field in added]
 
     def is_needed(self) -> bool:
         """Whether one field was removed and another added."""
@@ -40,12 +52,12 @@ class RenameCheck:
 
     def first_rename(self, loaded: Any) -> str | None:
         """Describes the first renamed field in the state after `on_load`."""
-        stray = next((field for field in self._removed if _value_at(loaded, field) is not _MISSING), None)
+        stray = next((field for field in self._removed if value_at(loaded, field) is not MISSING), None)
         if stray is None:
             return None
         for field, default in self._defaults:
-            value = _value_at(loaded, field)
-            if value is _MISSING or repr(value) == default:
+            value = value_at(loaded, field)
+            if value is MISSING or repr(value) == default:
                 return (
                     f"{_name(stray)} is no longer a field, and the new {_name(field)} was not loaded: "
                     "keep the old field, or increase the version and add on_convert"
@@ -53,9 +65,10 @@ class RenameCheck:
         return None
 
 
-def _value_at(state: Any, field: Field) -> Any:
+def value_at(state: Any, field: Field) -> Any:
+    """The value of a field, or `MISSING`."""
     for name in field:
-        state = state.get(name, _MISSING) if isinstance(state, dict) else _MISSING
+        state = state.get(name, MISSING) if isinstance(state, dict) else MISSING
     return state
 
 

@@ -3,6 +3,7 @@ host delivers an event, and when that returns, every task waits for another one.
 
 import asyncio
 import time
+import weakref
 from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextvars import Context, ContextVar
@@ -12,6 +13,7 @@ from typing import Any
 
 from .contract import IS_COMPONENT, host
 from .log import logger
+from .probation import Creator, probation
 
 _MAX_MS = 2**32 - 1
 
@@ -22,7 +24,7 @@ def milliseconds(seconds: float) -> int:
 
 
 class Owner(Enum):
-    """What a swap does with a task or a timer. See `Node.on_save`."""
+    """What swap models 1 to 3 do with a task or a timer. Later models ask only whether it is `START`."""
 
     AWAITED = auto()
     """It waits for the work of a handler, and of `on_init`."""
@@ -50,7 +52,8 @@ class HostLoop(asyncio.AbstractEventLoop):
         self._ready: deque[asyncio.Handle] = deque()
         self._timers: dict[int, Timer] = {}
         # asyncio itself holds tasks only weakly.
-        self._tasks: set[asyncio.Task[Any]] = set()
+        self._tasks: dict[asyncio.Task[Any], Creator] = {}
+        self._postponed: deque[asyncio.Handle] = deque()
 
     def turn(self) -> None:
         """Runs what is ready until everything waits."""
@@ -60,6 +63,23 @@ class HostLoop(asyncio.AbstractEventLoop):
                 handle._run()
         # A task that failed refers to this frame. If the frame led back to it, it would not be freed, and so not be logged.
         handle = None
+        probation.check()
+
+    def postpone(self) -> None:
+        """Sets the ready callbacks aside until `resume`."""
+        self._postponed, self._ready = self._ready, deque()
+
+    def resume(self) -> None:
+        """Puts the postponed callbacks first in the queue."""
+        self._ready, self._postponed = self._postponed + self._ready, deque()
+
+    def tasks(self) -> list[asyncio.Task[Any]]:
+        """The unfinished tasks."""
+        return list(self._tasks)
+
+    def timers(self) -> list[Timer]:
+        """The pending timers."""
+        return list(self._timers.values())
 
     def fire(self, timer: int) -> None:
         """Takes note that a timer has fired."""
@@ -113,11 +133,27 @@ class HostLoop(asyncio.AbstractEventLoop):
     def create_task(self, coro: Coroutine[Any, Any, Any], **options: Any) -> asyncio.Task[Any]:
         task = asyncio.Task(coro, loop=self, **options)
         if not task.done():
-            self._tasks.add(task)
-            task.add_done_callback(self._tasks.discard)
-        return task
+            self._tasks[task] = self._creator()
+            task.add_done_callback(self._finish)
+        elif probation.is_watching(task):
+            probation.watch(task, self._creator())
+        try:
+            return task
+        finally:
+            # The traceback of an eager task refers to this frame, which must not keep the task alive.
+            del task
+
+    def _creator(self) -> Creator:
+        current = asyncio.current_task(self)
+        return None if current is None else weakref.ref(current)
+
+    def _finish(self, task: asyncio.Task[Any]) -> None:
+        probation.watch(task, self._tasks.pop(task))
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
+        # An exception without a traceback was never raised: it is the unused result of a future.
+        if getattr(context.get("exception"), "__traceback__", None) is not None:
+            probation.report(context["exception"])
         logger.error(context.get("message", "exception in a callback"), exc_info=context.get("exception"))
 
     def get_debug(self) -> bool:

@@ -7,7 +7,8 @@ from typing import Any
 
 from . import fidelity
 from .body import decode, plain
-from .fields import Field, RenameCheck, fields_of
+from .defaults import Defaults, expects_missing_keys
+from .fields import Field, RenameCheck, added_by_init, fields_of
 
 Save = Callable[[], Any]
 Load = Callable[[Any], None]
@@ -29,8 +30,11 @@ class Migration:
     load: Load | None = None
     convert: Convert | None = None
     fields: list[Field] = field(default_factory=list)
+    init_fields: list[Field] | None = None
+    """The fields that `on_init` has added, if they are known."""
+    initial_notes: list[fidelity.Note] = field(default_factory=list)
 
-    def saved(self) -> bytes:
+    def saved(self, *, with_init_fields: bool) -> bytes:
         """The state as it is handed over."""
         if self.save is None:
             raise Refused("the plugin has no node.on_save")
@@ -47,31 +51,65 @@ class Migration:
             notes = list(fidelity.notes_on([state], []))
         except ValueError as error:
             raise Refused(str(error)) from error
-        return (text + fidelity.attach(notes, self.fields)).encode()
+        return (text + fidelity.attach(notes, self.fields, self.init_fields if with_init_fields else None)).encode()
 
-    def take_over(self, saved: bytes, version: int) -> None:
-        """Loads the state of a predecessor."""
+    def prepare(self) -> Any:
+        """Records a successor's fields and types before `on_init`, and returns its state."""
         if self.load is None:
             raise Refused("it has no node.on_load")
         initial = self.record_fields()
-        # A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
-        inherited, inherited_fields = fidelity.attached_to(saved) if version == self.version else ([], [])
-        notes = self._initial_notes(initial)
-        renames = RenameCheck(inherited_fields, initial)
-        self.load(self._current(decode(saved.decode()), version))
-        self._verify(inherited, notes)
+        self.initial_notes = self._initial_notes(initial)
+        return initial
+
+    def take_over(self, saved: bytes, version: int, initial: Any, *, with_defaults: bool) -> None:
+        """Loads the state of a predecessor. With defaults, new fields keep their values from `initial`."""
+        notes, declared, init_fields = fidelity.attached_to(saved)
+        inherited = declared + (init_fields or [])
+        # What `on_init` adds can be compared only if both versions have listed it.
+        is_init_known = init_fields is not None and self.init_fields is not None
+        own = self.fields + self.init_fields if is_init_known else self.fields
+        has_field_notes = bool(declared) or init_fields is not None
+        defaults = Defaults(inherited, own if with_defaults and has_field_notes else [], initial)
+        if version != self.version:
+            # A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
+            notes, declared, inherited = [], [], []
+        renames = RenameCheck(inherited if is_init_known else declared, own, initial)
+        self._load(self._current(decode(saved.decode()), version), defaults)
+        self._verify(notes, self.initial_notes)
         if self.save is not None and renames.is_needed() and (rename := renames.first_rename(self.save())):
             raise Refused(rename)
 
-    def record_fields(self) -> Any:
-        """Lists the fields that this version starts with. Returns its state, or `None` if that cannot be saved yet."""
+    def _load(self, state: Any, defaults: Defaults) -> None:
+        if expects_missing_keys(self.load):
+            self.load(state)
+        else:
+            with defaults.offered_in(state, self._as_saved) as offered:
+                self.load(offered)
+        if defaults.values:
+            defaults.fill(self.save())
+
+    def _as_saved(self, path: Field, value: Any) -> Any:
+        """The JSON form of a default. `on_load` must convert it back like a saved value."""
+        self.initial_notes += [note for note in fidelity.notes_on([value], [*path]) if note.kind != "tuple"]
+        return decode(_encode(value))
+
+    def initial_state(self) -> Any:
+        """The state before `on_load`, or `None` if it cannot be saved yet."""
         try:
-            state = None if self.save is None else self.save()
+            return None if self.save is None else self.save()
         except Exception:
             # The function may rely on what `on_load` or a handler creates.
             return None
+
+    def record_fields(self) -> Any:
+        """Lists the fields that this version starts with, and returns its state."""
+        state = self.initial_state()
         self.fields = fields_of(state, [])
         return state
+
+    def record_init_fields(self, state: Any) -> None:
+        """Lists the further fields of the state after `on_init`."""
+        self.init_fields = added_by_init(state, self.fields)
 
     @staticmethod
     def _initial_notes(state: Any) -> list[fidelity.Note]:

@@ -16,6 +16,8 @@ from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner
 from .migration import Convert, Load, Migration, Save
+from .probation import probation
+from .work import Work, pending
 
 
 @dataclass(slots=True)
@@ -58,6 +60,7 @@ class Node:
         self._start: Callable[[], None] | None = None
         self._state: Callable[[], Any] | None = None
         self._migration = Migration()
+        self._requests: dict[asyncio.Task[Any] | None, int | None] = {}
         # The host forgets clients' requests in the order of their numbers.
         self.expired_until = -1
 
@@ -79,8 +82,11 @@ class Node:
         return register
 
     def on_init(self, init: Callable[[], None]) -> Callable[[], None]:
-        """Makes a function run once, before the first message. If it raises, the node does not start. It cannot await anything,
-        but `spawn` what does."""
+        """Makes a function set the initial values, before the first message. If it raises, the node does not start. It cannot
+        await anything, but `spawn` what does.
+
+        A hot swap repeats it without effects before `on_load`: its messages and writes are dropped, and its calls get their
+        original outcomes."""
         self._init = at_once("on_init", init, "; `node.spawn` runs a coroutine")
         return init
 
@@ -106,8 +112,7 @@ class Node:
         state: increase it when older ones can no longer be loaded as they are. The function must change nothing: it is
         also called at the start and after `on_load`, to detect a renamed field.
 
-        The swap waits until all tasks are over, those of handlers and those they have started. It ends the tasks of `on_start`,
-        so keep their data in the state. It also ends resident tasks, but only if the new version starts as many."""
+        The swap waits for unanswered requests, and for tasks and timers that the state and `on_start` would not bring back."""
 
         def register(save: Save) -> Save:
             self._migration.version, self._migration.save = version, at_once("on_save", save)
@@ -116,8 +121,8 @@ class Node:
         return register
 
     def on_load(self, load: Load) -> Load:
-        """Makes a function take over the state that a predecessor saved. It runs in place of `on_init`.
-        If it raises, the old plugin keeps running."""
+        """Makes a function take over the state that a predecessor saved. It runs after `on_init`. A field that the predecessor
+        did not have keeps its initial value, unless the function gives it another. If it raises, the old plugin keeps running."""
         self._migration.load = at_once("on_load", load, "; `node.spawn` runs a coroutine")
         return load
 
@@ -143,8 +148,8 @@ class Node:
         return await outcome(oracle.timestamp(milliseconds(timeout)))
 
     def spawn(self, coroutine: Coroutine[Any, Any, None], *, resident: bool = False) -> asyncio.Task[None]:
-        """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged. A swap does not
-        wait for one that is resident, because `on_start` or `on_load` starts it again: see `on_save`."""
+        """Runs a coroutine alongside the handlers. Nobody has to wait for it; an exception in it is logged. `resident` marks
+        one that `on_start` or `on_load` starts again. Only swap models 1 to 3 need that mark, to not wait for it."""
         if not IS_COMPONENT:
             coroutine.close()
             raise NotRunning("node.spawn needs the host; test it with `host converse` or `host test`")
@@ -152,10 +157,14 @@ class Node:
         if resident and owner.get() is Owner.AWAITED:
             context.run(owner.set, Owner.RESIDENT)
         task = loop.create_task(coroutine, eager_start=True, context=context)
-        if task.done() and not task.cancelled() and (error := task.exception()) is not None:
+        if task.done() and not task.cancelled() and not probation.is_watching(task) and (error := task.exception()) is not None:
             # It refers to the frames that have called this one, and they may keep the task: asyncio would log it late or never.
             logger.error("a task failed as it started", exc_info=error)
-        return task
+        try:
+            return task
+        finally:
+            # As in `create_task`.
+            del task
 
     # ---- What the host tells ----
 
@@ -169,32 +178,60 @@ class Node:
 
     def start_fresh(self, context: types.Context) -> None:
         """Starts without a predecessor."""
-        self._start_around(context, self._initialize)
+        self._begin(context)
+        self._initialize(self._migration.record_fields())
+        self.run_start_hook()
 
     def resume(self, context: types.Context, saved: bytes, version: int) -> None:
-        """Starts with the state of a predecessor."""
-        self._start_around(context, lambda: _run_as_start(lambda: self._migration.take_over(saved, version)))
+        """Starts with the state of a predecessor, in one step, and without `on_init` or defaults."""
+        self._begin(context)
+        _run_as_start(lambda: self._migration.take_over(saved, version, self._migration.prepare(), with_defaults=False))
+        self.run_start_hook()
 
-    def _initialize(self) -> None:
-        self._migration.record_fields()
+    def prepare(self, context: types.Context, with_init: bool) -> None:
+        """The first step of a successor."""
+        self._begin(context)
+        # The tasks of an early start hook continue after `on_load`.
+        loop.postpone()
+        state = self._migration.prepare()
+        if with_init or self._init is None:
+            self._initialize(state)
+
+    def restore(self, saved: bytes, version: int) -> None:
+        """The second step of a successor."""
+        _run_as_start(lambda: self._migration.take_over(saved, version, self._migration.initial_state(), with_defaults=True))
+        loop.resume()
+
+    def run_start_hook(self) -> None:
+        """The last step of every start."""
+        if self._init is not None and self._start is not None:
+            _run_as_start(self._start)
+
+    def _begin(self, context: types.Context) -> None:
+        """In a plugin without `on_init`, the start hook runs first."""
+        self._identify(context)
+        if self._init is None and self._start is not None:
+            _run_as_start(self._start)
+
+    def _initialize(self, state: Any) -> None:
         if self._init is not None:
             self._init()
-
-    def _start_around(self, context: types.Context, set_state: Callable[[], None]) -> None:
-        """Runs the start hook after `set_state`, or before it in a plugin without `on_init`."""
-        self._identify(context)
-        if self._init is not None:
-            set_state()
-        if self._start is not None:
-            _run_as_start(self._start)
-        if self._init is None:
-            set_state()
+            state = self._migration.initial_state()
+        self._migration.record_init_fields(state)
 
     def save(self) -> tuple[int, bytes] | None:
         """What a successor has to know, and the version of its form. `None` means not yet."""
         if self._migration.save is not None and not loop.is_at_rest():
             return None
-        return self._migration.version, self._migration.saved()
+        return self._migration.version, self._migration.saved(with_init_fields=False)
+
+    def snapshot(self) -> tuple[int, bytes]:
+        """Like `save`, whatever work is pending."""
+        return self._migration.version, self._migration.saved(with_init_fields=True)
+
+    def pending(self) -> list[Work]:
+        """The work that waits for an event."""
+        return list(pending(self._requests))
 
     def state(self) -> str:
         """What it shows of its state."""
@@ -206,6 +243,8 @@ class Node:
 
     async def handle(self, message: types.Message) -> None:
         """Handles a message and answers it."""
+        task = asyncio.current_task(loop)
+        self._requests[task] = message.request
         try:
             answer = await self._handled(message)
             if answer is not None:
@@ -213,8 +252,11 @@ class Node:
         except RpcError as error:
             self._refuse(message, error)
         except (Exception, asyncio.CancelledError) as error:
+            probation.report(error)
             logger.exception("a handler failed")
             self._refuse(message, RpcError(ErrorCode.CRASH, summary(error)))
+        finally:
+            del self._requests[task]
 
     async def _handled(self, message: types.Message) -> str | None:
         """The text of the answer, if there is one and somebody waits for it."""
