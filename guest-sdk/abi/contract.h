@@ -102,6 +102,24 @@ typedef struct {
     size_t count;
 } contract_tasks;
 
+/* option<request-id>, work and list<work> in memory. */
+typedef struct {
+    uint8_t is_there;
+    uint64_t id;
+} contract_request;
+
+typedef struct {
+    contract_string name;
+    uint8_t is_from_start;
+    uint8_t is_calling;
+    contract_request request;
+} contract_work;
+
+typedef struct {
+    contract_work *items;
+    size_t count;
+} contract_works;
+
 /* interface host */
 GLOMERS_IMPORT("host", "send")
 void contract_send(const char *dest, size_t dest_length, const char *body, size_t length);
@@ -176,6 +194,16 @@ contract_started *contract_load(char *node_id, size_t node_id_length, contract_s
 
 /* interface tasks */
 GLOMERS_EXPORT("tasks", "pending") contract_tasks *contract_pending(void);
+
+/* interface handover */
+GLOMERS_EXPORT("handover", "snapshot") contract_saving *contract_snapshot(void);
+GLOMERS_EXPORT("handover", "pending") contract_works *contract_pending_work(void);
+GLOMERS_EXPORT("handover", "prepare")
+contract_started *contract_prepare(char *node_id, size_t node_id_length, contract_string *node_ids, size_t node_count,
+                                   contract_setting *settings, size_t setting_count, int32_t with_init);
+GLOMERS_EXPORT("handover", "restore") contract_started *contract_restore(uint32_t version, char *bytes, size_t length);
+GLOMERS_EXPORT("handover", "start") contract_started *contract_start(void);
+GLOMERS_EXPORT("handover", "set-probation") void contract_set_probation(int32_t is_on);
 
 #ifdef __cplusplus
 }

@@ -119,4 +119,4 @@ glomers_disk_result glomers_disk_write(const char *key, cJSON *value) {
     return glomers_disk_write_all(&(glomers_change){key, value}, 1);
 }
 
-void glomers_disk_sync(glomers_then *then, void *data) { glomers_expect(contract_disk_sync(), then, data); }
+void (glomers_disk_sync)(glomers_then *then, void *data) { glomers_expect(contract_disk_sync(), then, data); }

@@ -59,5 +59,6 @@ glomers_disk_result glomers_disk_write_all(const glomers_change *changes, size_t
 
 /* Calls back when everything that was written before lasts. There is no other outcome. */
 void glomers_disk_sync(glomers_then *then, void *data);
+#define glomers_disk_sync(...) GLOMERS_HERE_(glomers_disk_sync(__VA_ARGS__))
 
 #endif

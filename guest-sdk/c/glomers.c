@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "contract.h"
+#include "contract_work.h"
 #include "internal.h"
 #include "json_limits.h"
 #include "migrate.h"
@@ -23,7 +24,9 @@ typedef struct waiting {
         void (*fire)(void *data);
     } callback;
     void *data;
-    bool is_from_start;
+    contract_lineage lineage;
+    const char *file; /* where it was added, or NULL */
+    unsigned line;
     uint32_t milliseconds; /* of a timer */
     struct waiting *next;
 } waiting;
@@ -34,14 +37,26 @@ static waiting *calls[BUCKETS];
 static waiting *timers[BUCKETS];
 static size_t outstanding; /* not counting those from the start hook */
 
-/* Whether the code that is running belongs to the start hook. A callback belongs to the code that added it. */
-static bool is_from_start;
+/* The lineage of the code that is running. */
+static contract_lineage running;
+
+/* The line that adds the next callback. A call through a function pointer notes none. */
+static const char *noted_file;
+static unsigned noted_line;
+
+void glomers_note_line(const char *file, unsigned line) {
+    noted_file = file;
+    noted_line = line;
+}
 
 static waiting *wait_for(waiting **table, uint64_t id, void *data) {
     waiting *entry = malloc(sizeof *entry);
     if (entry == NULL) abort();
-    *entry = (waiting){.id = id, .data = data, .is_from_start = is_from_start, .next = table[id % BUCKETS]};
-    outstanding += !is_from_start;
+    *entry = (waiting){
+        .id = id, .data = data, .lineage = running, .file = noted_file, .line = noted_line, .next = table[id % BUCKETS],
+    };
+    noted_file = NULL;
+    outstanding += !running.is_from_start;
     return table[id % BUCKETS] = entry;
 }
 
@@ -51,7 +66,7 @@ static waiting *take(waiting **table, uint64_t id) {
         if ((*link)->id == id) {
             waiting *entry = *link;
             *link = entry->next;
-            outstanding -= !entry->is_from_start;
+            outstanding -= !entry->lineage.is_from_start;
             return entry;
         }
     }
@@ -74,11 +89,24 @@ contract_tasks *glomers_list_tasks(void) {
             char *name;
             int length = is_timer ? asprintf(&name, "a timer of %u ms", (unsigned)entry->milliseconds) : asprintf(&name, "a call");
             if (listed.tasks == NULL || length < 0) abort();
-            listed.tasks[listed.count++] = (contract_task){{name, (size_t)length}, entry->is_from_start};
+            listed.tasks[listed.count++] = (contract_task){{name, (size_t)length}, entry->lineage.is_from_start};
         }
     }
     return &listed;
 }
+
+contract_works *glomers_list_work(void) {
+    contract_works *listed = contract_clear_work();
+    for (size_t bucket = 0; bucket < 2 * BUCKETS; bucket++) {
+        bool is_call = bucket >= BUCKETS;
+        for (waiting *entry = (is_call ? calls : timers)[bucket % BUCKETS]; entry != NULL; entry = entry->next) {
+            contract_add_work(entry->lineage, is_call, entry->file, entry->line);
+        }
+    }
+    return listed;
+}
+
+contract_saving *glomers_snapshot(contract_saving *(*save)(void)) { return contract_save_despite(&outstanding, save); }
 
 /* ---- Events in ---- */
 
@@ -108,9 +136,9 @@ contract_started *glomers_started(const char *reason) {
 __attribute__((weak)) void glomers_on_start(const glomers_context *context) { (void)context; }
 
 contract_started *glomers_finish_start(const glomers_context *context, const char *reason) {
-    is_from_start = true;
+    running.is_from_start = true;
     if (reason == NULL) glomers_on_start(context);
-    is_from_start = false;
+    running = (contract_lineage){0};
     return glomers_started(reason);
 }
 
@@ -140,7 +168,9 @@ static void dispatch(glomers_message *message) {
         glomers_fail(message->request, GLOMERS_NOT_SUPPORTED, "this type of message is not supported");
         return;
     }
+    running.request = (contract_request){message->request.wants_answer, message->request.id};
     handler->handle(message);
+    running = (contract_lineage){0};
 }
 
 static bool refuses_nul;
@@ -173,9 +203,9 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
 static void settle(uint64_t call, const glomers_outcome *outcome) {
     waiting *entry = take(calls, call);
     if (entry == NULL) return;
-    is_from_start = entry->is_from_start;
+    running = entry->lineage;
     if (entry->callback.then != NULL) entry->callback.then(outcome, entry->data);
-    is_from_start = false;
+    running = (contract_lineage){0};
     free(entry);
 }
 
@@ -201,9 +231,9 @@ void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintp
 void contract_on_timer(uint64_t timer) {
     waiting *entry = take(timers, timer);
     if (entry == NULL) return;
-    is_from_start = entry->is_from_start;
+    running = entry->lineage;
     entry->callback.fire(entry->data);
-    is_from_start = false;
+    running = (contract_lineage){0};
     free(entry);
 }
 
@@ -252,28 +282,28 @@ void glomers_fail(glomers_request request, uint32_t code, const char *text) {
     if (request.wants_answer) contract_fail(request.id, code, text, strlen(text));
 }
 
-void glomers_call(const char *dest, cJSON *body, uint32_t timeout_ms, glomers_then *then, void *data) {
+void (glomers_call)(const char *dest, cJSON *body, uint32_t timeout_ms, glomers_then *then, void *data) {
     char *text = text_of(body);
     glomers_expect(contract_call(dest, strlen(dest), text, strlen(text), timeout_ms), then, data);
     free(text);
 }
 
-void glomers_kv_read(glomers_store store, const char *key, uint32_t timeout_ms, glomers_then *then, void *data) {
+void (glomers_kv_read)(glomers_store store, const char *key, uint32_t timeout_ms, glomers_then *then, void *data) {
     char *name = text_of(key_of(key));
     glomers_expect(contract_kv_read(store, name, strlen(name), timeout_ms), then, data);
     free(name);
 }
 
-void glomers_kv_write(glomers_store store, const char *key, cJSON *value, uint32_t timeout_ms, glomers_then *then,
-                      void *data) {
+void (glomers_kv_write)(glomers_store store, const char *key, cJSON *value, uint32_t timeout_ms, glomers_then *then,
+                        void *data) {
     char *name = text_of(key_of(key)), *text = text_of(value);
     glomers_expect(contract_kv_write(store, name, strlen(name), text, strlen(text), timeout_ms), then, data);
     free(name);
     free(text);
 }
 
-void glomers_kv_cas(glomers_store store, const char *key, cJSON *from, cJSON *to, bool create, uint32_t timeout_ms,
-                    glomers_then *then, void *data) {
+void (glomers_kv_cas)(glomers_store store, const char *key, cJSON *from, cJSON *to, bool create, uint32_t timeout_ms,
+                      glomers_then *then, void *data) {
     char *name = text_of(key_of(key)), *old = text_of(from), *new = text_of(to);
     glomers_expect(contract_kv_cas(store, name, strlen(name), old, strlen(old), new, strlen(new), create, timeout_ms),
                    then, data);
@@ -282,11 +312,11 @@ void glomers_kv_cas(glomers_store store, const char *key, cJSON *from, cJSON *to
     free(new);
 }
 
-void glomers_timestamp(uint32_t timeout_ms, glomers_then *then, void *data) {
+void (glomers_timestamp)(uint32_t timeout_ms, glomers_then *then, void *data) {
     glomers_expect(contract_timestamp(timeout_ms), then, data);
 }
 
-uint64_t glomers_after(uint32_t milliseconds, void (*fire)(void *data), void *data) {
+uint64_t (glomers_after)(uint32_t milliseconds, void (*fire)(void *data), void *data) {
     uint64_t timer = contract_set_timer(milliseconds);
     waiting *entry = wait_for(timers, timer, data);
     entry->callback.fire = fire;

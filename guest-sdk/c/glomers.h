@@ -69,7 +69,8 @@ typedef struct {
     size_t setting_count;
 } glomers_context;
 
-/* Runs once, when the node starts. Returns NULL, or the reason why it cannot start. */
+/* Runs when the node starts, and without effects in a hot swap: see migrate.h. Returns NULL, or the reason why the node
+ * cannot start. */
 const char *glomers_init(const glomers_context *context);
 
 /* Optional: the start hook. It runs after glomers_init, and again in the new version after each hot swap, so it must not
@@ -204,6 +205,16 @@ void glomers_log(glomers_level level, const char *format, ...) __attribute__((fo
         }                                                                                                              \
     } while (0)
 
+/* Each function that takes a callback notes its caller's line, by which a swap names the callback. */
+#define GLOMERS_HERE_(call) (glomers_note_line(__FILE__, __LINE__), call)
+#define glomers_call(...) GLOMERS_HERE_(glomers_call(__VA_ARGS__))
+#define glomers_kv_read(...) GLOMERS_HERE_(glomers_kv_read(__VA_ARGS__))
+#define glomers_kv_write(...) GLOMERS_HERE_(glomers_kv_write(__VA_ARGS__))
+#define glomers_kv_cas(...) GLOMERS_HERE_(glomers_kv_cas(__VA_ARGS__))
+#define glomers_timestamp(...) GLOMERS_HERE_(glomers_timestamp(__VA_ARGS__))
+#define glomers_after(...) GLOMERS_HERE_(glomers_after(__VA_ARGS__))
+
+void glomers_note_line(const char *file, unsigned line);
 void glomers_tell(contract_assertion *assertion, bool holds, cJSON *details);
 contract_string *glomers_shown(cJSON *state);
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "contract_work.h"
 #include "internal.h"
 #include "json_limits.h"
 
@@ -68,25 +69,57 @@ contract_saving *glomers_save_state(uint32_t version, glomers_save *save) {
     return &saving;
 }
 
-contract_started *glomers_load_state(uint32_t version, glomers_load *load, char *node_id, contract_string *node_ids,
-                                     size_t node_count, contract_setting *settings, size_t setting_count,
-                                     uint32_t saved_version, char *bytes, size_t length) {
+/* Parses a predecessor's state. Returns NULL, or the reason why this plugin cannot read it. */
+static const char *parse_state(uint32_t version, uint32_t saved_version, const char *bytes, size_t length, cJSON **state) {
     static char reason[128];
     if (saved_version > version) {
         snprintf(reason, sizeof reason, "its state has version %u; this plugin knows versions up to %u",
                  (unsigned)saved_version, (unsigned)version);
-        return glomers_started(reason);
+        return reason;
     }
     if (glomers_profile_json(bytes).has_nul) {
-        return glomers_started("its state has a string with NUL, which cJSON would cut off: encode such strings");
+        return "its state has a string with NUL, which cJSON would cut off: encode such strings";
     }
-    cJSON *state = cJSON_ParseWithLength(bytes, length);
-    if (state == NULL) return glomers_started("its state cannot be read: it is not JSON, or it is nested too deeply");
+    *state = cJSON_ParseWithLength(bytes, length);
+    return *state == NULL ? "its state cannot be read: it is not JSON, or it is nested too deeply" : NULL;
+}
+
+contract_started *glomers_load_state(uint32_t version, glomers_load *load, char *node_id, contract_string *node_ids,
+                                     size_t node_count, contract_setting *settings, size_t setting_count,
+                                     uint32_t saved_version, char *bytes, size_t length) {
+    cJSON *state;
+    const char *reason = parse_state(version, saved_version, bytes, length, &state);
+    if (reason != NULL) return glomers_started(reason);
     const glomers_context *context = glomers_take_context(node_id, node_ids, node_count, settings, setting_count);
     contract_declare_all();
     contract_started *started = glomers_finish_start(context, load(context, saved_version, state));
     cJSON_Delete(state);
     free(bytes);
+    return started;
+}
+
+/* What the steps of `handover` pass on. As in `migrate.load`, the parsed state lives until the start hook has returned. */
+static const glomers_context *prepared;
+static cJSON *restored;
+
+contract_started *glomers_prepare(bool repeats_init, char *node_id, contract_string *node_ids, size_t node_count,
+                                  contract_setting *settings, size_t setting_count, bool with_init) {
+    prepared = glomers_take_context(node_id, node_ids, node_count, settings, setting_count);
+    contract_declare_all();
+    if (!with_init) return glomers_started(NULL);
+    return glomers_started(repeats_init ? glomers_init(prepared) : CONTRACT_LOAD_REPLACES_INIT);
+}
+
+contract_started *glomers_restore(uint32_t version, glomers_load *load, uint32_t saved_version, char *bytes, size_t length) {
+    const char *reason = parse_state(version, saved_version, bytes, length, &restored);
+    free(bytes);
+    return glomers_started(reason != NULL ? reason : load(prepared, saved_version, restored));
+}
+
+contract_started *glomers_resume(void) {
+    contract_started *started = glomers_finish_start(prepared, NULL);
+    cJSON_Delete(restored);
+    restored = NULL;
     return started;
 }
 

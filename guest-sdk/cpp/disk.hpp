@@ -72,6 +72,6 @@ private:
 };
 
 /* Calls back when everything that was written before lasts. */
-void sync(std::function<void()> then);
+void sync(detail::Located<std::function<void()>> then);
 
 } // namespace glomers::disk

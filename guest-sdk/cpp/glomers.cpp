@@ -6,14 +6,15 @@
 #include <deque>
 #include <unordered_map>
 
+#include "contract_work.h"
 #include "internal.hpp"
 #include "json_limits.h"
 
 namespace glomers {
 namespace {
 
-/* Whether the code that is running belongs to the start hook. A lambda belongs to the code that added it. */
-bool is_from_start = false;
+/* The lineage of the code that is running. */
+contract_lineage running = {};
 
 /* The number of lambdas that wait and do not belong to the start hook. */
 std::size_t awaited = 0;
@@ -22,28 +23,35 @@ std::size_t awaited = 0;
 template <typename... Event> struct Waiting {
     struct Entry {
         std::function<void(Event...)> lambda;
-        bool is_from_start;
+        std::source_location source;
+        contract_lineage lineage;
         std::uint32_t milliseconds;
     };
     std::unordered_map<std::uint64_t, Entry> entries;
 
-    void add(std::uint64_t id, std::function<void(Event...)> lambda, std::uint32_t milliseconds = 0) {
-        awaited += !is_from_start;
-        entries.emplace(id, Entry{std::move(lambda), is_from_start, milliseconds});
+    void add(std::uint64_t id, detail::Located<std::function<void(Event...)>> added, std::uint32_t milliseconds = 0) {
+        awaited += !running.is_from_start;
+        entries.emplace(id, Entry{std::move(added.lambda), added.source, running, milliseconds});
     }
 
     auto take(std::uint64_t id) {
         auto found = entries.extract(id);
-        awaited -= !found.empty() && !found.mapped().is_from_start;
+        awaited -= !found.empty() && !found.mapped().lineage.is_from_start;
         return found;
+    }
+
+    void list(bool is_call) const {
+        for (const auto &[id, entry] : entries) {
+            contract_add_work(entry.lineage, is_call, entry.source.file_name(), entry.source.line());
+        }
     }
 
     void run(std::uint64_t id, Event... event) {
         auto found = take(id);
         if (found.empty() || !found.mapped().lambda) return;
-        is_from_start = found.mapped().is_from_start;
+        running = found.mapped().lineage;
         found.mapped().lambda(event...);
-        is_from_start = false;
+        running = {};
     }
 };
 
@@ -62,7 +70,7 @@ json parse_within(const std::string &text, int max_depth) {
 
 } // namespace
 
-void expect(std::uint64_t call, Then then) { calls.add(call, std::move(then)); }
+void expect(std::uint64_t call, detail::Located<Then> then) { calls.add(call, std::move(then)); }
 
 contract_tasks *detail::list_tasks() {
     /* The host reads them after the return, so they are kept until the next call. */
@@ -76,17 +84,26 @@ contract_tasks *detail::list_tasks() {
         tasks.push_back({{kept.data(), kept.size()}, is_of_start});
     };
     for (const auto &[id, timer] : timers.entries) {
-        add("a timer of " + std::to_string(timer.milliseconds) + " ms", timer.is_from_start);
+        add("a timer of " + std::to_string(timer.milliseconds) + " ms", timer.lineage.is_from_start);
     }
-    for (const auto &[id, call] : calls.entries) add("a call", call.is_from_start);
+    for (const auto &[id, call] : calls.entries) add("a call", call.lineage.is_from_start);
     listed = {tasks.data(), tasks.size()};
     return &listed;
 }
 
+contract_works *detail::list_work() {
+    contract_works *listed = contract_clear_work();
+    timers.list(false);
+    calls.list(true);
+    return listed;
+}
+
+contract_saving *detail::snapshot(contract_saving *(*save)()) { return contract_save_despite(&awaited, save); }
+
 contract_started *finish_start(const Context &context, std::string reason) {
-    is_from_start = true;
+    running.is_from_start = true;
     if (reason.empty() && the_plugin().on_start) the_plugin().on_start(context);
-    is_from_start = false;
+    running = {};
     return started(std::move(reason));
 }
 
@@ -143,33 +160,35 @@ void send(const std::string &dest, const json &body) {
     contract_send(dest.data(), dest.size(), text.data(), text.size());
 }
 
-void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, Then then) {
+void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, detail::Located<Then> then) {
     std::string text = text_of(body);
     expect(contract_call(dest.data(), dest.size(), text.data(), text.size(), timeout_ms), std::move(then));
 }
 
-void Store::read(const json &key, std::uint32_t timeout_ms, Then then) const {
+void Store::read(const json &key, std::uint32_t timeout_ms, detail::Located<Then> then) const {
     std::string name = text_of(key);
     expect(contract_kv_read(number_, name.data(), name.size(), timeout_ms), std::move(then));
 }
 
-void Store::write(const json &key, const json &value, std::uint32_t timeout_ms, Then then) const {
+void Store::write(const json &key, const json &value, std::uint32_t timeout_ms, detail::Located<Then> then) const {
     std::string name = text_of(key), text = text_of(value);
     expect(contract_kv_write(number_, name.data(), name.size(), text.data(), text.size(), timeout_ms),
            std::move(then));
 }
 
 void Store::cas(const json &key, const json &from, const json &to, bool create, std::uint32_t timeout_ms,
-                Then then) const {
+                detail::Located<Then> then) const {
     std::string name = text_of(key), old = text_of(from), text = text_of(to);
     expect(contract_kv_cas(number_, name.data(), name.size(), old.data(), old.size(), text.data(), text.size(), create,
                            timeout_ms),
            std::move(then));
 }
 
-void timestamp(std::uint32_t timeout_ms, Then then) { expect(contract_timestamp(timeout_ms), std::move(then)); }
+void timestamp(std::uint32_t timeout_ms, detail::Located<Then> then) {
+    expect(contract_timestamp(timeout_ms), std::move(then));
+}
 
-std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire) {
+std::uint64_t after(std::uint32_t milliseconds, detail::Located<std::function<void()>> fire) {
     std::uint64_t timer = contract_set_timer(milliseconds);
     timers.add(timer, std::move(fire), milliseconds);
     return timer;
@@ -239,7 +258,9 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
         message.request.fail(not_supported, "this type of message is not supported");
         return;
     }
+    running.request = {has_request != 0, request};
     handler->second(message);
+    running = {};
 }
 
 void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintptr_t second, size_t third) {

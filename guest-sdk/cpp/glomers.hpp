@@ -18,9 +18,11 @@
 #pragma once
 
 #include <algorithm>
+#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <source_location>
 #include <string>
 #include <utility>
 #include <vector>
@@ -91,7 +93,8 @@ struct Context {
 };
 
 struct Plugin {
-    /* Runs once, when the node starts. Returns the reason why the node cannot start, or an empty string. */
+    /* Runs when the node starts, and without effects in a hot swap: see migrate.hpp. Returns the reason why the node cannot
+     * start, or an empty string. */
     std::function<std::string(const Context &)> init;
     /* One handler for each type of message. Any other type is refused with error 10, not supported. */
     std::map<std::string, std::function<void(const Message &)>> on;
@@ -129,21 +132,35 @@ struct Outcome {
 
 using Then = std::function<void(const Outcome &)>;
 
+namespace detail {
+
+/* A function and the line that passed it, by which a swap names it. Whatever converts to `Function` converts to this. */
+template <typename Function> struct Located {
+    template <std::convertible_to<Function> Given = Function>
+    Located(Given &&given = {}, std::source_location at = std::source_location::current())
+        : lambda(std::forward<Given>(given)), source(at) {}
+
+    Function lambda;
+    std::source_location source;
+};
+
+} // namespace detail
+
 /* Sends a message that expects no answer, and may be lost. */
 void send(const std::string &dest, const json &body);
 
 /* Sends a request to a node or a service. No answer in time is a failure with the code `timeout`. */
-void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, Then then);
+void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, detail::Located<Then> then);
 
 /* A key-value service. */
 class Store {
 public:
     explicit constexpr Store(int number) : number_(number) {}
-    void read(const json &key, std::uint32_t timeout_ms, Then then) const;
-    void write(const json &key, const json &value, std::uint32_t timeout_ms, Then then) const;
+    void read(const json &key, std::uint32_t timeout_ms, detail::Located<Then> then) const;
+    void write(const json &key, const json &value, std::uint32_t timeout_ms, detail::Located<Then> then) const;
     /* Sets a key to `to` if it holds `from`, or if it does not exist and `create` is set. */
     void cas(const json &key, const json &from, const json &to, bool create, std::uint32_t timeout_ms,
-             Then then) const;
+             detail::Located<Then> then) const;
 
 private:
     int number_;
@@ -154,10 +171,10 @@ inline constexpr Store seq_kv{1}; /* sequentially consistent: a read may be stal
 inline constexpr Store lww_kv{2}; /* last write wins: updates can be lost */
 
 /* The next timestamp of lin-tso. */
-void timestamp(std::uint32_t timeout_ms, Then then);
+void timestamp(std::uint32_t timeout_ms, detail::Located<Then> then);
 
 /* Calls `fire` once, after at least this many milliseconds. The id is for `cancel`. */
-std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire);
+std::uint64_t after(std::uint32_t milliseconds, detail::Located<std::function<void()>> fire);
 void cancel(std::uint64_t timer);
 
 /* How many lambdas are waiting for the outcome of a call or for a timer, not counting the work of the start hook. */
@@ -186,6 +203,8 @@ template <int kind, Literal name> GLOMERS_LISTED inline contract_assertion asser
 void tell(contract_assertion &assertion, bool holds, const json &details);
 contract_string *shown(const json &state);
 contract_tasks *list_tasks();
+contract_works *list_work();
+contract_saving *snapshot(contract_saving *(*save)());
 
 template <int kind, Literal name> void check(bool holds, const json &details) {
     if (contract_is_news(&assertion<kind, name>, holds)) tell(assertion<kind, name>, holds, details);

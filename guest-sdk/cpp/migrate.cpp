@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "contract_work.h"
 #include "internal.hpp"
 
 namespace glomers::detail {
@@ -36,6 +37,21 @@ std::string first_loss(const json &value) {
     return "";
 }
 
+/* Parses a predecessor's state. Returns the reason why this plugin cannot read it, or an empty string. */
+std::string parse_state(std::uint32_t version, std::uint32_t saved_version, const std::string &text, json &state) {
+    if (saved_version > version) {
+        return "its state has version " + std::to_string(saved_version) + "; this plugin knows versions up to " +
+               std::to_string(version);
+    }
+    state = parse(text);
+    if (!state.is_discarded()) return "";
+    return "its state cannot be read: it is not JSON, is nested too deeply, or has a number beyond 64 bits";
+}
+
+/* What the steps of `handover` pass on. As in `migrate.load`, the parsed state lives until the start hook has returned. */
+Context prepared;
+json restored;
+
 } // namespace
 
 contract_saving *saved(std::uint32_t version, const std::optional<json> &state) {
@@ -57,18 +73,33 @@ contract_saving *saved(std::uint32_t version, const std::optional<json> &state) 
 contract_started *loaded(std::uint32_t version, Load *load, char *node_id, std::size_t node_id_length,
                          contract_string *node_ids, std::size_t node_count, contract_setting *settings,
                          std::size_t setting_count, std::uint32_t saved_version, char *bytes, std::size_t length) {
-    if (saved_version > version) {
-        return started("its state has version " + std::to_string(saved_version) +
-                       "; this plugin knows versions up to " + std::to_string(version));
-    }
-    json state = parse(take(bytes, length));
-    if (state.is_discarded()) {
-        return started("its state cannot be read: it is not JSON, is nested too deeply, or has a number beyond 64 bits");
-    }
+    json state;
+    std::string reason = parse_state(version, saved_version, take(bytes, length), state);
+    if (!reason.empty()) return started(reason);
     Context context = take_context(node_id, node_id_length, node_ids, node_count, settings, setting_count);
     contract_declare_all();
     the_plugin();
     return finish_start(context, load(context, saved_version, state));
+}
+
+contract_started *prepare(bool repeats_init, char *node_id, std::size_t node_id_length, contract_string *node_ids,
+                          std::size_t node_count, contract_setting *settings, std::size_t setting_count, bool with_init) {
+    prepared = take_context(node_id, node_id_length, node_ids, node_count, settings, setting_count);
+    contract_declare_all();
+    Plugin &plugin = the_plugin();
+    if (!with_init || !plugin.init) return started("");
+    return started(repeats_init ? plugin.init(prepared) : CONTRACT_LOAD_REPLACES_INIT);
+}
+
+contract_started *restore(std::uint32_t version, Load *load, std::uint32_t saved_version, char *bytes, std::size_t length) {
+    std::string reason = parse_state(version, saved_version, take(bytes, length), restored);
+    return started(reason.empty() ? load(prepared, saved_version, restored) : reason);
+}
+
+contract_started *resume() {
+    contract_started *result = finish_start(prepared, "");
+    restored = nullptr;
+    return result;
 }
 
 } // namespace glomers::detail

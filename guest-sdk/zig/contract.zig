@@ -126,6 +126,17 @@ pub const Task = extern struct { name: String, is_from_start: bool };
 /// `list<task>` in memory.
 pub const Tasks = extern struct { tasks: [*]const Task, count: usize };
 
+/// `work` in memory.
+pub const Work = extern struct {
+    name: String,
+    is_from_start: bool,
+    is_calling: bool,
+    request: extern struct { is_there: bool, id: u64 },
+};
+
+/// `list<work>` in memory.
+pub const Works = extern struct { items: [*]const Work, count: usize };
+
 /// The address of a string. That of an empty slice may lie anywhere, but the host wants it to lie in memory.
 pub fn address(text: []const u8) [*]const u8 {
     return if (text.len == 0) "" else text.ptr;

@@ -115,7 +115,7 @@ pub fn writeAll(changes: []const Change) Error!void {
 
 /// Calls `then` with the context when everything that was written before lasts.
 pub fn sync(context: anytype, comptime then: fn (@TypeOf(context)) anyerror!void) void {
-    glomers.frame.waiting_calls.add(contract.disk.sync(), context, struct {
+    glomers.frame.waiting_calls.addWrapped(contract.disk.sync(), context, then, struct {
         fn done(given: @TypeOf(context), _: glomers.Outcome) anyerror!void {
             return @call(.never_inline, then, .{given});
         }

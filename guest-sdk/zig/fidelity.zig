@@ -85,7 +85,7 @@ fn isNull(value: anytype) bool {
     };
 }
 
-fn isArrayList(comptime T: type) bool {
+pub fn isArrayList(comptime T: type) bool {
     if (@typeInfo(T) != .@"struct" or !@hasField(T, "items")) return false;
     const items = @typeInfo(@FieldType(T, "items"));
     return items == .pointer and T == std.ArrayList(items.pointer.child);

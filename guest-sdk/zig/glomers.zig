@@ -34,7 +34,7 @@
 //!         _ = node.waiting.swapRemove(request.id.?);
 //!     }
 //!
-//! `init` runs once. The start hook runs after it, and again in the new version after each hot swap, so it must not reset the
+//! The start hook runs after `init`, and again in the new version after each hot swap, so it must not reset the
 //! state. Start background work there. A swap drops its callbacks and theirs, so keep their data in the state.
 //!
 //!     pub fn onStart(node: *Node, _: glomers.Context) !void {
@@ -58,25 +58,30 @@
 //! declares how:
 //!
 //!     pub const migration = struct {
-//!         /// To be increased whenever the form of the state changes. `load` gets none that is newer.
+//!         /// To be increased whenever the form of the state changes. `restore` gets none that is newer.
 //!         pub const version = 1;
 //!
-//!         /// What a successor has to know, or null: not yet. Changes nothing and sends nothing.
-//!         pub fn save(node: *const Node) !?u64 {
-//!             return if (glomers.outstanding() > 0) null else node.heard;
+//!         /// What a successor has to know. Changes nothing and sends nothing. Null postpones the swap, even a forced one.
+//!         pub fn save(node: *const Node) !?State {
+//!             return node.state;
 //!         }
 //!
-//!         /// Called in place of `init`. After an error the predecessor keeps running. It must convert or refuse an
-//!         /// older version: the host trusts the result. The node can keep what `state.parse` returns.
-//!         pub fn load(node: *Node, _: glomers.Context, saved_version: u32, state: glomers.Json) !void {
+//!         /// Replaces the state. After an error the predecessor keeps running. It must convert or refuse an older
+//!         /// version: the host trusts the result. The node can keep what it parses here.
+//!         pub fn restore(node: *Node, _: glomers.Context, saved_version: u32, state: glomers.Json) !void {
 //!             if (saved_version != version) return error.UnknownVersion;
-//!             node.* = .{ .heard = try state.parse(u64) };
+//!             try state.parseInto(&node.state);
 //!         }
 //!     };
 //!
-//! Callbacks cannot be handed over, only what they know. So a node either waits until none is outstanding, as here, while
-//! the host holds requests back for up to 4 s. Or its state describes that work, and the start hook starts it again; a swap
-//! is refused if it adds too few callbacks. Requests that wait for an answer stay open: the state may contain their ids.
+//! A swap keeps the state, and drops every callback. The host waits for those that would lose work which the state and the
+//! start hook do not bring back, and names their functions. Requests that wait for an answer stay open: the state may contain
+//! their ids.
+//!
+//! The new version runs `init` without effects, then `restore`, then the start hook. A field that `restore` does not set
+//! keeps its value from `init`. The host skips `init` if it cannot repeat it, and always does in swap models 1 to 3, so each
+//! field of the node needs a default. Alternatively, declare `load` with the parameters of `restore`. It runs in place of
+//! `init` and must set the whole node; the host warns that it skips `init`.
 
 const std = @import("std");
 
@@ -253,7 +258,7 @@ pub const Timer = struct {
 /// Calls `fire` once with the context, after at least this many milliseconds.
 pub fn after(milliseconds: u32, context: anytype, comptime fire: fn (@TypeOf(context)) anyerror!void) Timer {
     const id = contract.@"set-timer"(milliseconds);
-    timers.add(id, context, struct {
+    timers.addWrapped(id, context, fire, struct {
         fn then(given: @TypeOf(context), _: void) anyerror!void {
             // For backtraces, as the handlers.
             return @call(.never_inline, fire, .{given});
@@ -265,7 +270,7 @@ pub fn after(milliseconds: u32, context: anytype, comptime fire: fn (@TypeOf(con
 
 /// How many callbacks are waiting for the outcome of a call or for a timer, not counting the work of the start hook.
 pub fn outstanding() usize {
-    return calls.awaited + timers.awaited;
+    return frame.reported_outstanding orelse (calls.awaited + timers.awaited);
 }
 
 /// The monotonic clock, in nanoseconds. In the bench it is simulated.
@@ -300,6 +305,9 @@ pub const frame = struct {
     pub const firstLoss = @import("fidelity.zig").firstLoss;
     pub const is_loading = &memory.is_loading;
     pub const is_from_start = &@import("waiting.zig").is_from_start;
+    pub const request = &@import("waiting.zig").request;
+    /// Overrides `outstanding` during a snapshot.
+    pub var reported_outstanding: ?usize = null;
     pub const waiting_calls = &calls;
     pub const waiting_timers = &timers;
 };

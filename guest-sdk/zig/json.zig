@@ -14,7 +14,7 @@ pub const Json = struct {
     text: []const u8,
 
     /// Reads it as a `T`, by the rules of `std.json`; fields that `T` lacks are ignored. Lives as long as the event.
-    /// In `migration.load` it is allocated with `gpa` instead, so the node can keep it.
+    /// In `migration.restore` or `load` it is allocated with `gpa` instead, so the node can keep it.
     pub fn parse(json: Json, comptime T: type) !T {
         if (try json.isDeeperThan(max_depth)) return error.NestedTooDeeply;
         const is_kept = memory.is_loading;
@@ -25,6 +25,20 @@ pub const Json = struct {
         var value = try std.json.parseFromSliceLeaky(T, if (is_kept) memory.gpa else memory.arena, json.text, options);
         if (is_kept) fidelity.reserveCapacities(T, &value);
         return value;
+    }
+
+    /// Like `parse`, but it overwrites `target.*`. A field that the JSON lacks keeps its value, also in nested structs. Lists,
+    /// maps, optionals and unions are replaced whole.
+    pub fn parseInto(json: Json, target: anytype) !void {
+        const T = @TypeOf(target.*);
+        if (comptime !isRecord(T)) {
+            target.* = try json.parse(T);
+            return;
+        }
+        const members = try std.json.parseFromSliceLeaky(std.json.ArrayHashMap(Json), memory.arena, json.text, .{});
+        inline for (@typeInfo(T).@"struct".field_names) |name| {
+            if (members.map.get(name)) |member| try member.parseInto(&@field(target, name));
+        }
     }
 
     /// The `type` of a body, if it has one. Stops there, which is early in most bodies.
@@ -68,6 +82,12 @@ pub const Json = struct {
         try out.print("{s}", .{json.text});
     }
 };
+
+/// Whether a type is a struct whose fields can be read one by one.
+fn isRecord(comptime T: type) bool {
+    if (@typeInfo(T) != .@"struct") return false;
+    return !@typeInfo(T).@"struct".is_tuple and !std.meta.hasFn(T, "jsonParse") and !fidelity.isArrayList(T);
+}
 
 /// The next token, if it is a string.
 fn string(scanner: *std.json.Scanner) !?[]const u8 {

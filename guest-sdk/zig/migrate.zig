@@ -9,6 +9,9 @@ const abi = glomers.frame.abi;
 const migration = Node.migration;
 const this = @import("this_node.zig");
 
+/// Whether the plugin declares `load`, which builds the whole node, instead of `restore`.
+pub const replaces_init: bool = @hasDecl(migration, "load");
+
 export fn @"glomers:node/migrate@0.1.1#save"() *const abi.Saving {
     const of = struct {
         var result: abi.Saving = undefined;
@@ -18,7 +21,7 @@ export fn @"glomers:node/migrate@0.1.1#save"() *const abi.Saving {
 }
 
 /// The text is in the arena, which the next event empties: after the host has read it.
-fn saving() abi.Saving {
+pub fn saving() abi.Saving {
     const state = @call(.never_inline, migration.save, .{&this.node}) catch |err|
         return .{ .is_error = true, .outcome = .{ .reason = .of(@errorName(err)) } };
     if (if (state) |ready| glomers.frame.firstLoss(ready) else null) |loss| {
@@ -48,15 +51,22 @@ export fn @"glomers:node/migrate@0.1.1#load"(
     if (version > migration.version) return this.started(unknown(version));
     glomers.frame.declareAssertions();
     const context = this.contextOf(node_id[0..node_id_len], node_ids[0..node_count], settings[0..setting_count]);
-    const state: glomers.Json = .{ .text = bytes[0..len] };
+    if (read(context, version, .{ .text = bytes[0..len] }, false)) |reason| return this.started(reason);
+    return this.finishStart(context);
+}
+
+/// Passes a predecessor's state to the plugin. Returns the reason if the plugin refuses it.
+pub fn read(context: glomers.Context, version: u32, state: glomers.Json, is_initialized: bool) ?[]const u8 {
+    // A plugin that declares `restore` needs a default for each field, because the host may skip `init`.
+    if (!replaces_init and !is_initialized) this.node = .{};
     glomers.frame.is_loading.* = true;
     defer glomers.frame.is_loading.* = false;
-    @call(.never_inline, migration.load, .{ &this.node, context, version, state }) catch |err| {
+    const load = if (replaces_init) migration.load else migration.restore;
+    @call(.never_inline, load, .{ &this.node, context, version, state }) catch |err| {
         const reason = std.fmt.allocPrint(glomers.gpa, "its state cannot be read: {s}", .{@errorName(err)});
-        return this.started(reason catch glomers.frame.exhausted());
+        return reason catch glomers.frame.exhausted();
     };
-    glomers.frame.is_loading.* = false;
-    return this.finishStart(context);
+    return null;
 }
 
 /// The list is in the arena, like the text of `save`.
@@ -79,7 +89,7 @@ export fn @"glomers:node/tasks@0.1.1#pending"() *const abi.Tasks {
     return &of.result;
 }
 
-fn unknown(version: u32) []const u8 {
+pub fn unknown(version: u32) []const u8 {
     const format = "its state has version {d}; this plugin knows versions up to {d}";
     return std.fmt.allocPrint(glomers.gpa, format, .{ version, migration.version }) catch glomers.frame.exhausted();
 }

@@ -8,19 +8,14 @@ const Node = @import("plugin");
 const abi = glomers.frame.abi;
 const frame = glomers.frame;
 const this = @import("this_node.zig");
+const nodeFor = this.nodeFor;
 
 comptime {
-    if (@hasDecl(Node, "migration")) _ = @import("migrate.zig");
+    if (@hasDecl(Node, "migration")) {
+        _ = @import("migrate.zig");
+        _ = @import("handover.zig");
+    }
     if (@hasDecl(Node, "inspect")) @export(&inspect, .{ .name = "glomers:node/inspect@0.1.1#state" });
-}
-
-/// The node as a method takes it: itself or a pointer, as with `node.method()`.
-inline fn nodeFor(comptime method: anytype) if (takesValue(method)) Node else *Node {
-    return if (comptime takesValue(method)) this.node else &this.node;
-}
-
-fn takesValue(comptime method: anytype) bool {
-    return @typeInfo(@TypeOf(method)).@"fn".param_types[0] == Node;
 }
 
 /// Logs what a panic says before the trap, which carries no text.
@@ -93,6 +88,8 @@ export fn @"glomers:node/node@0.1.1#on-message"(
         .request = .{ .id = if (is_request) request else null },
         .body = .{ .text = body[0..body_len] },
     };
+    frame.request.* = message.request.id;
+    defer frame.request.* = null;
     dispatch(message) catch |err| refuse(message, codeOf(err), @errorName(err));
 }
 

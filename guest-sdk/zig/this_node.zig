@@ -7,6 +7,15 @@ const abi = glomers.frame.abi;
 
 pub var node: Node = undefined;
 
+/// The node as a method takes it: itself or a pointer, as with `node.method()`.
+pub inline fn nodeFor(comptime method: anytype) if (takesValue(method)) Node else *Node {
+    return if (comptime takesValue(method)) node else &node;
+}
+
+fn takesValue(comptime method: anytype) bool {
+    return @typeInfo(@TypeOf(method)).@"fn".param_types[0] == Node;
+}
+
 /// The result of a start that succeeded, or failed for a reason.
 pub fn started(failure: ?[]const u8) *const abi.Started {
     const of = struct {

@@ -7,6 +7,18 @@ const memory = @import("memory.zig");
 /// Whether the code that is running belongs to the start hook. A callback belongs to the code that added it.
 pub var is_from_start: bool = false;
 
+/// The request that the running code descends from.
+pub var request: ?u64 = null;
+
+/// Names a callback after its function, because Zig does not give a function its caller's line. The name of a tuple's type
+/// quotes the functions in it.
+fn nameOf(comptime kind: []const u8, comptime function: anytype) []const u8 {
+    @setEvalBranchQuota(100_000);
+    var parts = std.mem.splitScalar(u8, @typeName(@TypeOf(.{function})), '\'');
+    _ = parts.first();
+    return if (parts.next()) |name| "the " ++ kind ++ " for `" ++ name ++ "`" else "a " ++ kind;
+}
+
 /// Callbacks by the ids of calls or timers. `Event` is what they are called with.
 pub fn Waiting(comptime Event: type) type {
     return struct {
@@ -22,6 +34,8 @@ pub fn Waiting(comptime Event: type) type {
             run: *const fn (*Callback, Event) anyerror!void,
             drop: *const fn (*Callback) void,
             is_from_start: bool = false,
+            request: ?u64 = null,
+            name: []const u8 = "",
             /// Of a timer.
             milliseconds: u32 = 0,
         };
@@ -31,6 +45,17 @@ pub fn Waiting(comptime Event: type) type {
             table: *Table,
             id: u64,
             context: anytype,
+            comptime then: fn (@TypeOf(context), Event) anyerror!void,
+        ) void {
+            table.addWrapped(id, context, then, then);
+        }
+
+        /// Like `add`, where `then` wraps the plugin's own `function`.
+        pub fn addWrapped(
+            table: *Table,
+            id: u64,
+            context: anytype,
+            comptime function: anytype,
             comptime then: fn (@TypeOf(context), Event) anyerror!void,
         ) void {
             const Bound = struct {
@@ -57,6 +82,8 @@ pub fn Waiting(comptime Event: type) type {
             const bound = memory.gpa.create(Bound) catch memory.exhausted();
             bound.* = .{ .context = context };
             bound.callback.is_from_start = is_from_start;
+            bound.callback.request = request;
+            bound.callback.name = comptime nameOf(if (Event == void) "timer" else "call", function);
             table.awaited += @intFromBool(!is_from_start);
             table.by_id.put(memory.gpa, id, &bound.callback) catch memory.exhausted();
         }
@@ -67,6 +94,8 @@ pub fn Waiting(comptime Event: type) type {
             const callback = table.take(id) orelse return;
             is_from_start = callback.is_from_start;
             defer is_from_start = false;
+            request = callback.request;
+            defer request = null;
             callback.run(callback, event) catch |err|
                 std.debug.panic("a callback returned error.{s}", .{@errorName(err)});
         }

@@ -54,7 +54,6 @@ void glomers_on_start(const glomers_context *context) {
 enum { VERSION = 1 };
 
 static cJSON *save(void) {
-    if (glomers_outstanding() > 0) return NULL; /* Callbacks cannot be saved, so the swap waits for them. */
     cJSON *saved = cJSON_CreateObject();
     cJSON_AddItemToObject(saved, "heard", glomers_create_uint64(heard));
     return saved;
@@ -63,8 +62,11 @@ static cJSON *save(void) {
 static const char *load(const glomers_context *context, uint32_t version, const cJSON *saved) {
     (void)context;
     if (version != VERSION) return "its state has an older version, which `load` does not convert";
-    if (!glomers_get_uint64(cJSON_GetObjectItemCaseSensitive(saved, "heard"), &heard)) return "its state lacks `heard`";
+    if (!cJSON_IsObject(saved)) return "its state is not an object";
+    /* A field that the old version lacks keeps its value from `glomers_init`. */
+    const cJSON *field = cJSON_GetObjectItemCaseSensitive(saved, "heard");
+    if (field != NULL && !glomers_get_uint64(field, &heard)) return "`heard` in its state is not a count";
     return NULL;
 }
 
-GLOMERS_MIGRATION(VERSION, save, load)
+GLOMERS_HANDOVER(VERSION, save, load)

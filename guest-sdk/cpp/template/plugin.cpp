@@ -23,19 +23,16 @@ static std::string init(const Context &context) {
  * increase the version and convert the older one in `load`. */
 constexpr std::uint32_t state_version = 1;
 
-static std::optional<json> save() {
-    if (outstanding() > 0) return std::nullopt; /* Lambdas cannot be saved, so the swap waits for them. */
-    return json{{"heard", heard}};
-}
+static std::optional<json> save() { return json{{"heard", heard}}; }
 
 static std::string load(const Context &, std::uint32_t version, const json &saved) {
     if (version != state_version) return "its state has an older version, which `load` does not convert";
     if (!saved.is_object()) return "its state is not an object";
-    heard = saved.value("heard", heard);
+    heard = saved.value("heard", heard); /* A field that the old version lacks keeps its value from `init`. */
     return "";
 }
 
-GLOMERS_MIGRATION(state_version, save, load)
+GLOMERS_HANDOVER(state_version, save, load)
 
 Plugin glomers::plugin() {
     Plugin plugin;

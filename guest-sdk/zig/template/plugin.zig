@@ -22,22 +22,23 @@ pub fn inspect(node: *const Node) glomers.Json {
     return .of(.{ .heard = node.heard });
 }
 
-/// A hot swap passes the state to the new plugin. List every field that you add in `Saved`, `save` and `load`. To rename or
-/// remove one, increase the version and convert the older one in `load`.
+/// A hot swap passes the state to the new plugin. Give each field that you add a default, and list it in `Saved`, `save` and
+/// `restore`. To rename or remove one, increase the version and convert the older one in `restore`.
 pub const migration = struct {
     pub const version = 1;
 
-    const Saved = struct { heard: u64 = 0 };
+    const Saved = struct { heard: u64 };
 
     pub fn save(node: *const Node) !?Saved {
-        if (glomers.outstanding() > 0) return null; // Callbacks cannot be saved, so the swap waits for them.
         return .{ .heard = node.heard };
     }
 
-    pub fn load(node: *Node, _: glomers.Context, saved_version: u32, state: glomers.Json) !void {
+    pub fn restore(node: *Node, _: glomers.Context, saved_version: u32, state: glomers.Json) !void {
         if (saved_version != version) return error.UnknownVersion;
-        const saved = try state.parse(Saved);
-        node.* = .{ .heard = saved.heard };
+        // A field that the old version lacks keeps its value from `init`.
+        var saved = (try save(node)).?;
+        try state.parseInto(&saved);
+        node.heard = saved.heard;
     }
 };
 

@@ -162,6 +162,8 @@ static cJSON *save(void) {
 static const char *load(const glomers_context *context, uint32_t version, const cJSON *saved) {
     (void)context;
     (void)version; /* There has been only one. */
+    cJSON_Delete(neighbours);
+    cJSON_Delete(untold);
     neighbours = cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(saved, "neighbours"), true);
     untold = cJSON_Duplicate(cJSON_GetObjectItemCaseSensitive(saved, "untold"), true);
     if (!cJSON_IsArray(neighbours) || !cJSON_IsArray(untold)) return "its state is not that of a broadcast";
@@ -173,4 +175,4 @@ static const char *load(const glomers_context *context, uint32_t version, const 
     return NULL;
 }
 
-GLOMERS_MIGRATION(1, save, load)
+GLOMERS_HANDOVER(1, save, load)

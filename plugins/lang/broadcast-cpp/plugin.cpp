@@ -82,7 +82,7 @@ std::string load(const Context &, std::uint32_t /* There has been only one versi
 } // namespace
 
 GLOMERS_INSPECT(state)
-GLOMERS_MIGRATION(1, save, load)
+GLOMERS_HANDOVER(1, save, load)
 
 Plugin glomers::plugin() {
     Plugin plugin;

@@ -11,7 +11,7 @@ const Node = @This();
 
 const patience_ms = 1000;
 
-id: []const u8,
+id: []const u8 = "",
 /// All other nodes until the topology comes.
 neighbours: std.ArrayList([]const u8) = .empty,
 /// Each value once, in the order in which they came.
@@ -101,9 +101,10 @@ pub const migration = struct {
         return .{ .values = node.values.keys(), .neighbours = node.neighbours.items, .untold = node.untold.items };
     }
 
-    pub fn load(node: *Node, context: glomers.Context, _: u32, state: glomers.Json) !void {
+    pub fn restore(node: *Node, context: glomers.Context, _: u32, state: glomers.Json) !void {
         const saved = try state.parse(Saved);
-        node.* = .{ .id = context.node_id };
+        node.id = context.node_id;
+        node.neighbours.clearRetainingCapacity();
         for (saved.values) |value| try node.values.put(glomers.gpa, value, {});
         try node.neighbours.appendSlice(glomers.gpa, saved.neighbours);
         try node.untold.appendSlice(glomers.gpa, saved.untold);

@@ -47,4 +47,4 @@ static const char *load(const glomers_context *context, uint32_t version, const 
     return glomers_get_uint64(saved, &answered) ? NULL : "its state is not a count";
 }
 
-GLOMERS_MIGRATION(1, save, load)
+GLOMERS_HANDOVER(1, save, load)

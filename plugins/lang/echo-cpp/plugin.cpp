@@ -20,7 +20,7 @@ static std::string load(const Context &, std::uint32_t /* There has been only on
     return "";
 }
 
-GLOMERS_MIGRATION(1, save, load)
+GLOMERS_HANDOVER(1, save, load)
 
 Plugin glomers::plugin() {
     Plugin plugin;

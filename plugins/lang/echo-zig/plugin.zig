@@ -29,7 +29,7 @@ pub const migration = struct {
         return node.answered;
     }
 
-    pub fn load(node: *Node, _: glomers.Context, _: u32, state: glomers.Json) !void {
-        node.* = .{ .answered = try state.parse(u64) };
+    pub fn restore(node: *Node, _: glomers.Context, _: u32, state: glomers.Json) !void {
+        node.answered = try state.parse(u64);
     }
 };

@@ -147,8 +147,7 @@ GLOMERS_INSPECT(state)
 
 enum { VERSION = 1 };
 
-/* A request under way lives in callbacks, which cannot be handed over; each is over after a second or two. */
-static cJSON *save(void) { return glomers_outstanding() > 0 ? NULL : cJSON_CreateNumber(last_known); }
+static cJSON *save(void) { return cJSON_CreateNumber(last_known); }
 
 static const char *load(const glomers_context *context, uint32_t version, const cJSON *state) {
     (void)context;
@@ -158,4 +157,4 @@ static const char *load(const glomers_context *context, uint32_t version, const 
     return NULL;
 }
 
-GLOMERS_MIGRATION(VERSION, save, load)
+GLOMERS_HANDOVER(VERSION, save, load)

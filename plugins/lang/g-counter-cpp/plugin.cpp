@@ -63,11 +63,7 @@ void on_read(const Message &message) {
 
 json state() { return {{"last_known", last_known}, {"outstanding", outstanding()}}; }
 
-/* A request under way lives in lambdas, which cannot be handed over; each is over after a second or two. */
-std::optional<json> save() {
-    if (outstanding() > 0) return std::nullopt;
-    return last_known;
-}
+std::optional<json> save() { return last_known; }
 
 std::string load(const Context &, std::uint32_t /* There has been only one version. */, const json &state) {
     if (!state.is_number_integer()) return "its state cannot be read: it is not an integer";
@@ -78,7 +74,7 @@ std::string load(const Context &, std::uint32_t /* There has been only one versi
 } // namespace
 
 GLOMERS_INSPECT(state)
-GLOMERS_MIGRATION(1, save, load)
+GLOMERS_HANDOVER(1, save, load)
 
 Plugin glomers::plugin() {
     Plugin plugin;

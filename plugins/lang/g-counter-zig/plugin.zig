@@ -109,12 +109,11 @@ const Reading = struct {
 pub const migration = struct {
     pub const version = 1;
 
-    /// A request under way lives in callbacks, which cannot be handed over; each is over after a second or two.
     pub fn save(node: *const Node) !?u64 {
-        return if (glomers.outstanding() > 0) null else node.last_known;
+        return node.last_known;
     }
 
-    pub fn load(node: *Node, _: glomers.Context, _: u32, state: glomers.Json) !void {
-        node.* = .{ .last_known = try state.parse(u64) };
+    pub fn restore(node: *Node, _: glomers.Context, _: u32, state: glomers.Json) !void {
+        node.last_known = try state.parse(u64);
     }
 };

@@ -1,0 +1,53 @@
+/* Pending callbacks during a swap. Compiled as C or as C++. */
+
+#include "contract_work.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Bounds the attempts if `save` declines for a reason of its own. */
+enum { MAX_LOOPS = 64 };
+
+static contract_works listed;
+static size_t capacity;
+
+contract_works *contract_clear_work(void) {
+    while (listed.count > 0) free(listed.items[--listed.count].name.bytes);
+    return &listed;
+}
+
+/* The host matches work by name, so the name leaves out a timer's delay, which may be random. */
+static contract_string name_of(bool is_call, const char *file, unsigned line) {
+    const char *kind = is_call ? "call" : "timer";
+    size_t size = (file != NULL ? strlen(file) : 0) + sizeof "the timer at :4294967295";
+    char *text = (char *)malloc(size);
+    if (text == NULL) abort();
+    if (file != NULL) snprintf(text, size, "the %s at %s:%u", kind, file, line);
+    else snprintf(text, size, "a %s", kind);
+    contract_string name = {text, strlen(text)};
+    return name;
+}
+
+void contract_add_work(contract_lineage lineage, bool is_call, const char *file, unsigned line) {
+    if (listed.count == capacity) {
+        capacity = 2 * capacity + 16;
+        contract_work *grown = (contract_work *)realloc(listed.items, capacity * sizeof *grown);
+        if (grown == NULL) abort();
+        listed.items = grown;
+    }
+    contract_work work = {name_of(is_call, file, line), lineage.is_from_start, is_call, lineage.request};
+    listed.items[listed.count++] = work;
+}
+
+contract_saving *contract_save_despite(size_t *outstanding, contract_saving *(*save)(void)) {
+    size_t actual = *outstanding;
+    contract_saving *saving = save();
+    for (size_t count = 0; count < actual && count <= MAX_LOOPS; count++) {
+        if (saving->is_error || saving->saved.is_ready) break;
+        *outstanding = count;
+        saving = save();
+    }
+    *outstanding = actual;
+    return saving;
+}
