@@ -49,9 +49,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     if let Some(path) = &arguments.draft {
         report(glomers_toolchains::draft(path)?)?;
     } else if !arguments.paths.is_empty() {
-        arguments.paths.iter().try_for_each(|path| one(path, profile).and_then(report))?;
+        arguments.paths.iter().try_for_each(|path| build_at(path, profile))?;
     } else if glomers_toolchains::is_plugin(here) && !arguments.all && !glomers_toolchains::has_others(here) {
-        report(one(here, profile)?)?;
+        build_at(here, profile)?;
     } else {
         program::refuse_as_plugin(here)?;
         glomers_toolchains::workspace_with(here, profile)?.into_iter().try_for_each(report)?;
@@ -60,6 +60,14 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         build_other_languages(here, profile)?;
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Builds the plugin at `path`, or the plugins of the Go module there.
+fn build_at(path: &Path, profile: Profile) -> Result<()> {
+    match &glomers_toolchains::go_plugins_below(path)[..] {
+        [] => report(one(path, profile)?),
+        plugins => plugins.iter().try_for_each(|plugin| report(one(plugin, profile)?)),
+    }
 }
 
 /// Builds one plugin. Cargo prints its own progress.

@@ -13,7 +13,7 @@ use glomers_grading::lessons::starter;
 use glomers_grading::list::{CHALLENGES, Challenge};
 use glomers_protocol::{HOST, with_command_name};
 use glomers_toolchains::program::missing_tool;
-use glomers_toolchains::{LANGUAGES, Language, project};
+use glomers_toolchains::{LANGUAGES, Language, from_here, project};
 
 use super::default_language;
 use super::terminal::{note, say};
@@ -22,9 +22,11 @@ use super::terminal::{note, say};
 ///
 /// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run. Existing files are
 /// never overwritten.
+///
+/// Given the directory of an existing Go program, this adds the SDK, updates go.mod, and lists the edits that make the program a plugin.
 #[derive(Args)]
 pub(super) struct Arguments {
-    /// Name of the new directory, or a path that ends with it
+    /// Name of the new directory, a path that ends with it, or a Go program's directory
     ///
     /// A plugin's name consists of lower-case letters, digits and hyphens, and starts with a letter. With --challenge, the default
     /// is a name such as `challenge-3c`. With --server, it is the server's existing directory, by default the current one.
@@ -117,6 +119,10 @@ fn create_starter(arguments: &Arguments, challenge: &Challenge) -> Result<()> {
 
 fn create_project(arguments: &Arguments) -> Result<()> {
     let path = arguments.path.as_deref().context("clap requires a name")?;
+    let may_be_go = !arguments.workload && arguments.lang.as_deref().is_none_or(|lang| lang == "go");
+    if may_be_go && let Some(adoption) = project::adopt(path)? {
+        return report_adoption(&adoption);
+    }
     let lang = arguments.lang.as_deref().unwrap_or_else(|| match arguments.workload {
         true => default_language::for_workload(),
         false => default_language::for_plugin(path),
@@ -137,6 +143,22 @@ fn create_project(arguments: &Arguments) -> Result<()> {
         say("To choose another language, pass --lang.")?;
     }
     note_missing_tools(language);
+    Ok(())
+}
+
+fn report_adoption(project::Adoption { dir, changes, remaining }: &project::Adoption) -> Result<()> {
+    let dir = from_here(dir);
+    if changes.is_empty() {
+        say("The module already has the Go SDK; nothing was changed.")?;
+    }
+    changes.iter().try_for_each(|change| say(change))?;
+    if !remaining.is_empty() {
+        say("Left to do:")?;
+    }
+    remaining.iter().try_for_each(|step| say(&format!("  {step}")))?;
+    let enter = if dir == "." { String::new() } else { format!("cd {}; ", quoted_path(Path::new(&dir))) };
+    say(&format!("Next: {enter}{HOST} build"))?;
+    Language::named("go").into_iter().for_each(note_missing_tools);
     Ok(())
 }
 

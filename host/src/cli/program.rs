@@ -83,9 +83,14 @@ fn build_and_report(
 /// Fails with a pointer to `--program` if `path`, given where a plugin was expected, is a stdio program.
 pub(super) fn refuse_as_plugin(path: &Path) -> Result<()> {
     if program::is_program(path) {
+        let can_adopt = path.is_dir() && program::is_go(path);
         let path = quoted(&path.to_string_lossy());
+        let adoption = match can_adopt {
+            true => format!(" To make it one, run `{HOST} new {path}` and make the edits that it lists."),
+            false => String::new(),
+        };
         bail!(
-            "{path} is an ordinary program, not a plugin. It needs no separate build: {HOST} test -w WORKLOAD --program {path}"
+            "{path} is an ordinary program, not a plugin.{adoption} A program needs no separate build: {HOST} test -w WORKLOAD --program {path}"
         );
     }
     Ok(())

@@ -50,6 +50,7 @@ pub use self::install::Built;
 pub use self::language::Language;
 use self::language::{Packaging, Source};
 pub use self::profile::{Profile, has_checks};
+pub use self::program::go::node_source::go_plugins_below;
 pub use self::rust::build_crates;
 pub use self::sources::{concerns_sources, newer_source, patch_files, source_dirs, source_of};
 pub use self::tool::{Found, Missing, Registry, Tool, directory, has_program};
@@ -80,10 +81,11 @@ impl Language {
         })
     }
 
-    /// The language whose marker is in a directory. The first in the list counts.
+    /// The language whose marker is in a directory. The first in the list counts. A Go plugin's `go.mod` may be in a parent.
     pub fn marked(dir: &Path) -> Option<&'static Language> {
         let all = LANGUAGES.iter().chain(WORKLOAD_LANGUAGES);
-        all.copied().find(|language| !language.markers_in(dir).is_empty())
+        let marked = all.copied().find(|language| !language.markers_in(dir).is_empty());
+        marked.or_else(|| program::go::node_source::is_plugin(dir).then_some(&go::GO))
     }
 }
 

@@ -1,11 +1,16 @@
 //! A new plugin: a directory with a handler to fill in, a README and a test, that builds as it is.
 
+mod adoption;
+mod go_edits;
+mod go_manifest;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use glomers_protocol::with_command_name;
 
+pub use self::adoption::{Adoption, adopt};
 use super::cargo::{self, workspace_with_sdk};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place};

@@ -210,7 +210,7 @@ fn is_plugin(directory: &Path) -> bool {
         .unwrap_or_default();
     let is_node = match language.name {
         "rust" => marker.contains("guest-sdk") && !marker.contains("\"workload\""),
-        "go" => marker.contains("glomers") && !program::is_program(directory),
+        "go" => !program::is_program(directory),
         _ => marker.contains("glomers"),
     };
     is_node && !directory.join("workload.py").exists()

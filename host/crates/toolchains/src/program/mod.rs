@@ -2,7 +2,7 @@
 //! that a build writes goes into the cache, never into the user's project.
 
 mod foreign;
-mod go;
+pub(crate) mod go;
 pub(super) mod instrumented;
 mod javascript;
 mod python;
@@ -142,13 +142,18 @@ pub fn missing_tool(language: &Language) -> Option<Missing> {
 pub fn is_program(path: &Path) -> bool {
     let Ok(Variant { source: path, .. }) = Variant::find(path) else { return false };
     match detect(&path) {
-        Some(Kind::Go) => !go::is_plugin(&path),
+        Some(Kind::Go) => go::node_source::is_program(&path),
         Some(Kind::Rust) => rust::has_binaries(&path),
         Some(Kind::Python) => python::is_program(&path),
         Some(Kind::JavaScript) => javascript::is_program(&path),
         Some(Kind::Wasm) => fs::read(&path).is_ok_and(|wasm| is_command(&wasm)),
         None => false,
     }
+}
+
+/// Whether `path` is a Go source file, package or module.
+pub fn is_go(path: &Path) -> bool {
+    matches!(detect(path), Some(Kind::Go))
 }
 
 /// Whether these bytes are a core module that exports `_start`, and not the functions of a plugin.
@@ -260,7 +265,7 @@ fn directory_of(path: &Path) -> &Path {
 }
 
 /// The nearest directory, from `directory` upwards, that has a file of this name.
-fn enclosing<'p>(directory: &'p Path, name: &str) -> Option<&'p Path> {
+pub(crate) fn enclosing<'p>(directory: &'p Path, name: &str) -> Option<&'p Path> {
     directory.ancestors().find(|directory| directory.join(name).is_file())
 }
 
@@ -294,7 +299,7 @@ fn shown(path: &Path) -> String {
 }
 
 /// A path as one word of a shell command.
-fn quoted(path: &Path) -> String {
+pub(crate) fn quoted(path: &Path) -> String {
     let path = shown(path);
     shlex::try_quote(&path).map_or_else(|_| path.clone(), Into::into)
 }

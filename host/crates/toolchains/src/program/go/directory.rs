@@ -91,6 +91,11 @@ impl Directory {
         self.included(NATIVE, tags).filter(|file| file.has_main()).map(|file| file.name.as_str()).collect()
     }
 
+    /// The names of the files that the build of a plugin includes.
+    pub(super) fn plugin_names(&self) -> impl Iterator<Item = &str> {
+        self.included(WASM, &[]).map(|file| file.name.as_str())
+    }
+
     /// The files with a `main` function, whatever their build constraints.
     pub fn all_mains(&self) -> Vec<&str> {
         self.files.iter().filter(|file| file.has_main()).map(|file| file.name.as_str()).collect()

@@ -4,7 +4,8 @@ mod constraint;
 mod dependencies;
 mod directory;
 mod modules;
-mod outline;
+pub(crate) mod node_source;
+pub(crate) mod outline;
 mod overlay;
 mod parts;
 mod patch;
@@ -199,15 +200,6 @@ fn stock_runtime_note(version: &str) -> String {
          simulation; os.Getpid is equal on all nodes; and a socket fails like a refused connection. Go {} supports the patch",
         COMPILER.version
     )
-}
-
-/// Whether the module around `path` uses the plugin SDK.
-pub(super) fn is_plugin(path: &Path) -> bool {
-    let root = super::enclosing(directory_of(path), "go.mod");
-    let manifest = root.and_then(|root| fs::read_to_string(root.join("go.mod")).ok()).unwrap_or_default();
-    // A solutions repository may itself be called `glomers`.
-    let dependencies = manifest.lines().filter(|line| !line.trim_start().starts_with("module"));
-    dependencies.flat_map(str::split_whitespace).any(|word| word == "glomers")
 }
 
 impl Build {

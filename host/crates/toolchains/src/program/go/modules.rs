@@ -16,6 +16,13 @@ pub(super) struct Module {
     pub root: PathBuf,
 }
 
+impl Module {
+    /// The directory of the package with this import path, if the module has it.
+    pub fn directory_of(&self, import: &str) -> Option<PathBuf> {
+        Some(self.root.join(Path::new(import).strip_prefix(&self.path).ok()?)).filter(|path| path.is_dir())
+    }
+}
+
 /// The module around `directory`, the members of its workspace, and the directories that replace their dependencies.
 pub(super) fn local_modules(directory: &Path, workspace: Option<&Path>) -> Vec<Module> {
     let mut modules = workspace.map(modules_named_in).unwrap_or_default();

@@ -81,7 +81,7 @@ fn is_word(token: &str) -> bool {
 }
 
 /// Words, literals and single signs. As in Go, a line break that ends a statement becomes `;`.
-fn tokens(mut text: &str) -> Vec<&str> {
+pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
     let mut tokens: Vec<&str> = Vec::new();
     while let Some(first) = text.chars().next() {
         let through =

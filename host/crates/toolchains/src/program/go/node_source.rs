@@ -1,0 +1,156 @@
+//! The source of a Go node: its `main` package and the local packages that it imports. One module can hold both plugins and
+//! programs, and only their imports tell them apart. This reads source text only.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::super::{directory_of, enclosing};
+use super::directory::Directory;
+use super::modules::local_modules;
+use super::outline::Outline;
+use crate::files::entries;
+
+/// The import path of the plugin SDK.
+pub(crate) const SDK: &str = "glomers";
+
+/// The end of the import path of Maelstrom's library and of its forks.
+const LIBRARY: &str = "maelstrom/demo/go";
+
+/// The names that identify a local copy of that library.
+const LIBRARY_NAMES: [&str; 4] = ["NewNode", "Node.Handle", "Node.SyncRPC", "Node.Run"];
+
+/// A file that a build includes.
+pub(crate) struct SourceFile {
+    pub path: PathBuf,
+    pub text: String,
+    outline: Outline,
+}
+
+/// The user's code of one node.
+#[derive(Default)]
+pub(crate) struct NodeSource {
+    /// The files of the `main` package come first.
+    pub files: Vec<SourceFile>,
+    /// The paths by which they import Maelstrom's library.
+    pub libraries: Vec<String>,
+    pub imports_sdk: bool,
+    /// Whether they import any other module that has to be downloaded.
+    pub has_dependencies: bool,
+}
+
+impl NodeSource {
+    /// Reads the package in `directory`, which is absolute.
+    pub fn read(directory: &Path) -> NodeSource {
+        let workspace = enclosing(directory, "go.work").map(|root| root.join("go.work"));
+        let modules = local_modules(directory, workspace.as_deref());
+        let (mut source, mut seen) = (NodeSource::default(), Vec::new());
+        let mut pending = vec![package(directory)];
+        while let Some(files) = pending.pop() {
+            for import in files.iter().flat_map(|file| &file.outline.imports) {
+                if seen.contains(import) {
+                    continue;
+                }
+                seen.push(import.clone());
+                match modules.iter().find_map(|module| module.directory_of(import)) {
+                    _ if import == SDK => source.imports_sdk = true,
+                    _ if import.ends_with(LIBRARY) => source.libraries.push(import.clone()),
+                    Some(local) => match package(&local) {
+                        copy if is_library(&copy) => source.libraries.push(import.clone()),
+                        own => pending.push(own),
+                    },
+                    None => {
+                        source.has_dependencies |=
+                            import.split('/').next().is_some_and(|host| host.contains('.'));
+                    }
+                }
+            }
+            source.files.extend(files);
+        }
+        source
+    }
+
+    /// Whether it takes its messages from standard input instead of the SDK.
+    pub fn uses_stdio(&self) -> bool {
+        !self.imports_sdk && (!self.libraries.is_empty() || self.mentions("Stdin"))
+    }
+
+    /// Whether an identifier occurs outside comments and strings.
+    pub fn mentions(&self, word: &str) -> bool {
+        self.files.iter().any(|file| file.outline.words.contains(word))
+    }
+}
+
+fn package(directory: &Path) -> Vec<SourceFile> {
+    let read = |name: &str| {
+        let path = dunce::canonicalize(directory).ok()?.join(name);
+        let text = String::from_utf8_lossy(&fs::read(&path).ok()?).into_owned();
+        Some(SourceFile { path, outline: Outline::of(&text), text })
+    };
+    Directory::read(directory).plugin_names().filter_map(read).collect()
+}
+
+fn is_library(files: &[SourceFile]) -> bool {
+    LIBRARY_NAMES.iter().all(|name| files.iter().any(|file| file.outline.declarations.contains(*name)))
+        && files.iter().any(|file| file.outline.words.contains("Stdin"))
+}
+
+/// The files in `directory` that would give a plugin its `main` function.
+pub(crate) fn main_files(directory: &Path) -> Vec<String> {
+    let directory = Directory::read(directory);
+    let mains = directory.all_mains();
+    directory.plugin_names().filter(|name| mains.contains(name)).map(str::to_owned).collect()
+}
+
+/// `directory` if it is a `main` package, and otherwise those below it in the same module.
+pub(crate) fn main_packages(directory: &Path) -> Vec<PathBuf> {
+    if !main_files(directory).is_empty() {
+        return vec![directory.to_owned()];
+    }
+    let is_package = |path: &PathBuf| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        let is_ignored = name.starts_with(['.', '_']) || name == "vendor" || name == "testdata";
+        path.is_dir() && !is_ignored && !path.is_symlink() && !path.join("go.mod").exists()
+    };
+    let mut found: Vec<_> =
+        entries(directory).filter(is_package).flat_map(|path| main_packages(&path)).collect();
+    found.sort();
+    found
+}
+
+/// Whether the module around `directory` depends on the SDK.
+fn has_sdk(directory: &Path) -> bool {
+    let root = enclosing(directory, "go.mod");
+    let manifest = root.and_then(|root| fs::read_to_string(root.join("go.mod")).ok()).unwrap_or_default();
+    // A solutions repository may itself be called `glomers`.
+    let dependencies = manifest.lines().filter(|line| !line.trim_start().starts_with("module"));
+    dependencies.flat_map(str::split_whitespace).any(|word| word == SDK)
+}
+
+/// Whether `path` is an ordinary program, or the root of a module whose `main` packages are further down.
+pub(crate) fn is_program(path: &Path) -> bool {
+    let directory = directory_of(path);
+    if !has_sdk(directory) {
+        return true;
+    }
+    let source = NodeSource::read(directory);
+    match &main_packages(directory)[..] {
+        [] => false,
+        [only] if only == directory => source.uses_stdio(),
+        _ => !source.files.iter().any(|file| file.outline.package == "main"),
+    }
+}
+
+/// Whether `directory` is a `main` package that imports the SDK. It needs no `go.mod` of its own.
+pub(crate) fn is_plugin(directory: &Path) -> bool {
+    dunce::canonicalize(directory).is_ok_and(|directory| {
+        has_sdk(&directory) && !main_files(&directory).is_empty() && NodeSource::read(&directory).imports_sdk
+    })
+}
+
+/// The plugins further down in a Go module, such as `cmd/broadcast`, if `root` has its `go.mod` but no `main` function.
+pub fn go_plugins_below(root: &Path) -> Vec<PathBuf> {
+    if !root.join("go.mod").is_file() || !has_sdk(root) {
+        return Vec::new();
+    }
+    main_packages(root).into_iter().filter(|package| package != root && is_plugin(package)).collect()
+}
