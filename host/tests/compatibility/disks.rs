@@ -31,3 +31,19 @@ fn stateful_plugins_read_their_released_disks() {
         }
     }
 }
+
+#[test]
+fn a_node_does_not_restart_with_a_file_that_it_has_rejected() {
+    for fixtures in Fixtures::since("c4e64b01") {
+        for (data, reply) in [("rejected", "broadcast_ok"), ("empty", "error")] {
+            let arguments = format!("--plugin plugins/designs-B.wasm --set crash=request --data {data}");
+            let mut node = Process::start(&mut fixtures.command(&arguments));
+            call(&mut node, 0, json!({"type": "init", "node_id": "n1", "node_ids": ["n1"]}));
+            assert_eq!(
+                call(&mut node, 1, json!({"type": "broadcast", "message": 7}))["type"],
+                reply,
+                "{data}"
+            );
+        }
+    }
+}

@@ -10,7 +10,7 @@ use glomers_test_support::{host_executable, scratch};
 use tempfile::TempDir;
 
 /// The releases that `record.py` has recorded, oldest first.
-pub const RELEASES: [&str; 4] = ["6000b72", "725df5b", "4795894", "a4b294de"];
+pub const RELEASES: [&str; 5] = ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01"];
 
 pub struct Fixtures(TempDir);
 

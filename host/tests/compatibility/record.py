@@ -12,6 +12,7 @@ import os
 import re
 import shlex
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -42,6 +43,58 @@ SWAPS = {
     "rollbacks": (f"-w broadcast --plugin unstable-A {SWAP} --rate 40 --nemesis swap=plugins/unstable-B.wasm", 1),
     "busy-rollbacks": (f"-w unique-ids --plugin unstable-A {SWAP} --rate 40 --nemesis swap=plugins/unstable-D.wasm", 1),
     "refused-swaps": (f"-w broadcast --plugin flood {SWAP} --nemesis swap=plugins/unstable-A.wasm", 2),
+}
+DESIGNS = Path(__file__).resolve().parent / "sources/designs.rs"
+# The last release whose SDK does not list its tasks.
+UNLISTED_SDK = "a4b294de"
+DESIGN_TEST = "-w broadcast --node-count 3 --rate 8 --latency 40 --time-limit 4 --nemesis-interval 1 --seed 1"
+# Some of these partitions last longer than a swap waits.
+OUTAGE = "--time-limit 14 --rate 3 --nemesis-interval 4 --nemesis partition,swap"
+CALM = "--nemesis swap"
+# Runs that reach each decision of a swap. The source of the plugin `designs` describes its settings and versions.
+SWAP_RUNS = {
+    "flood-in-outage": f"--plugin flood {OUTAGE}=flood",
+    "flood-with-kills": "--plugin flood --latency-dist exponential --nemesis kill,pause,loss,swap=flood",
+    "fresh": f"--plugin flood --swap-fresh {CALM}=designs-A",
+    "fresh-rollback": f"--plugin designs-A --set crash=request --swap-fresh {CALM}=designs-C",
+    "degraded-by-request": f"--plugin designs-A --set crash=request {CALM}=designs-C",
+    "degraded-by-tick": f"--plugin designs-A --set crash=tick {CALM}=designs-C",
+    "poller": f"--plugin designs-A --set design=poller --latency 200 {CALM}=designs-A",
+    "lazy-unlisted": f"--plugin designs-unlisted --set design=lazy {CALM}=designs-unlisted",
+    "retry-unlisted": f"--plugin designs-unlisted --set design=retry {OUTAGE}=designs-unlisted",
+    "crash-after-reply": f"--plugin designs-A --set design=batch --set crash=reply {CALM}=designs-B",
+    **{
+        design: f"--plugin designs-A --set design={design} {CALM}=designs-A"
+        for design in ("member", "forgetful", "steps", "slow", "lazy")
+    },
+    **{design: f"--plugin designs-A --set design={design} {OUTAGE}=designs-A" for design in ("retry", "batch")},
+    **{
+        f"crash-after-{place}": f"--plugin designs-A --set design=steps --set crash={place} {CALM}=designs-B"
+        for place in ("request", "tick", "sleep", "read", "write", "sync", "last-sleep")
+    },
+    **{
+        f"crash-after-{place}": f"--plugin designs-A --set design=batch --set crash={place} {OUTAGE}=designs-B"
+        for place in ("timeout", "backoff")
+    },
+}
+OVERLAPS = "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,slow,slow-disk --strategies=rounds,restarts"
+# Runs whose verdict does not follow from `valid?`, with their exit statuses.
+VERDICTS = {
+    "unproven": (
+        f"{DESIGN_TEST} --plugin designs-A --set design=steps --time-limit 8 --rate 10 --latency 800 "
+        "--latency-dist exponential",
+        0,
+    ),
+    "missed": (f"{FLOOD} --time-limit 1 --rate 10 --target msgs-per-op=0.1", 1),
+}
+# The languages whose projects have a copy of the SDK, and the file of their broadcast example, which has a start hook.
+PROJECTS = {
+    "c": "plugin.c",
+    "cpp": "plugin.cpp",
+    "zig": "plugin.zig",
+    "go": "plugin.go",
+    "js": "plugin.js",
+    "python": "plugin.py",
 }
 # One algorithm with one form of state, on three SDKs.
 MIGRATING = {
@@ -81,6 +134,7 @@ cas_failed = '200 {"Status": "mismatch"}'
 # The invariant is violated so rarely that a continuation can be the first run to do so.
 DEEP_HUNT = "hunt -w broadcast --plugin flood --node-count 3 --invariant nodes.map(n,n.state.values)!=[12,9,14]"
 MAX_FILE_BYTES = 400_000
+INIT = {"type": "init", "node_id": "n1", "node_ids": ["n1"]}
 READ = {"type": "read"}
 # For each plugin: the requests that write its state, and a request that reads it after a restart.
 DISKS = {
@@ -99,10 +153,10 @@ DISKS = {
 
 
 def host(arguments: str, status: int | None = 0) -> str:
-    """Returns the output of a command that must exit with `status`. `None` accepts a valid or an invalid verdict."""
+    """Returns the output of a command that must exit with `status`. `None` accepts any verdict."""
     command = ["host", *shlex.split(arguments)]
     result = subprocess.run(command, executable=HOST, capture_output=True, text=True, check=False)
-    if result.returncode not in ((0, 1) if status is None else (status,)):
+    if result.returncode not in ((0, 1, 2) if status is None else (status,)):
         sys.exit(f"host {arguments}: exit status {result.returncode}\n{result.stdout}{result.stderr}")
     return result.stdout
 
@@ -128,23 +182,47 @@ def record_sources() -> None:
         (OUTPUT / "migrating" / name).write_text(source(path))
 
 
+def record_projects() -> None:
+    """Archives a project in each language with its SDK, because most built plugins are too large to store."""
+    for language, file in PROJECTS.items():
+        host(f"new released --lang {language}")
+        Path("released", file).write_text(source(f"plugins/lang/broadcast-{language}/{file}"))
+        anonymous = ["--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--numeric-owner"]
+        subprocess.run(["tar", *anonymous, "-cf", "project.tar", "released"], check=True)
+        save_compressed(Path("project.tar"), f"projects/{language}.tar")
+        shutil.rmtree("released")
+
+
+def build_plugin(name: str, text: str) -> None:
+    Path("flood/src/lib.rs").write_text(text)
+    host("build --release flood")
+    shutil.move("flood/plugins/flood.wasm", f"plugins/{name}.wasm")
+
+
+def split_versions(name: str, letters: str) -> None:
+    """Replaces a built plugin with one copy for each version letter."""
+    plugin = Path(f"plugins/{name}.wasm")
+    for letter in letters:
+        wasm = plugin.read_bytes().replace(f"{name}-version=A".encode(), f"{name}-version={letter}".encode())
+        Path(f"plugins/{name}-{letter}.wasm").write_bytes(wasm)
+    plugin.unlink()
+
+
 def record_plugins() -> None:
     """Builds the plugins in a new project, without local paths in their panic messages."""
     host("new flood")
-    sources = {"flood": source(MIGRATING["lib.rs"])}
+    sources = {"flood": source(MIGRATING["lib.rs"]), "designs": DESIGNS.read_text()}
     sources |= {name: source(f"host/tests/plugins/{name}/src/lib.rs") for name in ("operated", "unstable")}
     registries = Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")).glob("registry/src/*")
     os.environ["RUSTFLAGS"] = " ".join(f"--remap-path-prefix={path}=" for path in [Path.home(), *registries])
     Path("plugins").mkdir()
     for name, text in sources.items():
-        Path("flood/src/lib.rs").write_text(text)
-        host("build --release flood")
-        shutil.move("flood/plugins/flood.wasm", f"plugins/{name}.wasm")
-    unstable = Path("plugins/unstable.wasm")
-    for letter in "ABD":
-        wasm = unstable.read_bytes().replace(b"unstable-version=A", f"unstable-version={letter}".encode())
-        Path(f"plugins/unstable-{letter}.wasm").write_bytes(wasm)
-    unstable.unlink()
+        build_plugin(name, text)
+    split_versions("unstable", "ABD")
+    split_versions("designs", "ABC")
+    older_sdk = subprocess.check_output(["git", "archive", f"{UNLISTED_SDK}:guest-sdk", "src"], cwd=CHECKOUT)
+    subprocess.run(["tar", "--touch", "-xC", "flood/guest-sdk"], input=older_sdk, check=True)
+    build_plugin("designs-unlisted", sources["designs"])
     for plugin in Path("plugins").iterdir():
         save_compressed(plugin, str(plugin))
     shutil.rmtree("flood")
@@ -217,15 +295,65 @@ def record_schedules() -> None:
         record_schedule(name, f"{PROGRAM_TEST} --program programs/{file} -- label")
 
 
+def record_swap_runs() -> None:
+    for name, flags in SWAP_RUNS.items():
+        host(f"test --no-report {DESIGN_TEST} {flags}", status=None)
+        for file in ("schedule.json", "history.jsonl", "journal.jsonl", "results.json"):
+            save_compressed(Path("store/latest", file), f"swap-runs/{name}/{file}")
+
+
+def record_overlaps() -> None:
+    """Records the first seed whose run the strategy changes."""
+
+    def history(flags: str) -> str:
+        host(f"test --no-report {flags}")
+        return Path("store/latest/history.jsonl").read_text()
+
+    for seed in range(1, 100):
+        flags = f"--seed {seed} {OVERLAPS}"
+        if history(flags) != history(f"{flags},overlaps"):
+            record_schedule("overlaps", f"{flags},overlaps")
+            return
+    sys.exit("no run combined faults: adjust OVERLAPS")
+
+
+def record_verdicts() -> None:
+    for verdict, (flags, status) in VERDICTS.items():
+        host(f"test --no-report {flags}", status)
+        if json.loads(Path("store/latest/results.json").read_text())["verdict"] != verdict:
+            sys.exit(f"the run is not {verdict}: adjust VERDICTS")
+        save_run(verdict)
+
+
+def record_rejection() -> None:
+    """Records the data directory of a node that has rolled back from `designs-B` to `designs-A`."""
+    shutil.copy("plugins/designs-A.wasm", "live.wasm")
+    command = [HOST, "--plugin", "live.wasm", "--data", "rejected", "--set", "crash=request"]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, stdin=pipe, stdout=pipe, stderr=pipe, text=True) as node:
+        call(node, 0, INIT)
+        shutil.copy("plugins/designs-B.wasm", "live.wasm")
+        node.send_signal(signal.SIGHUP)
+        next(line for line in node.stderr if "swapped the plugin" in line)
+        call(node, 1, {"type": "broadcast", "message": 7})
+        node.communicate()
+    for file in filter(Path.is_file, Path("rejected").rglob("*")):
+        save_compressed(file, str(file))
+
+
+def call(node: subprocess.Popen[str], number: int, body: dict) -> dict:
+    print(json.dumps({"src": "c1", "dest": "n1", "body": {**body, "msg_id": number}}), file=node.stdin, flush=True)
+    reply = json.loads(node.stdout.readline())["body"]
+    if reply["type"] == "error":
+        sys.exit(f"{node.args}: {reply}")
+    return reply
+
+
 def last_reply(plugin: str, requests: list[dict]) -> dict:
     command = [HOST, "--plugin", PLUGINS / f"{plugin}.wasm", "--data", f"data/{plugin}"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as node:
-        for number, body in enumerate([{"type": "init", "node_id": "n1", "node_ids": ["n1"]}, *requests]):
-            message = {"src": "c1", "dest": "n1", "body": {**body, "msg_id": number}}
-            print(json.dumps(message), file=node.stdin, flush=True)
-            reply = json.loads(node.stdout.readline())["body"]
-            if reply["type"] == "error":
-                sys.exit(f"{plugin}: {reply}")
+        for number, body in enumerate([INIT, *requests]):
+            reply = call(node, number, body)
             time.sleep(0.5)  # Lets elections and background syncs finish.
     return {key: value for key, value in reply.items() if key not in ("msg_id", "in_reply_to")}
 
@@ -274,8 +402,13 @@ if __name__ == "__main__":
         record_runs()
         record_continuations()
         record_schedules()
+        record_swap_runs()
+        record_overlaps()
+        record_verdicts()
+        record_rejection()
         record_server()
         record_client_table()
         record_sources()
+        record_projects()
         record_disks()
         check_output()

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::fixtures::Fixtures;
+use super::fixtures::{Fixtures, unpack};
 
 /// Each stored run and its exit status.
 const RUNS: [(&str, i32); 3] = [("runs/valid", 0), ("runs/invalid", 1), ("runs/compressed", 0)];
@@ -45,6 +45,20 @@ fn stored_runs_keep_their_verdicts() {
     for fixtures in Fixtures::all() {
         for (run, status) in RUNS {
             fixtures.run(&format!("check {run}"), status);
+        }
+    }
+}
+
+#[test]
+fn a_stored_verdict_is_read_and_reproduced() {
+    for fixtures in Fixtures::since("c4e64b01") {
+        for (verdict, status) in [("valid", 0), ("invalid", 1), ("unproven", 0), ("missed", 1)] {
+            let run = format!("runs/{verdict}");
+            unpack(&fixtures.path(&run), &fixtures.path("listed/broadcast/20260101T000000.000Z"));
+            let listing = fixtures.run("runs listed", 0);
+            assert!(listing.contains(&format!(" {verdict}")), "{listing}");
+            fixtures.run(&format!("test --no-report --schedule {run}/schedule.json"), status);
+            assert_eq!(fixtures.json("store/latest/results.json")["verdict"], verdict);
         }
     }
 }

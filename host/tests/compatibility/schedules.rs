@@ -9,7 +9,11 @@ fn replay(fixtures: &Fixtures, name: &str) -> String {
 }
 
 pub fn assert_replays(name: &str) {
-    for fixtures in Fixtures::since("725df5b") {
+    assert_replays_since("725df5b", name);
+}
+
+fn assert_replays_since(release: &str, name: &str) {
+    for fixtures in Fixtures::since(release) {
         let (current, released) =
             (replay(&fixtures, name), fixtures.read(&format!("schedules/{name}/history.jsonl")));
         for (current, released) in current.lines().zip(released.lines()) {
@@ -22,6 +26,11 @@ pub fn assert_replays(name: &str) {
 #[test]
 fn rounds_replay() {
     assert_replays("rounds");
+}
+
+#[test]
+fn overlapping_faults_replay() {
+    assert_replays_since("c4e64b01", "overlaps");
 }
 
 #[test]

@@ -1,8 +1,11 @@
-//! Schedules of swap model 2 replay with the history, the swaps and the rollbacks that the release recorded.
+//! Schedules of swap models 2 and 3 replay with the history, the swaps and the rollbacks that the release recorded.
+
+use std::fs;
 
 use serde_json::Value;
 
 use super::fixtures::Fixtures;
+use super::runs::assert_replayed;
 
 /// The swaps and crashes of a run, without their prose.
 fn incidents(results: &Value) -> [Vec<Value>; 2] {
@@ -48,5 +51,23 @@ fn refused_swaps_replay() {
 fn rollbacks_replay() {
     for name in ["rollbacks", "busy-rollbacks"] {
         assert_replays(name, 1, |_, crashes| !crashes.is_empty());
+    }
+}
+
+#[test]
+fn each_decision_of_a_swap_replays() {
+    for fixtures in Fixtures::since("c4e64b01") {
+        for entry in fs::read_dir(fixtures.path("swap-runs")).unwrap() {
+            let run = format!("swap-runs/{}", entry.unwrap().file_name().display());
+            let recorded = fixtures.json(&format!("{run}/results.json"));
+            let status = match recorded["verdict"].as_str().unwrap() {
+                "invalid" => 1,
+                "unknown" => 2,
+                _ => 0,
+            };
+            fixtures.run(&format!("test --no-report --schedule {run}/schedule.json"), status);
+            assert_eq!(incidents(&fixtures.json("store/latest/results.json")), incidents(&recorded), "{run}");
+            assert_replayed(&fixtures, &run);
+        }
     }
 }
