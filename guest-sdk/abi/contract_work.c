@@ -18,15 +18,14 @@ contract_works *contract_clear_work(void) {
 }
 
 /* The host matches work by name, so the name leaves out a timer's delay, which may be random. */
-static contract_string name_of(bool is_call, const char *file, unsigned line) {
+static char *name_of(bool is_call, const char *file, unsigned line) {
     const char *kind = is_call ? "call" : "timer";
     size_t size = (file != NULL ? strlen(file) : 0) + sizeof "the timer at :4294967295";
     char *text = (char *)malloc(size);
     if (text == NULL) abort();
     if (file != NULL) snprintf(text, size, "the %s at %s:%u", kind, file, line);
     else snprintf(text, size, "a %s", kind);
-    contract_string name = {text, strlen(text)};
-    return name;
+    return text;
 }
 
 void contract_add_work(contract_lineage lineage, bool is_call, const char *file, unsigned line) {
@@ -36,8 +35,12 @@ void contract_add_work(contract_lineage lineage, bool is_call, const char *file,
         if (grown == NULL) abort();
         listed.items = grown;
     }
-    contract_work work = {name_of(is_call, file, line), lineage.is_from_start, is_call, lineage.request};
-    listed.items[listed.count++] = work;
+    contract_work *work = &listed.items[listed.count++];
+    work->name.bytes = name_of(is_call, file, line);
+    work->name.length = strlen(work->name.bytes);
+    work->is_from_start = lineage.is_from_start;
+    work->is_calling = is_call;
+    work->request = lineage.request;
 }
 
 contract_saving *contract_save_despite(size_t *outstanding, contract_saving *(*save)(void)) {
