@@ -288,13 +288,15 @@ async fn tell(node: Node<Flood>, neighbour: String, message: JsonKey) {
 mod catch_up {
     use std::collections::BTreeSet;
     use std::hash::{DefaultHasher, Hasher};
+    use std::time::Duration;
 
     use guest_sdk::size::{Budget, json_bytes};
-    use guest_sdk::{Backoff, ErrorCode, JsonKey, Node, Result};
+    use guest_sdk::{ErrorCode, JsonKey, Node, Result};
     use serde::Deserialize;
 
     use super::{BEHIND, Flood, Forward, tell, untold_key};
 
+    const RETRY_PAUSE: Duration = Duration::from_millis(500);
     const VALUES_PER_BUCKET: usize = 16;
     const MAX_BUCKETS: usize = 4096;
 
@@ -308,11 +310,15 @@ mod catch_up {
 
     /// Makes sure that a neighbour has every value that this node has now. Later values reach it by flooding.
     pub(super) async fn catch_up(node: Node<Flood>, neighbour: String) {
-        match send_differences(&node, &neighbour).await {
-            // If a crash undoes this removal, the nodes only compare once more.
-            Ok(()) => node.disk().remove(format!("{BEHIND}{neighbour}")),
-            // Older builds, and the examples in other languages, understand only single values.
-            Err(_) => send_each(&node, &neighbour),
+        // Each attempt starts again from the state, as a successor would, so a swap need not wait for this task.
+        loop {
+            match send_differences(&node, &neighbour).await {
+                // If a crash undoes this removal, the nodes only compare once more.
+                Ok(()) => break node.disk().remove(format!("{BEHIND}{neighbour}")),
+                // Older builds, and the examples in other languages, understand only single values.
+                Err(error) if error.code == ErrorCode::NotSupported => break send_each(&node, &neighbour),
+                Err(_) => node.sleep(RETRY_PAUSE).await,
+            }
         }
         node.state().behind.remove(&neighbour);
     }
@@ -324,17 +330,10 @@ mod catch_up {
     }
 
     async fn send_differences(node: &Node<Flood>, neighbour: &str) -> Result<()> {
+        node.writable().await;
         let buckets = (node.state().values.len() / VALUES_PER_BUCKET).clamp(1, MAX_BUCKETS);
-        // Each attempt has fresh checksums, because the neighbour may be swapped much later.
-        let differing = loop {
-            node.writable().await;
-            let checksums = checksums(&node.state().values, buckets);
-            match node.call(neighbour, &Forward::Compare { checksums }).await {
-                Ok(CompareOk { differing }) => break differing,
-                Err(error) if error.code == ErrorCode::NotSupported => return Err(error),
-                Err(_) => node.sleep(Backoff::default().max).await,
-            }
-        };
+        let checksums = checksums(&node.state().values, buckets);
+        let CompareOk { differing } = node.call(neighbour, &Forward::Compare { checksums }).await?;
         let differs = |value: &&JsonKey| differing.contains(&bucket(hash(value), buckets));
         let values: Vec<_> = node.state().values.iter().filter(differs).cloned().collect();
         let mut rest = &values[..];
@@ -345,7 +344,7 @@ mod catch_up {
             let messages: Vec<_> = fitting.cloned().collect();
             rest = &rest[messages.len()..];
             node.writable().await;
-            node.call::<(), _>(neighbour, &Forward::Backlog { messages }).retry(Backoff::default()).await?;
+            node.call::<(), _>(neighbour, &Forward::Backlog { messages }).await?;
         }
         Ok(())
     }
