@@ -17,7 +17,7 @@ fn file(letter: char) -> String {
     static FOLDER: LazyLock<PathBuf> = LazyLock::new(|| {
         let folder = scratch().join("unstable");
         std::fs::create_dir_all(&folder).unwrap();
-        for letter in 'A'..='E' {
+        for letter in 'A'..='H' {
             std::fs::write(folder.join(format!("{letter}.wasm")), unstable::version(letter)).unwrap();
         }
         folder
@@ -101,7 +101,7 @@ fn a_crash_that_was_rolled_back_is_a_finding_and_replays() {
     let schedule = run.file("schedule.json");
     assert_eq!(replay(schedule.clone()).file("history.jsonl"), run.file("history.jsonl"));
     // A schedule that was recorded before there were rollbacks names no model.
-    let old = replay(schedule.replace(" --swap-model 3", ""));
+    let old = replay(schedule.replace(" --swap-model 4", ""));
     assert_eq!(old.results()["availability"]["valid?"], false);
     assert!(!old.file("results.json").contains("rolled back"));
     assert!(old.file("schedule.json").contains("--swap-model 1"));
@@ -118,6 +118,58 @@ fn a_version_that_crashes_while_it_is_busy_is_rolled_back() {
         crashes.iter().all(|crash| crash["reason"].as_str().unwrap().contains("rolled back")),
         "{crashes:?}"
     );
+}
+
+#[test]
+fn a_degraded_node_that_keeps_crashing_ends_the_run_with_only_that_finding() {
+    let flags = "--time-limit 20 --latency 50 --availability total";
+    let run = swap("broadcast", 'A', 'G', &format!("{flags} --check-determinism"));
+    assert_eq!(run.status(), 1, "{}{}", run.stdout(), run.stderr());
+    let results = run.results();
+    for violation in results["violations"].as_array().unwrap() {
+        assert!(violation["text"].as_str().unwrap().contains("this version cannot read"), "{violation}");
+    }
+    assert_eq!(results["workload"]["valid?"], "unknown");
+    assert!(run.stdout().contains("kept crashing"), "{}", run.stdout());
+    let file = run.store.path().join("replayed.json");
+    std::fs::write(&file, run.file("schedule.json")).unwrap();
+    let replayed = test(&format!("--schedule {} --no-report", file.display()));
+    assert_eq!(replayed.results()["violations"], results["violations"]);
+    assert_eq!(replayed.file("history.jsonl"), run.file("history.jsonl"));
+
+    let old = swap("broadcast", 'A', 'G', &format!("{flags} --swap-model 3"));
+    assert!(old.stdout().contains("degraded") && !old.stdout().contains("kept crashing"), "{}", old.stdout());
+    let operations = |run: &Finished| run.file("history.jsonl").lines().count();
+    assert!(operations(&run) * 2 < operations(&old), "{} of {}", operations(&run), operations(&old));
+}
+
+#[test]
+fn a_crash_is_reported_once_even_if_its_rollback_is_pending_at_the_end() {
+    for (seconds, sequel) in
+        [(3, "was stopped while it waited to roll back)"), (12, "kept serving, degraded)")]
+    {
+        let run = swap("unique-ids", 'A', 'H', &format!("--node-count 1 --time-limit {seconds}"));
+        assert_eq!(run.status(), 1, "{}{}", run.stdout(), run.stderr());
+        let results = run.results();
+        let [crash] = &results["nodes"]["crashes"].as_array().unwrap()[..] else {
+            panic!("{}", run.stdout())
+        };
+        let reason = crash["reason"].as_str().unwrap();
+        assert!(reason.contains("cannot handle its own message") && reason.ends_with(sequel), "{reason}");
+        let is_frame = |line: &serde_json::Value| line.as_str().unwrap().starts_with("at ");
+        assert!(crash["details"].as_array().unwrap().iter().all(is_frame), "{crash}");
+    }
+}
+
+#[test]
+fn a_hunt_finds_and_shrinks_a_version_that_keeps_crashing() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut hunt = std::process::Command::new(host_executable());
+    hunt.args(["hunt", "-w", "broadcast", "--node-count", "3", "--runs", "4", "--seed", "1"]);
+    hunt.args(["--plugin", &file('A'), "--nemesis", &format!("swap={}", file('G'))]);
+    let output = glomers_test_support::process::output(hunt.current_dir(&folder));
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stdout).contains("this version cannot read"), "{output:?}");
 }
 
 #[test]

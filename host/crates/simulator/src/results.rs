@@ -153,17 +153,26 @@ impl Results {
     fn judged(test: &Test, workload: &dyn Workload, run: &Run) -> Results {
         let history = &run.history;
         let left_out = server::left_out(test, run);
-        let stats = workload::stats_without(workload, history, &left_out);
-        let availability = workload::availability_without(history, test.availability, &left_out);
+        let early_end = swaps::ended_early(run);
+        let is_complete = early_end.is_none();
+        let mut stats = workload::stats_without(workload, history, &left_out);
+        let mut availability =
+            workload::availability_without(history, test.availability.filter(|_| is_complete), &left_out);
+        if !is_complete {
+            (stats.total.valid, availability.valid) = (Valid::Unknown, Valid::Unknown);
+        }
         let rules = protocol::Rules::of(test, workload, run);
         let mut nodes = Nodes::of(run, &rules);
         let exceptions = Exceptions::of(history);
         let (rejected, malformed): (Vec<_>, Vec<_>) =
             exceptions.findings(run).into_iter().partition(|_| rules.forbid_malformed_replies());
         nodes.valid = Valid::worst([nodes.valid, Valid::from(rejected.is_empty())]);
-        let mut checked = workload.check(history);
+        let mut checked = match early_end {
+            Some(reason) => Checked { unjudged: vec![reason], ..Checked::unknown() },
+            None => workload.check(history),
+        };
         let wanted = workload.watches();
-        if wanted != Watched::default() {
+        if is_complete && wanted != Watched::default() {
             let nodes = &test.options.nodes;
             let seen = workload.watch(&mut |watcher| watched::tell(run, nodes, wanted, watcher));
             checked = Checked::all(vec![("clients", checked), ("monitor", seen)]);
@@ -202,7 +211,8 @@ impl Results {
         violations.extend_from_slice(availability.violations());
         let incidental = if violations.is_empty() { Vec::new() } else { rarely_tried(history, &stats) };
         let is_incidental = |f: &str| incidental.iter().any(|name| name == f);
-        let is_relevant = |finding: &&Finding| !finding.which.as_deref().is_some_and(is_incidental);
+        let is_relevant =
+            |finding: &&Finding| is_complete && !finding.which.as_deref().is_some_and(is_incidental);
         violations.extend(stats.violations().iter().filter(is_relevant).cloned());
         let offences = offence_findings(&oddities)
             .chain(nodes.refusals())

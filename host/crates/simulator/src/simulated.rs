@@ -7,13 +7,14 @@ use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, Tra
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
     DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, Timeouts,
-    new_node, take_swap_event,
+    crash_count, degradation, first_crash, new_node, take_swap_event,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
 use smol_str::SmolStr;
 
 use super::cluster::{Cluster, Death, Delivery, Output, SwapIncident, Written};
+use super::compat::Unrecovered;
 use super::disks::SimulatedDisk;
 use super::inspection::assertions::Said;
 use super::log::{Line, Log};
@@ -26,6 +27,9 @@ const EPOCH_NS: u64 = 946_684_800 * 1_000_000_000;
 
 /// Bytes of log kept of each node, as they are written to its file; what a node logs after that is lost.
 const MAX_LOG: usize = 64 << 20;
+
+/// A run ends when a degraded node has crashed this many more times. Each crash costs a replay, and the first has decided the verdict.
+const MAX_FURTHER_CRASHES: usize = 5;
 
 /// What a node has logged, in all its lives.
 #[derive(Default)]
@@ -148,6 +152,8 @@ struct Slot {
     is_upgraded: bool,
     /// The outcome of a swap that has not been told.
     swap: Option<Result<String, String>>,
+    /// How often its version had crashed when it last became degraded.
+    crashes_at_degradation: usize,
 }
 
 impl Slot {
@@ -255,14 +261,31 @@ impl<'p> SimulatedCluster<'p> {
                 // The simulator asks for no checks.
                 SwapEvent::Checked { .. } => {}
                 SwapEvent::Degraded { trap, cause } => {
+                    slot.crashes_at_degradation = crash_count(running);
                     self.swap_incidents.push((node, SwapIncident::Degraded(death(trap), cause)));
                     self.busy.push(node);
                 }
             }
         }
+        let keeps_crashing = degradation(running).is_some()
+            && crash_count(running) >= slot.crashes_at_degradation + MAX_FURTHER_CRASHES;
         let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
         slot.note_shortage(shortage);
         if slot.death.is_some() || slot.swap.is_some() || !is_quiet {
+            self.busy.push(node);
+        }
+        if keeps_crashing {
+            self.report_crash(node, Unrecovered::KeepsCrashing);
+        }
+    }
+
+    /// Reports the first crash of a node's running version, if it has crashed. Runs of the earlier swap models have no such reports.
+    fn report_crash(&mut self, node: usize, state: Unrecovered) {
+        if self.swap_model == SwapModel::Forecasting
+            && let Some((trap, cause)) = self.nodes[node].node.as_ref().and_then(first_crash)
+        {
+            self.swap_incidents
+                .push((node, SwapIncident::Degraded(state.attach_to(death(trap.clone())), cause)));
             self.busy.push(node);
         }
     }
@@ -316,6 +339,10 @@ impl Cluster for SimulatedCluster<'_> {
     }
 
     fn kill(&mut self, node: usize) {
+        // A degraded node has reported its crash already.
+        if self.nodes[node].node.as_ref().and_then(degradation).is_none() {
+            self.report_crash(node, Unrecovered::Stopped);
+        }
         let slot = &mut self.nodes[node];
         if let Some(mut running) = slot.node.take() {
             slot.keep(running.environment());

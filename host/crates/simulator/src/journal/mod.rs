@@ -49,6 +49,8 @@ pub struct Journal {
     pub(super) crash_causes: Vec<Option<TrapCause>>,
     /// The node, the time and the warning of each swap whose state was not verified. Only swap model 2 has these.
     pub(super) swap_warnings: Vec<(String, u64, String)>,
+    /// The degraded node whose repeated crashes ended the run early.
+    pub(super) crash_loop: Option<String>,
     /// What the nodes do not promise, if they are servers.
     pub(super) server: Option<crate::server_profile::ServerProfile>,
     /// Whether the run ended while wrong final reads were still to be repeated.

@@ -26,6 +26,16 @@ pub(super) fn none_succeeded(test: &Test, run: &Run) -> Option<Finding> {
     ))
 }
 
+/// Why the history is not checked, if a degraded node's crashes ended the run. Operations and replication were still in progress, so a
+/// checker would report false anomalies.
+pub(super) fn ended_early(run: &Run) -> Option<Finding> {
+    let node = run.journal.crash_loop.as_ref()?;
+    let time = seconds(run.ended_ns.saturating_sub(run.load_began_ns));
+    let text =
+        format!("the run ended at {time} because {node} kept crashing, so its history was not checked");
+    Some(Finding::overall(Anomaly::NothingJudged, text))
+}
+
 /// A warning about the first swap whose state was not verified.
 pub(super) fn unverified(run: &Run) -> Option<Finding> {
     let ((node, time_ns, warning), others) = run.journal.swap_warnings.split_first()?;

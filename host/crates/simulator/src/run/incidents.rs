@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::cluster::Death;
+use super::world::World;
+use crate::cluster::{Death, SwapIncident};
+use crate::compat::Unrecovered;
 use crate::disks::Loss;
 use crate::inspection::assertions::Assertions;
 use crate::nemesis::{FaultAction, FaultEpisode, Span, Spans};
@@ -27,6 +29,35 @@ pub(super) struct Incidents {
 impl Incidents {
     pub fn crashed(&mut self, node: &str, time_ns: u64, death: Death) {
         self.crashes.push(Crash { node: node.to_owned(), time_ns, death });
+    }
+
+    /// Records the problems of swaps. A crash of a new version is a violation, whatever became of its node.
+    pub fn note_swap_incidents(
+        &mut self,
+        incidents: Vec<(usize, SwapIncident)>,
+        names: &[String],
+        world: &mut World,
+    ) {
+        for (node, incident) in incidents {
+            let (mut death, cause, sequel) = match incident {
+                SwapIncident::Unverified(text) => {
+                    world.journal.swap_warnings.push((names[node].clone(), world.now_ns, text));
+                    continue;
+                }
+                SwapIncident::RolledBack(death, cause) => (death, cause, "rolled back to the old one"),
+                SwapIncident::Degraded(mut death, cause) => match Unrecovered::take_from(&mut death) {
+                    Unrecovered::Degraded => (death, cause, "kept serving, degraded"),
+                    Unrecovered::Stopped => (death, cause, "was stopped while it waited to roll back"),
+                    Unrecovered::KeepsCrashing => {
+                        world.journal.crash_loop.get_or_insert_with(|| names[node].clone());
+                        continue;
+                    }
+                },
+            };
+            death.reason += &format!(" (in the new version; the node {sequel})");
+            world.journal.crash_causes.push(cause);
+            self.crashed(&names[node], world.now_ns, death);
+        }
     }
 
     /// A fault as people read of it, with what it cost.

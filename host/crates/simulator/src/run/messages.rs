@@ -9,7 +9,7 @@ use super::nodes::{Life, Node, Nodes};
 use super::world::World;
 use super::{Incidents, Loop};
 use crate::clients::Clients;
-use crate::cluster::{Delivery, Output, SwapIncident};
+use crate::cluster::{Delivery, Output};
 use crate::decisions::planner::Observation;
 use crate::inspection::assertions::Outcome;
 use crate::inspection::turns::Cause;
@@ -62,19 +62,7 @@ impl Loop<'_> {
             let state = || cluster.inspect(node, world.now_ns);
             incidents.assertions.note(assertion, &names[node], world.now_ns, cause, state);
         }
-        for (node, incident) in cluster.take_swap_incidents() {
-            let (mut death, cause, sequel) = match incident {
-                SwapIncident::Unverified(text) => {
-                    world.journal.swap_warnings.push((names[node].clone(), world.now_ns, text));
-                    continue;
-                }
-                SwapIncident::RolledBack(death, cause) => (death, cause, "rolled back to the old one"),
-                SwapIncident::Degraded(death, cause) => (death, cause, "kept serving, degraded"),
-            };
-            death.reason += &format!(" (in the new version; the node {sequel})");
-            world.journal.crash_causes.push(cause);
-            incidents.crashed(&names[node], world.now_ns, death);
-        }
+        incidents.note_swap_incidents(cluster.take_swap_incidents(), names, world);
         for (node, call) in syncs {
             self.plan_sync(node, call, cause);
         }

@@ -217,7 +217,7 @@ impl<'t> Loop<'t> {
             self.world.on_throttle(|throttle| throttle.begin_phase(Some(LOAD_ALLOWANCE)));
             self.load();
             let lasting = self.incidents.faults.lasting();
-            if self.operations.workload.has_final_phase() {
+            if self.operations.workload.has_final_phase() && self.world.journal.crash_loop.is_none() {
                 // Final operations are not repeated, so a delay could make them wrong.
                 self.world.on_throttle(|throttle| throttle.begin_phase(None));
                 self.finish();
@@ -229,8 +229,10 @@ impl<'t> Loop<'t> {
         self.world.journal.server =
             self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
         self.sample_states();
-        (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
-        self.name_mute_nodes();
+        if self.world.journal.crash_loop.is_none() {
+            (0..self.nodes.len()).for_each(|node| self.name_if_unready(node));
+            self.name_mute_nodes();
+        }
         let limitation = self.on_machines(|machines| machines.limitation()).flatten();
         self.world.journal.limitation =
             limitation.map(|(node, clause)| (self.nodes.names[node].clone(), clause));
@@ -242,9 +244,11 @@ impl<'t> Loop<'t> {
         // A run that was cut short after its start may have had no time to serve a request.
         let is_explained = self.world.has_clients && (start != Start::Complete || !self.is_ended());
         let ports = is_explained.then(|| self.on_machines(|machines| machines.ports())).flatten();
-        let Loop { test, mut world, nodes, operations, incidents, inside, .. } = self;
+        let Loop { test, mut world, nodes, operations, mut incidents, inside, .. } = self;
         let has_written =
             (0..nodes.len()).any(|node| nodes.cluster.disk(node).is_some_and(|disk| disk.is_used()));
+        let logs = nodes.cluster.stop().into_iter().map(|log| log.since(world.load_began_ns)).collect();
+        incidents.note_swap_incidents(nodes.cluster.take_swap_incidents(), nodes.names, &mut world);
         let events = world.planned();
         let (mut decided, idle) = world.decisions.into_noted();
         notes::add_decisions(test, &decided, world.load_began_ns, &mut world.journal);
@@ -272,7 +276,7 @@ impl<'t> Loop<'t> {
             decided,
             idle,
             aborted: incidents.aborted,
-            logs: nodes.cluster.stop().into_iter().map(|log| log.since(world.load_began_ns)).collect(),
+            logs,
             load_began_ns: world.load_began_ns,
             load_ended_ns: test.time_limit_ns,
             ended_ns: world.now_ns,
@@ -456,6 +460,7 @@ impl<'t> Loop<'t> {
         events >= self.test.max_events
             || self.test.variation.budget.is_some_and(|budget| budget.is_spent(events, messages))
             || self.test.ends_at_crash && !self.incidents.crashes.is_empty()
+            || self.world.journal.crash_loop.is_some()
             || self.test.given_up.load(Relaxed)
             || self.is_abandoned
             || matches!(self.incidents.aborted, Some(Aborted { failure: Failure::Unsupported { .. }, .. }))

@@ -6,10 +6,12 @@
 //! |---|---|
 //! | `A` | correct |
 //! | `B` | panics after a random number of events, in the middle of an event that changes its state |
-//! | `C` | like `B`, but `save` returns the state that it loaded |
+//! | `C` | like `B`, but saves and gossips the state that it loaded, so that the host cannot see a difference |
 //! | `D` | panics on the reply of a key-value service, while it is busy |
 //! | `E` | panics in `save` |
 //! | `F` | loops in `save` |
+//! | `G` | after a `broadcast`, has state that the other versions drop, and panics on each `read` |
+//! | `H` | panics on a message to itself after each `generate`, while a task delays its rollback |
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,6 +30,8 @@ struct Data {
     values: BTreeSet<u64>,
     generated: u64,
     ballast: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    arrivals: Vec<u64>,
 }
 
 #[derive(Default, Deserialize)]
@@ -39,7 +43,8 @@ struct Unstable {
 }
 
 impl From<Data> for Unstable {
-    fn from(data: Data) -> Unstable {
+    fn from(mut data: Data) -> Unstable {
+        data.arrivals.retain(|_| version() == b'G');
         Unstable { stale: (version() == b'C').then(|| data.clone()), data, events_left: 0 }
     }
 }
@@ -48,7 +53,7 @@ impl Serialize for Unstable {
     fn serialize<S: Serializer>(&self, serializer: S) -> std::result::Result<S::Ok, S::Error> {
         assert!(version() != b'E', "save is broken");
         while version() == b'F' {}
-        self.stale.as_ref().unwrap_or(&self.data).serialize(serializer)
+        self.published().serialize(serializer)
     }
 }
 
@@ -82,6 +87,10 @@ enum Response {
 }
 
 impl Unstable {
+    fn published(&self) -> &Data {
+        self.stale.as_ref().unwrap_or(&self.data)
+    }
+
     fn count_event(&mut self) {
         if matches!(version(), b'B' | b'C') {
             self.events_left = self.events_left.checked_sub(1).expect("this version is broken");
@@ -103,7 +112,7 @@ impl Handler for Unstable {
         node.spawn_resident(async move {
             loop {
                 gossip.sleep(Duration::from_secs(1)).await;
-                let values = gossip.state().data.values.clone();
+                let values = gossip.state().published().values.clone();
                 for peer in gossip.peers().filter(|_| !values.is_empty()) {
                     gossip.send(peer, &Request::Gossip { values: values.clone() });
                 }
@@ -116,6 +125,22 @@ impl Handler for Unstable {
         if version() == b'D' && matches!(request, Request::Generate) {
             node.lin_kv().write("key", 1).await?;
             panic!("this version cannot handle a reply");
+        }
+        match (version(), &request) {
+            (b'G', Request::Broadcast { message }) => node.state().data.arrivals.push(*message),
+            (b'G', Request::Read) => {
+                assert!(node.state().data.arrivals.is_empty(), "this version cannot read")
+            }
+            (b'H', Request::Generate) => {
+                node.send(node.id(), &Request::Topology {});
+                let later = node.clone();
+                node.spawn(async move {
+                    later.sleep(Duration::from_secs(60)).await;
+                    later.state().data.generated += 1;
+                });
+            }
+            (b'H', Request::Topology {}) => panic!("this version cannot handle its own message"),
+            _ => {}
         }
         let mut state = node.state();
         let data = &mut state.data;
