@@ -14,6 +14,7 @@ mod large_messages;
 mod lifecycle;
 mod nats_access;
 mod plugins;
+mod rollback;
 mod sandbox;
 mod services;
 mod startup;

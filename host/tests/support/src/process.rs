@@ -80,6 +80,11 @@ impl Process {
         self.hear_of("a line of output")
     }
 
+    /// The lines of output that have arrived. It does not wait for more.
+    pub fn available_lines(&mut self) -> Vec<String> {
+        self.stdout.try_iter().collect()
+    }
+
     /// The next line of output must be this.
     #[track_caller]
     pub fn expect(&mut self, line: &str) {
