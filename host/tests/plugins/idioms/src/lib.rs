@@ -128,6 +128,8 @@ impl Handler for State {
     fn start(node: &Node<Self>) {
         match setting(node, "start").as_str() {
             "no-flush" => return,
+            // A version that sends something else cannot replay the recording of another.
+            "announces" => node.send("observer", &json!({"type": "started", "is_bad": is_version(b"BD")})),
             "clears-count" => node.state().count = 0,
             start @ ("busy" | "busy-and-clears-count") => {
                 node.state().count *= u64::from(start == "busy");
@@ -135,7 +137,7 @@ impl Handler for State {
                 node.spawn_resident(async move { outer.spawn(inner.sleep(Duration::from_millis(50))) });
             }
             "resets-key" => {
-                let write = node.lin_kv().write("key", 0);
+                let write = node.lin_kv().write("key", u8::from(is_version(b"C")));
                 node.spawn_resident(async move { drop(write.await) });
             }
             _ => {}

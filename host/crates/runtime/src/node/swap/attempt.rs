@@ -6,6 +6,7 @@ use glomers_protocol::ErrorCode;
 
 use super::super::environment::Environment;
 use super::super::{Node, Phase};
+use super::crashed::Risk;
 use super::drain::Occasion;
 use super::handover::{Direction, Harm, Installation, Refusal};
 use super::obstacle::{LostWork, Obstacle, summarize};
@@ -15,7 +16,7 @@ use super::{Request, refuse_swap};
 use crate::guest::{Plugin, Trap};
 
 /// What a node is trying to run.
-pub(super) enum Goal {
+enum Goal {
     /// The requested version.
     Swap,
     /// The previous version, after a crash.
@@ -25,7 +26,7 @@ pub(super) enum Goal {
 }
 
 impl<E: Environment> Node<E> {
-    pub(super) fn goal(&self) -> Option<Goal> {
+    fn goal(&self) -> Option<Goal> {
         let pending = self.versions.pending.as_ref()?;
         match &pending.rollback {
             Some(rollback) if rollback.degradation.is_none() => Some(Goal::Rollback),
@@ -35,8 +36,14 @@ impl<E: Environment> Node<E> {
         }
     }
 
+    pub(super) fn next_attempt_ns(&self) -> Option<u64> {
+        let attempt_ns = self.goal().and(self.versions.pending.as_ref()).map(|it| it.drain.next_alarm_ns());
+        attempt_ns.into_iter().chain(self.versions.rollback().and_then(|it| it.abandon_at_ns)).min()
+    }
+
     /// Makes one attempt, if one is due. Returns whether another may follow at once.
     pub(super) fn attempt(&mut self, now_ns: u64) -> Result<bool, Trap> {
+        self.abandon_blocked_handlers(now_ns)?;
         let (Some(goal), Some(pending)) = (self.goal(), &mut self.versions.pending) else {
             return self.end_hold(now_ns).map(|()| false);
         };
@@ -151,11 +158,21 @@ impl<E: Environment> Node<E> {
         if self.swap_by_replay(now_ns, &request)? {
             return Ok(None);
         }
-        let mut outcome = self.readiness_or_obstacle(&request.plugin, occasion)?;
         let is_last = occasion == Occasion::Deadline;
-        if (is_last || outcome.is_ok()) && self.has_half_update()? {
-            outcome = Err(Obstacle::HalfUpdate);
-        }
+        let outcome = match self.readiness_or_obstacle(&request.plugin, occasion)? {
+            // Force still lets the other work end.
+            outcome
+                if self.crash_risk() == Risk::HalfUpdate
+                    && (outcome.is_ok() || !request.options.is_forced) =>
+            {
+                Err(Obstacle::HalfUpdate)
+            }
+            _ if is_last && self.has_half_update()? => Err(Obstacle::HalfUpdate),
+            Ok(_) if !is_last && !self.blocked_requests()?.is_empty() => {
+                Err(Obstacle::Handlers("a handler".to_owned()))
+            }
+            outcome => outcome,
+        };
         let installed = match outcome {
             Ok(readiness) => self.install_request(&request, readiness, None, Vec::new())?,
             Err(obstacle) if is_last || matches!(obstacle, Obstacle::HalfUpdate) => {
@@ -230,7 +247,7 @@ impl<E: Environment> Node<E> {
         mut requests: Vec<u64>,
     ) -> Result<Result<Installation, Refusal>, Trap> {
         let cause = cause
-            .or_else(|| (!self.crashed_tasks().is_empty()).then(|| "had a task that crashed".to_owned()));
+            .or_else(|| (!self.crashed_tasks().is_empty()).then(|| "has a task that crashed".to_owned()));
         let work = if cause.is_some() { self.work()? } else { Vec::new() };
         let before = self.core().outbox.mark();
         let installed = self.upgrade(request, readiness);
@@ -243,10 +260,9 @@ impl<E: Environment> Node<E> {
             }
             let names = summarize(work.iter().filter(|work| !work.is_from_start).map(|work| &*work.name));
             let how = if request.options.is_forced { "it was forced, and" } else { "it" };
-            let text = format!(
-                "{how} abandoned {}, when the old plugin {cause}",
-                names.as_deref().unwrap_or("unfinished work")
-            );
+            let names = names.filter(|names| !cause.contains(names));
+            let text =
+                format!("{how} abandoned {}: the old plugin {cause}", names.as_deref().unwrap_or("work"));
             installation.warning =
                 Some(installation.warning.into_iter().fold(text, |text, more| format!("{text}; {more}")));
             installation

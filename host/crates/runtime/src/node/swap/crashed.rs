@@ -144,18 +144,22 @@ impl<E: Environment> Node<E> {
         Some(CrashedTask { event, timers, request, is_of_client, risk, has_changed_state })
     }
 
-    /// Whether dropping the crashed tasks, and the handlers that still wait, could expose half of an update.
-    pub(super) fn has_half_update(&mut self) -> Result<bool, Trap> {
-        if self.versions.rollback().is_none() || self.crash_risk() == Risk::HalfUpdate {
-            return Ok(self.versions.rollback().is_some());
-        }
-        let mut requests: BTreeSet<_> = self.work()?.iter().filter_map(|work| work.request).collect();
+    /// After a crash, the requests whose handlers have neither replied nor crashed, as far as the host can tell.
+    pub(super) fn blocked_requests(&mut self) -> Result<BTreeSet<u64>, Trap> {
+        let work = if self.versions.rollback().is_some() { self.work()? } else { Vec::new() };
+        let mut requests: BTreeSet<_> = work.iter().filter_map(|work| work.request).collect();
         requests.retain(|it| {
             self.core().is_unanswered(*it)
                 && self.crashed_tasks().iter().all(|task| task.request != Some(*it))
         });
-        if requests.is_empty() {
-            return Ok(false);
+        Ok(requests)
+    }
+
+    /// Whether dropping the crashed tasks, and the handlers that still wait, could expose half of an update.
+    pub(super) fn has_half_update(&mut self) -> Result<bool, Trap> {
+        let requests = self.blocked_requests()?;
+        if requests.is_empty() || self.crash_risk() == Risk::HalfUpdate {
+            return Ok(self.crash_risk() == Risk::HalfUpdate);
         }
         let imports = self.guest.host().tape.as_ref().map_or(&[][..], |tape| &tape.imports);
         let Some(causes) = Self::causes(&self.versions, imports) else { return Ok(true) };

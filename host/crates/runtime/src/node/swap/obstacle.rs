@@ -68,7 +68,10 @@ impl fmt::Display for Obstacle {
             Obstacle::Handlers(names) => return write!(f, "has not finished {names}"),
             Obstacle::Busy => return write!(f, "was still busy after {} s", PATIENCE_NS / 1_000_000_000),
             Obstacle::HalfUpdate => {
-                return write!(f, "crashed in the middle of an update, so its state may show only half of it");
+                return write!(
+                    f,
+                    "crashed in the middle of an update, so its state may show only half of it"
+                );
             }
             Obstacle::Lost(work, names) => (work, names.as_deref().unwrap_or("a timer or a call")),
         };

@@ -25,7 +25,7 @@ use crate::guest::{Level, Plugin, Saved, Trap};
 /// A rollback replays the recording in the previous version only if that takes less than this.
 const MAX_REPLAY_NS: u64 = 1_000_000_000;
 
-/// How long a rollback waits for other work after a task has crashed. That work may be waiting for the task.
+/// How long the node waits for other work after a task has crashed. That work may be waiting for the task.
 const CRASHED_PATIENCE_NS: u64 = 1_200_000_000;
 
 const UNFINISHED: &str =
@@ -59,6 +59,9 @@ impl<E: Environment> Node<E> {
         rollback.needs_replay = false;
         rollback.background_crashes += usize::from(is_in_background);
         rollback.deferred.extend((task.is_none() && event.is_input()).then_some(event));
+        if task.is_some() {
+            rollback.abandon_at_ns.get_or_insert(now_ns + CRASHED_PATIENCE_NS);
+        }
         rollback.tasks.extend(task);
         if rollback.degradation.is_some() {
             return self.limit_damage();
@@ -153,9 +156,6 @@ impl<E: Environment> Node<E> {
             }
         };
         let has_tasks = !self.crashed_tasks().is_empty();
-        if occasion == Occasion::Deadline && has_tasks {
-            self.abandon_blocked_handlers()?;
-        }
         let readiness = match self.readiness_or_obstacle(&previous, occasion)? {
             Ok(_) if has_tasks && self.has_half_update()? => {
                 return self.degrade(now_ns, &format!("it {}", Obstacle::HalfUpdate), false);
@@ -174,10 +174,18 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// Fails the requests whose handlers have not ended since a task crashed. In Go, the crashed task may be one of them.
-    fn abandon_blocked_handlers(&mut self) -> Result<(), Trap> {
-        for request in self.work()?.iter().filter_map(|work| work.request) {
-            self.core().abandon_request(request);
+    /// Fails the requests whose handlers have not ended since a task crashed. They may wait for it, or have crashed in its event.
+    pub(super) fn abandon_blocked_handlers(&mut self, now_ns: u64) -> Result<(), Trap> {
+        let Some(at_ns) = self.rollback().and_then(|it| it.abandon_at_ns.take_if(|at_ns| now_ns >= *at_ns))
+        else {
+            return Ok(());
+        };
+        for request in self.blocked_requests()? {
+            let due_ns = self.core().requests.get(request).map(|it| it.arrived_ns + CRASHED_PATIENCE_NS);
+            match due_ns.filter(|due_ns| *due_ns > at_ns).zip(self.rollback()) {
+                Some((due_ns, rollback)) => _ = rollback.abandon_at_ns.get_or_insert(due_ns),
+                None => self.core().abandon_request(request),
+            }
         }
         Ok(())
     }

@@ -44,6 +44,8 @@ pub(super) struct Rollback {
     pub deferred: Vec<Event<'static>>,
     /// The tasks that have crashed. They remain in the instance, but nothing wakes them.
     pub tasks: Vec<CrashedTask>,
+    /// When to fail the requests that may be waiting for them.
+    pub abandon_at_ns: Option<u64>,
     pub crashes: usize,
     /// The number of crashes outside the requests of clients.
     pub background_crashes: usize,
@@ -133,6 +135,7 @@ impl<E: Environment> Node<E> {
             cause,
             deferred: Vec::new(),
             tasks: Vec::new(),
+            abandon_at_ns: None,
             crashes: 0,
             background_crashes: 0,
             is_silent: false,

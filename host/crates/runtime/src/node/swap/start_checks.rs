@@ -113,16 +113,17 @@ impl<E: Environment> Node<E> {
         saved: &Saved,
         resaved: &Saved,
     ) -> Option<String> {
-        if is_permutation(&saved.bytes, &resaved.bytes) {
+        if is_permutation(&saved.bytes, &resaved.bytes)
+            || lost(resaved, saved).iter().all(|gain| gain.was_blank)
+        {
             return None;
         }
         // A new version may gain fields, so the old one is the better witness.
-        let witness = if self.versions.running.has_handover() {
-            self.versions.running.clone()
-        } else {
-            incoming.clone()
-        };
-        let with_init = self.restored_state(&witness, saved, true).filter(|it| it != saved)?;
+        let mut witnesses =
+            [self.versions.running.clone(), incoming.clone()].into_iter().filter(Plugin::has_handover);
+        let (with_init, witness) = witnesses
+            .find_map(|it| Some((self.restored_state(&it, saved, true)?, it)))
+            .filter(|(state, _)| state != saved)?;
         let without = self.restored_state(&witness, saved, false);
         // A state that has a clock differs in any case.
         let anyway = without.as_ref().map(|without| lost_paths(without, saved)).unwrap_or_default();

@@ -205,6 +205,7 @@ impl<E: Environment> Node<E> {
         });
         match started {
             Ok(Ok(())) => Ok(()),
+            Ok(Err(reason)) if matches!(step, Step::Prepare { with_init: true }) => Err(reason),
             Ok(Err(reason)) => Err(format!("the new plugin refused to take over: {reason}")),
             Err(trap) => Err(format!("the new plugin crashed while taking over: {trap}")),
         }

@@ -2,6 +2,9 @@
 //!
 //! A message is split into facts, so that the other copy may send them in any order, in other batches, and with more data.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, Hash};
 
@@ -151,16 +154,21 @@ fn split(text: &str, at: Fact, depth: usize, is_element: bool, facts: &mut Vec<(
     let mut scalars = Vec::new();
     match Json::parse(text, depth) {
         // In a set that is written as an object, the keys are the data.
-        Json::Empty if text == "{}" && at.value != 0 || depth == 0 => scalars.push(text),
+        Json::Empty if text == "{}" && depth != 1 => scalars.push(text),
         Json::Empty => {}
         Json::Scalar(scalar) => scalars.push(scalar),
         Json::Array(items) => {
-            // An array directly inside another is a tuple.
-            scalars
-                .extend(items.iter().copied().filter(|item| is_element && at.value == 0 && is_scalar(item)));
-            items
-                .iter()
-                .for_each(|item| split(item, Fact { field: hash(at.field), ..at }, depth + 1, true, facts));
+            let element = Fact { field: hash(at.field), ..at };
+            for item in items {
+                // An array directly inside another is a tuple.
+                if item.starts_with('[')
+                    && let Json::Array(tuple) = Json::parse(item, depth)
+                {
+                    let scalars: Vec<_> = tuple.into_iter().filter(is_scalar).collect();
+                    facts.push((Fact { value: hash((at.value, scalars)), ..element }, true));
+                }
+                split(item, element, depth + 1, true, facts);
+            }
         }
         Json::Object(fields) => {
             for (key, value) in fields {

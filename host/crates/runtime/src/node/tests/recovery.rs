@@ -64,13 +64,22 @@ fn a_handler_without_effects_that_crashes_after_waiting_is_repeated_by_the_old_v
 }
 
 #[test]
-fn a_handler_that_has_written_is_abandoned_only_with_the_override() {
+fn a_handler_that_has_written_is_finished_by_a_version_that_replays_alike() {
     let mut cluster = counting(&[("crash", "transfer")]);
     cluster.expect_swap('B');
-    assert!(cluster.ask(json!({"type": "transfer", "through": "write_and_sync"})).is_null());
+    assert_eq!(cluster.ask(json!({"type": "transfer", "through": "write_and_sync"}))["code"], 13);
+    cluster.expect_version('A', false);
+    assert_eq!(cluster.read(), [1, 1]);
+}
+
+#[test]
+fn a_handler_that_has_written_is_abandoned_only_with_the_override() {
+    let mut cluster = counting(&[("crash", "transfer"), ("start", "announces")]);
+    cluster.expect_swap('B');
+    assert_eq!(cluster.ask(json!({"type": "transfer", "through": "write_and_sync"}))["code"], 13);
     cluster.expect_version('B', true);
     assert_eq!(cluster.ask(json!({"type": "add"}))["type"], "ok");
-    cluster.expect_refusal('C', "is still waiting for a disk sync");
+    cluster.expect_refusal('C', "may show only half of it");
     cluster.expect_forced('C');
     assert_eq!(cluster.read(), [2, 0]);
     assert_eq!(cluster.deposits.values().sum::<u64>(), 2);
@@ -96,12 +105,14 @@ fn a_node_that_cannot_roll_back_keeps_serving_and_takes_a_corrected_file() {
 
 #[test]
 fn a_crash_on_the_reply_to_background_work_never_repeats_that_work() {
-    let mut cluster = counting(&[("crash", "flushed")]);
-    cluster.expect_swap('B');
-    cluster.ask(json!({"type": "add"}));
-    cluster.run_until(10_000);
-    assert_eq!((cluster.read(), cluster.deposits.values().sum::<u64>()), ([2, 0], 2));
-    cluster.expect_version('B', true);
+    for (start, letter, is_degraded) in [("announces", 'B', true), ("", 'A', false)] {
+        let mut cluster = counting(&[("crash", "flushed"), ("start", start)]);
+        cluster.expect_swap('B');
+        cluster.ask(json!({"type": "add"}));
+        cluster.run_until(10_000);
+        assert_eq!((cluster.read(), cluster.deposits.values().sum::<u64>()), ([2, 0], 2));
+        cluster.expect_version(letter, is_degraded);
+    }
 }
 
 #[test]
@@ -127,9 +138,10 @@ fn a_value_that_each_start_erases_refuses_the_swap() {
 }
 
 #[test]
-fn a_write_that_each_start_repeats_refuses_the_swap() {
+fn a_write_of_each_start_is_skipped_and_a_changed_one_refuses_the_swap() {
     let mut cluster = counting(&[("start", "resets-key")]);
-    cluster.expect_refusal('B', "repeats a write of its `init`");
+    cluster.expect_swap('B');
+    cluster.expect_refusal('C', "repeats a write of its `init`");
     assert_eq!(cluster.outputs, ["write"]);
 }
 
@@ -138,9 +150,10 @@ fn a_loop_that_no_version_starts_again_refuses_the_swap() {
     let mut cluster = counting(&[("start", "no-flush")]);
     cluster.expect_swap('B');
     cluster.ask(json!({"type": "heartbeat"}));
-    let began_ms = cluster.now_ms;
+    let times_ms = [1, 600, 2000, 3900].map(|after_ms| cluster.now_ms + after_ms);
+    let reads = times_ms.map(|at_ms| cluster.request_at(at_ms, 0, json!({"type": "read"})));
     cluster.expect_refusal('A', "would not come back: the task from host/tests/plugins/idioms");
-    assert!(cluster.now_ms - began_ms < 500, "clients wait only until the timer has fired");
+    assert_eq!(reads.map(|read| cluster.replies[&read].0), times_ms, "clients do not wait for a loop");
     let heartbeats = cluster.outputs.len();
     cluster.run_until(cluster.now_ms + 1000);
     assert_eq!(cluster.outputs.len(), heartbeats + 10);
@@ -153,7 +166,8 @@ fn a_swap_that_was_refused_during_an_outage_completes_after_it() {
     cluster.outage_ms = 200..6000;
     cluster.ask(json!({"type": "add"}));
     let held = cluster.request_at(cluster.now_ms + 1, 0, json!({"type": "add"}));
-    cluster.expect_refusal('B', "is still waiting for a reply from bank");
+    cluster.expect_refusal('B', r#"`idioms::flush`, which has yet to send {"type":"deposit","amount":1"#);
+    assert!(cluster.replies[&held].0 < 1500, "a client waits only until the bank counts as unreachable");
     assert_eq!(cluster.replies[&held].1["type"], "ok");
     cluster.run_until(7000);
     cluster.expect_version('B', false);
@@ -174,15 +188,18 @@ fn a_check_and_a_single_attempt_leave_the_old_version_running() {
 }
 
 #[test]
-fn an_override_accepts_only_the_harm_that_was_named() {
-    let mut cluster = counting(&[("start", "clears-count")]);
-    cluster.outage_ms = 0..u64::MAX;
-    cluster.ask(json!({"type": "add"}));
-    cluster.expect_refusal('B', "is still waiting for a reply");
-    assert!(
-        matches!(cluster.swap('B', FORCED), SwapEvent::Refused(reason) if reason.contains("erases state"))
-    );
-    cluster.expect_forced('B');
+fn an_override_accepts_only_the_loss_that_was_named_and_one_refusal_names_all() {
+    for first in [FORCED, SwapOptions::default()] {
+        let mut cluster = counting(&[("start", "clears-count")]);
+        cluster.outage_ms = 0..u64::MAX;
+        cluster.ask(json!({"type": "add"}));
+        let SwapEvent::Refused(reason) = cluster.swap('B', first) else { panic!("it swapped") };
+        assert!(
+            reason.contains("erases state") && (first.is_forced || reason.contains("to bank")),
+            "{reason}"
+        );
+        cluster.expect_forced('B');
+    }
 }
 
 #[test]

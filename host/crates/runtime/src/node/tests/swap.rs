@@ -50,15 +50,15 @@ fn requests_calls_and_timers_go_over_to_the_successor() {
     node.expect_sent("n2", r#"{"msg_id":1}"#);
     node.expect_told(r#"{"call":1}"#);
     node.expect_told(r#"{"timer":1}"#);
-    node.pass_ms(1000);
+    node.pass_ms(950);
     node.swap(puppet(), Otherwise::Refuse);
-    // The host first waits for the call, and then finds that the successor takes it over.
+    // The host waits until the call is a second old, and then finds that the successor takes it over.
     node.pass_in_silence_ms(50);
     node.expect_load("s");
     node.expect_swapped(50, 0, Handover::Migrated { version: 1, bytes: 1 });
     node.say(&answer(1, r#""type":"late""#));
     node.expect_told(&answered(1, r#"{"type":"late","in_reply_to":1}"#));
-    node.pass_in_silence_ms(2950);
+    node.pass_in_silence_ms(3000);
     node.expect_told(r#"{"fired":1}"#);
     node.script(r#"{"do":"reply","request":2,"body":"{\"type\":\"done\"}"}"#);
     node.expect_sent("c1", r#"{"type":"done","in_reply_to":7}"#);
@@ -102,10 +102,12 @@ fn a_guest_that_is_never_ready_is_not_swapped_and_serves_what_has_waited() {
     node.swap(puppet(), Otherwise::Refuse);
     node.pass_ms(1000);
     node.tell("c1", Some(8), r#"{"do":"reply","request":null,"body":"{\"type\":\"served\"}"}"#);
-    node.pass_in_silence_ms(3000);
+    node.pass_in_silence_ms(200);
     node.expect_sent("c1", r#"{"type":"served","in_reply_to":8}"#);
+    node.pass_in_silence_ms(2800);
     node.expect_not_swapped(
-        "the running plugin was still busy after 4 s. The node swaps when that has ended",
+        "the running plugin was still busy after 4 s; if that never ends, start that work in the start hook, which also runs \
+         after a swap. The node swaps when that has ended",
     );
     node.keep(r#""state":"idle""#);
     node.pass_ms(100);

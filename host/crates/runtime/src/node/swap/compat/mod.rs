@@ -102,7 +102,7 @@ impl<E: Environment> Node<E> {
     pub(in crate::node) fn swap_deadline_ns(&self) -> Option<u64> {
         let pending = self.versions.pending.as_ref()?;
         match self.versions.model {
-            SwapModel::Forecasting => self.goal().map(|_| pending.drain.next_alarm_ns()),
+            SwapModel::Forecasting => self.next_attempt_ns(),
             SwapModel::Draining => pending.old.as_ref()?.drain.next_alarm_ns(),
             _ => Some(pending.began_ns.saturating_add(undrained::PATIENCE_NS)),
         }
