@@ -66,7 +66,8 @@ impl<E: Environment> Node<E> {
     fn wait_for(&mut self, obstacle: &Obstacle, now_ns: u64, occasion: Occasion) -> Result<bool, Trap> {
         let Some(pending) = &mut self.versions.pending else { return Ok(false) };
         let (core, drain) = (&mut self.guest.host().core, &mut pending.drain);
-        if matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _)) && drain.give_up_at(now_ns) {
+        if matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _)) && drain.has_deadline() {
+            drain.give_up_at(now_ns);
             return Ok(true);
         }
         let (is_calls, has_unreachable) =

@@ -83,10 +83,13 @@ impl Drain {
         self.hold.is_some()
     }
 
-    /// Brings the deadline forward, unless it has passed. Returns whether it has not.
-    pub fn give_up_at(&mut self, at_ns: u64) -> bool {
-        self.deadline_ns = self.deadline_ns.map(|deadline_ns| deadline_ns.min(at_ns));
+    pub fn has_deadline(&self) -> bool {
         self.deadline_ns.is_some()
+    }
+
+    /// Brings the deadline forward, unless it has passed.
+    pub fn give_up_at(&mut self, at_ns: u64) {
+        self.deadline_ns = self.deadline_ns.map(|deadline_ns| deadline_ns.min(at_ns));
     }
 
     pub fn next_alarm_ns(&self) -> u64 {

@@ -28,8 +28,15 @@ const MAX_BYTES: usize = 2 << 20;
 /// An ID that no timer has, and that every language can hold.
 const UNKNOWN_TIMER: u64 = 1 << 52;
 
-/// The paths at which a state has changed, each with whether its value was erased.
-pub(super) type Changes = BTreeMap<String, bool>;
+/// How a state has changed, by path.
+pub(super) type Changes = BTreeMap<String, Change>;
+
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(super) struct Change {
+    pub is_erasure: bool,
+    /// It has the old and the new value.
+    pub description: String,
+}
 
 /// The number of tasks with each name.
 pub(super) type Counts = BTreeMap<String, usize>;
@@ -160,7 +167,9 @@ pub(super) fn changes(before: &Saved, after: &Saved) -> Changes {
         return (!is_permutation(before, after)).then(Default::default).into_iter().collect();
     };
     for loss in lost {
-        *changes.entry(container(&loss.path).to_owned()).or_default() |= loss.is_erasure && !loss.clears_mark;
+        let change = changes.entry(container(&loss.path).to_owned()).or_default();
+        change.is_erasure |= loss.is_erasure && !loss.clears_mark;
+        change.description = loss.to_string();
     }
     for gain in gained {
         let path = container(&gain.path);

@@ -258,7 +258,9 @@ impl Running<'_> {
             }
             let changes = reloaded.changes_now(instance, self.saved).unwrap_or_default();
             let is_erased = |path: &String| {
-                may_erase && changes.get(path) == Some(&true) && !own.changes.contains_key(path)
+                may_erase
+                    && changes.get(path).is_some_and(|it| it.is_erasure)
+                    && !own.changes.contains_key(path)
             };
             erased.get_or_insert_with(|| changes.clone()).retain(|path, _| is_erased(path));
             reloaded.changes.extend(changes);

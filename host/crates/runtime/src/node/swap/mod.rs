@@ -96,6 +96,18 @@ pub(super) struct Pending {
     old: Option<OldWait>,
 }
 
+impl Pending {
+    fn set_request(&mut self, now_ns: u64, request: Request) {
+        let is_repeated = self.request.replace(request).is_some() && self.drain.has_deadline();
+        self.finding = None;
+        // Otherwise frequent requests would postpone every outcome.
+        if !is_repeated && self.rollback.as_ref().is_none_or(|rollback| rollback.degradation.is_some()) {
+            self.began_ns = now_ns;
+            self.restart(now_ns);
+        }
+    }
+}
+
 #[derive(Clone)]
 struct Request {
     plugin: Plugin,
@@ -202,9 +214,10 @@ pub fn swap_with<E: Environment>(
         node.versions.named_harms.take().filter(|(hash, _)| options.is_forced && *hash == plugin.digest);
     let accepted = named.map(|(_, harms)| harms).unwrap_or_default();
     let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
-    node.pending_since(now_ns).request =
-        Some(Request { plugin: plugin.clone(), otherwise, options, accepted, was_replayed: false });
-    node.begin_swap(now_ns);
+    node.begin_swap(
+        now_ns,
+        Request { plugin: plugin.clone(), otherwise, options, accepted, was_replayed: false },
+    );
     node.continue_swap(now_ns)
 }
 

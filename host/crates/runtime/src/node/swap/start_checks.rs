@@ -95,13 +95,16 @@ impl<E: Environment> Node<E> {
         let by_running = self.versions.pending.as_ref().map(|pending| &pending.changes);
         let is_harmless = |loss: &Loss| {
             let has_expired = timeless.as_ref().map(|paths| !paths.contains(&loss.path));
-            let is_due = by_running.is_some_and(|changes| changes.get(container(&loss.path)) == Some(&true));
+            let by_running = by_running.and_then(|changes| changes.get(container(&loss.path)));
+            let is_due = by_running.is_some_and(|it| it.is_erasure);
+            let is_early =
+                !loss.is_erasure && by_running.is_some_and(|it| it.description == loss.to_string());
             // The first tick of a loop has taken it from a queue, as the next tick of the running version would.
             let is_processed = is_due && (has_passed_on || has_expired.is_none());
             let has_advanced = incoming.has_handover()
                 && loss.is_replacement()
                 && (loss.was_blank || not_initial.contains(&loss.path));
-            has_expired == Some(true) || is_processed || has_advanced
+            has_expired == Some(true) || is_processed || is_early || has_advanced
         };
         found.into_iter().filter(is_harmless).map(|loss| loss.path).collect()
     }

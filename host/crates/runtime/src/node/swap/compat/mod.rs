@@ -18,9 +18,9 @@ use glomers_protocol::ErrorCode;
 pub(in crate::node) use self::backoffs::Backoffs;
 use self::drain::Drain;
 use self::unfinished::Findings;
-use super::Pending;
 use super::handover::{Direction, Harm, Installation, Refusal};
 use super::saving::Readiness;
+use super::{Pending, Request};
 use crate::guest::{Failure, Guest, Plugin, Saved, Trap};
 use crate::node::Node;
 use crate::node::calls::Identity;
@@ -83,11 +83,15 @@ impl Pending {
 }
 
 impl<E: Environment> Node<E> {
-    /// Starts to wait for the version that has just been requested.
-    pub(super) fn begin_swap(&mut self, now_ns: u64) {
+    /// Starts to wait for a requested version.
+    pub(super) fn begin_swap(&mut self, now_ns: u64, request: Request) {
         let model = self.versions.model;
         let pending = self.pending_since(now_ns);
-        if model.is_current() || !pending.is_holding() {
+        if model.is_current() {
+            return pending.set_request(now_ns, request);
+        }
+        pending.request = Some(request);
+        if !pending.is_holding() {
             pending.began_ns = now_ns;
             return pending.restart(now_ns);
         }
