@@ -94,7 +94,7 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
         say(&table.to_string())?;
         for report in &found {
             if let Some(swap) = last_swap(report).filter(|swap| swap.outcome != "swapped") {
-                let line = format!("{}: last swap {}: {}", report.status.node, swap.outcome, swap.text);
+                let line = format!("{}: last swap {swap}", report.status.node);
                 say(&line.replace(char::is_control, " "))?;
             }
         }

@@ -2,12 +2,14 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::thread;
 
+use glomers_test_support::nats_client::Client;
 use glomers_test_support::process::{Process, eventually, output};
 use glomers_test_support::servers::{PASSWORD, Servers};
 use glomers_test_support::{tools, unstable};
 use glomers_toolchains::Found;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::cluster::Hosts;
@@ -18,14 +20,14 @@ const NODES: [&str; 3] = ["n1", "n2", "n3"];
 struct Cluster {
     servers: Servers,
     directory: TempDir,
-    _nodes: Vec<Process>,
+    nodes: Vec<Process>,
 }
 
 impl Cluster {
     fn start(servers: Servers, wasm: &[u8], flags: &[&str]) -> Cluster {
-        let mut cluster = Cluster { servers, directory: tempfile::tempdir().unwrap(), _nodes: Vec::new() };
+        let mut cluster = Cluster { servers, directory: tempfile::tempdir().unwrap(), nodes: Vec::new() };
         cluster.distribute(wasm);
-        cluster._nodes =
+        cluster.nodes =
             NODES.iter().map(|node| cluster.servers.node(node, &cluster.file(node), flags)).collect();
         cluster
     }
@@ -46,6 +48,31 @@ impl Cluster {
         let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert_eq!(output.status.code(), Some(status), "{text}");
         text
+    }
+
+    /// Starts an upgrade that swaps n1, and then watches until there is a problem.
+    fn watch_after_n1(&self) -> Process {
+        let mut upgrade =
+            Process::start(&mut self.servers.host(&["cluster", "upgrade", "--watch-for", "1h"]));
+        assert!(upgrade.hear().contains(": swapped: "));
+        upgrade
+    }
+
+    fn send(&self, node: &str, kinds: &[&str]) {
+        for kind in kinds {
+            self.servers.call(node, &json!({"type": kind}).to_string());
+        }
+    }
+
+    /// Asserts that all nodes run this file, are healthy, and have kept one addition.
+    #[track_caller]
+    fn assert_recovered(&self, wasm: &[u8]) {
+        assert_eq!(self.runs(wasm), [true; 3]);
+        assert!(output(&mut self.servers.host(&["cluster", "status"])).status.success());
+        for node in NODES {
+            let (reply, _) = self.servers.call(node, r#"{"type":"read"}"#);
+            assert!(reply.contains(r#""count":1"#), "{node}: {reply}");
+        }
     }
 
     fn statuses(&self) -> Vec<Value> {
@@ -74,6 +101,21 @@ fn idioms_cluster(program: Found) -> Cluster {
         &idioms('A'),
         &["--set", "start=no-flush", "--set", "crash=add"],
     )
+}
+
+/// A cluster whose nodes have each counted one addition, and then swapped to this version.
+fn upgraded_cluster(program: Found, letter: char) -> Cluster {
+    let cluster = idioms_cluster(program);
+    NODES.iter().for_each(|node| cluster.send(node, &["add"]));
+    cluster.distribute(&idioms(letter));
+    cluster.upgrade("--watch-for 0s", 0);
+    cluster
+}
+
+#[track_caller]
+fn assert_fails(upgrade: Process, problem: &str) {
+    let ending = upgrade.wait();
+    assert!(ending.status.code() == Some(1) && ending.stderr.contains(problem), "{}", ending.stderr);
 }
 
 #[test]
@@ -113,20 +155,105 @@ fn a_crash_stops_the_upgrade_before_the_next_node() {
     let cluster = idioms_cluster(program);
     for (letter, outcome) in [('B', "n1: rolled-back"), ('D', "n1: the plugin is degraded")] {
         cluster.distribute(&idioms(letter));
-        let mut upgrade =
-            Process::start(&mut cluster.servers.host(&["cluster", "upgrade", "--watch-for", "1h"]));
-        assert!(upgrade.hear().contains(": swapped: "));
-        for request in [r#"{"type":"read"}"#, r#"{"type":"add"}"#] {
-            cluster.servers.call("n1", request);
-        }
-        let ending = upgrade.wait();
-        assert!(ending.status.code() == Some(1) && ending.stderr.contains(outcome), "{}", ending.stderr);
+        let upgrade = cluster.watch_after_n1();
+        cluster.send("n1", &["read", "add"]);
+        assert_fails(upgrade, outcome);
         assert_eq!(cluster.runs(&idioms('A'))[1..], [true; 2]);
     }
     assert!(!output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
     cluster.distribute(&idioms('C'));
     cluster.upgrade("--watch-for 0s", 0);
     assert!(output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_rollback_on_a_request_that_waited_for_the_swap_fails_the_upgrade() {
+    let Some(program) = tools::nats() else { return };
+    let flags = ["--set", "start=no-flush", "--set", "crash=request"];
+    let cluster = Cluster::start(Servers::start(program, 1), &idioms('A'), &flags);
+    cluster.distribute(&idioms('B'));
+    // Two clients keep the node busy, so that one's request waits while the other's ends.
+    let clients = [(); 2].map(|()| Client::connect(&cluster.servers));
+    let upgrade = Process::start(&mut cluster.servers.host(&["cluster", "upgrade", "--watch-for", "1h"]));
+    let check = thread::spawn(|| assert_fails(upgrade, ": rolled-back: "));
+    thread::scope(|scope| {
+        for client in &clients {
+            scope.spawn(|| {
+                while !check.is_finished() {
+                    client.call("n1", json!({"type": "transfer", "through": "sleep"}));
+                }
+            });
+        }
+    });
+    check.join().unwrap();
+    assert_eq!(cluster.runs(&idioms('A')), [true; 3]);
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_new_failure_of_a_node_that_is_not_upgraded_stops_the_upgrade() {
+    let Some(program) = tools::nats() else { return };
+    let mut cluster = upgraded_cluster(program, 'B');
+    cluster.distribute(&idioms('C'));
+    let upgrade = cluster.watch_after_n1();
+    cluster.send("n2", &["add"]);
+    assert_fails(upgrade, "n2 (not upgraded): rolled-back");
+
+    let upgrade = cluster.watch_after_n1();
+    drop(cluster.nodes.pop());
+    assert_fails(upgrade, "failed: n3 (not upgraded): it has stopped responding");
+    assert_eq!(cluster.runs(&idioms('C')), [true, false]);
+
+    cluster.upgrade("--watch-for 0s n1 n2", 0);
+    assert_eq!(cluster.runs(&idioms('C')), [true; 2]);
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn degraded_nodes_go_back_with_two_commands() {
+    let Some(program) = tools::nats() else { return };
+    let cluster = upgraded_cluster(program, 'D');
+    NODES.iter().for_each(|node| cluster.send(node, &["read", "add"]));
+    assert!(cluster.statuses().iter().all(|status| status["crashed_version"] == status["version"]));
+    cluster.distribute(&idioms('A'));
+    let refusal = cluster.upgrade("--watch-for 0s", 1);
+    assert_eq!(refusal.lines().filter(|line| line.contains("`reads` is dropped")).count(), 3, "{refusal}");
+    assert_eq!(cluster.runs(&idioms('D')), [true; 3]);
+    cluster.upgrade("--watch-for 0s --force", 0);
+    cluster.assert_recovered(&idioms('A'));
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn force_accepts_only_a_named_loss_but_on_every_later_node() {
+    let Some(program) = tools::nats() else { return };
+    let cluster = upgraded_cluster(program, 'C');
+    cluster.send("n1", &["read"]);
+    cluster.distribute(&idioms('A'));
+    let refusal = cluster.upgrade("--watch-for 0s --force", 1);
+    assert_eq!(refusal.matches(": checked: ").count(), 2, "{refusal}");
+    assert_eq!(cluster.runs(&idioms('C')), [true; 3]);
+    cluster.send("n3", &["read"]);
+    cluster.upgrade("--watch-for 0s --force", 0);
+    cluster.assert_recovered(&idioms('A'));
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn further_crashes_of_a_faulty_version_do_not_stop_its_fix() {
+    let Some(program) = tools::nats() else { return };
+    let mut cluster = upgraded_cluster(program, 'D');
+    cluster.send("n1", &["read", "add"]);
+    cluster.distribute(&idioms('C'));
+    let upgrade = cluster.watch_after_n1();
+    cluster.send("n2", &["read", "add"]);
+    assert_eq!(cluster.statuses()[1]["last_swap"]["outcome"], "degraded");
+    // The command lists the problems in the order of the nodes, so it would name n2 first.
+    drop(cluster.nodes.pop());
+    assert_fails(upgrade, "failed: n3 (not upgraded)");
+    cluster.upgrade("--watch-for 0s n1 n2", 0);
+    assert_eq!(cluster.runs(&idioms('C')), [true; 2]);
 }
 
 #[test]

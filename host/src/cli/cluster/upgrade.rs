@@ -1,12 +1,15 @@
 //! `host cluster upgrade`: swaps the plugin of one node after the other, and stops at the first problem.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use async_nats::Client;
 use clap::Args;
+use glomers_drivers::cluster::names::Names;
 use glomers_drivers::cluster::upgrade::{self, Action, Outcome};
+use glomers_drivers::cluster::watch::Watch;
 use glomers_drivers::cluster::{runtime, status};
 
 use crate::cli::nats::Nats;
@@ -14,15 +17,16 @@ use crate::cli::terminal::{note, say};
 
 /// Make each node in turn reload its own plugin file.
 ///
-/// Copy the new file to each machine first; this command sends no code. It stops at the first refusal or
-/// crash, and the exit status is then 1. Nodes that were swapped before keep the new version.
+/// Copy the new file to each machine first; this command sends no code. It stops with exit status 1 at the
+/// first refusal, or when any node rolls back or fails. Nodes that were swapped before keep the new version.
+/// After a refusal it checks the remaining nodes, so that one run with --force can finish the upgrade.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// The nodes to upgrade, in this order [default: all].
     #[arg(value_name = "NODE")]
     nodes: Vec<String>,
 
-    /// How long to watch each node after its swap.
+    /// How long to watch the cluster after each swap.
     #[arg(long, value_name = "DURATION", default_value = "10s", value_parser = humantime::parse_duration)]
     watch_for: Duration,
 
@@ -33,7 +37,7 @@ pub(super) struct Arguments {
     #[arg(long, conflicts_with = "force")]
     check: bool,
 
-    /// Accept the loss, or abandon the work, that a node's last refusal of this file named.
+    /// Abandon pending work, and accept the loss of state that the last refusal or check of this file named.
     #[arg(long)]
     force: bool,
 
@@ -69,29 +73,87 @@ async fn upgrade_nodes(arguments: &Arguments) -> Result<Option<String>> {
             "{count} processes respond as {node:?}, so no node was upgraded; to upgrade only some nodes, name them"
         );
     }
-    let action = match (arguments.check, arguments.force) {
-        (true, _) => Action::Check,
-        (_, true) => Action::Force,
-        _ => Action::Swap,
-    };
-    let (mut upgraded, mut refusals) = (BTreeMap::new(), 0);
-    for node in nodes {
-        let outcome = upgrade::request(&client, &names, node, action).await;
-        let Outcome { swap, version } = outcome.with_context(|| format!("cannot upgrade {node}"))?;
-        let line = format!("{node} runs {version}: {}: {}", swap.outcome, swap.text);
-        if !matches!(swap.outcome.as_str(), "swapped" | "unverified" | "checked") {
-            if action != Action::Check {
-                return Ok(Some(line));
-            }
-            refusals += 1;
-        }
-        say(&line.replace(char::is_control, " "))?;
-        if action != Action::Check {
-            upgraded.insert(node.clone(), version);
-            if let Some(problem) = upgrade::watch(&client, &names, &upgraded, arguments.watch_for).await? {
-                return Ok(Some(problem));
-            }
-        }
+    let cluster = Cluster { client, names };
+    if arguments.check {
+        let refusals = cluster.check(&nodes).await?;
+        return Ok((refusals > 0).then(|| format!("{refusals} of the nodes would refuse it")));
     }
-    Ok((refusals > 0).then(|| format!("{refusals} of the nodes would refuse it")))
+    cluster.swap(&nodes, Watch::new(reports.clone()), arguments).await
+}
+
+struct Cluster {
+    client: Client,
+    names: Names,
+}
+
+impl Cluster {
+    async fn request(&self, node: &str, action: Action) -> Result<Outcome> {
+        let outcome = upgrade::request(&self.client, &self.names, node, action).await;
+        outcome.with_context(|| format!("cannot upgrade {node}"))
+    }
+
+    /// Prints the outcome of each node's check, and returns the number of refusals.
+    async fn check(&self, nodes: &[&String]) -> Result<usize> {
+        let mut refusals = 0;
+        for node in nodes {
+            let outcome = self.request(node, Action::Check).await?;
+            refusals += usize::from(outcome.swap.outcome != "checked");
+            say(&describe(node, &outcome))?;
+        }
+        Ok(refusals)
+    }
+
+    /// Swaps the nodes in turn, and returns the problem at which that stopped.
+    async fn swap(
+        &self,
+        nodes: &[&String],
+        mut watch: Watch,
+        arguments: &Arguments,
+    ) -> Result<Option<String>> {
+        let action = if arguments.force { Action::Force } else { Action::Swap };
+        let mut accepted = BTreeSet::new();
+        for (index, node) in nodes.iter().enumerate() {
+            let mut outcome = self.request(node, action).await?;
+            // A field that was still empty at this node's check may hold a value by now.
+            let lost = lost_fields(&outcome.swap.text);
+            if arguments.force
+                && outcome.swap.outcome == "refused"
+                && !lost.is_empty()
+                && lost.is_subset(&accepted)
+            {
+                outcome = self.request(node, action).await?;
+            }
+            let line = describe(node, &outcome);
+            match outcome.swap.outcome.as_str() {
+                "swapped" | "unverified" => say(&line)?,
+                // A node accepts only a loss that it has named. After these checks, one `--force` covers all nodes.
+                "refused" => {
+                    return Ok(Some(match self.check(&nodes[index + 1..]).await {
+                        Ok(0) => line,
+                        Ok(count) => format!("{line}. {count} of the remaining nodes would refuse it too"),
+                        Err(error) => format!("{line}. The check of the remaining nodes failed: {error:#}"),
+                    }));
+                }
+                _ => return Ok(Some(line)),
+            }
+            accepted.extend(lost_fields(&outcome.swap.text));
+            watch.add_upgraded(node, outcome.version);
+            let problems = watch.run(&self.client, &self.names, arguments.watch_for).await?;
+            if !problems.is_empty() {
+                return Ok(Some(problems.join("; ")));
+            }
+        }
+        Ok(None)
+    }
+}
+
+fn describe(node: &str, Outcome { swap, version }: &Outcome) -> String {
+    format!("{node} runs {version}: {swap}").replace(char::is_control, " ")
+}
+
+/// The paths of the state that a refusal or a forced swap names as dropped or changed.
+fn lost_fields(text: &str) -> BTreeSet<String> {
+    let parts: Vec<_> = text.split('`').collect();
+    let is_loss = |sequel: &str| sequel.starts_with(" is dropped") || sequel.starts_with(" changes from");
+    parts.windows(2).filter(|pair| is_loss(pair[1])).map(|pair| pair[0].to_owned()).collect()
 }

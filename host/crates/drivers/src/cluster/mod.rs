@@ -17,6 +17,7 @@ pub mod services;
 pub mod status;
 mod tls;
 pub mod upgrade;
+pub mod watch;
 mod wire;
 
 use anyhow::Result;

@@ -1,6 +1,7 @@
 //! How a node is: who asks, and what it answers.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -67,10 +68,13 @@ pub struct Report {
     last_swap: Option<LastSwap>,
     /// Whether a crash of the running version would be rolled back.
     on_probation: bool,
+    /// The version that crashed: the running one if the node is degraded, or else the one that it has rejected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) crashed_version: Option<String>,
 }
 
 /// The outcome of a hot swap.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastSwap {
     /// `swapped`, `unverified`, `refused`, `rolled-back` or `degraded`. It is text, because a newer node may know further outcomes.
     pub outcome: String,
@@ -90,6 +94,22 @@ impl LastSwap {
         };
         LastSwap { outcome: outcome.to_owned(), text }
     }
+
+    /// Whether the new version crashed after the swap.
+    pub(super) fn is_crash(&self) -> bool {
+        matches!(self.outcome.as_str(), "rolled-back" | "degraded")
+    }
+}
+
+impl fmt::Display for LastSwap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.outcome, self.text)
+    }
+}
+
+/// The digits of a plugin's hash that name its version.
+pub(super) fn version_of(hash: blake3::Hash) -> String {
+    hash.to_hex()[..12].to_owned()
 }
 
 /// The outcome of a node's last hot swap. A public field of [`Report`] would become part of the released API.
@@ -108,8 +128,9 @@ impl Report {
         problems: Vec<String>,
         last_swap: Option<LastSwap>,
         on_probation: bool,
+        crashed_version: Option<String>,
     ) -> Report {
-        Report { status, problems, last_swap, on_probation }
+        Report { status, problems, last_swap, on_probation, crashed_version }
     }
 
     /// Parses twice, because serde cannot read a raw value through `flatten`.
@@ -121,9 +142,17 @@ impl Report {
             last_swap: Option<LastSwap>,
             #[serde(default)]
             on_probation: bool,
+            crashed_version: Option<String>,
         }
-        let Additions { problems, last_swap, on_probation } = serde_json::from_slice(payload)?;
-        Ok(Report { status: serde_json::from_slice(payload)?, problems, last_swap, on_probation })
+        let Additions { problems, last_swap, on_probation, crashed_version } =
+            serde_json::from_slice(payload)?;
+        Ok(Report {
+            status: serde_json::from_slice(payload)?,
+            problems,
+            last_swap,
+            on_probation,
+            crashed_version,
+        })
     }
 }
 
@@ -163,7 +192,7 @@ impl Plugin {
     }
 
     pub(super) fn set_version(&mut self, hash: blake3::Hash) {
-        self.version = hash.to_hex()[..12].to_owned();
+        self.version = version_of(hash);
     }
 
     pub(super) fn name(&self) -> String {

@@ -1,20 +1,16 @@
-//! A rolling upgrade: asks a node to reload its own plugin file, and watches the upgraded nodes. No code travels over NATS.
+//! A rolling upgrade: asks a node to reload its own plugin file. No code travels over NATS.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use async_nats::{Client, RequestErrorKind};
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep};
 
 use super::names::Names;
-use super::status::{self, LastSwap, Report, last_swap};
+use super::status::LastSwap;
 
 /// How long a node may take to compile its file and to swap.
 const PATIENCE: Duration = Duration::from_secs(300);
-
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What a node is asked to do with its file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -64,35 +60,4 @@ pub async fn request(client: &Client, names: &Names, node: &str, action: Action)
         tokio::time::timeout(PATIENCE, futures_util::StreamExt::next(&mut outcomes)).await.ok().flatten();
     let reply = reply.with_context(|| format!("it reported no outcome within {PATIENCE:?}; see its log"))?;
     serde_json::from_slice(&reply.payload).context("cannot read its reply")
-}
-
-/// Polls the cluster for `period`, and at least once. Returns the first problem of a node in `upgraded`, which has each node's version.
-pub async fn watch(
-    client: &Client,
-    names: &Names,
-    upgraded: &BTreeMap<String, String>,
-    period: Duration,
-) -> Result<Option<String>> {
-    let began = Instant::now();
-    loop {
-        let is_last = began.elapsed() >= period;
-        let reports = status::reports(client, names).await?;
-        let problem = upgraded.iter().find_map(|(node, version)| {
-            let report = reports.iter().find(|report| report.status.node == *node);
-            problem(report, version).map(|problem| format!("{node}: {problem}"))
-        });
-        if problem.is_some() || is_last {
-            return Ok(problem);
-        }
-        sleep(POLL_INTERVAL).await;
-    }
-}
-
-fn problem(report: Option<&Report>, version: &str) -> Option<String> {
-    let Some(report) = report else { return Some("it has stopped responding".to_owned()) };
-    match last_swap(report) {
-        None => Some("it has restarted".to_owned()),
-        Some(swap) if report.status.version != version => Some(format!("{}: {}", swap.outcome, swap.text)),
-        Some(_) => report.problems.first().cloned(),
-    }
 }

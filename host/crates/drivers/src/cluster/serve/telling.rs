@@ -82,7 +82,9 @@ impl Server {
             state: state.and_then(|state| RawValue::from_string(state).ok()),
         };
         let problems = self.health.lock().problems(Instant::now());
-        let mut report = Report::new(status, problems, self.last_swap.clone(), is_on_probation(&self.node));
+        let on_probation = is_on_probation(&self.node);
+        let mut report =
+            Report::new(status, problems, self.last_swap.clone(), on_probation, self.crashed_version());
         let mut text = serde_json::to_vec(&report).expect("it is JSON");
         if text.len() > self.client.max_payload() {
             report.status.state = to_raw_value("the state is larger than the NATS server's max_payload").ok();

@@ -2,10 +2,12 @@
 
 use async_nats::Message;
 use glomers_runtime::guest::Level;
-use glomers_runtime::node::{SwapEvent, SwapOptions, degradation, running_version, take_swap_event};
+use glomers_runtime::node::{
+    SwapEvent, SwapOptions, degradation, rejected_version, running_version, take_swap_event,
+};
 
 use super::{FLUSH, Server};
-use crate::cluster::status::LastSwap;
+use crate::cluster::status::{LastSwap, version_of};
 use crate::cluster::upgrade::{Action, Order, Outcome};
 use crate::process::{Fatal, swap};
 
@@ -47,8 +49,8 @@ impl Server {
 
     /// Passes swaps, refusals and crashes on to the status, the metrics, the health check and an open order.
     pub(super) async fn report_swaps(&mut self) {
+        let mut outcome: Option<LastSwap> = None;
         while let Some(event) = take_swap_event(&mut self.node) {
-            let is_crash = matches!(event, SwapEvent::RolledBack { .. } | SwapEvent::Degraded { .. });
             let is_check = matches!(event, SwapEvent::Checked { .. });
             let swap = LastSwap::of(event);
             if !is_check {
@@ -57,10 +59,27 @@ impl Server {
                 self.metrics.set_version(&self.plugin.version, Some(&swap.outcome));
                 self.last_swap = Some(swap.clone());
             }
-            if let Some(order) = self.order.take_if(|order| order.has_started && !is_crash) {
-                self.send_outcome(order.reply, swap).await;
+            // A request that waited during the swap can crash the new version at once. That crash is then the outcome.
+            let is_outcome = match &outcome {
+                None => !swap.is_crash(),
+                Some(earlier) => {
+                    swap.is_crash() && !matches!(earlier.outcome.as_str(), "refused" | "checked")
+                }
+            };
+            if is_outcome {
+                outcome = Some(swap);
             }
         }
+        if let Some(swap) = outcome
+            && let Some(order) = self.order.take_if(|order| order.has_started)
+        {
+            self.send_outcome(order.reply, swap).await;
+        }
+    }
+
+    pub(super) fn crashed_version(&self) -> Option<String> {
+        let degraded = degradation(&self.node).map(|_| running_version(&self.node));
+        degraded.or(rejected_version(&self.node)).map(version_of)
     }
 
     async fn send_outcome(&mut self, subject: String, swap: LastSwap) {
