@@ -48,7 +48,7 @@ impl<E: Environment> Node<E> {
             return self.end_hold(now_ns).map(|()| false);
         };
         let core = &mut self.guest.host().core;
-        core.gate.is_draining = matches!(goal, Goal::Swap);
+        core.gate.is_draining = matches!(goal, Goal::Swap) && pending.drain.has_deadline();
         let has_sent = pending.finding.as_mut().is_some_and(|finding| finding.note_output(core));
         let Some(occasion) = pending.drain.take_occasion(now_ns).or(has_sent.then_some(Occasion::Event))
         else {
@@ -168,7 +168,9 @@ impl<E: Environment> Node<E> {
             {
                 Err(Obstacle::HalfUpdate)
             }
-            _ if is_last && self.has_half_update()? => Err(Obstacle::HalfUpdate),
+            _ if is_last && !self.crashed_tasks().is_empty() && self.has_half_update()? => {
+                Err(Obstacle::HalfUpdate)
+            }
             Ok(_) if !is_last && !self.blocked_requests()?.is_empty() => {
                 Err(Obstacle::Handlers("a handler".to_owned()))
             }
@@ -202,14 +204,21 @@ impl<E: Environment> Node<E> {
     ) -> Result<Option<Result<Installation, Refusal>>, Trap> {
         self.core().send_withheld();
         let cause = self.explain(obstacle)?;
-        let may_abandon = request.options.is_forced || self.prefers_cure_to(obstacle);
+        let is_cure = self.prefers_cure_to(obstacle)
+            && (!self.crashed_tasks().is_empty() || !self.has_half_update()?);
         let mut readiness = self.readiness(&request.plugin)?;
+        let may_abandon = request.options.is_forced || is_cure && !matches!(readiness, Readiness::Busy);
         let mut omitted = Vec::new();
         // Leaving out the unanswered handlers also removes their locks and their partial updates from the state.
         if (request.options.is_forced || matches!(readiness, Readiness::Busy))
             && let Some((saved, requests)) = self.state_without_handlers()
         {
             (readiness, omitted) = (Readiness::With(saved), requests);
+        }
+        if matches!(readiness, Readiness::Busy)
+            && let Some(saved) = self.state_without_calls()
+        {
+            readiness = Readiness::With(saved);
         }
         let is_retried = !request.options.is_single_attempt && !matches!(obstacle, Obstacle::HalfUpdate);
         let may_end = is_retried && !matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _));

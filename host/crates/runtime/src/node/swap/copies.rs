@@ -1,9 +1,12 @@
 //! Temporary instances: a copy of the running one, or a new one with a given state. Nothing that they do leaves a trace in the node.
 
 use super::super::Node;
+use super::super::calls::CallKind;
 use super::super::core::{Gate, ScratchDisk, VirtualWorld};
 use super::super::environment::Environment;
+use super::super::event::Event;
 use super::super::recorder::{Recorder, Tape};
+use super::crashed::CrashedTask;
 use super::forecast::{Forecast, STEPS};
 use super::saving::Protection;
 use super::startup::{Startup, Step};
@@ -128,6 +131,22 @@ impl<E: Environment> Node<E> {
     pub(super) fn state_of(&mut self, replica: Instance<E>) -> (Option<Saved>, Instance<E>) {
         let world = self.core().present();
         self.with_replica(replica, world, snapshot)
+    }
+
+    /// The last resort of force, for a guest that declines to save while a crashed task waits: its calls fail in a copy, which has no effects.
+    pub(super) fn state_without_calls(&mut self) -> Option<Saved> {
+        let call_of =
+            |task: &CrashedTask| if let Event::Reply { call, .. } = task.event { Some(call) } else { None };
+        let mut calls: Vec<_> = self.crashed_tasks().iter().filter_map(call_of).collect();
+        calls.first()?;
+        let open = self.core().calls.open_calls().into_iter().filter(|(_, kind)| *kind != CallKind::Sync);
+        calls.extend(open.map(|(call, _)| call));
+        let (replica, world) = (self.replica().ok()?, self.core().present());
+        let (saved, _) = self.with_replica(replica, world, |copy| {
+            calls.into_iter().try_for_each(|call| Event::timeout(call).deliver(copy)).ok()?;
+            snapshot(copy)
+        });
+        saved
     }
 
     /// Runs a copy of the running instance ahead. There is none if the node can neither fork nor replay.
