@@ -12,7 +12,7 @@ import { warnOfFrozenValues } from './frozen.js';
 import { prepare, restore, resume, save, snapshot, start, startFresh } from './migrate.js';
 import { expire, hasStartHook, pendingHandlers, receive, state } from './node.js';
 import { AWAITED, enter } from './owner.js';
-import { Promise, runJobs } from './promise.js';
+import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
 import { fire, pendingTimers, timerTasks } from './timers.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */
@@ -135,11 +135,14 @@ export const handover = {
 
   prepare(context, withInit) {
     connectToHost();
-    // If `init` is the start hook, its jobs wait for the next event, so that they see the loaded state.
-    (hasStartHook() ? begin : mayRefuse)(() => prepare(context, withInit));
+    if (hasStartHook()) return begin(() => prepare(context, withInit));
+    // `init` is the start hook, so its jobs must see the loaded state.
+    mayRefuse(() => prepare(context, withInit));
+    postponeJobs();
   },
 
   restore(saved) {
+    resumeJobs();
     const result = mayRefuse(() => restore(saved));
     if (typeof result?.then === 'function') begin(() => result);
   },

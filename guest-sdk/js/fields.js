@@ -42,6 +42,21 @@ export function addedByInit(state, declared) {
 }
 
 /**
+ * The fields of the predecessor's `init` that the rename check may use. Its state then could already hold data, so a field that
+ * this version lacks counts only beside a new one, and only if its name has no digit, as IDs do.
+ * @param {Field[]} initFields
+ * @param {Field[]} added this version's new fields
+ * @param {unknown} initial this version's state
+ * @returns {Field[]}
+ */
+export function withoutData(initFields, added, initial) {
+  const parents = new Set(added.map((field) => nameOf(field.slice(0, -1))));
+  return initFields.filter(
+    (field) => valueAt(initial, field) !== undefined || (parents.has(nameOf(field.slice(0, -1))) && !/\d/.test(field[field.length - 1])),
+  );
+}
+
+/**
  * Call this before `load`. It returns a function that describes the first renamed field in the state after `load`, or
  * `undefined` if the two versions' fields rule out a rename.
  * @param {Field[]} inherited the fields that the predecessor started with

@@ -4,7 +4,7 @@
 import { isWaiting as isCalling } from './calls.js';
 import { defaultsOf, fill, fillLoaded, isRequiredBy } from './defaults.js';
 import { attach, attachedTo, firstLoss, notesOn, rawValues } from './fidelity.js';
-import { addedByInit, fieldsOf, renameCheck } from './fields.js';
+import { addedByInit, fieldsOf, renameCheck, withoutData } from './fields.js';
 import { LARGE_STATE, parse, parseState, stringify } from './json.js';
 import { afterInit, hasInit, hasStartHook, identify, isHandling, migration, runInit, runStartHooks } from './node.js';
 import { START, runAs } from './owner.js';
@@ -19,7 +19,7 @@ let initFields;
 
 /**
  * What a successor keeps from `prepare` until `start`.
- * @type {{ initial: unknown, notes: import('./fidelity.js').Note[], isInitialized: boolean, started: unknown } | undefined}
+ * @type {{ initial: unknown, notes: import('./fidelity.js').Note[], isInitialized: boolean, started: unknown, rename?: string } | undefined}
  */
 let prepared;
 
@@ -118,13 +118,15 @@ export function restore(saved) {
 
 /** @returns {unknown} The last step may return a promise. */
 export function start() {
-  const { started } = prepared;
+  const { started, rename } = prepared;
+  // After an error of `restore`, the host would skip `init`, and so hide a rename in it.
+  if (rename !== undefined) throw new Error(rename);
   prepared = undefined;
   return hasStartHook() ? runStartHooks() : started;
 }
 
 /**
- * Calls the plugin's `load`, and throws if that loses a class or a renamed field.
+ * Calls the plugin's `load`, and throws if that loses a class. `start` reports a renamed field.
  * @param {{ version: number, bytes: Uint8Array }} saved
  * @param {unknown} initial
  * @param {boolean} withDefaults whether new fields keep their initial values
@@ -146,7 +148,8 @@ function load(saved, initial, withDefaults) {
   const notes = [...(isSameVersion ? inheritedNotes : []), ...prepared.notes];
   for (const { field, value } of required) notesOn([value], field, notes);
   const textOf = (value) => stringify(value, listed);
-  const firstRename = isSameVersion ? renameCheck(initFields ? inherited : inheritedFields, own, initial, textOf) : undefined;
+  const fromInit = withoutData((initFields && inheritedInitFields) ?? [], defaults.map(({ field }) => field), initial);
+  const firstRename = isSameVersion ? renameCheck([...inheritedFields, ...fromInit], own, initial, textOf) : undefined;
 
   const result = runAs(START, () => {
     const state = current(parseState(text, isSameVersion && hasOnlyDoubles), saved.version);
@@ -156,8 +159,9 @@ function load(saved, initial, withDefaults) {
   fillLoaded(() => migration.save(), defaults);
   if (notes.length > 0 || firstRename !== undefined) {
     const loaded = migration.save();
-    const loss = firstLoss(loaded, notes) ?? firstRename?.(loaded);
+    const loss = firstLoss(loaded, notes);
     if (loss !== undefined) throw new Error(loss);
+    prepared.rename = firstRename?.(loaded);
   }
   return result;
 }

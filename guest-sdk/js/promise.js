@@ -7,6 +7,9 @@ import { enter, owner } from './owner.js';
 
 let jobs = [];
 
+/** The jobs that `postponeJobs` has set aside. */
+const postponed = [];
+
 /** Rejected promises without a handler. */
 const unhandled = new Set();
 
@@ -28,6 +31,24 @@ export function runJobs() {
   }
   jobs = [];
   for (const promise of unhandled) throw promise._value;
+}
+
+/**
+ * Sets the queued jobs aside. Those that only make one promise follow another run now, so that a call's outcome reaches its caller.
+ * @returns {void}
+ */
+export function postponeJobs() {
+  for (const queued of jobs) {
+    enter(queued.jobOwner);
+    if (queued.isLink) queued.job();
+    else postponed.push(queued);
+  }
+  jobs = [];
+}
+
+/** @returns {void} */
+export function resumeJobs() {
+  jobs = [...postponed.splice(0), ...jobs];
 }
 
 const PENDING = 0;
@@ -73,7 +94,8 @@ function resolve(promise, value) {
     return reject(promise, error);
   }
   if (typeof then !== 'function') return settle(promise, FULFILLED, value);
-  queueJob(() => decide(promise, (resolve, reject) => then.call(value, resolve, reject)));
+  const job = () => decide(promise, (resolve, reject) => then.call(value, resolve, reject));
+  jobs.push({ job, jobOwner: owner, isLink: true });
 }
 
 function decide(promise, executor) {

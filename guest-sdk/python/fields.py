@@ -38,6 +38,17 @@ def added_by_init(state: Any, declared: list[Field]) -> list[Field] | None:
     return None if len(added) > _MAX_INIT_FIELDS else added
 
 
+def without_data(init_fields: list[Field], added: list[Field], initial: Any) -> list[Field]:
+    """The fields of the predecessor's `on_init` that the rename check may use. Its state then could already hold data, so a field
+    that this version lacks counts only beside a new one, and only if its name has no digit, as IDs do."""
+    parents = [field[:-1] for field in added]
+    return [
+        field
+        for field in init_fields
+        if value_at(initial, field) is not MISSING or (field[:-1] in parents and not any(map(str.isdigit, field[-1])))
+    ]
+
+
 class RenameCheck:
     """Compares the fields that the predecessor started with to this version's state before `on_load`."""
 

@@ -8,7 +8,7 @@ from typing import Any
 from . import fidelity
 from .body import decode, plain
 from .defaults import Defaults, expects_missing_keys
-from .fields import Field, RenameCheck, added_by_init, fields_of
+from .fields import Field, RenameCheck, added_by_init, fields_of, without_data
 
 Save = Callable[[], Any]
 Load = Callable[[Any], None]
@@ -33,6 +33,8 @@ class Migration:
     init_fields: list[Field] | None = None
     """The fields that `on_init` has added, if they are known."""
     initial_notes: list[fidelity.Note] = field(default_factory=list)
+    rename: str | None = None
+    """Describes a renamed field that `take_over` has found."""
 
     def saved(self, *, with_init_fields: bool) -> bytes:
         """The state as it is handed over."""
@@ -64,20 +66,20 @@ class Migration:
     def take_over(self, saved: bytes, version: int, initial: Any, *, with_defaults: bool) -> None:
         """Loads the state of a predecessor. With defaults, new fields keep their values from `initial`."""
         notes, declared, init_fields = fidelity.attached_to(saved)
-        inherited = declared + (init_fields or [])
         # What `on_init` adds can be compared only if both versions have listed it.
         is_init_known = init_fields is not None and self.init_fields is not None
         own = self.fields + self.init_fields if is_init_known else self.fields
         has_field_notes = bool(declared) or init_fields is not None
-        defaults = Defaults(inherited, own if with_defaults and has_field_notes else [], initial)
+        defaults = Defaults(declared + (init_fields or []), own if with_defaults and has_field_notes else [], initial)
+        inherited = declared + without_data(init_fields if is_init_known else [], [path for path, _ in defaults.values], initial)
         if version != self.version:
             # A conversion may move and retype anything, so the predecessor's notes apply only to the same version.
-            notes, declared, inherited = [], [], []
-        renames = RenameCheck(inherited if is_init_known else declared, own, initial)
+            notes, inherited = [], []
+        renames = RenameCheck(inherited, own, initial)
         self._load(self._current(decode(saved.decode()), version), defaults)
         self._verify(notes, self.initial_notes)
-        if self.save is not None and renames.is_needed() and (rename := renames.first_rename(self.save())):
-            raise Refused(rename)
+        if self.save is not None and renames.is_needed():
+            self.rename = renames.first_rename(self.save())
 
     def _load(self, state: Any, defaults: Defaults) -> None:
         if expects_missing_keys(self.load):

@@ -15,7 +15,7 @@ from .contract import IS_COMPONENT, NotRunning, host, oracle, types
 from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
 from .loop import Owner, loop, milliseconds, owner
-from .migration import Convert, Load, Migration, Save
+from .migration import Convert, Load, Migration, Refused, Save
 from .probation import probation
 from .work import Work, pending
 
@@ -204,6 +204,9 @@ class Node:
 
     def run_start_hook(self) -> None:
         """The last step of every start."""
+        if self._migration.rename is not None:
+            # After an error of `restore`, the host would skip `on_init`, and so hide a rename in it.
+            raise Refused(self._migration.rename)
         if self._init is not None and self._start is not None:
             _run_as_start(self._start)
 
