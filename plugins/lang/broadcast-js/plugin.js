@@ -51,7 +51,7 @@ node.on('broadcast', ({ src, body }) => {
   if (!values.has(value)) {
     values.add(value);
     for (const neighbour of neighbours) {
-      if (neighbour !== src) node.resident(() => tell([neighbour, value]));
+      if (neighbour !== src) tell([neighbour, value]);
     }
   }
   return { type: 'broadcast_ok' };

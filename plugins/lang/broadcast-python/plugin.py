@@ -39,7 +39,7 @@ async def broadcast(message: Message) -> dict:
         values.add(value)
         for neighbour in neighbours:
             if neighbour != message.src:
-                node.spawn(tell(neighbour, value), resident=True)
+                node.spawn(tell(neighbour, value))
     return {"type": "broadcast_ok"}
 
 
