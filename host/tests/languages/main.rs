@@ -1,16 +1,20 @@
 //! Plugins in every language: from an empty directory to a tested plugin, and the guests of the tree in their challenges.
 
+mod adoption;
 mod assertions;
 mod campaigns;
 mod causes;
 mod checks;
 mod code_coverage;
 mod conversations;
+mod crash_sweep;
 mod dev;
 mod dying;
 mod failing;
 mod frozen;
 mod go;
+mod go_designs;
+mod go_library;
 mod grading;
 mod growth;
 mod guests;
@@ -23,6 +27,7 @@ mod life_cycle;
 mod mistakes;
 mod modules;
 mod name;
+mod native_handover;
 mod no_rust;
 mod numbers;
 mod ordinary;
@@ -37,6 +42,7 @@ mod remembering;
 mod repeated_work;
 mod repository;
 mod script_programs;
+mod script_swaps;
 mod starters;
 mod state_edits;
 mod support;

@@ -1,0 +1,164 @@
+//! Hot swaps of hard designs in JavaScript and Python. Each language has one source, and the setting `design` selects a part of it.
+
+mod probation;
+mod rig;
+
+use glomers_test_support::tools::with_language;
+use serde_json::{Value, json};
+
+use self::rig::{Rig, Versions};
+
+/// Runs each check in both languages, on the source with the given suffix.
+macro_rules! in_both_languages {
+    ($($check:ident $suffix:literal,)*) => {$(
+        mod $check {
+            use super::*;
+
+            #[test]
+            #[ignore = "suite: js"]
+            fn js() {
+                with_language("js", |language| $check(&Versions::build(language, $suffix)));
+            }
+
+            #[test]
+            #[ignore = "suite: python"]
+            fn python() {
+                with_language("python", |language| $check(&Versions::build(language, $suffix)));
+            }
+        }
+    )*};
+}
+
+in_both_languages! {
+    work_that_comes_back_does_not_block_a_swap "",
+    work_that_would_be_lost_is_named_and_awaited "",
+    force_abandons_work_and_logs_its_name "",
+    only_expired_entries_may_vanish_at_the_start "",
+    init_is_repeated_without_effects_or_skipped_with_a_warning "",
+    new_fields_get_initial_values_and_renamed_ones_are_refused "",
+    a_start_hook_that_precedes_load_still_works "-early",
+}
+
+#[track_caller]
+fn assert_contains(text: &str, part: &str) {
+    assert!(text.contains(part), "expected {part:?} in {text:?}");
+}
+
+fn work_that_comes_back_does_not_block_a_swap(versions: &Versions) {
+    for design in [
+        "election-timer",
+        "election-loop",
+        "gossip",
+        "polling",
+        "timestamps",
+        "sequence-numbers",
+        "random-samples",
+    ] {
+        let mut rig = Rig::start(&versions.old, design);
+        assert_eq!(rig.swap(&versions.new, false), Ok(()));
+        assert_eq!(rig.take_warnings(), "");
+        rig.sent.clear();
+        rig.pass(2500);
+        assert!(!rig.sent_to("n2").is_empty(), "the work continues");
+        let state = rig.read();
+        assert_eq!(json!([state["release"], state["queue"]]), json!([2, [3, 4]]));
+    }
+}
+
+fn work_that_would_be_lost_is_named_and_awaited(versions: &Versions) {
+    let swapped_later = |design: &str, loss: &str| {
+        let mut rig = Rig::start(&versions.old, design);
+        let reason = rig.swap(&versions.new, false).unwrap_err();
+        assert_contains(&reason, loss);
+        assert_contains(&reason, " at plugin.");
+        rig.is_peer_up = true;
+        rig.pass(20_000);
+        assert_eq!(rig.swap(&versions.new, false), Ok(()));
+        rig
+    };
+    assert_eq!(
+        swapped_later("local-batch", "[3,4]").sent_to("n2"),
+        [json!({"type": "news", "values": [3, 4]})]
+    );
+    assert_eq!(swapped_later("lease", &versions.place("lease")).read()["cache"], json!({}));
+    let deposits = swapped_later("idempotency-key", "key").sent_to("n2");
+    assert!(deposits.len() > 2 && deposits.iter().all(|body| body["key"] == deposits[0]["key"]));
+}
+
+fn force_abandons_work_and_logs_its_name(versions: &Versions) {
+    let mut rig = Rig::start(&versions.old, "lease");
+    assert_eq!(rig.swap(&versions.new, true), Ok(()));
+    assert_contains(&rig.take_warnings(), &versions.place("lease"));
+    assert_eq!(rig.read()["total"], 7);
+
+    let mut rig = Rig::start(&versions.old, "plain");
+    rig.request(json!({"type": "wait"}));
+    assert_contains(&rig.swap(&versions.new, false).unwrap_err(), &versions.place("wait"));
+    rig.take_warnings();
+    let request = rig.request(json!({"type": "wait"}));
+    assert_eq!(rig.swap(&versions.new, true), Ok(()));
+    assert_contains(&rig.take_warnings(), &versions.place("wait"));
+    assert_eq!(rig.reply_to(request)["code"], 13);
+}
+
+fn only_expired_entries_may_vanish_at_the_start(versions: &Versions) {
+    let keys = |rig: &mut Rig| rig.read()["cache"].as_object().unwrap().keys().cloned().collect::<Vec<_>>();
+    let mut rig = Rig::start(&versions.old, "expiring-cache");
+    assert_eq!(rig.swap(&versions.new, false), Ok(()));
+    assert_eq!(keys(&mut rig), ["4"]);
+
+    let mut rig = Rig::start(&versions.old, "wiped-cache");
+    assert_contains(&rig.swap(&versions.new, false).unwrap_err(), "cache");
+    assert_eq!(keys(&mut rig), ["3", "4"]);
+}
+
+fn init_is_repeated_without_effects_or_skipped_with_a_warning(versions: &Versions) {
+    let repeated = ["init-reads", "init-writes", "init-sends", "init-recovers", "init-seeds"];
+    let skipped = ["init-merges", "init-draws-a-key", "init-leaves-work", "init-asks-more"];
+    for design in repeated.into_iter().chain(skipped) {
+        let mut rig = Rig::start(&versions.old, design);
+        let before = rig.read();
+        // The second swap has a predecessor that did not start fresh.
+        for _ in 0..2 {
+            rig.sent.clear();
+            assert_eq!(rig.swap(&versions.new, false), Ok(()));
+            rig.pass(2000);
+            assert_eq!(rig.sent, []);
+            let after = rig.read();
+            for field in ["total", "queue", "cache", "seats", "free", "token"] {
+                assert_eq!(after[field], before[field], "{field}");
+            }
+            // Only `init` sets the name, which is not in the state.
+            match &after["name"] {
+                Value::Null if skipped.contains(&design) => assert_contains(&rig.take_warnings(), "`init`"),
+                name => assert_eq!((name, &*rig.take_warnings()), (&json!("n1"), "")),
+            }
+        }
+    }
+}
+
+fn new_fields_get_initial_values_and_renamed_ones_are_refused(versions: &Versions) {
+    let mut rig = Rig::start(&versions.old, "new-fields");
+    for _ in 0..2 {
+        assert_eq!(rig.swap(&versions.new, false), Ok(()));
+        let state = rig.read();
+        assert_eq!(["total", "bonus", "limit"].map(|field| state[field].clone()), [7, 5, 9]);
+        assert_eq!(state["count"], 2, "`load` sees that this field is missing, and derives it");
+    }
+    let mut rig = Rig::start(&versions.old, "renamed-field");
+    assert_contains(&rig.swap(&versions.new, false).unwrap_err(), "no longer a field");
+}
+
+/// These plugins have no `node.onStart`, or no `on_init`.
+fn a_start_hook_that_precedes_load_still_works(versions: &Versions) {
+    for (design, total) in [("plain", 7), ("init-reads", 107)] {
+        let mut rig = Rig::start(&versions.old, design);
+        rig.sent.clear();
+        assert_eq!(rig.swap(&versions.new, false), Ok(()));
+        rig.pass(500);
+        assert_eq!(rig.sent_to("n2"), vec![json!({"type": "news", "total": total}); 2]);
+        let state = rig.read();
+        assert_eq!(json!([state["total"], state["seen"], state["bonus"]]), json!([total, total, 5]));
+        assert_eq!(rig.take_warnings(), "");
+    }
+}
