@@ -29,7 +29,7 @@ use self::calls::Due;
 use self::core::Core;
 pub use self::environment::{Environment, Timeouts};
 use self::event::Event;
-use self::holding::Holding;
+use self::holding::{Holding, InitRequest};
 use self::inbox::{Inbox, Waiting};
 use self::init::{Init, intern_node_ids, with_context};
 pub use self::inspection::SHOWING;
@@ -185,7 +185,7 @@ impl<E: Environment> Node<E> {
         let with_timers = !self.defers_timers();
         let host = &self.guest.host().core;
         let alarm_ns = match &self.phase {
-            Phase::Holding(holding) => Some(holding.until_ns),
+            Phase::Holding(holding) => Some(holding.next_alarm_ns()),
             _ => host.calls.next_alarm_ns(with_timers).into_iter().chain(host.next_expiry_ns()).min(),
         };
         self.swap_deadline_ns().into_iter().chain(alarm_ns).min()
@@ -201,6 +201,9 @@ impl<E: Environment> Node<E> {
             Phase::Waiting(_) => return self.receive_early(message, fields),
             // A second `init` does not show that the cluster is up, because every node receives an `init`.
             Phase::Holding(_) if fields.is("init") => {}
+            Phase::Holding(holding) if holding.expects(&message.src) => {
+                return self.receive_from_service(now_ns, message);
+            }
             Phase::Holding(_) => self.end_holding(now_ns),
         }
         if self.hold_back(message, &fields) {
@@ -230,6 +233,7 @@ impl<E: Environment> Node<E> {
             self.end_holding(now_ns);
         }
         self.set_now(now_ns);
+        self.continue_init(now_ns)?;
         if matches!(self.phase, Phase::Running) {
             self.fire_alarms(now_ns, false)?;
         }
@@ -308,11 +312,7 @@ impl<E: Environment> Node<E> {
         if let Some(tape) = &mut self.guest.host().tape {
             tape.commit();
         }
-        if let Some(request) = request {
-            self.core().close_request(request);
-        }
         let sent = self.core().outbox.split_off(before);
-        self.answer(src, fields.msg_id, r#"{"type":"init_ok"}"#);
         let wait_ns = core::nanos(self.cluster_wait);
         let holding = Phase::Holding(Box::new(Holding::new(now_ns, wait_ns)));
         let Phase::Waiting(early) = std::mem::replace(&mut self.phase, holding) else {
@@ -323,7 +323,16 @@ impl<E: Environment> Node<E> {
         if is_alone || !early.is_empty() || wait_ns == 0 {
             self.phase = Phase::Running;
         }
+        let request = InitRequest { client: src.to_owned(), msg_id: fields.msg_id, request };
+        let is_postponed = matches!(self.phase, Phase::Holding(_)) && self.init_awaits_service(&sent)?;
+        match &mut self.phase {
+            Phase::Holding(holding) if is_postponed => {
+                holding.postpone(request, init.node_ids.0.first().is_some_and(|name| name.0 == init.node_id));
+            }
+            _ => self.finish_init(request),
+        }
         self.send_or_hold(&sent);
+        self.continue_init(now_ns)?;
         self.deliver(&early)
     }
 
@@ -423,6 +432,7 @@ impl<E: Environment> Node<E> {
 
     /// Sends the held messages and resumes the guest's timers, because the cluster is up or the wait has timed out.
     fn end_holding(&mut self, now_ns: u64) {
+        self.finish_postponed_init();
         let Phase::Holding(holding) = std::mem::replace(&mut self.phase, Phase::Running) else { return };
         let host = self.core();
         host.now_ns = now_ns;
