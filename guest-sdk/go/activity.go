@@ -78,6 +78,7 @@ func runHandler(messageType string, handler HandlerFunc, msg Message) error {
 	a := &activity{code: codeOf(handler), messageType: messageType, request: msg.request, hasRequest: msg.wantsAnswer}
 	defer a.begin().end()
 	setLabel(&a.label)
+	awaitInit(msg)
 	return handler(msg)
 }
 

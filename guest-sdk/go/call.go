@@ -23,6 +23,9 @@ func (n *Node) SyncRPC(ctx context.Context, dest string, body any) (Message, err
 		return Message{}, err
 	}
 	reply, err := await(ctx, func(timeoutMs uint32) uint64 { return contractCall(valid(dest), text, timeoutMs) })
+	if ErrorCode(err) > Timeout {
+		return n.answerFrom(dest, outcome{err: err}.body()), err
+	}
 	if err != nil {
 		return Message{}, err
 	}
@@ -30,7 +33,7 @@ func (n *Node) SyncRPC(ctx context.Context, dest string, body any) (Message, err
 }
 
 // RPC sends a request and returns. The handler is called, in a goroutine of its own, when an answer has come, which may
-// be an error: see [Message.RPCError]. If none comes within five minutes, it is not called.
+// be an error: see [Message.RPCError]. If none comes within five minutes, it is not called. It may be nil.
 func (n *Node) RPC(dest string, body any, handler HandlerFunc) error {
 	text, err := encode(body)
 	if err != nil {
@@ -39,7 +42,7 @@ func (n *Node) RPC(dest string, body any, handler HandlerFunc) error {
 	callback := expectCallback(rpcActivity, handler)
 	calls.expect(contractCall(valid(dest), text, milliseconds(rpcPatience)), func(result outcome) {
 		callback.end()
-		if ErrorCode(result.err) == Timeout {
+		if ErrorCode(result.err) == Timeout || handler == nil {
 			return
 		}
 		goFrom(callback.origin, func() {
@@ -97,14 +100,27 @@ func await(ctx context.Context, start func(timeoutMs uint32) uint64) (string, er
 		defer stop()
 	}
 	came := result.begin()
+	deadline, hasDeadline := ctx.Deadline()
+	switch isTimeout := came.err != nil && ErrorCode(came.err) == Timeout; {
+	case isTimeout && !hasDeadline:
+		warnOnce("a call without a deadline timed out; it waits for 1 s here, and for ever in Maelstrom's library; " +
+			"use context.WithTimeout")
+	case isTimeout && ctx.Done() != nil && !time.Now().Before(deadline):
+		<-ctx.Done() // The caller may look at ctx.Err.
+	case !isTimeout && hasDeadline:
+		recordFirstCall(deadline, timeout)
+	}
 	return came.value, came.err
 }
 
 func timeoutOf(ctx context.Context) (time.Duration, error) {
-	if ctx.Err() != nil {
+	deadline, hasDeadline := ctx.Deadline()
+	deadline = extendedDeadline(deadline)
+	isExtended := initializing.isActive && ctx.Err() == context.DeadlineExceeded && time.Now().Before(deadline)
+	if ctx.Err() != nil && !isExtended {
 		return 0, context.Cause(ctx)
 	}
-	if deadline, ok := ctx.Deadline(); ok {
+	if hasDeadline {
 		return time.Until(deadline), nil
 	}
 	return DefaultTimeout, nil
@@ -143,10 +159,8 @@ func (t *table[T]) take(id uint64) func(T) {
 	return then
 }
 
-func (t *table[T]) deliver(id uint64, result T) (isKnown bool) {
-	then := t.take(id)
-	if then != nil {
+func (t *table[T]) deliver(id uint64, result T) {
+	if then := t.take(id); then != nil {
 		then(result)
 	}
-	return then != nil
 }

@@ -3,6 +3,7 @@ package glomers
 import (
 	"encoding/json"
 	"log/slog"
+	"os"
 	"strings"
 	"unsafe"
 )
@@ -84,6 +85,9 @@ func (n *Node) configure(id string, ids, pairs []string) {
 	declareAll()
 	n.recordDefaults()
 	recordMainTimers()
+	if (n.Stdin != nil && n.Stdin != os.Stdin) || (n.Stdout != nil && n.Stdout != os.Stdout) {
+		warnOnce("Node.Stdin and Node.Stdout are ignored, because the host passes the messages")
+	}
 }
 
 // initialise calls the handler for "init", if there is one.
@@ -96,6 +100,7 @@ func (n *Node) initialise() error {
 	if err != nil {
 		return err
 	}
+	initializing.isActive = true
 	return runHandler("init", handler, Message{Dest: n.id, Body: body})
 }
 
@@ -122,9 +127,7 @@ func onReply(call uint64, failed bool, first, second, third uint32) {
 
 //go:wasmexport glomers:node/events@0.1.1#on-timer
 func onTimer(timer uint64) {
-	if isKnown := timers.deliver(timer, struct{}{}); !isKnown {
-		leaks.isWanted = true
-	}
+	timers.deliver(timer, struct{}{})
 	settle()
 	searchLeaksIfWanted()
 }

@@ -42,7 +42,9 @@ func onPendingWork() unsafe.Pointer {
 			}
 		}
 		listedWork.items, listedWork.records = items, records
-		leaks.isWanted = slices.ContainsFunc(items, func(item workItem) bool { return item.isBlocked && !item.isFromStart })
+		if running.hasStarted && slices.ContainsFunc(items, func(item workItem) bool { return !item.isFromStart }) {
+			leaks.remaining = leakSearches
+		}
 	})
 	listedWork.result.address = uint32(uintptr(unsafe.Pointer(unsafe.SliceData(listedWork.records))))
 	listedWork.result.count = uint32(len(listedWork.records))

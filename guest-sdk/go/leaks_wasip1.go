@@ -2,8 +2,8 @@ package glomers
 
 // This file finds the goroutines that nothing can wake, so that a swap does not wait for them.
 //
-// The search needs a garbage collection, during which Go's timers may fire. So it cannot run in `pending`, and runs after a
-// timer event instead: the next one after `pending`, or one with an unknown ID, with which the host runs a copy ahead.
+// The search needs a garbage collection, during which Go's timers may fire. So it cannot run in `pending`, and runs
+// after the following timer events instead. Those include the steps with which the host runs a copy ahead.
 
 import (
 	"maps"
@@ -12,13 +12,15 @@ import (
 
 const (
 	leakSearchInterval = time.Second
+	// The number of searches after `pending`. It covers all steps of a copy.
+	leakSearches = 12
 	// A goroutine usually leaks when work starts or ends. Without such a change, this many searches in a row are skipped.
 	maxSkippedLeakSearches = 3
 )
 
 var leaks struct {
 	found     map[sample]int
-	isWanted  bool
+	remaining int
 	notBefore time.Time
 	// The amount of work at the last search, and the searches skipped since.
 	work, skipped int
@@ -26,10 +28,10 @@ var leaks struct {
 
 // searchLeaksIfWanted updates leaks.found, unless that is unlikely to find more.
 func searchLeaksIfWanted() {
-	if !leaks.isWanted || isExclusive || time.Now().Before(leaks.notBefore) {
+	if leaks.remaining == 0 || isExclusive || time.Now().Before(leaks.notBefore) {
 		return
 	}
-	leaks.isWanted, leaks.notBefore = false, time.Now().Add(leakSearchInterval)
+	leaks.remaining, leaks.notBefore = leaks.remaining-1, time.Now().Add(leakSearchInterval)
 	work, hasSuspect := 0, false
 	quietly(func() {
 		for _, item := range pendingWork() {

@@ -122,6 +122,7 @@ func (n *Node) startBackground() {
 		n.start(task)
 	}
 	n.background = nil
+	releaseClients()
 }
 
 var residents struct {

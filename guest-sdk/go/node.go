@@ -16,7 +16,7 @@
 //		}
 //	}
 //
-// The names are those of that library, so a program written for it usually needs another import and nothing else.
+// The names are those of that library, and `host new .` adds this SDK to a program that was written for it.
 // Goroutines, channels, mutexes and contexts work as usual; shared state has to be locked, since another goroutine runs
 // whenever one waits. log and log/slog write to the node's log; time.Now and math/rand use the host's clock
 // and random numbers.
@@ -29,7 +29,8 @@
 //   - [Node.Sleep], [Node.After] and [Node.AfterFunc] are exact, and so is the deadline of a context for a call, which is
 //     the host's to watch. Go's own timers are checked at each event, and every 10 ms while one may be
 //     waiting. So time.Sleep, tickers and [time.AfterFunc] work, up to 10 ms late.
-//   - A call whose context has no deadline waits for one second.
+//   - A call whose context has no deadline waits for one second. A timeout is an *[RPCError]: compare it with
+//     context.DeadlineExceeded by errors.Is, not by ==.
 //   - A message of a type without a handler is answered with error 10 and does not end the node. A panic does.
 //   - One event must not take longer than 5 s (host --event-timeout). A loop that waits for others with runtime.Gosched
 //     does.
@@ -39,12 +40,18 @@ package glomers
 import (
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"os"
 	"slices"
 )
 
 // Node is this node. A program has one.
 type Node struct {
+	// Stdin and Stdout let a program for Maelstrom's library compile. A plugin does not use them.
+	Stdin  io.Reader `json:"-"`
+	Stdout io.Writer `json:"-"`
+
 	id       string
 	nodeIDs  []string
 	settings []setting
@@ -75,11 +82,11 @@ var onRun func(*Node)
 
 // NewNode returns a node without handlers.
 func NewNode() *Node {
-	return &Node{handlers: make(map[string]HandlerFunc)}
+	return &Node{Stdin: os.Stdin, Stdout: os.Stdout, handlers: make(map[string]HandlerFunc)}
 }
 
 // Handle sets the handler for a type of message. A handler for "init" is called once, when the node knows who it is; its
-// error ends the node. Panics if the type has a handler.
+// error ends the node. Requests from clients wait up to 2 s for it to return. Panics if the type has a handler.
 func (n *Node) Handle(typ string, fn HandlerFunc) {
 	if _, taken := n.handlers[typ]; taken {
 		panic(fmt.Sprintf("duplicate message handler for %q message type", typ))
@@ -128,13 +135,15 @@ func (n *Node) Send(dest string, body any) error {
 	if err != nil {
 		return err
 	}
+	checkSentBody(text)
 	contractSend(valid(dest), text)
 	return nil
 }
 
-// Reply answers a request, now or later. Only the first answer counts. A message that wants no answer gets none.
+// Reply answers a request, now or later. Only the first answer counts. The reply to a peer's [Node.Send] goes to
+// the handler for the reply's type. If the plugin has none, or if both types are the same, it is dropped with a warning.
 func (n *Node) Reply(req Message, body any) error {
-	if failure, ok := body.(*RPCError); ok {
+	if failure, ok := body.(*RPCError); ok && req.wantsAnswer {
 		n.fail(req, failure)
 		return nil
 	}
@@ -144,6 +153,8 @@ func (n *Node) Reply(req Message, body any) error {
 	}
 	if req.wantsAnswer {
 		contractReply(req.request, text)
+	} else {
+		n.replyToSend(req, text)
 	}
 	return nil
 }
@@ -173,7 +184,7 @@ func (n *Node) dispatch(msg Message) {
 			if failure.Code == Crash {
 				slog.Error("handler failed", "type", typ, "error", err)
 			}
-			n.fail(msg, failure)
+			_ = n.Reply(msg, failure) // An RPCError can always be encoded.
 		}
 	})
 }

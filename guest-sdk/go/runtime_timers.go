@@ -5,7 +5,6 @@ package glomers
 import (
 	"reflect"
 	"runtime"
-	"strings"
 	"sync"
 )
 
@@ -52,7 +51,7 @@ func (t *runtimeTimer) callback() uintptr {
 		return 0
 	}
 	code := codeOf(fn)
-	if code == deadlineCode || strings.HasPrefix(runtime.FuncForPC(code).Name(), "context.") {
+	if code == deadlineCode || runtime.FuncForPC(code).Name() == "context.WithDeadlineCause.func2" {
 		deadlineCode = code
 		return 0
 	}

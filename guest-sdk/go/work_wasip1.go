@@ -86,7 +86,7 @@ func (names workNames) of(work workCode) string {
 	}
 	kind := "the timer"
 	switch work.kind {
-	case handlerActivity:
+	case handlerActivity: // The host recognizes the handler of "init" by this name.
 		kind = fmt.Sprintf("the handler of %q", work.messageType)
 	case rpcActivity:
 		kind = "the RPC callback"

@@ -11,6 +11,7 @@ import (
 	"log"
 	"slices"
 	"sync"
+	"time"
 
 	"glomers"
 )
@@ -115,7 +116,9 @@ func (s *server) learn(value int, source string) (untold []news) {
 // tell sends a value until it is acknowledged: a second is enough for an answer on the way.
 func (s *server) tell(told news) {
 	for {
-		_, err := s.SyncRPC(context.Background(), told.neighbour, broadcastBody{"broadcast", &told.value})
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		_, err := s.SyncRPC(ctx, told.neighbour, broadcastBody{"broadcast", &told.value})
+		cancel()
 		retold.Check(err != nil)
 		if err == nil {
 			break

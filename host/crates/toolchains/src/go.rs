@@ -99,10 +99,39 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
         run_for_module(go.command().args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
     })?;
     source.record(inputs::go::of(&mut go.command(), &[".".into()]).map(|mut inputs| {
+        inputs.files().for_each(warn_of_compared_timeouts);
         go.workspace.iter().for_each(|file| inputs.add(file));
         inputs
     }));
     Ok(component)
+}
+
+/// In Maelstrom's library, a call that times out returns `context.DeadlineExceeded` itself. Plugins may rely on the SDK's
+/// `*RPCError`, and a running plugin cannot notice the comparison.
+fn warn_of_compared_timeouts(file: &Path) {
+    if file.extension().is_none_or(|extension| extension != "go") {
+        return;
+    }
+    let text = std::fs::read_to_string(file).unwrap_or_default();
+    if text.lines().any(|line| line == "package glomers") {
+        return;
+    }
+    for (index, _) in text.lines().enumerate().filter(|(_, line)| compares_timeout(line)) {
+        eprintln!(
+            "warning: {}:{}: the error of a call never equals context.DeadlineExceeded; use errors.Is",
+            from_here(file),
+            index + 1
+        );
+    }
+}
+
+fn compares_timeout(line: &str) -> bool {
+    let code = line.split("//").next().unwrap_or_default();
+    code.split_once("context.DeadlineExceeded").is_some_and(|(before, _)| {
+        let operand =
+            ["==", "!=", "case"].iter().find_map(|operator| before.trim_end().strip_suffix(operator));
+        operand.is_some_and(|operand| !operand.trim_end().ends_with(".Err()"))
+    })
 }
 
 fn template(place: &Place) -> Result<Vec<File>> {
