@@ -12,12 +12,15 @@ mod flags;
 mod library;
 #[cfg(unix)]
 mod migration;
+mod outages;
 #[cfg(target_os = "linux")]
 mod programs;
 #[cfg(unix)]
 mod projects;
 mod runs;
 mod schedules;
+#[cfg(unix)]
+mod sdks;
 #[cfg(target_os = "linux")]
 mod servers;
 mod swaps;

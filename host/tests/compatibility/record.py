@@ -78,13 +78,10 @@ SWAP_RUNS = {
     },
 }
 OVERLAPS = "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,slow,slow-disk --strategies=rounds,restarts"
+SLOW_NETWORK = "--time-limit 8 --rate 10 --latency 800 --latency-dist exponential"
 # Runs whose verdict does not follow from `valid?`, with their exit statuses.
 VERDICTS = {
-    "unproven": (
-        f"{DESIGN_TEST} --plugin designs-A --set design=steps --time-limit 8 --rate 10 --latency 800 "
-        "--latency-dist exponential",
-        0,
-    ),
+    "unproven": (f"{DESIGN_TEST} --plugin designs-A --set design=steps {SLOW_NETWORK}", 0),
     "missed": (f"{FLOOD} --time-limit 1 --rate 10 --target msgs-per-op=0.1", 1),
 }
 # The languages whose projects have a copy of the SDK, and the file of their broadcast example, which has a start hook.

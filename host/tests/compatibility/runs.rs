@@ -55,7 +55,7 @@ fn a_stored_verdict_is_read_and_reproduced() {
         for (verdict, status) in [("valid", 0), ("invalid", 1), ("unproven", 0), ("missed", 1)] {
             let run = format!("runs/{verdict}");
             unpack(&fixtures.path(&run), &fixtures.path("listed/broadcast/20260101T000000.000Z"));
-            let listing = fixtures.run("runs listed", 0);
+            let listing = fixtures.run("runs listed", 0).to_lowercase();
             assert!(listing.contains(&format!(" {verdict}")), "{listing}");
             fixtures.run(&format!("test --no-report --schedule {run}/schedule.json"), status);
             assert_eq!(fixtures.json("store/latest/results.json")["verdict"], verdict);

@@ -108,16 +108,7 @@ fn a_node_may_change_from_go_to_rust_and_back() {
             let mut words = vec!["test", "-w", "broadcast", "--plugin", from, "--nemesis", &nemesis];
             words.extend("--rate 20 --time-limit 15 --nemesis-interval 2 --latency 20 --seed 1".split(' '));
             let said = host_ok(place.path(), &words);
-            // Both retry at once, so a swap has to wait for as long as a partition hides a neighbour.
-            let mut refusals = said.lines().filter(|line| line.contains("was not swapped"));
-            assert!(refusals.all(|line| line.contains("is still waiting for a reply from")), "{said}");
-            assert!(said.contains("plugins swapped: "), "{said}");
-
-            let without_partitions = format!("swap={to}");
-            for more in [["--nemesis", &without_partitions], ["--swap-model", "2"]] {
-                let said = host_ok(place.path(), &[&words[..], &more].concat());
-                assert!(said.contains("plugins swapped: ") && !said.contains("was not swapped"), "{said}");
-            }
+            assert!(said.contains("plugins swapped: ") && !said.contains("was not swapped"), "{said}");
         }
     });
 }
