@@ -373,6 +373,10 @@ impl Calls {
     }
 }
 
+pub(super) fn is_service(name: &str) -> bool {
+    matches!(name, "lin-kv" | "seq-kv" | "lww-kv" | "lin-tso")
+}
+
 fn deadline_ns(now_ns: u64, after_ms: u32) -> u64 {
     now_ns.saturating_add(u64::from(after_ms) * NANOS_PER_MILLI)
 }

@@ -11,6 +11,7 @@
 
 use glomers_protocol::{Envelope, MsgId, is_client};
 
+use super::calls::is_service;
 use super::environment::Environment;
 use super::event::Event;
 use super::outbox::Outbox;
@@ -55,10 +56,6 @@ struct Postponed {
     /// When the services are assumed to be up, unless that time has passed.
     services_ns: Option<u64>,
     deadline_ns: u64,
-}
-
-fn is_service(name: &str) -> bool {
-    matches!(name, "lin-kv" | "seq-kv" | "lww-kv" | "lin-tso")
 }
 
 fn count_for_services(messages: &Outbox) -> usize {

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashSet;
 
-use super::{CallKind, Calls, Open, UNSENT_NS};
+use super::{CallKind, Calls, Open, UNSENT_NS, is_service};
 
 /// A reply counts as lost after this time, or after two round trips if that is longer.
 const LOST_AFTER_NS: u64 = 1_000_000_000;
@@ -12,8 +12,6 @@ const MEMORY_NS: u64 = 5_000_000_000;
 
 /// A timeout that is further away than this only bounds memory, as that of Go's `RPC` does.
 const NO_DEADLINE_NS: u64 = 120_000_000_000;
-
-const SERVICES: [&str; 3] = ["lin-kv", "seq-kv", "lww-kv"];
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Link {
@@ -107,7 +105,7 @@ impl Calls {
     fn is_write(&self, open: &Open) -> bool {
         match open.kind {
             CallKind::KvWrite | CallKind::KvCas | CallKind::Sync => true,
-            CallKind::Message => SERVICES.contains(&self.destination(open.identity())),
+            CallKind::Message => is_service(self.destination(open.identity())),
             CallKind::KvRead | CallKind::Timestamp => false,
         }
     }

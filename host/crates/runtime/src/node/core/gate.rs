@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use glomers_protocol::json;
 use rustc_hash::FxHashSet;
 
 use super::super::Environment;
-use super::super::calls::{CallKind, UNSENT_NS};
+use super::super::calls::{CallKind, UNSENT_NS, is_service};
 use super::super::outbox::{Mark, Outbox};
 use super::Core;
 
@@ -28,6 +29,15 @@ pub(in crate::node) struct Unsent {
     pub call: u64,
     timeout_ms: u32,
     message: Arc<Outbox>,
+}
+
+impl Unsent {
+    /// Whether it sets a key of a service unconditionally, through `kv` or as a plain call.
+    pub fn is_write(&self) -> bool {
+        self.message
+            .messages()
+            .any(|(dest, body)| is_service(dest) && json::field(body, "type") == Some(r#""write""#))
+    }
 }
 
 impl<E: Environment> Core<E> {

@@ -9,10 +9,11 @@ use super::super::{Node, Phase};
 use super::crashed::Risk;
 use super::drain::Occasion;
 use super::handover::{Direction, Harm, Installation, Refusal};
+use super::lost_work::Finding;
 use super::obstacle::{LostWork, Obstacle, summarize};
 use super::outcome::{Otherwise, SwapEvent, Swapped};
 use super::saving::{Protection, Readiness};
-use super::{Request, refuse_swap};
+use super::{Pending, Request, refuse_swap};
 use crate::guest::{Plugin, Trap};
 
 /// What a node is trying to run.
@@ -80,6 +81,9 @@ impl<E: Environment> Node<E> {
             drain.poll_later(now_ns, is_calls);
             if !is_futile && drain.begin_hold(now_ns, !has_unreachable) {
                 drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
+                if drain.is_turn() && is_calls && self.may_withhold()? {
+                    self.core().gate.withheld.get_or_insert_default();
+                }
             }
             return Ok(false);
         }
@@ -100,13 +104,10 @@ impl<E: Environment> Node<E> {
         let Some(pending) = &mut self.versions.pending else { return Ok(()) };
         let core = &mut self.guest.host().core;
         let oldest = core.calls.oldest_awaited(core.now_ns, false);
-        // A call whose data is not in the state must be sent, so after such a finding only every other hold withholds.
-        let withholds = oldest.is_some_and(|(_, opened_ns)| pending.drain.is_turnover(opened_ns))
-            && (pending.finding.is_none() || pending.drain.holds % 2 == 1);
+        let is_turnover = oldest.is_some_and(|(_, opened_ns)| pending.drain.is_turnover(opened_ns));
         pending.drain.begin_window(now_ns, core.calls.round_trip_ns(), core.requests.len());
         core.send_withheld();
-        let work = if withholds { self.work()? } else { Vec::new() };
-        let withholds = withholds && self.open_handlers(&work).is_none();
+        let withholds = is_turnover && self.may_withhold()?;
         self.release_peers()?;
         if withholds && self.versions.pending.as_ref().is_some_and(|pending| pending.is_holding()) {
             self.core().gate.withheld.get_or_insert_default();
@@ -114,11 +115,18 @@ impl<E: Environment> Node<E> {
         Ok(())
     }
 
+    /// Handlers need their calls. So does work whose data is not in the state, so after such a finding only every other hold withholds.
+    fn may_withhold(&mut self) -> Result<bool, Trap> {
+        let work = self.work()?;
+        let is_due = |pending: &Pending| pending.finding.is_none() || pending.drain.holds.is_multiple_of(2);
+        Ok(self.versions.pending.as_deref().is_some_and(is_due) && self.open_handlers(&work).is_none())
+    }
+
     /// Delivers the requests that have waited.
     pub(super) fn end_hold(&mut self, now_ns: u64) -> Result<(), Trap> {
         let Some(pending) = &mut self.versions.pending else { return Ok(()) };
         let (core, held) = (&mut self.guest.host().core, std::mem::take(&mut pending.held));
-        pending.drain.pause(now_ns, core.requests.len());
+        pending.drain.pause(now_ns, core.environment.wall_clock_ns(), core.requests.len());
         core.send_withheld();
         core.gate.is_draining &= pending.request.is_some();
         self.versions.pending.take_if(|pending| pending.request.is_none() && pending.rollback.is_none());
@@ -203,6 +211,10 @@ impl<E: Environment> Node<E> {
         obstacle: &Obstacle,
     ) -> Result<Option<Result<Installation, Refusal>>, Trap> {
         self.core().send_withheld();
+        // Calls come and go, so the last comparison says more.
+        let finding = self.versions.pending.as_ref().and_then(|pending| pending.finding.as_ref());
+        let found = finding.filter(|_| matches!(obstacle, Obstacle::Calls(_))).map(Finding::obstacle);
+        let obstacle = found.as_ref().unwrap_or(obstacle);
         let cause = self.explain(obstacle)?;
         let is_cure = self.prefers_cure_to(obstacle)
             && (!self.crashed_tasks().is_empty() || !self.has_half_update()?);
@@ -221,7 +233,9 @@ impl<E: Environment> Node<E> {
             readiness = Readiness::With(saved);
         }
         let is_retried = !request.options.is_single_attempt && !matches!(obstacle, Obstacle::HalfUpdate);
-        let may_end = is_retried && !matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _));
+        let may_end = is_retried
+            && self.crashed_tasks().is_empty()
+            && !matches!(obstacle, Obstacle::Lost(LostWork::EndlessTasks, _));
         let sequel = if may_end { ". The node swaps when that has ended" } else { "" };
         let reason = format!("the running plugin {cause}{}{sequel}", obstacle.remedy());
         let refusal = match readiness {

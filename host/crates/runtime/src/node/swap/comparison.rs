@@ -30,6 +30,7 @@ pub(super) struct Loss {
     pub is_erasure: bool,
     /// Whether its key or its element is gone.
     pub is_dropped: bool,
+    pub was_list: bool,
     /// Whether a number has become `null`, or a flag has become false.
     pub clears_mark: bool,
     /// Whether the value in the first state is empty, zero or false.
@@ -222,6 +223,7 @@ impl<'a> Comparison<'a> {
             description: format!("changes from {} to {}", quote(before), quote(after)),
             is_rounding,
             is_dropped: false,
+            was_list: before.starts_with('['),
             is_erasure: is_blank(after, depth) && !is_blank(before, depth),
             clears_mark: after == "null" && before.parse::<f64>().is_ok()
                 || (before, after) == ("true", "false"),
@@ -324,6 +326,7 @@ fn dropped(path: String, value: &str) -> Loss {
         is_rounding: false,
         is_erasure: true,
         is_dropped: true,
+        was_list: value.starts_with('['),
         clears_mark: false,
         was_blank,
     }

@@ -135,9 +135,8 @@ impl<E: Environment> Node<E> {
 
     /// The last resort of force, for a guest that declines to save while a crashed task waits: its calls fail in a copy, which has no effects.
     pub(super) fn state_without_calls(&mut self) -> Option<Saved> {
-        let call_of =
-            |task: &CrashedTask| if let Event::Reply { call, .. } = task.event { Some(call) } else { None };
-        let mut calls: Vec<_> = self.crashed_tasks().iter().filter_map(call_of).collect();
+        let mut calls: Vec<_> =
+            self.crashed_tasks().iter().flat_map(CrashedTask::undelivered_calls).collect();
         calls.first()?;
         let open = self.core().calls.open_calls().into_iter().filter(|(_, kind)| *kind != CallKind::Sync);
         calls.extend(open.map(|(call, _)| call));

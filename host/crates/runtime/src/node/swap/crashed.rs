@@ -36,12 +36,24 @@ pub(super) struct CrashedTask {
     pub event: Event<'static>,
     /// Its other timers, such as its own timeout, with their deadlines.
     timers: Vec<(u64, u64)>,
+    /// Its other calls, and the outcomes that they have had since.
+    calls: Vec<u64>,
+    outcomes: Vec<Event<'static>>,
     /// The request that it had not answered.
     pub request: Option<u64>,
     /// Whether a client's message started it.
     pub is_of_client: bool,
     pub risk: Risk,
     has_changed_state: bool,
+}
+
+impl CrashedTask {
+    /// Its calls whose outcomes the instance has not seen.
+    pub fn undelivered_calls(&self) -> impl Iterator<Item = u64> {
+        let call_of =
+            |event: &Event<'_>| if let Event::Reply { call, .. } = event { Some(*call) } else { None };
+        [&self.event].into_iter().chain(&self.outcomes).filter_map(call_of)
+    }
 }
 
 /// Which recorded event started each call and timer.
@@ -93,6 +105,7 @@ impl<E: Environment> Node<E> {
 
     /// Makes sure that nothing wakes the task that waits for `event`, and fails its request.
     pub(super) fn stop_task(&mut self, event: Event<'static>) -> Option<CrashedTask> {
+        let has_calling_loop = self.work().ok()?.iter().any(|work| work.is_from_start && work.is_calling);
         let host = self.guest.host();
         let (core, causes) = (&mut host.core, Self::causes(&self.versions, &host.tape.as_ref()?.imports)?);
         let ancestors = causes.ancestors(&event);
@@ -116,6 +129,15 @@ impl<E: Environment> Node<E> {
         let timers: Vec<_> =
             timers.filter_map(|timer| Some((timer, core.calls.timer_deadline_ns(timer)?))).collect();
         timers.iter().for_each(|(timer, _)| core.calls.cancel_timer(*timer));
+        let mut others = core.calls.open_calls();
+        others.retain(|(call, _)| {
+            causes
+                .of_wakeups
+                .get(&Wakeup::Call(*call))
+                .is_some_and(|(by, _)| related.contains(by) || ancestors.first() == Some(by))
+        });
+        // A loop that a handler wakes makes its calls in the handler's event.
+        let stops_loop = !others.is_empty() && (request.is_none() || has_calling_loop);
 
         let effect = |event: &Event<'_>| {
             causes.of(event).map(|(_, import)| import).filter(|it| it.kind != Kind::Query)
@@ -138,10 +160,30 @@ impl<E: Environment> Node<E> {
             Some(_) if has_changed_state => Risk::HalfUpdate,
             None if has_written => Risk::HalfUpdate,
             None if has_changed_state || may_retry || !calls.is_empty() => Risk::LostWork,
+            _ if stops_loop => Risk::LostWork,
             _ => Risk::None,
         };
         request.into_iter().for_each(|request| self.core().abandon_request(request));
-        Some(CrashedTask { event, timers, request, is_of_client, risk, has_changed_state })
+        let calls = others.into_iter().map(|(call, _)| call).collect();
+        Some(CrashedTask {
+            event,
+            timers,
+            calls,
+            outcomes: Vec::new(),
+            request,
+            is_of_client,
+            risk,
+            has_changed_state,
+        })
+    }
+
+    /// Keeps the outcome of a call, if it would wake a crashed task.
+    pub(super) fn keep_for_crashed_task(&mut self, event: &Event<'_>) -> bool {
+        let (Some(rollback), Some(Wakeup::Call(call))) = (self.rollback(), event.wakeup()) else {
+            return false;
+        };
+        let task = rollback.tasks.iter_mut().find(|task| task.calls.contains(&call));
+        task.map(|task| task.outcomes.push(event.clone().into_owned())).is_some()
     }
 
     /// After a crash, the requests whose handlers have neither replied nor crashed, as far as the host can tell.
@@ -198,6 +240,6 @@ impl<E: Environment> Node<E> {
         for (timer, deadline_ns) in tasks.iter().flat_map(|task| &task.timers) {
             self.core().calls.put_timer(*timer, *deadline_ns);
         }
-        tasks.into_iter().map(|task| task.event).collect()
+        tasks.into_iter().flat_map(|task| [task.event].into_iter().chain(task.outcomes)).collect()
     }
 }

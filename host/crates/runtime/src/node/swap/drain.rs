@@ -1,7 +1,8 @@
 //! The schedule on which a node holds requests, so that its work can end.
 //!
 //! Clients wait for a whole hold. Peers wait only for a window of it, because neighbours that swap together need each other's replies.
-//! The windows differ between nodes, so that one of them wins. Between holds the node serves, and swaps if it happens to be idle.
+//! The windows differ between nodes, so that one of them wins. If that fails, neighbours take turns by their indexes.
+//! Between holds the node serves, and swaps if it happens to be idle.
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -16,6 +17,10 @@ const HOLD_NS: u64 = 1200 * MS;
 
 /// Peers usually give up a call after a second.
 const MAX_WINDOW_NS: u64 = 700 * MS;
+
+/// Turns are aligned on the wall clock. The number of groups varies, so that any two neighbours get different turns.
+const TURN_NS: u64 = 450 * MS;
+const GROUPS: [u64; 6] = [3, 3, 4, 5, 7, 11];
 
 const MAX_PAUSE_NS: u64 = 60_000 * MS;
 
@@ -42,6 +47,9 @@ pub(super) struct Drain {
     /// The number of open requests after the first window, and whether some but not all of them ended in the last hold.
     requests: usize,
     has_slow_handlers: bool,
+    /// Whether a peer's request has waited.
+    pub is_contended: bool,
+    index: u64,
     random: ChaCha8Rng,
 }
 
@@ -53,11 +61,7 @@ struct Hold {
 }
 
 impl Drain {
-    pub fn new(now_ns: u64, node: &str) -> Drain {
-        Drain::with_random(now_ns, ChaCha8Rng::from_seed(blake3::hash(node.as_bytes()).into()))
-    }
-
-    fn with_random(now_ns: u64, random: ChaCha8Rng) -> Drain {
+    pub fn new(now_ns: u64, index: u64) -> Drain {
         let hold = Hold { end_ns: now_ns + HOLD_NS, window: now_ns..now_ns + 50 * MS, windows: 0 };
         Drain {
             began_ns: now_ns,
@@ -69,18 +73,25 @@ impl Drain {
             is_watching: false,
             requests: 0,
             has_slow_handlers: false,
-            random,
+            is_contended: false,
+            index,
+            random: ChaCha8Rng::seed_from_u64(index),
         }
     }
 
     /// A new schedule, in which the requests that are waiting already wait no longer than before.
     pub fn restarted(&self, now_ns: u64) -> Drain {
-        let drain = Drain::with_random(now_ns, self.random.clone());
+        let drain = Drain::new(now_ns, self.index);
         Drain { hold: self.hold.clone().or(drain.hold), ..drain }
     }
 
     pub fn is_holding(&self) -> bool {
         self.hold.is_some()
+    }
+
+    /// Whether the current or the next hold is a turn, which has a single window. Some holds stay long, for handlers and batches.
+    pub fn is_turn(&self) -> bool {
+        self.is_contended && !self.holds.is_multiple_of(4)
     }
 
     pub fn has_deadline(&self) -> bool {
@@ -113,6 +124,7 @@ impl Drain {
         let shortest_ns = (round_trip_ns * 5 / 4)
             .clamp(if self.holds == 0 { 80 * MS } else { 250 * MS }, MAX_WINDOW_NS / 2);
         let length_ns = self.random.random_range(shortest_ns..=MAX_WINDOW_NS.min(shortest_ns * 5 / 2));
+        let length_ns = if self.is_turn() { TURN_NS } else { length_ns };
         let Some(hold) = &mut self.hold else { return };
         if hold.windows == 0 {
             self.requests = requests;
@@ -126,13 +138,20 @@ impl Drain {
     }
 
     /// Ends the hold. The pauses grow, unless a hold was given up early and so cost little.
-    pub fn pause(&mut self, now_ns: u64, requests: usize) {
+    pub fn pause(&mut self, now_ns: u64, wall_clock_ns: u64, requests: usize) {
         let Some(hold) = self.hold.take() else { return };
         let is_complete = now_ns >= hold.end_ns;
         self.holds += u32::from(is_complete);
         self.has_slow_handlers = is_complete && (1..self.requests).contains(&requests);
-        let longest_ns = (300 * MS) << self.holds.saturating_sub(2).clamp(u32::from(!is_complete), 8);
-        self.next_hold_ns = now_ns + self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_PAUSE_NS);
+        let longest_ns = (300 * MS) << self.holds.saturating_sub(3).clamp(u32::from(!is_complete), 8);
+        let mut pause_ns = self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_PAUSE_NS);
+        if self.is_turn() {
+            let groups = GROUPS[(self.holds as usize - 1) % GROUPS.len()];
+            let (period_ns, offset_ns) = (groups * TURN_NS, self.index % groups * TURN_NS);
+            pause_ns +=
+                (period_ns + offset_ns - wall_clock_ns.wrapping_add(pause_ns) % period_ns) % period_ns;
+        }
+        self.next_hold_ns = now_ns + pause_ns;
         self.poll_later(now_ns, false);
     }
 
@@ -141,9 +160,17 @@ impl Drain {
         if now_ns < self.next_hold_ns {
             return false;
         }
-        let is_long = may_be_long && self.has_slow_handlers && self.holds >= 2;
-        let end_ns = now_ns + if is_long { PATIENCE_NS } else { HOLD_NS };
-        self.deadline_ns = self.deadline_ns.map(|it| if is_long { end_ns } else { it });
+        let is_long = may_be_long && self.has_slow_handlers && self.holds >= 2 && !self.is_contended;
+        let end_ns = now_ns
+            + if is_long {
+                PATIENCE_NS
+            } else if self.is_turn() {
+                TURN_NS
+            } else {
+                HOLD_NS
+            };
+        self.deadline_ns =
+            self.deadline_ns.map(|it| if is_long || self.is_turn() { it.max(end_ns) } else { it });
         self.hold = Some(Hold { end_ns, window: now_ns..now_ns, windows: 0 });
         true
     }
@@ -151,6 +178,7 @@ impl Drain {
     /// `is_watching` means that the obstacle is cheap to check.
     pub fn poll_later(&mut self, now_ns: u64, is_watching: bool) {
         let interval_ns = (now_ns.saturating_sub(self.began_ns) / 40).clamp(100 * MS, 1000 * MS);
-        (self.poll_ns, self.is_watching) = (now_ns + interval_ns, is_watching);
+        let hold_ns = if self.next_hold_ns > now_ns { self.next_hold_ns } else { u64::MAX };
+        (self.poll_ns, self.is_watching) = (hold_ns.min(now_ns + interval_ns), is_watching);
     }
 }

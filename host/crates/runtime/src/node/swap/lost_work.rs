@@ -113,7 +113,11 @@ impl<E: Environment> Node<E> {
         mut work: Vec<Work>,
     ) -> Option<Obstacle> {
         let (outgoing, world) = (self.versions.running.clone(), self.core().present());
-        work.retain(|work| work.request.is_none_or(|request| !self.core().abandoned.contains(&request)));
+        // A handler whose request has failed or expired is judged only by what its copy does.
+        let core = self.core();
+        work.retain(|work| {
+            work.request.is_none_or(|it| core.requests.get(it).is_some() || !core.is_unanswered(it))
+        });
         let work = &work[..];
         let has_timers = self.core().calls.has_timers();
         // Without `handover`, a runtime's own timers are not listed, and `load` may repeat `init` with its calls.

@@ -242,12 +242,14 @@ impl<E: Environment> Node<E> {
 
     fn pending_since(&mut self, began_ns: u64) -> &mut Pending {
         self.versions.pending.get_or_insert_with(|| {
+            let names: Vec<String> = serde_json::from_str(&self.node_ids).unwrap_or_default();
+            let index = names.iter().position(|name| *name == self.guest.host().core.id).unwrap_or(0);
             Box::new(Pending {
                 request: None,
                 rollback: None,
                 began_ns,
                 held: Inbox::default(),
-                drain: Drain::new(began_ns, &self.guest.host().core.id),
+                drain: Drain::new(began_ns, index as u64),
                 finding: None,
                 changes: Changes::new(),
                 inherited: Vec::new(),
@@ -264,6 +266,7 @@ impl<E: Environment> Node<E> {
             return true;
         }
         let is_request = fields.msg_id.is_some() && fields.in_reply_to.is_none();
+        pending.drain.is_contended |= is_request && pending.is_holding() && !is_client(&message.src);
         is_request && pending.is_holding() && pending.held.keep(&message.src, message.body, now_ns)
     }
 

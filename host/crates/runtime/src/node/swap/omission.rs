@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use glomers_protocol::is_client;
+
 use super::super::Node;
 use super::super::calls::Wakeup;
 use super::super::environment::Environment;
@@ -110,29 +112,35 @@ impl<E: Environment> Node<E> {
         self.omit(omission)?.pop()
     }
 
-    /// Every handler that is waiting or has crashed, and has not replied, whatever its effects.
-    fn unanswered_handlers(&mut self) -> Option<Omission> {
+    /// Every handler that is waiting or has crashed, and has not replied, whatever its effects. `with_blocked` adds those of clients that
+    /// wait for no call or timer, but perhaps for a lock.
+    fn unanswered_handlers(&mut self, with_blocked: bool) -> Option<Omission> {
         let mut open = self.core().calls.wakeups();
         open.extend(self.crashed_tasks().iter().filter_map(|task| task.event.wakeup()));
+        let requests = self.versions.recording.as_ref()?.events.iter().filter_map(Event::request);
+        let unanswered: BTreeSet<_> =
+            requests.filter(|request| self.guest.host().core.is_unanswered(*request)).collect();
         let handlers = self.handlers(0)?;
         let mut waiting: BTreeSet<_> =
             open.iter().filter_map(|it| handlers.of_wakeups.get(it).copied()).collect();
-        waiting
-            .retain(|it| matches!(handlers.recording.events[*it], Event::Message { request: Some(_), .. }));
-        for (handler, _) in handlers.imports().filter(|(_, kind)| *kind == Kind::Reply) {
-            waiting.remove(&handler);
-        }
+        let is_of_client = |it: &usize| matches!(&handlers.recording.events[*it], Event::Message { src, .. } if is_client(src));
+        waiting.extend((0..handlers.of_events.len()).filter(|it| with_blocked && is_of_client(it)));
+        waiting.retain(|it| {
+            handlers.recording.events[*it].request().is_some_and(|request| unanswered.contains(&request))
+        });
         (!waiting.is_empty()).then(|| handlers.omission(&waiting))
     }
 
     /// The state without those handlers, and their requests. Using it needs the operator's consent.
     pub(super) fn state_without_handlers(&mut self) -> Option<(Saved, Vec<u64>)> {
-        let omission = self.unanswered_handlers()?;
-        let earlier = self.remove_events(&omission)?;
-        let replica = self.replica();
-        (self.versions.recording, self.guest.host().tape) = earlier;
-        let (saved, _) = self.state_of(replica.ok()?);
-        Some((saved?, omission.messages.iter().filter_map(Event::request).collect()))
+        [false, true].into_iter().find_map(|with_blocked| {
+            let omission = self.unanswered_handlers(with_blocked)?;
+            let earlier = self.remove_events(&omission)?;
+            let replica = self.replica();
+            (self.versions.recording, self.guest.host().tape) = earlier;
+            let (saved, _) = self.state_of(replica.ok()?);
+            Some((saved?, omission.messages.iter().filter_map(Event::request).collect()))
+        })
     }
 
     /// Replaces the instance and the recording, or changes nothing. Returns the omitted messages.

@@ -77,6 +77,9 @@ impl<E: Environment> Node<E> {
     /// Delivers and records an event. If it traps, the node rolls back or ends.
     #[inline(never)]
     pub(in crate::node) fn run_recorded(&mut self, event: Event<'_>) -> Result<(), Trap> {
+        if self.keep_for_crashed_task(&event) {
+            return Ok(());
+        }
         let began_ns = self.versions.probation.is_some().then(|| self.environment().now_ns());
         let mark = self.core().begin_event();
         if let Err(trap) = event.deliver(&mut self.guest) {

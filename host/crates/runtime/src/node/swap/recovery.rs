@@ -41,6 +41,7 @@ impl<E: Environment> Node<E> {
             self.defer(event);
             return self.roll_back_without_replay(now_ns, reason);
         }
+        self.rollback().expect("it is in progress").needs_replay = false;
         let event = omitted.unwrap_or(event);
         let task = event.wakeup().and_then(|_| self.stop_task(event.clone()));
         let is_in_background = match (&task, &event) {
@@ -56,7 +57,6 @@ impl<E: Environment> Node<E> {
             pending.restart(now_ns);
         }
         let rollback = pending.rollback.as_mut().expect("it is in progress");
-        rollback.needs_replay = false;
         rollback.background_crashes += usize::from(is_in_background);
         rollback.deferred.extend((task.is_none() && event.is_input()).then_some(event));
         if task.is_some() {

@@ -8,7 +8,7 @@ use super::super::core::VirtualWorld;
 use super::super::environment::Environment;
 use super::comparison::{Loss, losses};
 use super::copies::snapshot;
-use super::forecast::container;
+use super::forecast::{Forecast, STEPS, container};
 use super::handover::{Direction, Harm, REPEATED_WRITE, Refusal};
 use super::startup::Startup;
 use super::verification::{Verification, is_permutation};
@@ -161,14 +161,27 @@ impl<E: Environment> Node<E> {
         saved: &Saved,
         converted: &Saved,
     ) -> Option<String> {
-        let outgoing = self.versions.running.clone();
-        let mut has_data = |plugin: &Plugin, state: &Saved| {
-            let initial = self.with_fresh(plugin, snapshot)?;
-            Some(losses(&state.bytes, &initial.bytes, true)?.iter().any(|it| !it.was_blank))
-        };
-        (converted.version != saved.version && !has_data(incoming, converted)? && has_data(&outgoing, saved)?).then(|| {
-            let old = quote(&String::from_utf8_lossy(&saved.bytes));
-            format!("the conversion from version {} left an empty state; check it against the old state, {old}", saved.version)
+        let outgoing = Some(self.versions.running.clone()).filter(|_| converted.version != saved.version)?;
+        let kept = losses(&converted.bytes, &self.with_fresh(incoming, snapshot)?.bytes, true)?;
+        if kept.iter().any(|value| !value.was_blank) {
+            return None;
+        }
+        // Clocks, random IDs and the counters of a protocol differ even on a node without data. Beside them, only collections count.
+        let (initial, later) = self.with_fresh(&outgoing, |instance| {
+            let initial = snapshot(instance)?;
+            Forecast::new(&outgoing).run_until(instance, STEPS);
+            Some((initial, snapshot(instance)))
+        })?;
+        let is_static = later.is_none_or(|later| later == initial);
+        let had_data = lost(saved, &initial)
+            .iter()
+            .any(|it| !it.was_blank && (is_static || it.is_dropped || it.was_list));
+        had_data.then(|| {
+            let old = quote(String::from_utf8_lossy(&saved.bytes).trim_end());
+            format!(
+                "the conversion from version {} left an empty state; check it against the old state, {old}",
+                saved.version
+            )
         })
     }
 }

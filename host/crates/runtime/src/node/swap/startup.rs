@@ -156,14 +156,15 @@ impl<E: Environment> Node<E> {
             self.take_step(instance, Step::Event(Event::Probation(startup.is_on_probation)), saved, startup)?;
             self.take_step(instance, Step::Start, saved, startup)?;
         }
-        for (digest, _) in self.versions.init_calls.outcomes.iter().filter(|(_, outcome)| outcome.is_ok()) {
+        for (digest, outcome) in &self.versions.init_calls.outcomes {
+            let Ok(reply) = outcome else { continue };
             let core = &mut instance.host().core;
             let Some((call, _)) = withheld_writes(core).find(|(_, write)| write == digest) else { continue };
             core.calls.withdraw(call);
             startup.has_skipped_write = true;
             self.take_step(
                 instance,
-                Step::Event(Event::Reply { call, outcome: Ok("null".into()) }),
+                Step::Event(Event::Reply { call, outcome: Ok(reply.clone().into()) }),
                 saved,
                 startup,
             )?;
@@ -214,8 +215,6 @@ impl<E: Environment> Node<E> {
 
 /// Each with its hash.
 fn withheld_writes<E>(core: &Core<E>) -> impl Iterator<Item = (u64, u64)> {
-    core.gate.withheld.iter().flatten().filter_map(|unsent| match core.calls.get(unsent.call)? {
-        (CallKind::KvWrite, digest) => Some((unsent.call, digest)),
-        _ => None,
-    })
+    let writes = core.gate.withheld.iter().flatten().filter(|unsent| unsent.is_write());
+    writes.filter_map(|unsent| core.calls.get(unsent.call).map(|(_, digest)| (unsent.call, digest)))
 }

@@ -58,15 +58,8 @@ impl Cluster {
                 settings.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
             let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
             let world = World { random: (index as u64) << 32, ..World::default() };
-            new_node(
-                version('A'),
-                world,
-                Limits::default(),
-                timeouts,
-                settings,
-                (model, Protection::Replay),
-            )
-            .unwrap()
+            new_node(version('A'), world, Limits::default(), timeouts, settings, (model, Protection::Replay))
+                .unwrap()
         };
         let mut cluster = Cluster {
             nodes: (0..count).map(node).collect(),
