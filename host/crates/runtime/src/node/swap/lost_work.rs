@@ -37,6 +37,8 @@ pub(super) struct Finding {
     has_sent: bool,
     doublings: u32,
     found_ns: u64,
+    /// When the tasks were last listed while the peer was unreachable.
+    unreachable_ns: Option<u64>,
 }
 
 impl Finding {
@@ -73,15 +75,32 @@ impl Finding {
         is_new
     }
 
+    /// Whether even a list of the tasks would be wasted, because they retry to a peer that is still unreachable.
+    pub fn is_recent<E>(&self, core: &Core<E>) -> bool {
+        self.is_for_unreachable(core)
+            && self.unreachable_ns.is_some_and(|it| core.now_ns < it + MAX_INTERVAL_NS)
+    }
+
     pub fn still_holds<E>(&mut self, core: &Core<E>, work: &[Work], occasion: Occasion) -> bool {
         let surplus = surplus(&self.suspects, work);
         // Retries never end in a copy, which has no network. They show themselves by coming and going.
         self.may_end_soon |= surplus != self.surplus && matches!(self.work, LostWork::Message { .. });
-        let is_batch = self.surplus == 0 && !self.is_for_unreachable(core);
+        let is_reachable = !self.is_for_unreachable(core);
+        if !is_reachable {
+            self.unreachable_ns = Some(core.now_ns);
+        } else if self.unreachable_ns.take().is_some() {
+            // The retries need a moment after their peer is back.
+            (self.found_ns, self.doublings) = (core.now_ns, 0);
+        }
+        // Some suspects may be harmless and last, such as the callbacks of lost calls.
+        let has_one_ended = self.suspects.keys().any(|name| work.iter().all(|work| work.name != *name));
+        let is_batch = self.surplus == 0 && is_reachable;
         match occasion {
             _ if self.surplus > 0 && surplus == 0 => false,
             Occasion::EndOfHold if is_batch => false,
-            _ if is_batch && self.has_sent => self.age_ns(core) < MIN_INTERVAL_NS && self.doublings > 0,
+            _ if is_batch && self.has_sent || is_reachable && has_one_ended => {
+                self.age_ns(core) < MIN_INTERVAL_NS && self.doublings > 0
+            }
             _ => self.age_ns(core) < self.lifetime_ns(core),
         }
     }
@@ -295,6 +314,7 @@ impl Running<'_> {
             has_sent: false,
             doublings: 0,
             found_ns: core.now_ns,
+            unreachable_ns: None,
         };
         finding.has_sent = finding.is_for_unreachable(core);
         finding

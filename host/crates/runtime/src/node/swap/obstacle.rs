@@ -96,7 +96,11 @@ impl<E: Environment> Node<E> {
         &mut self,
         occasion: Occasion,
     ) -> Result<Result<Vec<Work>, Obstacle>, Trap> {
-        let core = self.core();
+        let core = &self.guest.host().core;
+        let finding = self.versions.pending.as_ref().and_then(|pending| pending.finding.as_ref());
+        if let Some(finding) = finding.filter(|finding| finding.is_recent(core)) {
+            return Ok(Err(finding.obstacle()));
+        }
         let awaited = core.calls.oldest_awaited(core.now_ns, occasion >= Occasion::EndOfHold);
         if let Some(calls) = awaited.and_then(|(awaited, _)| core.calls.describe(|call| call == awaited)) {
             return Ok(Err(Obstacle::Calls(calls)));
