@@ -1,6 +1,7 @@
 //! `host test` as its users meet it: verdicts, files, exit statuses, and what it does with bad systems.
 
 mod awkward;
+mod broadcast_pair;
 mod browsing;
 mod campaigns;
 mod causes;
