@@ -21,7 +21,7 @@ use super::support::{guest, idioms};
 fn problems_of(name: &str, plugin: &Path, flags: &str, has_partitions: bool) -> Vec<String> {
     let mut problems = Vec::new();
     for nemesis in ["", "with partitions"].into_iter().take(1 + usize::from(has_partitions)) {
-        let sweep = Sweep::new(plugin, flags, SwapModel::Draining);
+        let sweep = Sweep::new(plugin, flags, SwapModel::Forecasting);
         let sweep = if nemesis.is_empty() { sweep } else { sweep.with_partitions() };
         let (swaps, crashes) = (sweep.swap_at_every_event(), sweep.crash_at_every_event());
         let report = format!("{name} {nemesis}\n  swaps: {swaps}\n  crashes: {crashes}");

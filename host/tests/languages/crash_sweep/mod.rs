@@ -1,0 +1,119 @@
+//! Swaps in guests that fail every time they reach a chosen point: before and after each await of each idiom.
+//!
+//! `points` has the outcome that each failure must have, and `scenario` the checks that apply to all of them.
+
+mod builds;
+mod points;
+mod rig;
+mod scenario;
+
+use glomers_runtime::node::SwapModel;
+use glomers_toolchains::Language;
+
+use self::builds::Builds;
+use self::points::{POINTS, without_handover};
+use self::rig::Rig;
+use self::scenario::{Report, Scenario};
+
+/// For each check, a module with one test for each language that has a guest.
+macro_rules! each_guest {
+    ($($check:ident),*) => {$(
+        mod $check {
+            use super::$check;
+
+            crate::each_language!(
+                @suites $check rust "suite: rust-swaps" go "suite: go" js "suite: js" python "suite: python"
+            );
+        }
+    )*};
+}
+
+each_guest!(
+    nothing_is_repeated_and_the_good_file_gets_in,
+    the_same_holds_without_handover,
+    the_redelivery_of_model_3_fails_the_sweep,
+    only_repeated_crashes_outside_client_requests_silence_a_node
+);
+
+fn nothing_is_repeated_and_the_good_file_gets_in(language: &'static Language) {
+    sweep(language, true);
+}
+
+fn the_same_holds_without_handover(language: &'static Language) {
+    sweep(language, false);
+}
+
+fn sweep(language: &Language, has_handover: bool) {
+    let builds = Builds::of(language, has_handover);
+    let mut failures = Vec::new();
+    for (idiom, point, with_replay, without_replay) in POINTS {
+        for (diverges, expected) in [(false, with_replay), (true, without_replay)] {
+            // Before the first await, no other handler is in flight.
+            for concurrency in [3].into_iter().chain(point.starts_with("after").then_some(1)) {
+                let scenario = Scenario { idiom, point, diverges, concurrency };
+                let expected = match diverges && !has_handover {
+                    true => without_handover(language.name, scenario, expected),
+                    false => expected,
+                };
+                let Report { outcome, violations, log } = scenario.run(&builds, SwapModel::Forecasting);
+                if outcome != expected || !violations.is_empty() {
+                    failures.push(format!(
+                        "{scenario:?}: {outcome:?}, expected {expected:?}; {violations:?}\n{log}"
+                    ));
+                }
+            }
+        }
+    }
+    assert!(failures.is_empty(), "{} scenarios failed:\n{}", failures.len(), failures.concat());
+}
+
+fn the_redelivery_of_model_3_fails_the_sweep(language: &'static Language) {
+    let builds = Builds::of(language, true);
+    let violations = |idiom, point| {
+        let scenario = Scenario { idiom, point, diverges: false, concurrency: 1 };
+        scenario.run(&builds, SwapModel::Draining).violations.join("; ")
+    };
+    assert_eq!(violations("cas", "request"), "");
+    for (idiom, point, expected) in
+        [("flush", "after-write", "effects were repeated"), ("forward", "after-call", "no answer from")]
+    {
+        let violations = violations(idiom, point);
+        assert!(violations.contains(expected), "{idiom} {point}: {violations}");
+    }
+}
+
+fn only_repeated_crashes_outside_client_requests_silence_a_node(language: &'static Language) {
+    let builds = Builds::of(language, true);
+    let scenario = Scenario { idiom: "transfer", point: "after-write", diverges: true, concurrency: 1 };
+    let mut rig = scenario.start(&builds, SwapModel::Forecasting);
+    let mut notes = vec![rig.request("c1", "note")];
+    rig.swap(&builds.bad, false).unwrap();
+    notes.push(rig.request("c1", "note"));
+    rig.request("c1", "run");
+    rig.wait_ms(5000);
+    assert!(rig.is_degraded(), "{}", rig.log());
+
+    for src in ["c1", "c1", "c1", "c1", "n2"] {
+        let crash = rig.request(src, "crash");
+        assert!(talks_to_peers(&mut rig) && rig.has_crash_error(crash), "{}", rig.log());
+    }
+    rig.request("n2", "crash");
+    notes.push(rig.request("c1", "note"));
+    assert!(!talks_to_peers(&mut rig), "{}", rig.log());
+
+    rig.swap(&builds.good, false).unwrap_err();
+    rig.swap(&builds.good, true).unwrap();
+    assert!(talks_to_peers(&mut rig), "{}", rig.log());
+    let read = rig.request("c1", "read");
+    assert_eq!(rig::ids(&rig.replies[&read]["state"]["notes"]), notes);
+}
+
+/// Whether the node replies to a peer and sends heartbeats. It must do both or neither.
+fn talks_to_peers(rig: &mut Rig) -> bool {
+    let earlier = rig.messages_to_peers;
+    let read = rig.request("n2", "read");
+    rig.wait_ms(2000);
+    let (sent, has_replied) = (rig.messages_to_peers - earlier, rig.has_succeeded(read));
+    assert!(if has_replied { sent > 1 } else { sent == 0 }, "{sent} messages to peers\n{}", rig.log());
+    has_replied
+}
