@@ -146,9 +146,9 @@ fn a_degraded_node_that_keeps_crashing_ends_the_run_with_only_that_finding() {
 #[test]
 fn a_crash_is_reported_once_even_if_its_rollback_is_pending_at_the_end() {
     for (seconds, sequel) in
-        [(3, "was stopped while it waited to roll back)"), (12, "kept serving, degraded)")]
+        [(3, "was stopped while it waited to roll back)"), (8, "kept serving, degraded)")]
     {
-        let run = swap("unique-ids", 'A', 'H', &format!("--node-count 1 --time-limit {seconds}"));
+        let run = swap("unique-ids", 'A', 'H', &format!("--node-count 1 --rate 3 --time-limit {seconds}"));
         assert_eq!(run.status(), 1, "{}{}", run.stdout(), run.stderr());
         let results = run.results();
         let [crash] = &results["nodes"]["crashes"].as_array().unwrap()[..] else {
