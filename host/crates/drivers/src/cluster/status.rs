@@ -68,7 +68,7 @@ pub struct Report {
     last_swap: Option<LastSwap>,
     /// Whether a crash of the running version would be rolled back.
     on_probation: bool,
-    /// The version that crashed: the running one if the node is degraded, or else the one that it has rejected.
+    /// The version that crashed: the running one if the node is degraded or about to roll back, or else the one that it has rejected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) crashed_version: Option<String>,
 }

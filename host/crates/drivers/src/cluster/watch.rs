@@ -45,7 +45,7 @@ impl Watch {
                 let node = &before.status.node;
                 let now = reports.iter().filter(|it| it.status.node == *node).max_by_key(|it| it.status.up);
                 let role = if self.upgraded.contains_key(node) { "" } else { " (not upgraded)" };
-                self.problem(before, now, elapsed).map(|problem| format!("{node}{role}: {problem}"))
+                self.problem(before, now, elapsed, is_last).map(|problem| format!("{node}{role}: {problem}"))
             });
             let problems: Vec<_> = problems.collect();
             (self.reports, self.reported_at) = (reports, Instant::now());
@@ -56,8 +56,14 @@ impl Watch {
         }
     }
 
-    /// Compares two reports of a node, which are at least `elapsed` apart.
-    fn problem(&self, before: &Report, now: Option<&Report>, elapsed: Duration) -> Option<String> {
+    /// Compares two reports of a node, which are at least `elapsed` apart. The last poll cannot wait for the outcome of a crash.
+    fn problem(
+        &self,
+        before: &Report,
+        now: Option<&Report>,
+        elapsed: Duration,
+        is_last: bool,
+    ) -> Option<String> {
         let Some(now) = now else { return Some("it has stopped responding".to_owned()) };
         let expected = self.upgraded.get(&now.status.node);
         let has_swapped = expected.is_some() || last_swap(before).is_some();
@@ -76,7 +82,11 @@ impl Watch {
                 swap.filter(|swap| swap.is_crash() && Some(*swap) != last_swap(before)),
             ),
         };
-        health.cloned().or_else(|| swap.map(ToString::to_string))
+        let has_crashed = expected.is_some() && now.crashed_version.as_ref() == expected;
+        health.cloned().or_else(|| swap.map(ToString::to_string)).or_else(|| {
+            (is_last && has_crashed)
+                .then(|| "its new version has crashed, and it is about to roll back".to_owned())
+        })
     }
 
     /// Whether the node ran a version that was known to be faulty, and has crashed with it.

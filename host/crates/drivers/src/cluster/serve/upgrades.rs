@@ -3,7 +3,7 @@
 use async_nats::Message;
 use glomers_runtime::guest::Level;
 use glomers_runtime::node::{
-    SwapEvent, SwapOptions, degradation, rejected_version, running_version, take_swap_event,
+    SwapEvent, SwapOptions, degradation, first_crash, rejected_version, running_version, take_swap_event,
 };
 
 use super::{FLUSH, Server};
@@ -78,8 +78,8 @@ impl Server {
     }
 
     pub(super) fn crashed_version(&self) -> Option<String> {
-        let degraded = degradation(&self.node).map(|_| running_version(&self.node));
-        degraded.or(rejected_version(&self.node)).map(version_of)
+        let running = first_crash(&self.node).map(|_| running_version(&self.node));
+        running.or(rejected_version(&self.node)).map(version_of)
     }
 
     async fn send_outcome(&mut self, subject: String, swap: LastSwap) {
