@@ -59,6 +59,14 @@ impl Requests {
         older.insert(number, request);
     }
 
+    pub fn numbers(&self) -> impl Iterator<Item = u64> {
+        self.of_clients
+            .keys()
+            .chain(self.of_nodes.keys())
+            .chain(self.recent.iter().map(|(number, _)| number))
+            .copied()
+    }
+
     pub fn get(&self, number: u64) -> Option<&Request> {
         let recent = self.recent.iter().find(|(other, _)| *other == number).map(|(_, request)| request);
         recent.or_else(|| self.of_clients.get(&number)).or_else(|| self.of_nodes.get(&number))

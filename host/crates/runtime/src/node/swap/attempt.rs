@@ -164,6 +164,14 @@ impl<E: Environment> Node<E> {
     /// Swaps, refuses for good, or returns what is in the way.
     fn attempt_swap(&mut self, now_ns: u64, occasion: Occasion) -> Result<Option<Obstacle>, Trap> {
         let request = self.pending_since(now_ns).request.clone().expect("it is the goal");
+        if request.plugin.digest == self.versions.running.digest
+            && self.crash_risk() > Risk::None
+            && !request.options.is_forced
+        {
+            let refusal =
+                Refusal::failure("this file has crashed; fix the plugin, or restore the previous file");
+            return self.end_request(now_ns, &request, Err(refusal)).map(|()| None);
+        }
         if self.swap_by_replay(now_ns, &request)? {
             return Ok(None);
         }
@@ -216,7 +224,8 @@ impl<E: Environment> Node<E> {
         let found = finding.filter(|_| matches!(obstacle, Obstacle::Calls(_))).map(Finding::obstacle);
         let obstacle = found.as_ref().unwrap_or(obstacle);
         let cause = self.explain(obstacle)?;
-        let is_cure = self.prefers_cure_to(obstacle)
+        let is_cure = request.plugin.digest != self.versions.running.digest
+            && self.prefers_cure_to(obstacle)
             && (!self.crashed_tasks().is_empty() || !self.has_half_update()?);
         let mut readiness = self.readiness(&request.plugin)?;
         let may_abandon = request.options.is_forced || is_cure && !matches!(readiness, Readiness::Busy);

@@ -180,7 +180,13 @@ impl<E: Environment> Node<E> {
         else {
             return Ok(());
         };
-        for request in self.blocked_requests()? {
+        // Without `handover`, the host does not know which requests have handlers.
+        let blocked = if self.guest.has_handover() {
+            self.blocked_requests()?
+        } else {
+            self.core().requests.numbers().collect()
+        };
+        for request in blocked {
             let due_ns = self.core().requests.get(request).map(|it| it.arrived_ns + CRASHED_PATIENCE_NS);
             match due_ns.filter(|due_ns| *due_ns > at_ns).zip(self.rollback()) {
                 Some((due_ns, rollback)) => _ = rollback.abandon_at_ns.get_or_insert(due_ns),
