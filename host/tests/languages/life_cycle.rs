@@ -87,11 +87,13 @@ mod lost_work {
         assert_eq!(node.swap(false), Ok(()));
         node.ask(json!({"type": "heartbeat"}));
         let name = match language.name {
-            "rust" => "the task from src/lib.rs:98",
+            "rust" => "the task `idioms::heartbeat`",
             "go" => "the function at plugin.go:49",
-            "js" => "the interval of 250 ms at <anonymous> (plugin.js:44)",
-            "python" => "heartbeat",
-            _ => "a timer of 250 ms",
+            "js" => "the interval at plugin.js:44",
+            "python" => "the task heartbeat at plugin.py:28",
+            "zig" => "the timer for `beat`",
+            "c" => "the timer at plugin.c:49",
+            _ => "the timer at plugin.cpp:28",
         };
         node.expect_refusal(&format!("would not come back: {name};"));
         assert!(node.now_ns < 1_000_000_000, "clients do not wait for a loop");
@@ -178,7 +180,7 @@ func main() {
     n.Run()
 }"#;
     start_source("go", source, |mut node| {
-        node.expect_refusal("busy after 4 s with the goroutine from plugin.go:7;")
+        node.expect_refusal("would not come back: the goroutine from plugin.go:7;")
     });
 }
 
@@ -195,7 +197,7 @@ fn javascript_repeats_init_only_without_a_start_hook() {
         assert_eq!((node.swap(false), &node.ask(json!({"type": "read"}))["inits"]), (Ok(()), &json!(1)));
     });
     start_source("js", &format!("{source} node.onStart(() => {{}});"), |mut node| {
-        node.expect_refusal("would not come back: the interval of 100 ms");
+        node.expect_refusal("would not come back: the interval at plugin.js:3");
         assert_eq!((node.swap(true), &node.ask(json!({"type": "read"}))["inits"]), (Ok(()), &json!(0)));
     });
 }

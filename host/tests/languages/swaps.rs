@@ -15,7 +15,7 @@ const SWAPPABLE: [&str; 6] = ["c", "cpp", "go", "zig", "js", "python"];
 /// The line of it that says which form its states have. Of JavaScript and Python `handover` knows.
 const VERSIONS: [(&str, &str); 4] = [
     ("c", "enum { VERSION = 1 };"),
-    ("cpp", "GLOMERS_MIGRATION(1, save, load)"),
+    ("cpp", "GLOMERS_HANDOVER(1, save, load)"),
     ("go", "s.Migrate(1, &s.lastKnown)"),
     ("zig", "pub const version = 1;"),
 ];

@@ -121,7 +121,7 @@ fn a_successor_that_does_not_understand_the_state_changes_nothing_and_is_told() 
     );
     assert_eq!(run.status(), 2, "{}{}", run.stdout(), run.stderr());
     assert_eq!((done(&run), &run.results()["workload"]["valid?"]), (0, &true.into()));
-    let told = "the new plugin refused to take over: its state cannot be read";
+    let told = "the new plugin would lose state: `replication` is";
     assert!(run.stdout().contains(told), "{}", run.stdout());
 }
 

@@ -1594,7 +1594,7 @@ pub mod exports {
             /// algorithm that understands the state.
             ///
             /// The host keeps open requests, open calls and timers under their IDs, and holds new requests during the swap. It
-            /// first waits for open calls and syncs to end, unless a trial shows that the successor handles their outcomes. The
+            /// first waits for writes, syncs and the replies of reachable peers, and for work that the state would not restart. The
             /// successor may reply to open requests, and receives the remaining outcomes and timers. It must ignore IDs that it
             /// does not know.
             ///
