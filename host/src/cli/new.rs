@@ -151,7 +151,7 @@ fn report_adoption(project::Adoption { dir, changes, remaining }: &project::Adop
     if changes.is_empty() {
         say("The module already has the Go SDK; nothing was changed.")?;
     }
-    changes.iter().try_for_each(|change| say(change))?;
+    changes.iter().try_for_each(say)?;
     if !remaining.is_empty() {
         say("Left to do:")?;
     }

@@ -296,7 +296,11 @@ impl Running<'_> {
 
     fn finding<E>(&self, work: LostWork, reloaded: &Forecast, core: &Core<E>) -> Finding {
         let [first, soon, _] = &self.forecast.tasks;
-        let restarted = self.own_tasks().into_keys().map(|name| (number(&reloaded.tasks[0], &name), name));
+        // A loop of the start hook may spawn the tasks that retry.
+        let is_retry =
+            matches!(&work, LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns));
+        let candidates = if is_retry { first.clone() } else { self.own_tasks() };
+        let restarted = candidates.into_keys().map(|name| (number(&reloaded.tasks[0], &name), name));
         let suspects: Counts = restarted
             .filter(|(count, name)| number(first, name) > *count)
             .map(|(count, name)| (name, count))
@@ -305,18 +309,16 @@ impl Running<'_> {
         let is_brief = |(name, count): (&String, &usize)| {
             number(soon, name) <= *count || self.forecast.callers.contains(name)
         };
-        let mut finding = Finding {
+        Finding {
             names: summarize(names.filter(|name| suspects.is_empty() || suspects.contains_key(*name))),
             surplus: surplus(&suspects, self.work),
             may_end_soon: !matches!(work, LostWork::EndlessTasks) && suspects.iter().all(is_brief),
             work,
             suspects,
-            has_sent: false,
+            has_sent: is_retry,
             doublings: 0,
             found_ns: core.now_ns,
             unreachable_ns: None,
-        };
-        finding.has_sent = finding.is_for_unreachable(core);
-        finding
+        }
     }
 }

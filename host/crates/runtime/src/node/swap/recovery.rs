@@ -31,6 +31,9 @@ const CRASHED_PATIENCE_NS: u64 = 1_200_000_000;
 const UNFINISHED: &str =
     "the task that crashed may hold unsent data, or have made a call that the old version would repeat";
 
+/// An instance of another version, and the state that it was compared with.
+type Replayed<E> = (Instance<E>, Arc<Saved>);
+
 impl<E: Environment> Node<E> {
     /// Continues after `event` has crashed and was taken back. The rollback exists already.
     pub(super) fn contain(&mut self, now_ns: u64, event: Event<'static>) -> Result<(), Trap> {
@@ -81,8 +84,8 @@ impl<E: Environment> Node<E> {
     }
 
     /// Replays the recording in another version. If that does and saves the same, it is as if it had been running all along, so it
-    /// can finish the crashed tasks with their real outcomes. Returns it with the state that was compared.
-    fn replay_in(&mut self, plugin: &Plugin) -> Result<Option<(Instance<E>, Arc<Saved>)>, Trap> {
+    /// can finish the crashed tasks with their real outcomes.
+    fn replay_in(&mut self, plugin: &Plugin) -> Result<Option<Replayed<E>>, Trap> {
         let running = std::mem::replace(&mut self.versions.running, plugin.clone());
         let replica = self.replica();
         self.versions.running = running;

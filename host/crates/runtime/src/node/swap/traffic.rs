@@ -125,8 +125,8 @@ fn noise(running: &Facts<'_>, reloaded: &Facts<'_>, control: &Facts<'_>, steps: 
         let latest = last.entry(fact.field).or_default();
         *latest = (*latest).max((steps_of(dests).trailing_zeros(), !reloaded.contains_key(fact)));
     }
-    let is_noise = |(fact, dests): &(&Fact, _)| {
-        let is_random = steps_of(*dests).trailing_zeros() <= steps / 2;
+    let is_noise = |(fact, dests): &(&Fact, &FxHashMap<&str, u64>)| {
+        let is_random = steps_of(dests).trailing_zeros() <= steps / 2;
         !reloaded.contains_key(fact)
             && (is_random || last.get(&fact.field).is_some_and(|(step, is_new)| *is_new && *step > 1))
     };
