@@ -25,7 +25,7 @@ var (
 func peer() string { return n.NodeIDs()[1] }
 
 func report(idiom string, values ...any) error {
-	return n.Send(peer(), object{"type": "report", "idiom": idiom, "saw": fmt.Sprint(values)})
+	return n.Send(peer(), object{"type": "report", "idiom": idiom, "saw": fmt.Sprint(any(values))})
 }
 
 func initialize(maelstrom.Message) error {
