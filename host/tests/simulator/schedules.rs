@@ -233,7 +233,7 @@ fn a_swap_that_did_not_happen_is_told() {
         ("", "had no effect: there is no plugin to swap to; add `--nemesis swap=FILE` to `test`"),
         (
             "--nemesis swap=unique-ids",
-            "no swap succeeded, so the new plugin is untested: the new plugin refused",
+            "no swap succeeded, so the new plugin is untested: the new plugin would lose state",
         ),
     ] {
         let text = format!(
@@ -242,7 +242,8 @@ fn a_swap_that_did_not_happen_is_told() {
         );
         std::fs::write(file.path(), text).expect("it can be written");
         let run = run(file.path());
-        assert!((run.stdout() + &run.stderr()).contains(told), "{}{}", run.stdout(), run.stderr());
+        let output = (run.stdout() + &run.stderr()).replace("\n  ", " ");
+        assert!(output.contains(told), "{output}");
     }
 }
 

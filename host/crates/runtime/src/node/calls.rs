@@ -77,18 +77,22 @@ pub(super) enum CallKind {
 /// An outstanding call. There may be a million of these, so it is kept small.
 #[derive(Clone, Debug)]
 struct Open {
-    opened_ns: u64,
+    timeout_ms: u32,
     deadline_ns: u64,
     kind: CallKind,
     /// The index of the destination's interned name; see [`MAX_NAMES`].
-    dest: u32,
+    dest: u16,
     /// The hash of its arguments.
     digest: u64,
 }
 
 impl Open {
+    fn opened_ns(&self) -> u64 {
+        self.deadline_ns.saturating_sub(deadline_ns(0, self.timeout_ms))
+    }
+
     fn identity(&self) -> Identity {
-        Identity { dest: self.dest, digest: self.digest }
+        Identity { dest: self.dest.into(), digest: self.digest }
     }
 }
 
@@ -140,7 +144,10 @@ impl Calls {
         if let Some(link) = self.links.get_mut(dest as usize) {
             link.note_call(now_ns);
         }
-        self.calls.insert(call, Open { opened_ns: now_ns, deadline_ns, kind, dest, digest: 0 });
+        self.calls.insert(
+            call,
+            Open { timeout_ms, deadline_ns, kind, dest: dest.try_into().unwrap_or(u16::MAX), digest: 0 },
+        );
         self.alarms.insert((deadline_ns, Alarm::Call(call)));
         Ok(call)
     }
@@ -162,7 +169,7 @@ impl Calls {
     pub fn reschedule(&mut self, call: u64, opened_ns: u64, timeout_ms: u32) -> bool {
         let Some(open) = self.calls.get_mut(&call) else { return false };
         self.alarms.remove(&(open.deadline_ns, Alarm::Call(call)));
-        (open.opened_ns, open.deadline_ns) = (opened_ns, deadline_ns(opened_ns, timeout_ms));
+        (open.timeout_ms, open.deadline_ns) = (timeout_ms, deadline_ns(opened_ns, timeout_ms));
         self.alarms.insert((open.deadline_ns, Alarm::Call(call)))
     }
 
@@ -199,7 +206,7 @@ impl Calls {
         let open = self.calls.remove(&call)?;
         self.alarms.remove(&(open.deadline_ns, Alarm::Call(call)));
         if let Some(link) = self.links.get_mut(open.dest as usize) {
-            link.note_reply(open.opened_ns, now_ns);
+            link.note_reply(open.opened_ns(), now_ns);
         }
         Some((open.kind, open.identity()))
     }
@@ -255,9 +262,7 @@ impl Calls {
     /// Postpones every deadline.
     pub fn postpone(&mut self, by_ns: u64) {
         let later = |deadline_ns: u64| deadline_ns.saturating_add(by_ns);
-        self.calls.values_mut().for_each(|call| {
-            (call.opened_ns, call.deadline_ns) = (later(call.opened_ns), later(call.deadline_ns))
-        });
+        self.calls.values_mut().for_each(|call| call.deadline_ns = later(call.deadline_ns));
         self.links.fill_with(Link::default);
         self.timers.values_mut().for_each(|deadline_ns| *deadline_ns = later(*deadline_ns));
         let alarms = std::mem::take(&mut self.alarms);
@@ -266,8 +271,7 @@ impl Calls {
 
     /// Opens a call again whose outcome the guest has not handled. It times out at `at_ns`; a sync completes then.
     pub fn reopen(&mut self, call: u64, kind: CallKind, at_ns: u64) {
-        self.calls
-            .insert(call, Open { opened_ns: at_ns, deadline_ns: at_ns, kind, dest: u32::MAX, digest: 0 });
+        self.calls.insert(call, Open { timeout_ms: 0, deadline_ns: at_ns, kind, dest: u16::MAX, digest: 0 });
         self.alarms
             .insert((at_ns, if kind == CallKind::Sync { Alarm::Sync(call) } else { Alarm::Call(call) }));
     }

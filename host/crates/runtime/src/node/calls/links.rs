@@ -70,16 +70,16 @@ impl Calls {
             self.is_lost(open, now_ns)
                 || self.links.get(open.dest as usize).is_some_and(|link| now_ns < link.lossy_until_ns)
         };
-        let lossy: FxHashSet<u32> =
+        let lossy: FxHashSet<u16> =
             self.calls.values().take_while(|_| skips_lossy).filter(is_lossy).map(|open| open.dest).collect();
         let is_awaited = |open: &Open| {
-            open.opened_ns != UNSENT_NS
+            open.opened_ns() != UNSENT_NS
                 && (self.is_write(open) || !self.is_lost(open, now_ns) && !lossy.contains(&open.dest))
         };
         self.calls
             .iter()
             .filter(|(_, open)| is_awaited(open))
-            .map(|(call, open)| (*call, open.opened_ns))
+            .map(|(call, open)| (*call, open.opened_ns()))
             .min()
     }
 
@@ -89,9 +89,9 @@ impl Calls {
             let open = &self.calls[&call];
             if !self.is_write(open)
                 && self.is_lost(open, now_ns)
-                && open.deadline_ns.saturating_sub(open.opened_ns) > NO_DEADLINE_NS
+                && open.deadline_ns.saturating_sub(open.opened_ns()) > NO_DEADLINE_NS
             {
-                self.reschedule(call, open.opened_ns.min(now_ns), 0);
+                self.reschedule(call, open.opened_ns().min(now_ns), 0);
             }
         }
     }
@@ -99,7 +99,7 @@ impl Calls {
     fn is_lost(&self, open: &Open, now_ns: u64) -> bool {
         self.links
             .get(open.dest as usize)
-            .is_some_and(|link| link.is_overdue(open.opened_ns, now_ns) || link.is_unreachable(now_ns))
+            .is_some_and(|link| link.is_overdue(open.opened_ns(), now_ns) || link.is_unreachable(now_ns))
     }
 
     fn is_write(&self, open: &Open) -> bool {

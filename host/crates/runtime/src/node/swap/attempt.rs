@@ -176,21 +176,17 @@ impl<E: Environment> Node<E> {
             return Ok(None);
         }
         let is_last = occasion == Occasion::Deadline;
-        let outcome = match self.readiness_or_obstacle(&request.plugin, occasion)? {
-            // Force still lets the other work end.
-            outcome
-                if self.crash_risk() == Risk::HalfUpdate
-                    && (outcome.is_ok() || !request.options.is_forced) =>
-            {
-                Err(Obstacle::HalfUpdate)
-            }
-            _ if is_last && !self.crashed_tasks().is_empty() && self.has_half_update()? => {
-                Err(Obstacle::HalfUpdate)
-            }
-            Ok(_) if !is_last && !self.blocked_requests()?.is_empty() => {
-                Err(Obstacle::Handlers("a handler".to_owned()))
-            }
-            outcome => outcome,
+        let is_half = self.crash_risk() == Risk::HalfUpdate;
+        // Force still lets the other work end.
+        let outcome = if is_half && !request.options.is_forced
+            || is_last && !self.crashed_tasks().is_empty() && self.has_half_update()?
+        {
+            Err(Obstacle::HalfUpdate)
+        } else if !is_last && !self.blocked_requests()?.is_empty() {
+            Err(Obstacle::Handlers("a handler".to_owned()))
+        } else {
+            let outcome = self.readiness_or_obstacle(&request.plugin, occasion)?;
+            outcome.and_then(|readiness| if is_half { Err(Obstacle::HalfUpdate) } else { Ok(readiness) })
         };
         let installed = match outcome {
             Ok(readiness) => self.install_request(&request, readiness, None, Vec::new())?,

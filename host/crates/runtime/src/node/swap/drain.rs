@@ -155,12 +155,12 @@ impl Drain {
         self.poll_later(now_ns, false);
     }
 
-    /// Starts another hold, if one is due. Handlers that outlast a hold would never all end under load, so they finally get a long one.
+    /// Starts another hold, if one is due. Handlers that outlast a hold would never all end under load, so they get one long hold.
     pub fn begin_hold(&mut self, now_ns: u64, may_be_long: bool) -> bool {
         if now_ns < self.next_hold_ns {
             return false;
         }
-        let is_long = may_be_long && self.has_slow_handlers && self.holds >= 2 && !self.is_contended;
+        let is_long = may_be_long && self.has_slow_handlers && self.holds == 2 && !self.is_contended;
         let end_ns = now_ns
             + if is_long {
                 PATIENCE_NS

@@ -145,11 +145,8 @@ impl<E: Environment> Node<E> {
             || self.core().calls.has_calls()
             || outgoing.polls_timers() && (is_opaque || !work.is_empty());
         let copy = if can_act { self.forecast_running(saved, world) } else { None };
-        if copy.is_none()
-            && let Some(calls) = self.core().calls.describe(|_| true)
-        {
-            return Some(Obstacle::Calls(calls));
-        }
+        // Without a copy, nothing shows what an open call holds.
+        let is_unknown = copy.is_none() && self.core().calls.has_calls();
         let forecast = copy.unwrap_or_else(|| Forecast::of_work(work, has_timers));
         let needs_reload = forecast.traffic.bytes > 0
             || !forecast.changes.is_empty()
@@ -161,6 +158,8 @@ impl<E: Environment> Node<E> {
         finding.take_if(|_| {
             incoming.digest != outgoing.digest && matches!(self.compare_with(incoming, &running), Some(None))
         });
+        let finding = finding
+            .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, self.core())));
         // The node does not serve during a comparison, so it spends at most a tenth of its time on them.
         let rest_ns = 10 * self.environment().now_ns().saturating_sub(world.now_ns);
         let pending = self.versions.pending.as_mut()?;
@@ -305,7 +304,7 @@ impl Running<'_> {
             .filter(|(count, name)| number(first, name) > *count)
             .map(|(count, name)| (name, count))
             .collect();
-        let names = self.work.iter().map(|work| &*work.name);
+        let names = first.iter().flat_map(|(name, count)| std::iter::repeat_n(&**name, *count));
         let is_brief = |(name, count): (&String, &usize)| {
             number(soon, name) <= *count || self.forecast.callers.contains(name)
         };

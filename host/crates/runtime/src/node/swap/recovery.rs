@@ -165,6 +165,9 @@ impl<E: Environment> Node<E> {
             }
             Ok(readiness) => readiness,
             Err(obstacle) if occasion < Occasion::Deadline => return Ok(Some(obstacle)),
+            Err(Obstacle::Busy) if has_tasks => {
+                return self.degrade(now_ns, "it declines to save while its work waits", true);
+            }
             Err(obstacle) => {
                 let reason = format!("it {}", self.explain(&obstacle)?);
                 return self.degrade(now_ns, &reason, true);
