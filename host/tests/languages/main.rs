@@ -2,6 +2,7 @@
 
 mod adoption;
 mod assertions;
+mod busy_swaps;
 mod campaigns;
 mod causes;
 mod checks;
