@@ -141,7 +141,16 @@ impl Sweep {
     }
 
     fn try_once(&self, tally: &mut Tally, swaps: &[Event], crash: Option<Event>) {
-        let (Outcome { run, results, .. }, seen) = self.run(&self.with(swaps), crash);
+        let mut test = self.with(swaps);
+        let (mut outcome, mut seen) = self.run(&test, crash);
+        // A node releases its clients while it waits for a retry, so a run without a final phase can end first.
+        if outcome.results.valid != Valid::False
+            && (outcome.run.swaps.len() < swaps.len() || !seen.degraded.is_empty())
+        {
+            test.time_limit_ns += 4_000_000_000;
+            (outcome, seen) = self.run(&test, crash);
+        }
+        let Outcome { run, results, .. } = outcome;
         if results.valid == Valid::False && !results.is_merely_undone()
             || run.aborted.is_some()
             || seen.warnings > 0

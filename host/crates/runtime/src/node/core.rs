@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use glomers_protocol::json::SyntaxError;
-use glomers_protocol::{ErrorCode, MsgId, Stamp};
+use glomers_protocol::{ErrorCode, MsgId, Stamp, is_client};
 use smol_str::SmolStr;
 
 pub(super) use self::gate::Gate;
@@ -205,7 +205,13 @@ impl<E: Environment> Core<E> {
         if self.abandoned.len() > MAX_FORGOTTEN {
             self.abandoned.pop_first();
         }
-        self.fail_request(request, ErrorCode::CRASH, "the plugin crashed before it finished this request");
+        self.interrupt_request(request, "the plugin crashed before it finished this request");
+    }
+
+    /// Replies with an indefinite error. A peer gets error 0, because many plugins retry only after a timeout.
+    pub(super) fn interrupt_request(&mut self, request: u64, text: &str) {
+        let is_of_client = self.requests.get(request).is_some_and(|it| is_client(&it.src));
+        self.fail_request(request, if is_of_client { ErrorCode::CRASH } else { ErrorCode::TIMEOUT }, text);
     }
 
     /// Whether the guest has not replied to a request. The host may have done so.

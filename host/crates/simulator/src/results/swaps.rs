@@ -16,7 +16,7 @@ pub(super) fn none_succeeded(test: &Test, run: &Run) -> Option<Finding> {
     let reason = match run.swaps.first() {
         Some(swap) => swap.outcome.as_ref().err()?.as_str(),
         None if is_expected && test.faults.successor().is_some() => {
-            "no node was running when its swap was due"
+            "no node was running when its swap was due, or the run ended while the swap was waiting"
         }
         None => return None,
     };

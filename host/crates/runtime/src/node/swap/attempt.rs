@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use glomers_protocol::ErrorCode;
-
 use super::super::environment::Environment;
 use super::super::{Node, Phase};
 use super::crashed::Risk;
@@ -285,7 +283,7 @@ impl<E: Environment> Node<E> {
             let Some(cause) = cause else { return installation };
             requests.extend(work.iter().filter_map(|work| work.request));
             for open in requests.into_iter().filter(|_| !request.options.is_check) {
-                self.core().fail_request(open, ErrorCode::CRASH, "a swap abandoned this request");
+                self.core().interrupt_request(open, "a swap abandoned this request");
             }
             let names = summarize(work.iter().filter(|work| !work.is_from_start).map(|work| &*work.name));
             let how = if request.options.is_forced { "it was forced, and" } else { "it" };
