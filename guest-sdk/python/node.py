@@ -259,7 +259,8 @@ class Node:
             logger.exception("a handler failed")
             self._refuse(message, RpcError(ErrorCode.CRASH, summary(error)))
         finally:
-            del self._requests[task]
+            # The traceback of a `SystemExit` refers to this frame. asyncio logs it only once the task is freed.
+            del self._requests[task], task
 
     async def _handled(self, message: types.Message) -> str | None:
         """The text of the answer, if there is one and somebody waits for it."""
