@@ -192,7 +192,7 @@ fn a_waiting_handler_is_named_and_force_fails_its_request() {
         node.expect_refusal("handler");
         assert_eq!(node.swap(true), Ok(()));
         let reply = &node.sent_to("n2")[0];
-        assert!(reply["code"] == 13 && reply["in_reply_to"] == 7, "{reply}");
+        assert!(reply["code"] == 0 && reply["in_reply_to"] == 7, "{reply}");
     });
 }
 

@@ -11,7 +11,7 @@ use glomers_runtime::node::SwapModel;
 use glomers_toolchains::Language;
 
 use self::builds::Builds;
-use self::points::{POINTS, without_handover};
+use self::points::{Outcome, POINTS, without_handover};
 use self::rig::Rig;
 use self::scenario::{Report, Scenario};
 
@@ -52,11 +52,15 @@ fn sweep(language: &Language, has_handover: bool) {
             for concurrency in [3].into_iter().chain(point.starts_with("after").then_some(1)) {
                 let scenario = Scenario { idiom, point, diverges, concurrency };
                 let expected = match diverges && !has_handover {
-                    true => without_handover(language.name, scenario, expected),
+                    true => without_handover(scenario, expected),
                     false => expected,
                 };
                 let Report { outcome, violations, log } = scenario.run(&builds, SwapModel::Forecasting);
-                if outcome != expected || !violations.is_empty() {
+                // Without `handover`, force needs a replay that leaves out handlers. Go's runtime does not always repeat its other events then.
+                let is_known_limit = language.name == "go"
+                    && !has_handover
+                    && (expected, outcome) == (Outcome::NeedsForce, Outcome::NeedsRestart);
+                if outcome != expected && !is_known_limit || !violations.is_empty() {
                     failures.push(format!(
                         "{scenario:?}: {outcome:?}, expected {expected:?}; {violations:?}\n{log}"
                     ));

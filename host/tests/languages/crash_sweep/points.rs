@@ -78,11 +78,9 @@ pub const POINTS: [(&str, &str, Outcome, Outcome); 32] = [
 ];
 
 /// The outcome without a replay for a plugin that lacks `handover`. It declines to save while a handler or its task waits.
-pub fn without_handover(language: &str, scenario: Scenario, with_handover: Outcome) -> Outcome {
+pub fn without_handover(scenario: Scenario, with_handover: Outcome) -> Outcome {
     let Scenario { idiom, point, .. } = scenario;
     match (idiom, with_handover) {
-        // This guest's handlers cannot be left out of a replay, and do not end when their calls fail.
-        ("timeout", FailsRequests) if language == "go" => NeedsRestart,
         // The host cannot see whether the handler has changed the state.
         (_, FailsRequests) => NeedsForce,
         // The handler has replied, so it cannot be left out, and its task does not end when its call fails.
