@@ -93,7 +93,7 @@ impl Driver {
         assert!(refusal.contains(&name), "{name}: {refusal}");
         assert_eq!(self.last_reply(), None);
         assert_eq!(self.swap(plugin, true), Ok(()));
-        assert_eq!(self.last_reply().expect("the request fails")["code"], 13);
+        assert_eq!(self.last_reply().expect("the request fails")["code"], 0, "a peer gets error 0");
     }
 }
 
