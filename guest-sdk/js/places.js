@@ -28,10 +28,10 @@ export function authored(stack) {
  * @returns {string}
  */
 export function captureStack(depth) {
-  const limit = Error.stackTraceLimit;
-  Error.stackTraceLimit = depth + 1;
+  const limit = Reflect.get(Error, 'stackTraceLimit');
+  Reflect.set(Error, 'stackTraceLimit', depth + 1);
   const { stack = '' } = new Error();
-  Error.stackTraceLimit = limit;
+  Reflect.set(Error, 'stackTraceLimit', limit);
   return stack;
 }
 

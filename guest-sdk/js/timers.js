@@ -89,7 +89,7 @@ export function pendingTimers() {
 function nameOf({ origin, isRepeated }) {
   const kind = isRepeated ? 'the interval' : 'the timer';
   if (typeof origin === 'function') {
-    const place = placeOfLine(origin.lineNumber);
+    const place = placeOfLine(Reflect.get(origin, 'lineNumber'));
     return origin.name ? `${kind} that calls ${origin.name} at ${place}` : `${kind} at ${place}`;
   }
   const places = placesIn(origin);
