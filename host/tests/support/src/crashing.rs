@@ -49,14 +49,23 @@ pub fn ignoring_selectors(component: &[u8]) -> Vec<u8> {
 }
 
 fn rewrite_component(component: &[u8], crashes_on: Option<Events>) -> Vec<u8> {
-    let (mut copy, mut rewritten) = (component[..HEADER_BYTES].to_vec(), 0);
-    for RawSection { id, data } in sections(component) {
-        let is_module = id == ComponentSectionId::CoreModule as u8;
-        let module = is_module.then(|| rewrite_module(data, crashes_on)).flatten();
-        rewritten += usize::from(module.is_some());
-        RawSection { id, data: module.as_deref().unwrap_or(data) }.append_to(&mut copy);
-    }
+    let mut rewritten = 0;
+    let copy = rewrite_nested(component, crashes_on, &mut rewritten);
     assert_eq!(rewritten, 1, "exactly one module of a plugin defines `on-message`");
+    copy
+}
+
+/// A JavaScript plugin has its modules in an inner component.
+fn rewrite_nested(component: &[u8], crashes_on: Option<Events>, rewritten: &mut usize) -> Vec<u8> {
+    let mut copy = component[..HEADER_BYTES].to_vec();
+    for RawSection { id, data } in sections(component) {
+        let changed = if id == ComponentSectionId::CoreModule as u8 {
+            rewrite_module(data, crashes_on).inspect(|_| *rewritten += 1)
+        } else {
+            (id == ComponentSectionId::Component as u8).then(|| rewrite_nested(data, crashes_on, rewritten))
+        };
+        RawSection { id, data: changed.as_deref().unwrap_or(data) }.append_to(&mut copy);
+    }
     copy
 }
 
