@@ -103,9 +103,8 @@ Error Batch::write_all() const {
     return error_of(written);
 }
 
-void sync(detail::Located<std::function<void()>> then) {
-    Then done = [lambda = std::move(then.lambda)](const Outcome &) { lambda(); };
-    expect(contract_disk_sync(), {std::move(done), then.source});
+void sync(std::function<void()> then) {
+    expect(contract_disk_sync(), [then = std::move(then)](const Outcome &) { then(); });
 }
 
 } // namespace glomers::disk

@@ -72,6 +72,7 @@ private:
 };
 
 /* Calls back when everything that was written before lasts. */
-void sync(detail::Located<std::function<void()>> then);
+void sync(std::function<void()> then);
+GLOMERS_LOCATED_(void sync, (std::function<void()> then), , &sync, std::move(then))
 
 } // namespace glomers::disk

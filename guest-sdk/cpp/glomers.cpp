@@ -29,9 +29,9 @@ template <typename... Event> struct Waiting {
     };
     std::unordered_map<std::uint64_t, Entry> entries;
 
-    void add(std::uint64_t id, detail::Located<std::function<void(Event...)>> added, std::uint32_t milliseconds = 0) {
+    void add(std::uint64_t id, std::function<void(Event...)> lambda, std::uint32_t milliseconds = 0) {
         awaited += !running.is_from_start;
-        entries.emplace(id, Entry{std::move(added.lambda), added.source, running, milliseconds});
+        entries.emplace(id, Entry{std::move(lambda), std::exchange(detail::caller, {}), running, milliseconds});
     }
 
     auto take(std::uint64_t id) {
@@ -42,7 +42,7 @@ template <typename... Event> struct Waiting {
 
     void list(bool is_call) const {
         for (const auto &[id, entry] : entries) {
-            contract_add_work(entry.lineage, is_call, entry.source.file_name(), entry.source.line());
+            contract_add_work(entry.lineage, is_call, entry.source.line() ? entry.source.file_name() : nullptr, entry.source.line());
         }
     }
 
@@ -70,7 +70,7 @@ json parse_within(const std::string &text, int max_depth) {
 
 } // namespace
 
-void expect(std::uint64_t call, detail::Located<Then> then) { calls.add(call, std::move(then)); }
+void expect(std::uint64_t call, Then then) { calls.add(call, std::move(then)); }
 
 contract_tasks *detail::list_tasks() {
     /* The host reads them after the return, so they are kept until the next call. */
@@ -160,35 +160,35 @@ void send(const std::string &dest, const json &body) {
     contract_send(dest.data(), dest.size(), text.data(), text.size());
 }
 
-void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, detail::Located<Then> then) {
+void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, Then then) {
     std::string text = text_of(body);
     expect(contract_call(dest.data(), dest.size(), text.data(), text.size(), timeout_ms), std::move(then));
 }
 
-void Store::read(const json &key, std::uint32_t timeout_ms, detail::Located<Then> then) const {
+void Store::read(const json &key, std::uint32_t timeout_ms, Then then) const {
     std::string name = text_of(key);
     expect(contract_kv_read(number_, name.data(), name.size(), timeout_ms), std::move(then));
 }
 
-void Store::write(const json &key, const json &value, std::uint32_t timeout_ms, detail::Located<Then> then) const {
+void Store::write(const json &key, const json &value, std::uint32_t timeout_ms, Then then) const {
     std::string name = text_of(key), text = text_of(value);
     expect(contract_kv_write(number_, name.data(), name.size(), text.data(), text.size(), timeout_ms),
            std::move(then));
 }
 
 void Store::cas(const json &key, const json &from, const json &to, bool create, std::uint32_t timeout_ms,
-                detail::Located<Then> then) const {
+                Then then) const {
     std::string name = text_of(key), old = text_of(from), text = text_of(to);
     expect(contract_kv_cas(number_, name.data(), name.size(), old.data(), old.size(), text.data(), text.size(), create,
                            timeout_ms),
            std::move(then));
 }
 
-void timestamp(std::uint32_t timeout_ms, detail::Located<Then> then) {
+void timestamp(std::uint32_t timeout_ms, Then then) {
     expect(contract_timestamp(timeout_ms), std::move(then));
 }
 
-std::uint64_t after(std::uint32_t milliseconds, detail::Located<std::function<void()>> fire) {
+std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire) {
     std::uint64_t timer = contract_set_timer(milliseconds);
     timers.add(timer, std::move(fire), milliseconds);
     return timer;

@@ -18,7 +18,6 @@
 #pragma once
 
 #include <algorithm>
-#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -134,15 +133,26 @@ using Then = std::function<void(const Outcome &)>;
 
 namespace detail {
 
-/* A function and the line that passed it, by which a swap names it. Whatever converts to `Function` converts to this. */
-template <typename Function> struct Located {
-    template <std::convertible_to<Function> Given = Function>
-    Located(Given &&given = {}, std::source_location at = std::source_location::current())
-        : lambda(std::forward<Given>(given)), source(at) {}
+/* The line that is passing a lambda to the SDK. A swap names the lambda by it. */
+inline std::source_location caller;
 
-    Function lambda;
-    std::source_location source;
-};
+template <typename... Arguments> auto call_from(std::source_location at, Arguments &&...arguments) {
+    caller = at;
+    return std::invoke(std::forward<Arguments>(arguments)...);
+}
+
+/* Defines an overload that notes the caller's line. Clang prefers that overload in a call, and ignores it
+ * where the function's address is taken, so the function keeps its type. */
+#if __has_attribute(enable_if)
+#define GLOMERS_LIST_(...) __VA_ARGS__
+#define GLOMERS_LOCATED_(head, parameters, qualifier, ...)                                                             \
+    inline head(GLOMERS_LIST_ parameters, std::source_location at = std::source_location::current()) qualifier         \
+        __attribute__((enable_if(at.line() != 0, ""))) {                                                               \
+        return ::glomers::detail::call_from(at, __VA_ARGS__);                                                          \
+    }
+#else
+#define GLOMERS_LOCATED_(...)
+#endif
 
 } // namespace detail
 
@@ -150,17 +160,24 @@ template <typename Function> struct Located {
 void send(const std::string &dest, const json &body);
 
 /* Sends a request to a node or a service. No answer in time is a failure with the code `timeout`. */
-void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, detail::Located<Then> then);
+void call(const std::string &dest, const json &body, std::uint32_t timeout_ms, Then then);
 
 /* A key-value service. */
 class Store {
 public:
     explicit constexpr Store(int number) : number_(number) {}
-    void read(const json &key, std::uint32_t timeout_ms, detail::Located<Then> then) const;
-    void write(const json &key, const json &value, std::uint32_t timeout_ms, detail::Located<Then> then) const;
+    void read(const json &key, std::uint32_t timeout_ms, Then then) const;
+    void write(const json &key, const json &value, std::uint32_t timeout_ms, Then then) const;
     /* Sets a key to `to` if it holds `from`, or if it does not exist and `create` is set. */
     void cas(const json &key, const json &from, const json &to, bool create, std::uint32_t timeout_ms,
-             detail::Located<Then> then) const;
+             Then then) const;
+
+    GLOMERS_LOCATED_(void read, (const json &key, std::uint32_t timeout_ms, Then then), const,
+                     &Store::read, this, key, timeout_ms, std::move(then))
+    GLOMERS_LOCATED_(void write, (const json &key, const json &value, std::uint32_t timeout_ms, Then then), const,
+                     &Store::write, this, key, value, timeout_ms, std::move(then))
+    GLOMERS_LOCATED_(void cas, (const json &key, const json &from, const json &to, bool create, std::uint32_t timeout_ms, Then then),
+                     const, &Store::cas, this, key, from, to, create, timeout_ms, std::move(then))
 
 private:
     int number_;
@@ -171,11 +188,17 @@ inline constexpr Store seq_kv{1}; /* sequentially consistent: a read may be stal
 inline constexpr Store lww_kv{2}; /* last write wins: updates can be lost */
 
 /* The next timestamp of lin-tso. */
-void timestamp(std::uint32_t timeout_ms, detail::Located<Then> then);
+void timestamp(std::uint32_t timeout_ms, Then then);
 
 /* Calls `fire` once, after at least this many milliseconds. The id is for `cancel`. */
-std::uint64_t after(std::uint32_t milliseconds, detail::Located<std::function<void()>> fire);
+std::uint64_t after(std::uint32_t milliseconds, std::function<void()> fire);
 void cancel(std::uint64_t timer);
+
+GLOMERS_LOCATED_(void call, (const std::string &dest, const json &body, std::uint32_t timeout_ms, Then then), ,
+                 &call, dest, body, timeout_ms, std::move(then))
+GLOMERS_LOCATED_(void timestamp, (std::uint32_t timeout_ms, Then then), , &timestamp, timeout_ms, std::move(then))
+GLOMERS_LOCATED_(std::uint64_t after, (std::uint32_t milliseconds, std::function<void()> fire), ,
+                 &after, milliseconds, std::move(fire))
 
 /* How many lambdas are waiting for the outcome of a call or for a timer, not counting the work of the start hook. */
 std::size_t outstanding();

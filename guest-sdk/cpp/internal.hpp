@@ -28,6 +28,6 @@ std::string text_of(const json &value);
 json parse(const std::string &text);
 
 /* Has the outcome of a call passed to a lambda. */
-void expect(std::uint64_t call, detail::Located<Then> then);
+void expect(std::uint64_t call, Then then);
 
 } // namespace glomers

@@ -7,6 +7,11 @@
 
 using namespace glomers;
 
+/* A plugin may take the address of an SDK function, with or without naming its type. */
+[[maybe_unused]] static std::uint64_t (*const typed)(std::uint32_t, std::function<void()>) = after;
+[[maybe_unused]] static const std::function<void(std::uint32_t, Then)> wrapped = timestamp;
+[[maybe_unused]] static const auto deduced = &Store::read;
+
 struct Debt {
     Request request;
     json echo;
