@@ -4,6 +4,7 @@ package glomers
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -38,6 +39,9 @@ func marshalState(state any, initial defaults) ([]byte, error) {
 		return nil, err
 	}
 	text, err := json.Marshal(state)
+	if unsupported, ok := errors.AsType[*json.UnsupportedTypeError](err); ok && unsupported.Type.Kind() == reflect.Map {
+		return nil, fmt.Errorf("the state has a %s, whose keys encoding/json cannot save: use int or string keys", unsupported.Type)
+	}
 	if err != nil && !isNonFinite(err) {
 		return nil, err
 	}

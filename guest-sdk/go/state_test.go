@@ -53,6 +53,7 @@ func TestAStateThatWouldChangeIsRefusedWithThePath(t *testing.T) {
 		"state[*] is not addressable":          &map[string]big.Int{},
 		"state[1] is not valid UTF-8":          &[]string{"é", "\xff"},
 		"state has a key that is not valid":    &map[string]int{"\xff": 1},
+		"use int or string keys":               &map[Visible]bool{{}: true},
 		"state.Best is +Inf":                   &struct{ Best float64 }{math.Inf(1)},
 		`state["a"] holds a value of type int`: &map[string]any{"a": 1 << 60},
 		"state[0] holds a value of type *":     &[]any{&Visible{}},

@@ -136,7 +136,7 @@ impl<'p> Driven<'p> {
 #[ignore = "suite: go"]
 fn work_that_comes_back_does_not_block_a_swap() {
     with_designs(|plugin| {
-        for design in ["retry", "lost-rpc", "polling", "election", "map-order", "sample"] {
+        for design in ["retry", "lost-rpc", "polling", "election", "map-order", "sample", "signals"] {
             let mut node = Driven::used(plugin, design);
             for _ in 0..2 {
                 let before = node.ask("read");
