@@ -162,3 +162,18 @@ fn a_start_hook_that_precedes_load_still_works(versions: &Versions) {
         assert_eq!(rig.take_warnings(), "");
     }
 }
+
+#[test]
+#[ignore = "suite: js"]
+fn a_conversion_gets_a_warning_only_if_it_empties_the_state() {
+    with_language("js", |language| {
+        let versions = Versions::build(language, "-conversion");
+        let warnings = |design| {
+            let mut rig = Rig::start(&versions.old, design);
+            assert_eq!(rig.swap(&versions.new, false), Ok(()));
+            rig.take_warnings()
+        };
+        assert_contains(&warnings("wrong-name"), "the conversion from version 1 left an empty state");
+        assert_eq!(["correct", "no-data"].map(warnings), ["", ""]);
+    });
+}
