@@ -245,7 +245,7 @@ impl<E: Environment> Node<E> {
             Readiness::Busy => Refusal::failure(reason),
             // One refusal names everything that force would accept, and it advises force only if that would work.
             Readiness::With(saved) if !may_abandon => {
-                match self.hand_over(&request.plugin, Some(Arc::new(saved)), Direction::Check, &[]) {
+                match self.hand_over(&request.plugin, Some(Arc::new(saved)), Direction::Check, false) {
                     Err(Refusal { reason, .. }) if request.otherwise == Otherwise::StartCold => {
                         return self
                             .install_request(request, Readiness::Never(reason), None, omitted)
@@ -322,8 +322,8 @@ impl<E: Environment> Node<E> {
 
     fn refuse_request(&mut self, request: &Request, Refusal { mut reason, harm }: Refusal) {
         if let Some(harm) = harm {
-            self.versions.named_harms =
-                Some((request.plugin.digest, [&request.accepted[..], &[harm]].concat()));
+            self.versions.named_loss =
+                (request.accepts_loss || harm == Harm::LostState).then_some(request.plugin.digest);
             // Only a node in its own process has an operator.
             if matches!(self.versions.protection, Protection::Subprocess(_)) {
                 let how = if request.options.is_single_attempt {

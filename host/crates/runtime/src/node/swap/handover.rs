@@ -31,7 +31,7 @@ pub(super) enum Direction {
     Resume,
 }
 
-/// A harm that a swap would do. The operator can accept each kind after a refusal has named it.
+/// A harm that a swap would do. Force overrides it, but a loss of state only after a refusal has named it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Harm {
     AbandonedWork,
@@ -81,7 +81,7 @@ impl<E: Environment> Node<E> {
         plugin: &Plugin,
         saved: Option<Arc<Saved>>,
         direction: Direction,
-        accepted: &[Harm],
+        accepts_loss: bool,
     ) -> Result<Installation, Refusal> {
         let Some(saved) = saved else { return self.replace_without_state(plugin) };
         let mut remark = None;
@@ -109,7 +109,7 @@ impl<E: Environment> Node<E> {
             }
             let checked = resaved.map_err(Refusal::failure).and_then(|resaved| {
                 Ok((
-                    self.check_start(plugin, &saved, resaved.as_ref(), &startup, direction, accepted)?,
+                    self.check_start(plugin, &saved, resaved.as_ref(), &startup, direction, accepts_loss)?,
                     resaved,
                 ))
             });

@@ -70,8 +70,8 @@ pub(super) struct Versions {
     probation: Option<Probation>,
     /// The hash of the last version that was rolled back.
     rejected: Option<blake3::Hash>,
-    /// The hash of the last version that was refused, and the harms that its refusals have named.
-    named_harms: Option<(blake3::Hash, Vec<Harm>)>,
+    /// The hash of the last version that was refused, if one of its refusals has named a loss of state.
+    named_loss: Option<blake3::Hash>,
     /// The outcome of the last swap, until the driver takes it.
     outcome: Option<Result<Swapped, String>>,
     events: VecDeque<SwapEvent>,
@@ -87,6 +87,8 @@ pub(super) struct Pending {
     /// The requests that arrived meanwhile.
     pub held: Inbox,
     drain: Drain,
+    /// Whether a handler was found whose request is not in the state.
+    awaits_handlers: bool,
     /// The work that the last comparison found.
     finding: Option<Finding>,
     /// What the running copy of that comparison changed in its state.
@@ -113,8 +115,8 @@ struct Request {
     plugin: Plugin,
     otherwise: Otherwise,
     options: SwapOptions,
-    /// The harms that the operator has accepted.
-    accepted: Vec<Harm>,
+    /// Whether the operator has accepted a loss of state.
+    accepts_loss: bool,
     /// Whether the recording of a degraded node has been tried in this version.
     was_replayed: bool,
 }
@@ -131,7 +133,7 @@ impl Versions {
             baseline: None,
             probation: None,
             rejected: None,
-            named_harms: None,
+            named_loss: None,
             outcome: None,
             events: VecDeque::new(),
             init_calls: InitCalls::default(),
@@ -210,13 +212,11 @@ pub fn swap_with<E: Environment>(
         node.versions.report(SwapEvent::Checked { outcome: Err(reason) });
         return Ok(());
     }
-    let named =
-        node.versions.named_harms.take().filter(|(hash, _)| options.is_forced && *hash == plugin.digest);
-    let accepted = named.map(|(_, harms)| harms).unwrap_or_default();
+    let accepts_loss = node.versions.named_loss.take() == Some(plugin.digest) && options.is_forced;
     let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
     node.begin_swap(
         now_ns,
-        Request { plugin: plugin.clone(), otherwise, options, accepted, was_replayed: false },
+        Request { plugin: plugin.clone(), otherwise, options, accepts_loss, was_replayed: false },
     );
     node.continue_swap(now_ns)
 }
@@ -250,6 +250,7 @@ impl<E: Environment> Node<E> {
                 began_ns,
                 held: Inbox::default(),
                 drain: Drain::new(began_ns, index as u64),
+                awaits_handlers: false,
                 finding: None,
                 changes: Changes::new(),
                 inherited: Vec::new(),
@@ -312,14 +313,14 @@ impl<E: Environment> Node<E> {
             Readiness::Without if request.options.is_check => {
                 Ok(Installation { state: Handover::Nothing, warning: None, remark: None })
             }
-            Readiness::Without => self.hand_over(plugin, None, Direction::Forward, &[]),
+            Readiness::Without => self.hand_over(plugin, None, Direction::Forward, false),
             Readiness::Never(reason) if otherwise == Otherwise::Refuse => {
                 failure(&format!("{reason}; pass --swap-fresh to start the new plugin without the state"))
             }
             Readiness::Never(reason) => self.start_cold(plugin, &reason),
             Readiness::With(saved) => {
                 let direction = if request.options.is_check { Direction::Check } else { Direction::Forward };
-                match self.hand_over(plugin, Some(Arc::new(saved)), direction, &request.accepted) {
+                match self.hand_over(plugin, Some(Arc::new(saved)), direction, request.accepts_loss) {
                     Err(Refusal { reason, harm })
                         if otherwise == Otherwise::StartCold && harm != Some(Harm::AbandonedWork) =>
                     {
@@ -338,7 +339,7 @@ impl<E: Environment> Node<E> {
     /// Installs a plugin without the state, which cannot be handed over for this reason.
     fn start_cold(&mut self, plugin: &Plugin, reason: &str) -> Result<Installation, Refusal> {
         self.log(Level::Warn, &format!("discarding the plugin's state: {reason}"));
-        self.hand_over(plugin, None, Direction::Forward, &[])
+        self.hand_over(plugin, None, Direction::Forward, false)
     }
 
     fn report_swap(&mut self, Installation { state, warning, remark }: Installation, waited_ns: u64) {

@@ -7,8 +7,10 @@ use glomers_protocol::quote;
 use super::super::Node;
 use super::super::environment::Environment;
 use super::super::event::Event;
+use super::copies::Instance;
 use super::drain::{Occasion, PATIENCE_NS};
-use super::forecast::count;
+use super::forecast::{Forecast, STEPS, count};
+use super::saving::Readiness;
 use crate::guest::{Guest, Trap, Work};
 
 /// The number of tasks that a message names.
@@ -112,7 +114,32 @@ impl<E: Environment> Node<E> {
         {
             return Ok(Err(finding.obstacle()));
         }
-        Ok(self.open_handlers(&work).map(Obstacle::Handlers).map_or(Ok(work), Err))
+        Ok(match self.open_handlers(&work) {
+            Some(names) if !self.hands_over_requests(&work)? => Err(Obstacle::Handlers(names)),
+            _ => Ok(work),
+        })
+    }
+
+    /// Whether the state holds the handlers' requests, so that a reloaded instance answers them. The first "no" stands for the whole swap.
+    fn hands_over_requests(&mut self, work: &[Work]) -> Result<bool, Trap> {
+        let may_ask =
+            self.versions.pending.as_ref().is_some_and(|it| !it.awaits_handlers && it.rollback.is_none());
+        if !may_ask || work.iter().any(|work| work.request.is_some() && work.is_calling) {
+            return Ok(false);
+        }
+        // Unlike `snapshot`, `save` declines at no cost while a handler's stack holds its request.
+        let readiness = self.save_with(Event::Save, Guest::save_with_headroom)?;
+        let (plugin, world) = (self.versions.running.clone(), self.core().present());
+        let answers_all = |copy: &mut Instance<E>| {
+            Forecast::new(&plugin).run_until(copy, STEPS);
+            work.iter().filter_map(|work| work.request).all(|it| copy.host().core.requests.get(it).is_none())
+        };
+        let hands_over = match readiness {
+            Readiness::With(saved) => self.with_reloaded(&plugin, &saved, world, answers_all) == Some(true),
+            _ => false,
+        };
+        self.pending_since(world.now_ns).awaits_handlers = !hands_over;
+        Ok(hands_over)
     }
 
     pub(super) fn work(&mut self) -> Result<Vec<Work>, Trap> {
@@ -139,6 +166,7 @@ impl<E: Environment> Node<E> {
         Ok(match (obstacle, names) {
             (Obstacle::Busy, Some(names)) => format!("{obstacle} with {names}"),
             (Obstacle::Calls(_) | Obstacle::HalfUpdate, Some(names)) => format!("{obstacle}, in {names}"),
+            (Obstacle::Lost(work, None), names) => Obstacle::Lost(work.clone(), names).to_string(),
             _ => obstacle.to_string(),
         })
     }

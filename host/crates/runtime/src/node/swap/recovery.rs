@@ -268,7 +268,7 @@ impl<E: Environment> Node<E> {
         let (silenced, before) = (self.core().gate.silenced.clone(), self.core().outbox.mark());
         if let Some(Readiness::With(saved)) = readiness
             && !self.has_half_update()?
-            && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, &[]).is_ok()
+            && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, false).is_ok()
         {
             let core = self.core();
             let sent = core.outbox.split_off(before);

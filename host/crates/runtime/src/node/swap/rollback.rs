@@ -169,7 +169,7 @@ impl<E: Environment> Node<E> {
         let previous = self.previous_version().ok_or("its probation is over")?;
         let (failed, before) = (self.versions.running.digest, self.guest.host().core.outbox.mark());
         let installed = state.and_then(|(saved, direction)| {
-            let installed = self.hand_over(&previous, Some(saved), direction, &[]);
+            let installed = self.hand_over(&previous, Some(saved), direction, false);
             installed.map_err(|it| format!("the swap back to the previous version failed: {}", it.reason))
         });
         let installed = match installed {

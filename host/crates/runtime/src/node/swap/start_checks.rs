@@ -34,7 +34,7 @@ impl<E: Environment> Node<E> {
         resaved: Option<&Saved>,
         startup: &Startup,
         direction: Direction,
-        accepted: &[Harm],
+        accepts_loss: bool,
     ) -> Result<Option<String>, Refusal> {
         let mut verification = Verification {
             incoming,
@@ -52,9 +52,7 @@ impl<E: Environment> Node<E> {
         }
         let repeated = self.repeats_write(incoming, startup).then(|| REPEATED_WRITE.to_owned());
         match verdict.err().into_iter().chain(repeated).reduce(|one, other| format!("{one}. Also, {other}")) {
-            Some(reason) if accepted.contains(&Harm::LostState) => {
-                Ok(Some(format!("it was forced, although {reason}")))
-            }
+            Some(reason) if accepts_loss => Ok(Some(format!("it was forced, although {reason}"))),
             Some(reason) => Err(Refusal { reason, harm: Some(Harm::LostState) }),
             None => Ok(resaved.and_then(|converted| self.emptied_by_conversion(incoming, saved, converted))),
         }

@@ -18,7 +18,7 @@ use glomers_protocol::ErrorCode;
 pub(in crate::node) use self::backoffs::Backoffs;
 use self::drain::Drain;
 use self::unfinished::Findings;
-use super::handover::{Direction, Harm, Installation, Refusal};
+use super::handover::{Direction, Installation, Refusal};
 use super::saving::Readiness;
 use super::{Pending, Request};
 use crate::guest::{Failure, Guest, Plugin, Saved, Trap};
@@ -162,17 +162,17 @@ impl<E: Environment> Node<E> {
         }
     }
 
-    /// Replaces the guest with an instance of `plugin`, which loads `saved` or starts without state. The `accepted` harms only
-    /// cause a warning.
+    /// Replaces the guest with an instance of `plugin`, which loads `saved` or starts without state. With `accepts_loss`, a loss
+    /// of state only causes a warning.
     pub(super) fn hand_over(
         &mut self,
         plugin: &Plugin,
         saved: Option<Arc<Saved>>,
         direction: Direction,
-        accepted: &[Harm],
+        accepts_loss: bool,
     ) -> Result<Installation, Refusal> {
         if self.versions.model.is_current() {
-            self.replace_guest(plugin, saved, direction, accepted)
+            self.replace_guest(plugin, saved, direction, accepts_loss)
         } else {
             self.old_hand_over(plugin, saved, direction)
         }

@@ -38,7 +38,7 @@ impl<E: Environment> Node<E> {
         let Readiness::With(saved) = self.save()? else { return Ok(()) };
         let running = self.versions.running.clone();
         if self.obstacle_after_save(&running, &saved)?.is_none()
-            && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, &[]).is_ok()
+            && self.hand_over(&running, Some(Arc::new(saved)), Direction::Forward, false).is_ok()
         {
             // The new recording does not start from a state of the previous version.
             self.versions.baseline = None;
