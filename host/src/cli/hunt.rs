@@ -403,6 +403,7 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let is_relevant = |fault: Fault| match describe(fault).requires {
         Requirement::Servers => false,
         Requirement::Programs => trial.subject.has_sockets(),
+        _ if fault == Fault::Service => hunt.calls_services,
         _ => fault != Fault::KillProcess || trial.subject.has_sockets(),
     };
     let untried = Fault::all().filter(|fault| is_relevant(*fault) && !tried.has(*fault));

@@ -2,6 +2,8 @@
 
 use std::mem;
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -17,6 +19,7 @@ use super::deadline::Deadline;
 use super::shrink::unshrunk;
 use super::{Campaign, Event, FIRST_SEED, Loader, Plan};
 use crate::counterexample::{Counterexample, Replay};
+use crate::hunt_defaults::has_service_calls;
 use crate::preparation::Preparation;
 use crate::trial::Outcome;
 use crate::trial::rerun::fingerprint;
@@ -78,6 +81,8 @@ pub struct HuntSummary {
     pub doubt: Option<(u64, String)>,
     /// The combinations of its faults that no run of this hunt had.
     pub unreached: Vec<Combination>,
+    /// Whether a node called a service in any run of this hunt.
+    pub calls_services: bool,
 }
 
 /// Why a hunt has no verdict.
@@ -117,6 +122,7 @@ impl Campaign<'_> {
                 inconclusive: obstacle.clone(),
                 doubt: None,
                 unreached: Vec::new(),
+                calls_services: false,
             });
         }
         let deadline = Deadline::new(options.budget.saturating_sub(*elapsed), &self.interrupt);
@@ -143,7 +149,9 @@ impl Campaign<'_> {
         let doubts = Mutex::new(Doubts::default());
         // The fingerprints of the current batch's failing runs, if their nodes have states to capture.
         let failures = Mutex::new(Vec::new());
+        let calls_services = AtomicBool::new(false);
         let observer = |test: &Test, outcome: &Outcome| {
+            calls_services.fetch_or(has_service_calls(&outcome.run), Relaxed);
             let is_failure =
                 outcome.results.gravest().is_some_and(|finding| !finding.kind.is_mere_unavailability());
             if is_failure && self.plan.trial.has_states(&outcome.run) && !test.inspection.looks() {
@@ -235,7 +243,8 @@ impl Campaign<'_> {
             }
         }
         let doubt = doubts.lock().unwrap_or_else(PoisonError::into_inner).of_hunt();
-        Ok(HuntSummary { tally, runs, search_time, findings, inconclusive, doubt, unreached })
+        let calls_services = calls_services.load(Relaxed);
+        Ok(HuntSummary { tally, runs, search_time, findings, inconclusive, doubt, unreached, calls_services })
     }
 
     /// Reports and stores a finding, and only then shrinks it. Returns a request for more runs if the result is still large.

@@ -5,12 +5,13 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use anyhow::Result;
+use glomers_protocol::services;
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::network::LinkMode;
 use glomers_simulator::operator::Declaration;
 use glomers_simulator::random::Seed;
 use glomers_simulator::strategies::Strategies;
-use glomers_simulator::{Strict, Test};
+use glomers_simulator::{Run, Strict, Test};
 
 use crate::trial::Trial;
 use crate::trial::declared::{DECLARED, declared_settings};
@@ -18,8 +19,11 @@ use crate::trial::spec::{LivenessMode, TestSpec};
 use crate::trial::swarm::Parts;
 use crate::{Files, Loader};
 
-/// How long nodes are watched to learn whether they use their disk, in virtual time.
+/// How long nodes are watched to learn whether they use their disk or a service, in virtual time.
 const GLANCE: Duration = Duration::from_secs(5);
+
+/// Ends the run that looks for service calls, if nodes send very many messages.
+const GLANCE_EVENTS: u64 = 20_000;
 
 /// Faults that every plugin is expected to survive, unless --nemesis says otherwise.
 const USUAL: [Fault; 6] =
@@ -98,11 +102,15 @@ pub(crate) fn choose(spec: &mut TestSpec, mut trial: Trial, loader: &dyn Loader)
     }
     if spec.nemesis.is_none() {
         let (has_disk, has_sockets) = (!is_cancelled(&trial) && remembers(&trial), failover.is_some());
-        let groups: [(bool, &[Fault]); 4] = [
+        // Only plugins run on NATS. A program has Maelstrom's services, which never fail.
+        let is_plugin = trial.subject.capabilities().settings;
+        let has_services = is_plugin && !is_cancelled(&trial) && uses_services(&trial);
+        let groups: [(bool, &[Fault]); 5] = [
             (true, &USUAL),
             (has_disk, &USUAL_WITH_DISK),
             (has_sockets, &USUAL_WITH_SOCKETS),
             (has_disk && has_sockets, &USUAL_WITH_BOTH),
+            (has_services, &[Fault::Service]),
         ];
         let usual =
             groups.into_iter().filter(|(applies, _)| *applies).flat_map(|(_, faults)| faults.iter().copied());
@@ -132,7 +140,20 @@ fn measure_failover(trial: &Trial, crash: Option<Fault>) -> Option<Duration> {
 
 /// Whether nodes write to their disk, as a short run without faults shows.
 fn remembers(trial: &Trial) -> bool {
+    trial.subject.uses_disk(&short_test(trial))
+}
+
+/// Whether nodes call a service, as a short run without faults shows.
+fn uses_services(trial: &Trial) -> bool {
+    let test = Test { max_events: GLANCE_EVENTS, inspection: Default::default(), ..short_test(trial) };
+    has_service_calls(&trial.subject.run(&test, &mut |_| {}).run)
+}
+
+pub(crate) fn has_service_calls(run: &Run) -> bool {
+    run.journal.names().iter().any(|name| services::NAMES.contains(&name.as_str()))
+}
+
+fn short_test(trial: &Trial) -> Test {
     let time_limit_ns = trial.test.time_limit_ns.min(GLANCE.as_nanos() as u64);
-    let test = Test { time_limit_ns, seed: Seed(1), liveness: Default::default(), ..trial.test.clone() };
-    trial.subject.uses_disk(&test)
+    Test { time_limit_ns, seed: Seed(1), liveness: Default::default(), ..trial.test.clone() }
 }

@@ -8,11 +8,13 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::Level;
 use glomers_simulator::Test;
+use glomers_simulator::nemesis::{Requirement, describe};
 use glomers_simulator::random::Seed;
+use glomers_simulator::schedule;
 
 use super::{Loader, checks, hunt_defaults};
 use crate::preparation::{self, Preparation};
-use crate::subject::{Source, Subject};
+use crate::subject::{Source, Subject, Transport};
 use crate::targets::Target;
 use crate::trial::scenario::Scenario;
 use crate::trial::spec::TestSpec;
@@ -121,6 +123,7 @@ impl Plan {
             Goal::Replay(scenario) => {
                 let trial = spec.trial_on(test, subject)?.replaying(scenario)?;
                 note_other_version(scenario, &*trial.subject, loader);
+                note_server_faults(scenario, &trial, loader);
                 (trial, Preparation::default())
             }
         };
@@ -177,6 +180,19 @@ fn note_other_version(scenario: &Scenario, subject: &dyn Subject, loader: &dyn L
         let (path, recorded, current) = (scenario.path.display(), &recorded.name, &current.name);
         loader.note(&format!(
             "{path} was recorded with a different version of {recorded}; {current} may behave differently"
+        ));
+    }
+}
+
+/// The schedule of a run on NATS has the faults of its servers, but not the failures that they caused.
+fn note_server_faults(scenario: &Scenario, trial: &Trial, loader: &dyn Loader) {
+    let entries = trial.test.script.iter().flat_map(|script| &script.schedule.entries);
+    let faults = schedule::faults(entries).only(|fault| describe(fault).requires == Requirement::Servers);
+    if !faults.kinds().is_empty() && trial.subject.capabilities().transport == Transport::Simulated {
+        loader.note(&format!(
+            "{} has faults of NATS servers ({faults}), which have no effect without --on nats; to simulate \
+             failing services, run a test or a hunt with --nemesis service",
+            scenario.path.display()
         ));
     }
 }

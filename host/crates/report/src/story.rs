@@ -282,19 +282,26 @@ fn told(fault: &Span) -> Option<String> {
     if let Some(row) = describe_named(&fault.family) {
         let losses =
             fault.losses.iter().map(|(node, loss)| format!("; the disk of {node} loses {loss}")).collect();
-        return (row.timeline)(&Phrases { nodes, until, restart, losses, cut: unheard(&fault.effect) });
+        let (cut, effects) = (unheard(&fault.effect), effects(&fault.effect).unwrap_or_default());
+        return (row.timeline)(&Phrases { nodes, until, restart, losses, cut, effects });
     }
     Some(match fault.family.as_str() {
         "swap" | "finish-swap" => format!("swap of {nodes} to another plugin version"),
         "operator" => {
-            let effect = Value::from_json(&fault.effect).ok()?;
-            let action = effect.as_map()?.iter().next()?.1.as_str()?;
+            let (_, action) = effects(&fault.effect)?.into_iter().next()?;
             format!("the operator requests `{action}` for {nodes}")
         }
         "upgrade" => format!("restart of {nodes} with the upgraded plugin"),
         "rollback" => format!("restart of {nodes} with the original plugin"),
         _ => return None,
     })
+}
+
+/// Each victim with its effect, from a record such as `{"n1": "killed"}`.
+fn effects(effect: &str) -> Option<Vec<(String, String)>> {
+    let effect = Value::from_json(effect).ok()?;
+    let text = |value: &Value| value.as_str().map(str::to_owned);
+    effect.as_map()?.iter().map(|(node, effect)| text(node).zip(text(effect))).collect()
 }
 
 /// Who does not hear whom, from the record of a partition: `["isolated", {"n1": ["n2"]}]`.

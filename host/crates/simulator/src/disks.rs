@@ -1,5 +1,6 @@
 //! Disks that crash like real ones: what was synced lasts, and of the rest a crash keeps what it likes.
 
+mod archive;
 mod loss;
 
 use std::collections::VecDeque;
@@ -7,6 +8,7 @@ use std::collections::VecDeque;
 use glomers_protocol::interface::disk::{Change, Contents, Disk, DiskLimits};
 use rustc_hash::FxHashSet;
 
+use self::archive::{Archive, Revision};
 pub use self::loss::Loss;
 
 /// What one call has written.
@@ -44,6 +46,8 @@ pub struct SimulatedDisk {
     writes: u64,
     /// Whether a write survives only together with the earlier writes to its keys.
     orders_keys: bool,
+    /// The earlier states of `lasting`, if the run may restore one.
+    archive: Option<Box<Archive>>,
     /// Syncs that have been asked for and nobody has heard of.
     pub asked: Vec<u64>,
     /// The time on the run's clock.
@@ -100,7 +104,12 @@ impl SimulatedDisk {
     fn persist(&mut self, numbers: &[u64]) {
         self.unsynced.retain(|write| {
             let is_covered = numbers.binary_search(&write.number).is_ok();
-            write.changes.iter().filter(|_| is_covered).for_each(|change| self.lasting.apply(change));
+            for change in write.changes.iter().filter(|_| is_covered) {
+                self.lasting.apply(change);
+                if let Some(archive) = &mut self.archive {
+                    archive.add(self.now_ns, Revision::Write(change.clone()));
+                }
+            }
             !is_covered
         });
     }
@@ -143,7 +152,11 @@ impl SimulatedDisk {
                 loss.torn = whole.filter(|_| share.is_some()).map(|_| loss::name(&change.key)).or(loss.torn);
                 let left =
                     |value: &Vec<u8>| value[..(value.len() as f64 * share.unwrap_or(1.0)) as usize].to_vec();
-                self.lasting.apply(&Change { key: change.key.clone(), value: whole.map(left) });
+                let change = Change { key: change.key.clone(), value: whole.map(left) };
+                self.lasting.apply(&change);
+                if let Some(archive) = &mut self.archive {
+                    archive.add(self.now_ns, Revision::Write(change));
+                }
             }
         }
         self.unsynced.clear();
@@ -168,6 +181,25 @@ impl SimulatedDisk {
         self.crash(&Kept::default());
         self.lasting.clear();
         self.contents.clear();
+        self.archive_replacement();
+    }
+
+    /// Keeps every durable state from now on.
+    pub(crate) fn start_archive(&mut self) {
+        self.archive = Some(Box::new(Archive::new(self.lasting.clone())));
+    }
+
+    /// Returns to the state that was durable at an earlier time.
+    pub(crate) fn restore(&mut self, time_ns: u64) {
+        self.lasting = self.archive.as_ref().expect("a run that restores disks archives them").at(time_ns);
+        self.crash(&Kept::default());
+        self.archive_replacement();
+    }
+
+    fn archive_replacement(&mut self) {
+        if let Some(archive) = &mut self.archive {
+            archive.add(self.now_ns, Revision::Replacement(self.lasting.clone()));
+        }
     }
 
     /// A value that lasts cannot be read any more: that of the how manyth key, counted in a circle. Returns the key, as people
@@ -177,6 +209,7 @@ impl SimulatedDisk {
         let key = self.lasting.keys().nth(place.checked_rem(count)? as usize)?.to_vec();
         self.lasting.spoil(&key);
         self.contents.spoil(&key);
+        self.archive_replacement();
         Some(loss::name(&key))
     }
 }
@@ -308,6 +341,37 @@ mod tests {
         disk.finish(2);
         disk.crash(&Kept::default());
         assert_eq!(shown(&mut disk), entries(&[("a", "1"), ("b", "2")]));
+    }
+
+    #[test]
+    fn a_restored_disk_has_what_was_durable_at_that_time() {
+        let mut disk = SimulatedDisk::default();
+        write(&mut disk, "a", "1", true);
+        disk.sync(1);
+        disk.finish(1);
+        disk.now_ns = 10;
+        disk.start_archive();
+        write(&mut disk, "a", "2", true);
+        disk.sync(2);
+        disk.now_ns = 20;
+        disk.finish(2);
+        write(&mut disk, "b", "3", true);
+        disk.now_ns = 30;
+        disk.crash(&Kept { writes: vec![0], torn_after: None });
+        disk.now_ns = 40;
+        disk.wipe();
+        let mut restored = |time_ns| {
+            disk.now_ns += 10;
+            write(&mut disk, "unsynced", "4", true);
+            disk.restore(time_ns);
+            shown(&mut disk)
+        };
+        assert_eq!(restored(20), entries(&[("a", "2")]));
+        assert_eq!(restored(19), entries(&[("a", "1")]), "the sync had not finished");
+        assert_eq!(restored(0), entries(&[("a", "1")]), "no copy is older than the archive");
+        assert_eq!(restored(35), entries(&[("a", "2"), ("b", "3")]));
+        assert_eq!(restored(45), []);
+        assert_eq!(restored(55), entries(&[("a", "2")]), "a copy of a restored disk");
     }
 
     #[test]

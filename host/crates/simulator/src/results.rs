@@ -102,6 +102,10 @@ pub struct Exceptions {
     /// Each kind of exception with how often it happened and an example.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exceptions: Vec<Exception>,
+    /// Whether service calls were made to fail, so that a correct node may reply with error 13. It is here because
+    /// [`Results`] cannot gain a field compatibly.
+    #[serde(skip)]
+    has_failed_calls: bool,
     #[serde(rename = "valid?")]
     valid: bool,
 }
@@ -123,9 +127,26 @@ impl Results {
         let judged = Results::judged(test, workload, run);
         let results = match &run.aborted {
             Some(aborted) => judged.without_run(aborted),
-            None => causes::explain(judged, &test.options.nodes, run),
+            None => {
+                causes::explain(judged, &test.options.nodes, run).with_failed_calls(run.journal.failed_calls)
+            }
         };
         results.with_server_evidence(&run.journal.server_evidence)
+    }
+
+    /// Notes below the first violation of each kind that the run had a fault which Maelstrom lacks.
+    fn with_failed_calls(mut self, count: usize) -> Results {
+        let calls = match count {
+            0 => return self,
+            1 => "1 service call".to_owned(),
+            _ => format!("{count} service calls"),
+        };
+        let note = format!("{calls} failed in this run, as on NATS; Maelstrom's own services never fail");
+        let mut noted = BTreeSet::new();
+        for finding in self.violations.iter_mut().filter(|finding| noted.insert(finding.problem())) {
+            finding.details.push(note.clone());
+        }
+        self
     }
 
     /// Shows below the first violation why servers did not start, or served nothing.
@@ -163,7 +184,7 @@ impl Results {
         }
         let rules = protocol::Rules::of(test, workload, run);
         let mut nodes = Nodes::of(run, &rules);
-        let exceptions = Exceptions::of(history);
+        let exceptions = Exceptions::of(run);
         let (rejected, malformed): (Vec<_>, Vec<_>) =
             exceptions.findings(run).into_iter().partition(|_| rules.forbid_malformed_replies());
         nodes.valid = Valid::worst([nodes.valid, Valid::from(rejected.is_empty())]);
@@ -316,7 +337,8 @@ impl Results {
     /// Whether all that is wrong is that something was not done, which under faults nobody can promise. An availability that was
     /// asked for is a promise, and a node that breaks over a request or does not answer as it should is no good reason.
     pub fn is_merely_undone(&self) -> bool {
-        let is_broken = self.errors.have_any(&[ErrorCode::CRASH, ErrorCode::MALFORMED_REQUEST])
+        let is_broken = self.errors.have_any(&[ErrorCode::CRASH]) && !self.exceptions.has_failed_calls
+            || self.errors.have_any(&[ErrorCode::MALFORMED_REQUEST])
             || self.misunderstood_replies().next().is_some();
         let is_mere = |finding: &Finding| {
             finding.kind.is_mere_unavailability() && finding.kind != Anomaly::NotAvailable
@@ -330,7 +352,7 @@ impl Results {
     /// Whether nodes did anything, or said that they could not do it just then. Others may know nothing of what they were asked.
     pub fn shows_some_sense(&self) -> bool {
         let passing = [ErrorCode::TIMEOUT, ErrorCode::TEMPORARILY_UNAVAILABLE];
-        self.stats.total.ok_count > 0 || self.errors.have_any(&passing)
+        self.stats.total.ok_count > 0 || self.errors.have_any(&passing) || self.exceptions.has_failed_calls
     }
 
     /// What is suspicious in a run in which nothing is wrong.
@@ -391,7 +413,7 @@ fn quantiles(mut samples_ns: Vec<u64>) -> BTreeMap<&'static str, f64> {
 }
 
 impl Exceptions {
-    fn of(history: &History) -> Exceptions {
+    fn of(Run { history, journal, .. }: &Run) -> Exceptions {
         let mut exceptions: Vec<Exception> = Vec::new();
         let mut places: FxHashMap<String, usize> = FxHashMap::default();
         for (_, end) in history.completed().filter(|(_, end)| end.kind == Kind::Info) {
@@ -403,7 +425,7 @@ impl Exceptions {
                 None => exceptions.push(Exception { count: 1, class: text.to_string(), example: op.index }),
             }
         }
-        Exceptions { exceptions, valid: true }
+        Exceptions { exceptions, has_failed_calls: journal.failed_calls > 0, valid: true }
     }
 
     /// One finding for each kind, which quotes the first such reply.

@@ -7,7 +7,7 @@ use glomers_protocol::{HOST, with_command_name};
 use glomers_report::verdict::word;
 use glomers_simulator::inspection::turns::Cause;
 use glomers_simulator::journal::MessageId;
-use glomers_simulator::nemesis::{Description, FaultAction, Requirement, describe_named};
+use glomers_simulator::nemesis::{Backup, Description, FaultAction, Outage, Requirement, describe_named};
 use glomers_simulator::network::Links;
 use glomers_simulator::random::Seed;
 
@@ -82,6 +82,7 @@ impl Session {
                 self.breakpoints().into()
             }
             ("clear", _) => self.clear(&words)?.into(),
+            ("service" | "restore", _) => self.with_fault(verb, &words)?.into(),
             ("lose" | "delay" | "duplicate", _) => self.with_message(verb, &words)?.into(),
             (_, [_, ..]) if verb == "cut" || fault_of_command(verb).is_some() => {
                 self.with_fault(verb, &words)?.into()
@@ -300,7 +301,7 @@ impl Session {
             named => (named, LASTS_MS),
         };
         let count = self.track().nodes().len();
-        let nodes = || -> Result<Vec<usize>> {
+        let nodes = |named: &[&str]| -> Result<Vec<usize>> {
             let mut nodes = named.iter().map(|name| self.node(name)).collect::<Result<Vec<_>>>()?;
             nodes.sort_unstable();
             nodes.dedup();
@@ -312,14 +313,24 @@ impl Session {
                 if row.requires == Requirement::Programs && !self.trial.subject.capabilities().environment {
                     bail!("`{verb}` needs a run with --program");
                 }
-                row.start_on(targets(nodes()?)).expect("a fault with a command needs only its victims")
+                row.start_on(targets(nodes(named)?)).expect("a fault with a command needs only its victims")
+            }
+            (None, [] | [_]) if verb == "service" => bail!("usage: `service FAILURE NODE… [for MS]`"),
+            (None, [failure, victims @ ..]) if verb == "service" => {
+                let outage = Outage::Total(failure.parse().map_err(anyhow::Error::msg)?);
+                FaultAction::FailServices(targets(nodes(victims)?), outage)
+            }
+            (None, [] | [_]) if verb == "restore" => bail!("usage: `restore AGE NODE… [for MS]`"),
+            (None, [age, victims @ ..]) if verb == "restore" => {
+                let backup = Backup { age_ms: milliseconds(age)?, stagger_ms: 0 };
+                FaultAction::Restore(targets(nodes(victims)?), backup)
             }
             (None, [src, "->", dest]) => {
                 let mut cut = Links::none(count);
                 cut.insert(self.node(src)?, self.node(dest)?);
                 FaultAction::StartPartition(None, cut)
             }
-            (None, _) => FaultAction::StartPartition(None, around(&nodes()?, count)),
+            (None, _) => FaultAction::StartPartition(None, around(&nodes(named)?, count)),
         };
         let has_duration = row.is_none_or(|row| row.has_duration);
         let length = if has_duration { format!(" for {lasts_ms} ms") } else { String::new() };

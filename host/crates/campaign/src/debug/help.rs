@@ -29,6 +29,8 @@ Changing the run (each command replays it with one change at this point, as a ne
 
 const AFTER_FAULTS: &str =
     "  cut NODE… [for MS]    partition nodes from the rest; `cut n1 -> n2` drops only messages from n1 to n2
+  service FAILURE NODE… [for MS]  fail service calls: lost-request, lost-reply, unavailable, crash-before or crash-after
+  restore AGE NODE… [for MS]  crash nodes, and restart them on their disks of AGE milliseconds earlier
   heal                  end all active faults
   without [FAULT]       skip the next fault, or the next of a kind such as `kill`
   reseed [SEED]         continue with another seed

@@ -87,9 +87,10 @@ fn lost_on_disk(track: &Track, end: &Turn) -> String {
     let (time_ns, node) = (track.since_load_ns(end.time_ns), &track.nodes()[end.node]);
     let mut faults =
         track.recording.faults.iter().filter(|fault| i64::try_from(fault.from_ns) == Ok(time_ns));
-    let loss = faults.find_map(|fault| match fault.family == "wipe" && fault.nodes.contains(node) {
-        true => Some("; its disk is empty".to_owned()),
-        false => fault.losses.get(node).map(|loss| format!("; its disk lost {loss}")),
+    let loss = faults.find_map(|fault| match fault.family.as_str() {
+        "wipe" if fault.nodes.contains(node) => Some("; its disk is empty".to_owned()),
+        "restore" if fault.nodes.contains(node) => Some("; an older copy replaces its disk".to_owned()),
+        _ => fault.losses.get(node).map(|loss| format!("; its disk lost {loss}")),
     });
     loss.unwrap_or_default()
 }

@@ -173,6 +173,8 @@ function aboutBand({ family, effect, nodes }) {
   if (typeof effect === 'number') return `${+(effect * 100).toFixed(1)} %`;
   if (run.imported) return effect && run.about.nodes.length ? aboutCut(effect[1]) : '';
   if (family === 'operator') return Object.entries(effect).map(([node, action]) => `${action} ${node}`).join(', ');
+  if (family === 'restore') return Object.entries(effect).map(([node, disk]) => `${node}: ${disk}`).join(', ');
+  if (family === 'service' && nodes.size) return `${[...nodes].join(' ')}: ${Object.values(effect)[0]}`;
   return family === 'partition' ? aboutCut(Array.isArray(effect) ? effect[1] ?? {} : {}) : [...nodes].join(' ');
 }
 

@@ -2,7 +2,7 @@
 //! cannot grow. Such a fault travels in [`Action::Operator`], under a name that no operator action may have.
 
 use super::Action;
-use crate::nemesis::{Fault, FaultAction, SWAP_BACK, Targets, describe_named};
+use crate::nemesis::{Backup, Fault, FaultAction, Outage, SWAP_BACK, Targets, describe_named};
 
 /// [`check_name`](crate::operator::check_name) rejects the colon.
 const RESERVED: &str = "fault:";
@@ -21,19 +21,44 @@ impl Fault {
     }
 }
 
-/// The carrier of an action. It holds only the action's name and victims, so any other parameter must follow from the name.
+/// The carrier of an action. It holds only a name and victims, so other parameters follow the name, each after a colon.
 pub(super) fn encode(action: &FaultAction) -> Action {
     let targets = action.hit().cloned().unwrap_or(Targets { share: None, nodes: Vec::new() });
-    Action::Operator(format!("{RESERVED}{}", action.f()), targets)
+    let parameters = match action {
+        FaultAction::FailServices(_, Outage::Total(failure)) => format!(":{}", failure.as_str()),
+        FaultAction::FailServices(_, Outage::Partial(probability)) => format!(":{probability}"),
+        FaultAction::Restore(_, Backup { age_ms, stagger_ms }) => format!(":{age_ms}:{stagger_ms}"),
+        _ => String::new(),
+    };
+    Action::Operator(format!("{RESERVED}{}{parameters}", action.f()), targets)
 }
 
 /// The action that an [`Action::Operator`] carries; none for a real operator action.
 pub(super) fn decode(name: &str, targets: &Targets) -> Option<FaultAction> {
     let name = name.strip_prefix(RESERVED)?;
+    if let Some((name, parameters)) = name.split_once(':') {
+        return with_parameters(describe_named(name)?.fault, parameters, targets.clone());
+    }
     match describe_named(name) {
         Some(row) => row.start_on(targets.clone()),
         None if name == SWAP_BACK => Some(FaultAction::SwapBack(targets.clone())),
         None => Some(describe_named(name.strip_prefix(STOP)?)?.stop.clone()),
+    }
+}
+
+fn with_parameters(fault: Fault, parameters: &str, targets: Targets) -> Option<FaultAction> {
+    match fault {
+        Fault::Service => {
+            let outage =
+                parameters.parse().map(Outage::Partial).or_else(|_| parameters.parse().map(Outage::Total));
+            Some(FaultAction::FailServices(targets, outage.ok()?))
+        }
+        Fault::Restore => {
+            let (age, stagger) = parameters.split_once(':')?;
+            let backup = Backup { age_ms: age.parse().ok()?, stagger_ms: stagger.parse().ok()? };
+            Some(FaultAction::Restore(targets, backup))
+        }
+        _ => None,
     }
 }
 

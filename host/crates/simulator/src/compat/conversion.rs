@@ -74,6 +74,9 @@ impl FaultAction {
             | FaultAction::DamageFile(..)
             | FaultAction::Reset(_)
             | FaultAction::SwapBack(_)
+            | FaultAction::FailServices(..)
+            | FaultAction::HealServices
+            | FaultAction::Restore(..)
             | FaultAction::StopReset => carrier::encode(self),
         }
     }

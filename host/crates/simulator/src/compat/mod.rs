@@ -4,6 +4,7 @@
 mod action;
 mod carrier;
 mod conversion;
+mod fate;
 mod fault;
 #[cfg(feature = "wasm")]
 mod machines;

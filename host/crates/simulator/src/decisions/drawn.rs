@@ -13,7 +13,7 @@ use super::swaps::Swaps;
 use super::{Next, Odds, Passage};
 use crate::Test;
 use crate::disks::Kept;
-use crate::nemesis::{FaultAction, Nemesis, Operator};
+use crate::nemesis::{CallFailure, FaultAction, Nemesis, Operator};
 use crate::network::{Latency, Links};
 use crate::random::{Probability, Seed, Stream, uniform};
 use crate::workload::{Draws, Invocation};
@@ -46,6 +46,7 @@ struct Streams {
     tears: Vec<Stream>,
     /// Of each service, in the order of [`services::NAMES`].
     services: Vec<Stream>,
+    call_failures: Stream,
 }
 
 impl Streams {
@@ -62,6 +63,7 @@ impl Streams {
             tears: (0..nodes as u64).map(|node| seed.stream("tear", node)).collect(),
             losses: seed.stream("loss", 0),
             duplications: seed.stream("duplication", 0),
+            call_failures: seed.stream("call-failure", 0),
             services: services::NAMES.map(|name| seed.stream(&format!("service/{name}"), 0)).into(),
         }
     }
@@ -203,6 +205,11 @@ impl Drawn {
 
     fn latency_ms(&mut self, odds: Odds) -> u64 {
         odds.latency_ms(odds.latency.draw_ms(&mut self.streams.latencies))
+    }
+
+    pub fn call_failure(&mut self, probability: Probability) -> Option<CallFailure> {
+        let rng = &mut self.streams.call_failures;
+        probability.happens(rng).then(|| CallFailure::draw(rng))
     }
 
     pub fn version(&mut self, service: usize, versions: RangeInclusive<u64>) -> u64 {

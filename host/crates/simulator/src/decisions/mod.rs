@@ -25,7 +25,7 @@ use self::planner::{Fork, Observation, Planner, Step, Steps};
 use self::script::Script;
 use super::Test;
 use super::disks::Kept;
-use super::nemesis::{FaultAction, Nemesis};
+use super::nemesis::{CallFailure, FaultAction, Nemesis, Outage};
 use super::network::{Chance, Latency, Links, Odds, Passage};
 use super::random::{Probability, Seed};
 use super::schedule::{self, Entry, Fate, Flaw, Message, MessageName};
@@ -181,6 +181,15 @@ impl Decisions {
         (self.noted, self.script.map(Script::into_idle).unwrap_or_default())
     }
 
+    /// The recorded fate of the message that was sent last. It is then the last of the noted decisions.
+    fn noted_fate(&mut self, name: MessageName) -> &mut Fate {
+        if !matches!(self.noted.last(), Some(Entry::Message(last)) if last.name == name) {
+            self.noted.push(Entry::Message(Message { name, fate: Fate::default() }));
+        }
+        let Some(Entry::Message(message)) = self.noted.last_mut() else { unreachable!("it is noted by now") };
+        &mut message.fate
+    }
+
     // Rounds
 
     /// Whether rounds plan the load now.
@@ -207,10 +216,7 @@ impl Decisions {
         let rounds = self.drawn.rounds.as_mut()?;
         let is_held = rounds.holds(src as usize, dest as usize);
         (is_held || can_repeat && rounds.repeats()).then(|| {
-            let name = MessageName { src, dest, nth: self.sent[&(src, dest)] };
-            if !matches!(self.noted.last(), Some(Entry::Message(last)) if last.name == name) {
-                self.noted.push(Entry::Message(Message { name, fate: Fate::default() }));
-            }
+            self.noted_fate(MessageName { src, dest, nth: self.sent[&(src, dest)] });
             Deferral { is_held, entry: self.noted.len() - 1 }
         })
     }
@@ -353,6 +359,24 @@ impl Decisions {
             self.noted.push(Entry::Crash { node, nth, kept: kept.clone() });
         }
         kept
+    }
+
+    /// How the request that was sent last from this node to this service fails, if it does. `outage` is the node's.
+    pub(crate) fn call_failure(
+        &mut self,
+        (src, dest): (u32, u32),
+        outage: Option<Outage>,
+    ) -> Option<CallFailure> {
+        let probability = match outage {
+            Some(Outage::Total(failure)) => return Some(failure),
+            Some(Outage::Partial(probability)) => probability,
+            None => Probability::NEVER,
+        };
+        let name = MessageName { src, dest, nth: self.sent[&(src, dest)] };
+        let failure =
+            self.ask(|drawn| drawn.call_failure(probability), |script| script.call_failure(name))?;
+        self.noted_fate(name).set_failure(failure);
+        Some(failure)
     }
 
     /// A service is about to reply to a server: what it chooses now belongs to that reply.

@@ -22,7 +22,7 @@ use self::triggers::{Cue, Trigger};
 use super::planner::{Fork, Observation, Planner, Step, Steps};
 use super::traffic::{Shapes, Traffic};
 use crate::Test;
-use crate::nemesis::{FaultAction, Operator, Targets};
+use crate::nemesis::{Fault, FaultAction, Operator, Outage, Targets};
 use crate::random::{Seed, Stream, heavy_tail};
 
 const NS_PER_MS: u64 = 1_000_000;
@@ -73,6 +73,8 @@ pub(super) struct Rounds {
     shapes: Shapes,
     episodes: Episodes,
     operator: Option<Operator>,
+    /// The service outage that all nodes have throughout the run.
+    outage: Option<Outage>,
     round: Round,
     has_started: bool,
     /// The steps that follow from the current observation.
@@ -84,6 +86,12 @@ pub(super) struct Rounds {
 /// A seed's values for [`Rounds::rng`] and [`Rounds::tails`].
 fn streams(seed: Seed) -> (Stream, Stream) {
     (seed.stream("rounds", 0), seed.stream("rounds/tails", 0))
+}
+
+/// Rounds make few service calls, and most rounds are partitions. In some runs, any call may therefore fail.
+fn lasting_outage(test: &Test) -> Option<Outage> {
+    let rng = &mut test.seed.stream("rounds/outage", 0);
+    (test.faults.has(Fault::Service) && rng.random_ratio(1, 4)).then(|| Outage::draw_partial(rng))
 }
 
 fn one_of<T: Copy>(choices: &[T], rng: &mut Stream) -> T {
@@ -123,6 +131,7 @@ impl Rounds {
             shapes: Shapes::new(style.scale_ns / 2),
             style,
             operator: Operator::new(&test.variation.actions, &test.faults, nodes),
+            outage: lasting_outage(test),
             round: Round::new(0, 0, nodes),
             has_started: false,
             steps: Vec::new(),
@@ -133,11 +142,14 @@ impl Rounds {
     /// Plans the first round, which disrupts no node and wakes all of them.
     fn start(&mut self, now_ns: u64) {
         (self.has_started, self.cursor_ns, self.round.began_ns) = (true, now_ns, now_ns);
-        if let Some(node) = self.style.slow_disk {
+        let on = |nodes| Targets { share: None, nodes };
+        let slow_disk = self.style.slow_disk.map(|node| FaultAction::StartSlowDisk(on(vec![node])));
+        let outage =
+            self.outage.map(|outage| FaultAction::FailServices(on((0..self.nodes).collect()), outage));
+        for lasting in slow_disk.into_iter().chain(outage) {
             // It lasts for the whole run. After a fork it is already in progress.
-            let slow_disk = FaultAction::StartSlowDisk(Targets { share: None, nodes: vec![node] });
-            if self.round.faults.extract_if(.., |fault| *fault == slow_disk).count() == 0 {
-                self.at_once(Step::Act(slow_disk));
+            if self.round.faults.extract_if(.., |fault| *fault == lasting).count() == 0 {
+                self.at_once(Step::Act(lasting));
             }
         }
         (0..self.nodes).for_each(|node| self.at_once(Step::Operation { node, is_write: node == 0 }));

@@ -8,7 +8,7 @@ use rustc_hash::FxHashMap;
 use super::planner::{self, Fork, Observation, Planner, Steps};
 use super::{Next, Passage};
 use crate::disks::Kept;
-use crate::nemesis::{FaultAction, FaultEpisode, Faults};
+use crate::nemesis::{CallFailure, FaultAction, FaultEpisode, Faults};
 use crate::network::Links;
 use crate::schedule::{Entry, Fate, Flaw, MessageName, Operation, Schedule};
 
@@ -212,6 +212,10 @@ impl Script {
             }
             None => Passage::Arrives { after_ms: plain_ms, again_after_ms: None },
         }
+    }
+
+    pub fn call_failure(&mut self, name: MessageName) -> Option<CallFailure> {
+        self.fate(Some(name))?.failure()
     }
 
     pub fn versions_back(&mut self, name: Option<MessageName>) -> u64 {

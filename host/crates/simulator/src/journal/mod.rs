@@ -74,6 +74,8 @@ pub struct Journal {
     pub(super) timer_advice: Option<String>,
     /// The messages of long chains that were delayed.
     pub(super) delayed: u64,
+    /// The number of service calls that the `service` fault made fail.
+    pub(super) failed_calls: usize,
     /// The line that names the cycle of those chains, or of a run that exhausted its events.
     pub(super) cycle: Option<String>,
     /// The lines that show why servers did not start, or served nothing.

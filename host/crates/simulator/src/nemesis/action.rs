@@ -2,6 +2,8 @@
 
 use glomers_checker::history::Value;
 
+use super::backup::Backup;
+use super::service::Outage;
 use super::skew::Skew;
 use super::table::{Fault, describe};
 use super::targets::Targets;
@@ -80,6 +82,12 @@ pub enum FaultAction {
     Reset(Targets),
     /// Ends a reset in the history. It has no effect on the nodes.
     StopReset,
+    /// Calls of these nodes to services fail.
+    FailServices(Targets, Outage),
+    /// Services work for every node again.
+    HealServices,
+    /// These nodes die, and older copies replace their disks.
+    Restore(Targets, Backup),
 }
 
 /// A way to damage a file.
@@ -134,6 +142,9 @@ impl FaultAction {
             FaultAction::DamageFile(_, damage) => damage.fault().as_str(),
             FaultAction::Reset(_) => Fault::Reset.as_str(),
             FaultAction::StopReset => "stop-reset",
+            FaultAction::FailServices(..) => Fault::Service.as_str(),
+            FaultAction::HealServices => "stop-service",
+            FaultAction::Restore(..) => Fault::Restore.as_str(),
             FaultAction::Operator(..) => "operator",
             FaultAction::Upgrade(_) => "upgrade",
             FaultAction::Rollback(_) => "rollback",
@@ -175,6 +186,8 @@ impl FaultAction {
             FaultAction::KillProcess(_) => Fault::KillProcess,
             FaultAction::DamageFile(_, damage) => damage.fault(),
             FaultAction::Reset(_) | FaultAction::StopReset => Fault::Reset,
+            FaultAction::FailServices(..) | FaultAction::HealServices => Fault::Service,
+            FaultAction::Restore(..) => Fault::Restore,
             FaultAction::Operator(..) | FaultAction::Upgrade(_) | FaultAction::Rollback(_) => return None,
             FaultAction::End(fault) => return fault.fault(),
         })
@@ -220,6 +233,12 @@ impl FaultAction {
         skews.iter().find(|(hit, _)| *hit == node).map(|(_, skew)| *skew)
     }
 
+    /// Which service calls of a node it makes fail.
+    pub(crate) fn outage_of(&self, node: usize) -> Option<Outage> {
+        let FaultAction::FailServices(targets, outage) = self else { return None };
+        targets.nodes.contains(&node).then_some(*outage)
+    }
+
     /// The nodes that were chosen for it, if it is a fault of single nodes and the same for each.
     pub fn hit(&self) -> Option<&Targets> {
         match self {
@@ -237,6 +256,8 @@ impl FaultAction {
             | FaultAction::KillProcess(targets)
             | FaultAction::DamageFile(targets, _)
             | FaultAction::Reset(targets)
+            | FaultAction::FailServices(targets, _)
+            | FaultAction::Restore(targets, _)
             | FaultAction::StartSlowDisk(targets) => Some(targets),
             _ => None,
         }
@@ -256,6 +277,8 @@ impl FaultAction {
             FaultAction::KillProcess(_) => FaultAction::KillProcess(targets),
             FaultAction::DamageFile(_, damage) => FaultAction::DamageFile(targets, *damage),
             FaultAction::Reset(_) => FaultAction::Reset(targets),
+            FaultAction::FailServices(_, outage) => FaultAction::FailServices(targets, *outage),
+            FaultAction::Restore(_, backup) => FaultAction::Restore(targets, *backup),
             FaultAction::Operator(name, _) => FaultAction::Operator(name.clone(), targets),
             FaultAction::Upgrade(_) => FaultAction::Upgrade(targets),
             FaultAction::Rollback(_) => FaultAction::Rollback(targets),
@@ -323,7 +346,14 @@ impl FaultAction {
             FaultAction::KillProcess(targets)
             | FaultAction::DamageFile(targets, _)
             | FaultAction::Reset(targets) => each(&targets.nodes, self.f()),
-            FaultAction::StopReset => Value::from("healed"),
+            FaultAction::StopReset | FaultAction::HealServices => Value::from("healed"),
+            FaultAction::FailServices(targets, outage) => each(&targets.nodes, &outage.to_string()),
+            FaultAction::Restore(targets, backup) => {
+                let disk = |(node, age_ms)| {
+                    (name(nodes, node), format!("disk of {age_ms} ms earlier").as_str().into())
+                };
+                Value::Map(backup.ages_ms(&targets.nodes).map(disk).collect())
+            }
             FaultAction::Operator(name, targets) => each(&targets.nodes, name),
             FaultAction::Upgrade(targets) => each(&targets.nodes, "upgraded"),
             FaultAction::Rollback(targets) => each(&targets.nodes, "rolled-back"),

@@ -55,6 +55,8 @@ pub struct Phrases {
     pub losses: String,
     /// The links that it cuts, if any: "n1 cannot receive from n2".
     pub cut: Option<String>,
+    /// Each victim, with the effect that the history records for it.
+    pub effects: Vec<(String, String)>,
 }
 
 /// A debugger command that injects a fault.

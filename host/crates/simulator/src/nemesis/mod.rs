@@ -2,9 +2,11 @@
 //! out on network, nodes and clocks, and records them.
 
 mod action;
+mod backup;
 mod description;
 mod faults;
 mod operator;
+mod service;
 mod skew;
 mod span;
 mod table;
@@ -20,10 +22,12 @@ use super::random::{Probability, Seed, Stream, uniform};
 pub use crate::compat::{Action, Episode};
 pub(crate) use action::SWAP_BACK;
 pub use action::{FaultAction, FileDamage};
+pub use backup::Backup;
 pub(crate) use description::Start;
 pub use description::{Command, Description, Phrases, Requirement, Storage};
 pub use faults::Faults;
 pub(crate) use operator::Operator;
+pub use service::{CallFailure, Outage};
 pub use skew::Skew;
 pub(crate) use span::Spans;
 pub use span::{FaultEpisode, Span};

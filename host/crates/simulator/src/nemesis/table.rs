@@ -6,8 +6,8 @@ use std::str::FromStr;
 use rand::Rng;
 
 use super::{
-    Command, DUPLICATION, Description, FaultAction, FileDamage, LOSS, Phrases, Requirement, Skew, Start,
-    Storage,
+    Backup, Command, DUPLICATION, Description, FaultAction, FileDamage, LOSS, Outage, Phrases, Requirement,
+    Skew, Start, Storage,
 };
 use crate::network::Partition;
 
@@ -49,6 +49,10 @@ pub enum Fault {
     BitFlip,
     /// Kills processes, and cuts off the end of one of their files.
     Truncate,
+    /// Makes calls to services fail, as they can on NATS.
+    Service,
+    /// Kills nodes, and restarts them on older copies of their disks.
+    Restore,
 }
 
 impl Fault {
@@ -275,6 +279,24 @@ pub const TABLE: &[Description] = &[
         }),
     },
     Description {
+        fault: Fault::Restore,
+        name: "restore",
+        family: "process",
+        requires: Requirement::VirtualTime,
+        silences: true,
+        start: Start::Random(|targets, rng| FaultAction::Restore(targets, Backup::draw(rng))),
+        stop: FaultAction::Restart,
+        has_duration: true,
+        crash_label: Some("crash, older disk restored"),
+        damages: Some(Storage::Disk),
+        timeline: |Phrases { nodes, restart, effects, .. }| {
+            let disks: Vec<_> =
+                effects.iter().map(|(node, disk)| format!("{node} gets its {disk}")).collect();
+            Some(format!("crash of {nodes}, {restart}; {}", disks.join(", ")))
+        },
+        command: None,
+    },
+    Description {
         fault: Fault::Reset,
         name: "reset",
         family: "reset",
@@ -363,6 +385,22 @@ pub const TABLE: &[Description] = &[
         crash_label: None,
         damages: None,
         timeline: |Phrases { nodes, until, .. }| Some(format!("clock skew on {nodes} {until}")),
+        command: None,
+    },
+    Description {
+        fault: Fault::Service,
+        name: "service",
+        family: "service",
+        requires: Requirement::SimulatedNetwork,
+        silences: false,
+        start: Start::Random(|targets, rng| FaultAction::FailServices(targets, Outage::draw(rng))),
+        stop: FaultAction::HealServices,
+        has_duration: true,
+        crash_label: None,
+        damages: None,
+        timeline: |Phrases { nodes, until, effects, .. }| {
+            Some(format!("service outage for {nodes} {until}: {}", effects.first()?.1))
+        },
         command: None,
     },
 ];

@@ -1,11 +1,12 @@
 //! Nodes' disks: how long a sync takes, and what is left after a crash.
 
 use super::{Event, Life, Loop, NS_PER_MS, Sync};
-use crate::DiskCrash;
 use crate::decisions::planner::Observation;
 use crate::disks::{Kept, SimulatedDisk};
 use crate::inspection::coverage::shape_of;
 use crate::inspection::turns::Cause;
+use crate::nemesis::Fault;
+use crate::{DiskCrash, schedule};
 
 /// How many times as long as usual a slow disk takes to sync.
 const SLOWNESS: u64 = 50;
@@ -65,6 +66,7 @@ impl Loop<'_> {
     /// A node is gone: its disk keeps what was synced, and some of the rest.
     pub(super) fn crash_disk(&mut self, node: usize) {
         let Some(disk) = self.nodes.cluster.disk(node) else { return };
+        disk.now_ns = self.world.now_ns;
         let kept = match disk.unsynced() {
             0 => Kept::default(),
             unsynced => self.world.decisions.kept(node, unsynced),
@@ -85,14 +87,30 @@ impl Loop<'_> {
 
     /// A value on the disk of a node that is gone cannot be read any more.
     pub(super) fn spoil_disk(&mut self, node: usize, place: u64) {
-        let spoilt = self.nodes.cluster.disk(node).and_then(|disk| disk.spoil(place));
+        let mut spoilt = None;
+        self.on_disk(node, |disk| spoilt = disk.spoil(place));
         let crash = self.incidents.disks.entry((self.world.since_load_ns(), node)).or_default();
         crash.loss.unreadable = spoilt;
+    }
+
+    /// Makes the disks keep their earlier states from now on, if the run may restore one.
+    pub(super) fn record_disks(&mut self) {
+        let scripted = schedule::faults(self.test.script.iter().flat_map(|script| &script.schedule.entries));
+        if self.test.all_faults().and(&scripted).has(Fault::Restore) {
+            (0..self.nodes.len()).for_each(|node| self.on_disk(node, SimulatedDisk::start_archive));
+        }
+    }
+
+    /// Replaces the disk of a node that is down with a copy of this age.
+    pub(super) fn restore_disk(&mut self, node: usize, age_ms: u64) {
+        let copied_ns = self.world.now_ns.saturating_sub(age_ms.saturating_mul(NS_PER_MS));
+        self.on_disk(node, |disk| disk.restore(copied_ns));
     }
 
     /// Does something to a node's disk, if the bench has it.
     pub(super) fn on_disk(&mut self, node: usize, act: impl FnOnce(&mut SimulatedDisk)) {
         if let Some(disk) = self.nodes.cluster.disk(node) {
+            disk.now_ns = self.world.now_ns;
             act(disk);
         }
     }

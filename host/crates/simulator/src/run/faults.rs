@@ -88,6 +88,15 @@ impl Loop<'_> {
                 targets.nodes.iter().for_each(|&node| self.reset_connections(node))
             }
             FaultAction::StopReset => {}
+            FaultAction::FailServices(..) | FaultAction::HealServices => {
+                self.world.outages.iter_mut().for_each(|outages| outages.update(&alike))
+            }
+            FaultAction::Restore(targets, backup) => {
+                backup.ages_ms(&targets.nodes).for_each(|(node, age_ms)| {
+                    self.kill(node);
+                    self.restore_disk(node, age_ms);
+                })
+            }
             FaultAction::Operator(name, targets) => {
                 targets.nodes.iter().for_each(|&node| self.announce_action(&name, node))
             }

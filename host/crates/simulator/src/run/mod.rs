@@ -19,6 +19,7 @@ mod operator;
 mod recovery;
 mod requests;
 mod rounds;
+mod services;
 mod steps;
 mod supervisor;
 #[cfg(test)]
@@ -373,6 +374,7 @@ impl<'t> Loop<'t> {
     fn load(&mut self) {
         self.phase = Phase::Load;
         self.world.begin_load(self.test);
+        self.record_disks();
         let scale_ms = self.test.variation.rounds.filter(|_| self.test.inspection.covers);
         self.inside.visits = scale_ms.map(|scale_ms| Visits::new(scale_ms * NS_PER_MS / 2));
         self.update_connections();
@@ -403,6 +405,8 @@ impl<'t> Loop<'t> {
         for action in self.world.decisions.take_healing() {
             self.act(action);
         }
+        // Not even a schedule fails a call from now on, so shrinking cannot move a failure to a final read.
+        self.world.outages = None;
         self.end_slow_timers();
         self.world.network.is_calm = true;
         self.plan_readmissions();

@@ -78,8 +78,10 @@ fn describe(fate: &Fate, sent_ns: u64, usual_ms: u64) -> String {
         1 => Some("is 1 version out of date".to_owned()),
         back => Some(format!("is {back} versions out of date")),
     };
-    let replica = (!fate.replicas.is_empty()).then(|| "involves another replica than the first".to_owned());
-    [version, replica, latency, copy].into_iter().flatten().collect::<Vec<_>>().join(" and ")
+    let replica =
+        (!fate.chosen_replicas().is_empty()).then(|| "involves another replica than the first".to_owned());
+    let failure = fate.failure().map(|failure| failure.predicate().to_owned());
+    [version, replica, latency, copy, failure].into_iter().flatten().collect::<Vec<_>>().join(" and ")
 }
 
 /// A short time, to the microsecond.

@@ -2,20 +2,20 @@
 //! message. It knows no node and no client but by name.
 
 use glomers_protocol::segment::{Segment, node_of_client};
-use glomers_protocol::services::{Services, kv};
-use glomers_protocol::{Body, is_client, json, shape};
+use glomers_protocol::services::Services;
+use glomers_protocol::{Body, is_client, shape};
 use smol_str::SmolStr;
 
 use super::Event;
 use super::loops::throttle::Throttle;
 use super::rounds::Director;
+use super::services::Outages;
 use crate::Test;
 use crate::decisions::Decisions;
 use crate::decisions::planner::Observation;
 use crate::inspection::visits::Moment;
 use crate::journal::{Journal, MessageId};
 use crate::network::{DropReason, HeadOfLine, Network, Receiver};
-use crate::offence::Kind as Offending;
 use crate::random::Probability;
 use crate::scheduler::Scheduler;
 
@@ -38,7 +38,9 @@ pub(super) struct World {
     pub has_segments: bool,
     /// The segments whose senders have not yet been told that they were lost.
     pub lost_segments: Vec<MessageId>,
-    services: Services,
+    pub services: Services,
+    /// Present while service calls can fail.
+    pub outages: Option<Outages>,
     has_adversary: bool,
     /// Whether the adversary sees messages yet.
     is_ambushing: bool,
@@ -82,6 +84,7 @@ impl World {
             has_shapes: has_adversary || test.inspection.covers || test.variation.rounds.is_some(),
             shapes: Vec::new(),
             services: Services::new(test.lww_replicas, test.lww_merge),
+            outages: Outages::of(test),
             queues: test.network.head_of_line.then(HeadOfLine::default),
         }
     }
@@ -135,11 +138,16 @@ impl World {
 
     /// Accepts a message and plans its arrival.
     pub fn post(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
+        self.post_after(0, src, dest, body)
+    }
+
+    /// The same for a message that starts to travel after so many nanoseconds.
+    pub fn post_after(&mut self, after_ns: u64, src: &str, dest: &str, body: &str) -> MessageId {
         let message = self.accept(src, dest, body);
         self.notice_message(src, dest, message);
         let receiver = self.receiver(dest, body);
         self.has_segments |= receiver == Receiver::Machine;
-        let sent_ns = self.now_ns + self.delay_ns(dest, receiver);
+        let sent_ns = self.now_ns + after_ns + self.delay_ns(dest, receiver);
         match self.network.send_to(receiver, sent_ns, (src, dest), &mut self.decisions) {
             Err(reason) => self.lose(message, reason),
             Ok(transit)
@@ -151,6 +159,9 @@ impl World {
                     self.dispatch(dest, due_ns, message, transit.incarnation);
                 }
             }
+        }
+        if self.outages.is_some() {
+            self.decide_call(message, src, dest);
         }
         message
     }
@@ -198,7 +209,8 @@ impl World {
         self.is_ambushing = self.has_adversary && (self.now_ns > 0 || test.is_search());
     }
 
-    fn accept(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
+    /// Records a message, and plans no arrival.
+    pub fn accept(&mut self, src: &str, dest: &str, body: &str) -> MessageId {
         self.shapes.extend(self.has_shapes.then(|| shape(body)));
         if self.varies_swaps
             && let Some(node) = self.network.node(src)
@@ -266,47 +278,4 @@ impl World {
         queues.done(&dest);
         self.take_from_queue(&dest);
     }
-
-    /// Hands a message to the service it is for, and sends the reply. Returns what is wrong with the message, if anything.
-    pub fn serve(&mut self, message: MessageId) -> Option<(Offending, String)> {
-        let (src, dest) = (SmolStr::new(self.journal.src(message)), SmolStr::new(self.journal.dest(message)));
-        let body = self.journal.body(message);
-        self.decisions.prepare_reply(&dest, self.network.ends(&dest, &src));
-        let Some(reply) = self.services.handle(&dest, &src, &body, &mut self.decisions) else {
-            self.lose(message, DropReason::Unknown);
-            return None;
-        };
-        let complaint = match &reply {
-            Ok(reply) => complaint(&dest, &body, reply),
-            Err(reason) => Some((Offending::BadRequest, format!("{dest} did not reply to it: {reason}"))),
-        };
-        drop(body);
-        self.journal.recv(self.now_ns, message);
-        if let Ok(reply) = reply {
-            self.on_throttle(|throttle| throttle.follow(Some(message)));
-            self.post(&dest, &src, &reply);
-            self.on_throttle(|throttle| throttle.follow(None));
-        }
-        complaint
-    }
-}
-
-/// What is wrong with a request that a service has answered all the same, if anything: it was refused as malformed, it left out
-/// what the service needs, or the answer cannot say which request it belongs to, though somebody waits for it.
-fn complaint(service: &str, request: &str, reply: &str) -> Option<(Offending, String)> {
-    if reply.starts_with(r#"{"type":"error","code":12,"#) {
-        let text = json::field(reply, "text").unwrap_or_default();
-        return Some((Offending::BadRequest, format!("{service} rejected it as malformed: {text}")));
-    }
-    if let Some(field) = kv::left_out(request) {
-        let text = format!("it sent {service} a request without `{field}`, which counts as null");
-        return Some((Offending::BadRequest, text));
-    }
-    let is_nameless =
-        reply.ends_with(r#""in_reply_to":null}"#) && json::field(request, "type") != Some(r#""write""#);
-    is_nameless.then(|| {
-        let text =
-            format!("it sent {service} a request without `msg_id`, so the reply cannot be matched to it");
-        (Offending::NamelessRequest, text)
-    })
 }

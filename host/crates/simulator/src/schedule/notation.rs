@@ -31,9 +31,9 @@ pub struct Names<'a> {
 /// By the name that shows what an entry is about, what else can stand there.
 const KINDS: [(&str, &str); 9] = [
     ("f", "at worker node value seek-to-beginning"),
-    ("fault", "at until kind nodes isolated cut probability clocks key"),
+    ("fault", "at until kind nodes isolated cut probability clocks key failure age-ms stagger-ms"),
     ("action", "at node"),
-    ("message", "nth lost latency-ms again-ms versions-back replicas"),
+    ("message", "nth lost latency-ms again-ms versions-back replicas failure"),
     ("start", "after-ms"),
     ("turn", "nth after-ms"),
     ("sync", "nth latency-ms"),
@@ -101,6 +101,10 @@ struct Written {
     probability: Option<f64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     clocks: Option<BTreeMap<String, Clock>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    age_ms: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    stagger_ms: Option<u64>,
 
     #[serde(skip_serializing_if = "Option::is_none")]
     message: Option<String>,
@@ -116,6 +120,9 @@ struct Written {
     versions_back: Option<u64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     replicas: Vec<usize>,
+    /// How a call to a service fails.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failure: Option<String>,
 
     #[serde(skip_serializing_if = "Option::is_none")]
     start: Option<String>,
@@ -195,27 +202,7 @@ impl<'a> Names<'a> {
             return self.operator_action(written);
         }
         if let Some(ends) = &written.message {
-            let ((src, dest), nth) = (self.servers(ends)?, written.nth.unwrap_or(1));
-            let name = MessageName { src: src as u32, dest: dest as u32, nth };
-            let fate = Fate {
-                is_lost: written.lost,
-                latency_ms: written.latency_ms,
-                again_ms: written.again_ms,
-                versions_back: written.versions_back.unwrap_or_default(),
-                replicas: written.replicas,
-            };
-            if fate.is_lost && (fate.latency_ms.is_some() || fate.again_ms.is_some()) {
-                return Err(
-                    "a `lost` message never arrives, so it cannot have `latency-ms` or `again-ms`".to_owned()
-                );
-            }
-            return match fate == Fate::default() {
-                true => Err(
-                    "a message entry needs `lost`, `latency-ms`, `again-ms`, `versions-back` or `replicas`"
-                        .to_owned(),
-                ),
-                false => Ok(Entry::Message(Message { name, fate })),
-            };
+            return self.message(ends, &written);
         }
         if let Some(node) = &written.start {
             return Ok(Entry::Start { node: self.node(node)?, after_ns: after_ns(&written)? });
@@ -258,6 +245,38 @@ impl<'a> Names<'a> {
             return Err("only links between nodes can be cut or slow".to_owned());
         }
         Ok(Entry::Link { src, dest, flaw })
+    }
+
+    fn message(self, ends: &str, written: &Written) -> Result<Entry, String> {
+        let ((src, dest), nth) = (self.servers(ends)?, written.nth.unwrap_or(1));
+        let name = MessageName { src: src as u32, dest: dest as u32, nth };
+        let mut fate = Fate {
+            is_lost: written.lost,
+            latency_ms: written.latency_ms,
+            again_ms: written.again_ms,
+            versions_back: written.versions_back.unwrap_or_default(),
+            replicas: written.replicas.clone(),
+        };
+        if let Some(failure) = &written.failure {
+            let nodes = self.options.nodes.len();
+            if src >= nodes || dest < nodes {
+                return Err("`failure` needs a request to a service, such as \"n1 -> lin-kv\"".to_owned());
+            }
+            if !fate.replicas.is_empty() {
+                return Err("`replicas` belongs to a reply, and `failure` to a request".to_owned());
+            }
+            fate.set_failure(failure.parse()?);
+        }
+        if fate.is_lost && (fate.latency_ms.is_some() || fate.again_ms.is_some()) {
+            return Err(
+                "a `lost` message never arrives, so it cannot have `latency-ms` or `again-ms`".to_owned()
+            );
+        }
+        if fate == Fate::default() {
+            let keys = "`lost`, `latency-ms`, `again-ms`, `versions-back`, `replicas` or `failure`";
+            return Err(format!("a message entry needs {keys}"));
+        }
+        Ok(Entry::Message(Message { name, fate }))
     }
 
     fn operation(self, written: Written) -> Result<Entry, String> {
@@ -382,7 +401,8 @@ impl<'a> Names<'a> {
                 latency_ms: fate.latency_ms,
                 again_ms: fate.again_ms,
                 versions_back: Some(fate.versions_back).filter(|back| *back > 0),
-                replicas: fate.replicas.clone(),
+                replicas: fate.chosen_replicas().to_vec(),
+                failure: fate.failure().map(|failure| failure.as_str().to_owned()),
                 ..Written::default()
             },
             Entry::Fault(fault) => self.written_fault(&FaultEpisode::from_released(fault)),

@@ -503,6 +503,8 @@ fn faults() -> String {
     let known = Fault::names().join(", ");
     format!(
         "Faults to inject, as a comma-separated list.\n\nThe faults are: {known}.\n\n\
+         `service` makes calls to lin-kv and the other services fail, as they can on NATS. `restore` restarts nodes on \
+         older copies of their disks.\n\n\
          `swap=FILE` hot swaps the plugin for FILE and back, on one node or on all.\n\n\
          `upgrade=FILE` restarts each node with the plugin FILE on the same disk. With `rollback`, nodes are also \
          restarted with their original plugin."

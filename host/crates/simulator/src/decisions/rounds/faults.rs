@@ -97,7 +97,13 @@ impl Disruption {
             Disruption::Freeze => &[Fault::Partition, Fault::Pause],
             Disruption::Fault(fault) => std::slice::from_ref(fault),
         };
-        let targets = |_: &mut Stream| Targets { share: None, nodes: victims.to_vec() };
+        // A backup or a service outage often covers the whole cluster.
+        let hits_all =
+            matches!(self, Disruption::Fault(Fault::Restore | Fault::Service)) && rng.random_ratio(1, 3);
+        let targets = |_: &mut Stream| Targets {
+            share: None,
+            nodes: if hits_all { (0..count).collect() } else { victims.to_vec() },
+        };
         faults.iter().map(|fault| describe(*fault).start(rng, targets, |rng| (None, cut(rng)))).collect()
     }
 }

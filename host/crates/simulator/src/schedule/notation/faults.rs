@@ -1,7 +1,9 @@
 //! Faults as JSON: what can stand in an entry that has `fault`.
 
 use super::{Clock, Names, Written, moment_ns};
-use crate::nemesis::{Fault, FaultAction, FaultEpisode, SWAP_BACK, Share, Skew, Start, Targets, describe};
+use crate::nemesis::{
+    Backup, Fault, FaultAction, FaultEpisode, Outage, SWAP_BACK, Share, Skew, Start, Targets, describe,
+};
 use crate::network::{Links, Partition};
 use crate::operator;
 use crate::random::Probability;
@@ -16,6 +18,9 @@ fn check_parts(written: &Written) -> Result<(), String> {
         "loss" | "duplicate" => &["until", "probability"],
         "skew" => &["until", "clocks"],
         "corrupt" => &["until", "kind", "nodes", "key"],
+        "service" if written.failure.is_some() => &["until", "kind", "nodes", "failure"],
+        "service" => &["until", "kind", "nodes", "probability"],
+        "restore" => &["until", "kind", "nodes", "age-ms", "stagger-ms"],
         "swap" | SWAP_BACK | "upgrade" | "rollback" => &["nodes"],
         _ => &["until", "kind", "nodes"],
     };
@@ -28,6 +33,9 @@ fn check_parts(written: &Written) -> Result<(), String> {
         ("probability", written.probability.is_some()),
         ("clocks", written.clocks.is_some()),
         ("key", written.key.is_some()),
+        ("failure", written.failure.is_some()),
+        ("age-ms", written.age_ms.is_some()),
+        ("stagger-ms", written.stagger_ms.is_some()),
     ];
     match said.into_iter().find(|(part, is_said)| *is_said && !own.contains(part)) {
         Some((stranger, _)) => Err(format!(
@@ -36,6 +44,25 @@ fn check_parts(written: &Written) -> Result<(), String> {
         )),
         None => Ok(()),
     }
+}
+
+/// The parameters of a fault that has victims.
+fn parameters(action: &FaultAction) -> Written {
+    let mut written = Written::default();
+    match *action {
+        FaultAction::Corrupt(_, key) => written.key = Some(key),
+        FaultAction::FailServices(_, Outage::Total(failure)) => {
+            written.failure = Some(failure.as_str().to_owned())
+        }
+        FaultAction::FailServices(_, Outage::Partial(probability)) => {
+            written.probability = Some(probability.get())
+        }
+        FaultAction::Restore(_, Backup { age_ms, stagger_ms }) => {
+            (written.age_ms, written.stagger_ms) = (Some(age_ms), (stagger_ms > 0).then_some(stagger_ms));
+        }
+        _ => {}
+    }
+    written
 }
 
 impl Names<'_> {
@@ -83,6 +110,19 @@ impl Names<'_> {
             "upgrade" => FaultAction::Upgrade(targets()?),
             "rollback" => FaultAction::Rollback(targets()?),
             "corrupt" => FaultAction::Corrupt(targets()?, written.key.unwrap_or_default()),
+            "service" => {
+                let outage = match (&written.failure, written.probability) {
+                    (Some(failure), _) => Outage::Total(failure.parse()?),
+                    (None, Some(_)) => Outage::Partial(probability()?),
+                    (None, None) => return Err("`failure` is missing, such as \"unavailable\"".to_owned()),
+                };
+                FaultAction::FailServices(targets()?, outage)
+            }
+            "restore" => {
+                let age_ms = written.age_ms.ok_or("`age-ms` is missing; it is the age of the disk's copy")?;
+                let stagger_ms = written.stagger_ms.unwrap_or_default();
+                FaultAction::Restore(targets()?, Backup { age_ms, stagger_ms })
+            }
             "loss" => FaultAction::StartLoss(probability()?),
             "duplicate" => FaultAction::StartDuplicate(probability()?),
             "skew" => {
@@ -157,12 +197,10 @@ impl Names<'_> {
             other => {
                 let targets = other.hit();
                 let share = targets.and_then(|targets| targets.share);
-                let key = if let FaultAction::Corrupt(_, key) = other { Some(*key) } else { None };
                 Written {
                     kind: share.map(|share| share.as_str().to_owned()),
                     nodes: targets.and_then(|targets| names(&targets.nodes)),
-                    key,
-                    ..Written::default()
+                    ..parameters(other)
                 }
             }
         };

@@ -1,0 +1,30 @@
+//! The copies of their disks on which nodes restart after a `restore` fault.
+
+use rand::RngExt;
+
+use crate::random::Stream;
+
+/// When the disks were copied.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Backup {
+    /// How long before the fault the first victim's disk was copied.
+    pub age_ms: u64,
+    /// How much older each further victim's copy is, as when nodes are backed up one at a time.
+    pub stagger_ms: u64,
+}
+
+impl Backup {
+    /// Ages are spread over the orders of magnitude, from a few writes to several elections.
+    pub(crate) fn draw(rng: &mut Stream) -> Backup {
+        let least_ms = 32_u64 << rng.random_range(0..8_u32);
+        let age_ms = rng.random_range(least_ms..2 * least_ms);
+        let stagger_ms = if rng.random_ratio(1, 4) { 0 } else { rng.random_range(1..=age_ms) };
+        Backup { age_ms, stagger_ms }
+    }
+
+    /// Each victim with the age of its copy.
+    pub(crate) fn ages_ms(self, victims: &[usize]) -> impl Iterator<Item = (usize, u64)> {
+        let age_ms = move |place: u64| self.age_ms.saturating_add(self.stagger_ms.saturating_mul(place));
+        victims.iter().copied().zip((0..).map(age_ms))
+    }
+}
