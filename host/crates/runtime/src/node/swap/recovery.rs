@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use glomers_protocol::{ErrorCode, is_client};
+use glomers_protocol::is_client;
 
 use super::super::Node;
 use super::super::core::Gate;
@@ -231,7 +231,7 @@ impl<E: Environment> Node<E> {
             !rollback.is_silent && (rollback.background_crashes > 1 || has_lost_loop && !may_restart);
         rollback.is_silent |= falls_silent;
         for request in std::mem::take(&mut rollback.deferred).iter().filter_map(Event::request) {
-            self.core().fail_request(request, ErrorCode::CRASH, "the plugin crashed on this request");
+            self.core().interrupt_request(request, "the plugin crashed on this request");
         }
         if falls_silent {
             self.log(Level::Error, "the plugin crashes outside clients' requests, so the node stops talking to its peers until it gets a corrected file");
