@@ -19,6 +19,7 @@ const HOLD_NS: u64 = 1200 * MS;
 const MAX_WINDOW_NS: u64 = 700 * MS;
 
 /// Turns are aligned on the wall clock. The number of groups varies, so that any two neighbours get different turns.
+/// One more turn belongs to no group, so that a handler that calls all peers can finish.
 const TURN_NS: u64 = 450 * MS;
 const GROUPS: [u64; 6] = [3, 3, 4, 5, 7, 11];
 
@@ -147,7 +148,7 @@ impl Drain {
         let mut pause_ns = self.random.random_range(longest_ns / 3..=longest_ns).min(MAX_PAUSE_NS);
         if self.is_turn() {
             let groups = GROUPS[(self.holds as usize - 1) % GROUPS.len()];
-            let (period_ns, offset_ns) = (groups * TURN_NS, self.index % groups * TURN_NS);
+            let (period_ns, offset_ns) = ((groups + 1) * TURN_NS, self.index % groups * TURN_NS);
             pause_ns +=
                 (period_ns + offset_ns - wall_clock_ns.wrapping_add(pause_ns) % period_ns) % period_ns;
         }
