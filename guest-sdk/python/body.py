@@ -24,8 +24,31 @@ class Body(dict[str, Any]):
         raise RpcError(ErrorCode.MALFORMED_REQUEST, f"missing field `{field}`")
 
 
-# JSON has no infinities; the host would end the node for one.
-encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
+_open_containers: dict[int, Any] = {}
+"""The lists and dicts that are being encoded, by which the encoder detects a cycle."""
+
+# `JSONEncoder.encode` creates this object on every call, which costs more than encoding a small body.
+_encode_chunks = json.encoder.c_make_encoder(  # type: ignore
+    markers=_open_containers,
+    default=json.JSONEncoder().default,
+    encoder=json.encoder.encode_basestring_ascii,
+    indent=None,
+    key_separator=":",
+    item_separator=",",
+    sort_keys=False,
+    skipkeys=False,
+    # JSON has no infinities; the host would end the node for one.
+    allow_nan=False,
+)
+
+
+def encode(value: Any) -> str:
+    """The text of a value."""
+    try:
+        return "".join(_encode_chunks(value, 0))
+    except BaseException:
+        _open_containers.clear()
+        raise
 
 
 def encode_body(body: dict[str, Any]) -> str:
@@ -66,13 +89,21 @@ def _finite_float(text: str) -> float:
 
 
 _DECODER: json.JSONDecoder = json.JSONDecoder(parse_float=_finite_float)
+_scan = _DECODER.scan_once  # type: ignore
 
 
 def decode(text: str, max_depth: int = MAX_STORED_DEPTH) -> Any:
     """The value of a text. The host has checked that it is JSON; but nesting and numbers may be more than Python reads."""
     # A text with few brackets cannot be deep, and counting them is much faster than parsing.
-    if text.count("[") + text.count("{") > max_depth and _depth(text) > max_depth:
+    if len(text) > max_depth and text.count("[") + text.count("{") > max_depth and _depth(text) > max_depth:
         raise ValueError("nested too deeply")
+    try:
+        value, end = _scan(text, 0)
+        if end == len(text):
+            return value
+    except StopIteration:
+        pass
+    # The decoder skips surrounding white space, or raises the usual error.
     return _DECODER.decode(text)
 
 

@@ -16,7 +16,7 @@ _waiting: dict[int, asyncio.Future[str]] = {}
 
 async def outcome(call: int) -> Any:
     """Waits for what becomes of a call. A failure is raised as `RpcError`."""
-    future = _waiting[call] = loop.create_future()
+    future = _waiting[call] = asyncio.Future(loop=loop)
     return decode(await future)
 
 

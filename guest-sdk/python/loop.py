@@ -8,6 +8,7 @@ from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextvars import Context, ContextVar
 from enum import Enum, auto
+from functools import partial
 from math import ceil
 from typing import Any
 
@@ -20,7 +21,11 @@ _MAX_MS = 2**32 - 1
 
 def milliseconds(seconds: float) -> int:
     """Whole milliseconds, rounded up, as far as the contract can carry. Rounding errors do not add one."""
-    return min(max(ceil(round(seconds * 1000, 3)), 0), _MAX_MS)
+    exact = seconds * 1000
+    # `round` goes through decimal digits, which is slow.
+    if (type(exact) is float or type(exact) is int) and 0 <= exact <= _MAX_MS and (whole := ceil(exact)) == exact:
+        return whole
+    return min(max(ceil(round(exact, 3)), 0), _MAX_MS)
 
 
 class Owner(Enum):
@@ -49,21 +54,27 @@ class HostLoop(asyncio.AbstractEventLoop):
     """What asyncio's tasks, futures, locks and timeouts need of a loop."""
 
     def __init__(self) -> None:
-        self._ready: deque[asyncio.Handle] = deque()
+        # Callbacks to run, and finished tasks to release.
+        self._ready: deque[Any] = deque()
         self._timers: dict[int, Timer] = {}
         # asyncio itself holds tasks only weakly.
         self._tasks: dict[asyncio.Task[Any], Creator] = {}
-        self._postponed: deque[asyncio.Handle] = deque()
+        self._postponed: deque[Any] = deque()
+        self._on_done = self._finish
+        self._on_done_context = Context()
 
     def turn(self) -> None:
         """Runs what is ready until everything waits."""
         while self._ready:
             handle = self._ready.popleft()
-            if not handle.cancelled():
+            if not isinstance(handle, asyncio.Handle):
+                self._finish(handle)
+            elif not handle._cancelled:
                 handle._run()
         # A task that failed refers to this frame. If the frame led back to it, it would not be freed, and so not be logged.
         handle = None
-        probation.check()
+        if probation.is_on:
+            probation.check()
 
     def postpone(self) -> None:
         """Sets the ready callbacks aside until `resume`."""
@@ -105,6 +116,9 @@ class HostLoop(asyncio.AbstractEventLoop):
         return host.now() / 1e9
 
     def call_soon(self, callback: Callable[..., Any], *args: Any, context: Context | None = None) -> asyncio.Handle:
+        if callback is self._on_done:
+            # Nobody can cancel this callback, so it needs no handle.
+            return self._ready.append(args[0])  # type: ignore
         handle = asyncio.Handle(callback, args, self, context)
         self._ready.append(handle)
         return handle
@@ -132,23 +146,29 @@ class HostLoop(asyncio.AbstractEventLoop):
 
     def create_task(self, coro: Coroutine[Any, Any, Any], **options: Any) -> asyncio.Task[Any]:
         task = asyncio.Task(coro, loop=self, **options)
-        if not task.done():
-            self._tasks[task] = self._creator()
-            task.add_done_callback(self._finish)
-        elif probation.is_watching(task):
-            probation.watch(task, self._creator())
+        self.track(task)
         try:
             return task
         finally:
             # The traceback of an eager task refers to this frame, which must not keep the task alive.
             del task
 
+    def track(self, task: asyncio.Task[Any]) -> None:
+        """Keeps a new task alive until it has finished, and reports its failure during probation."""
+        if not task.done():
+            self._tasks[task] = self._creator()
+            task.add_done_callback(self._on_done, context=self._on_done_context)
+        elif probation.is_watching(task):
+            probation.watch(task, self._creator())
+
     def _creator(self) -> Creator:
         current = asyncio.current_task(self)
         return None if current is None else weakref.ref(current)
 
     def _finish(self, task: asyncio.Task[Any]) -> None:
-        probation.watch(task, self._tasks.pop(task))
+        creator = self._tasks.pop(task)
+        if task._exception is not None:
+            probation.watch(task, creator)
 
     def call_exception_handler(self, context: dict[str, Any]) -> None:
         # An exception without a traceback was never raised: it is the unused result of a future.
@@ -156,8 +176,8 @@ class HostLoop(asyncio.AbstractEventLoop):
             probation.report(context["exception"])
         logger.error(context.get("message", "exception in a callback"), exc_info=context.get("exception"))
 
-    def get_debug(self) -> bool:
-        return False
+    # Returns `False` without running Python code. Every task, future and handle calls it.
+    get_debug = staticmethod(bool)  # type: ignore
 
     def is_running(self) -> bool:
         return True
@@ -173,6 +193,10 @@ def _sleep(seconds: float) -> None:
 
 
 loop = HostLoop()
+
+start_task = partial(asyncio.Task, loop=loop, eager_start=True)
+"""Runs a coroutine until it first waits. Unless it has succeeded by then, the caller must pass the task to `loop.track`."""
+
 if IS_COMPONENT:
     time.sleep = _sleep
     asyncio._set_running_loop(loop)

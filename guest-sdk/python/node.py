@@ -14,7 +14,7 @@ from .calls import DEFAULT_TIMEOUT, outcome
 from .contract import IS_COMPONENT, NotRunning, host, oracle, types
 from .errors import ErrorCode, RpcError, summary
 from .log import logger, printable
-from .loop import Owner, loop, milliseconds, owner
+from .loop import Owner, loop, milliseconds, owner, start_task
 from .migration import Convert, Load, Migration, Refused, Save
 from .probation import probation
 from .work import Work, pending
@@ -60,7 +60,6 @@ class Node:
         self._start: Callable[[], None] | None = None
         self._state: Callable[[], Any] | None = None
         self._migration = Migration()
-        self._requests: dict[asyncio.Task[Any] | None, int | None] = {}
         # The host forgets clients' requests in the order of their numbers.
         self.expired_until = -1
 
@@ -153,13 +152,16 @@ class Node:
         if not IS_COMPONENT:
             coroutine.close()
             raise NotRunning("node.spawn needs the host; test it with `host converse` or `host test`")
-        context = copy_context()
         if resident and owner.get() is Owner.AWAITED:
+            context = copy_context()
             context.run(owner.set, Owner.RESIDENT)
-        task = loop.create_task(coroutine, eager_start=True, context=context)
-        if task.done() and not task.cancelled() and not probation.is_watching(task) and (error := task.exception()) is not None:
-            # It refers to the frames that have called this one, and they may keep the task: asyncio would log it late or never.
-            logger.error("a task failed as it started", exc_info=error)
+            task = start_task(coroutine, context=context)
+        else:
+            task = start_task(coroutine)
+        if not task.done():
+            loop.track(task)
+        elif task._exception is not None:
+            _report_failed_start(task)
         try:
             return task
         finally:
@@ -234,7 +236,13 @@ class Node:
 
     def pending(self) -> list[Work]:
         """The work that waits for an event."""
-        return list(pending(self._requests))
+        # Reading the requests from the frames here saves recording them for every message.
+        requests = {}
+        for task in loop.tasks():
+            frame = getattr(task.get_coro(), "cr_frame", None)
+            if frame is not None and frame.f_code is Node.handle.__code__:
+                requests[task] = frame.f_locals["message"].request
+        return list(pending(requests))
 
     def state(self) -> str:
         """What it shows of its state."""
@@ -246,8 +254,6 @@ class Node:
 
     async def handle(self, message: types.Message) -> None:
         """Handles a message and answers it."""
-        task = asyncio.current_task(loop)
-        self._requests[task] = message.request
         try:
             answer = await self._handled(message)
             if answer is not None:
@@ -258,9 +264,6 @@ class Node:
             probation.report(error)
             logger.exception("a handler failed")
             self._refuse(message, RpcError(ErrorCode.CRASH, summary(error)))
-        finally:
-            # The traceback of a `SystemExit` refers to this frame. asyncio logs it only once the task is freed.
-            del self._requests[task], task
 
     async def _handled(self, message: types.Message) -> str | None:
         """The text of the answer, if there is one and somebody waits for it."""
@@ -304,6 +307,14 @@ def checked(name: str) -> str:
         raise TypeError(f"a node name must be a str, not {name!r}")
     name.encode()
     return name
+
+
+def _report_failed_start(task: asyncio.Task[Any]) -> None:
+    if probation.is_watching(task):
+        loop.track(task)
+    else:
+        # It refers to the frames that have called `spawn`, and they may keep the task: asyncio would log it late or never.
+        logger.error("a task failed as it started", exc_info=task.exception())
 
 
 def _run_as_start(work: Callable[[], None]) -> None:

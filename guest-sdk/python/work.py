@@ -24,7 +24,7 @@ class Work(NamedTuple):
     request: int | None
 
 
-def pending(handlers: Mapping[asyncio.Task[Any] | None, int | None]) -> Iterator[Work]:
+def pending(handlers: Mapping[asyncio.Task[Any], int | None]) -> Iterator[Work]:
     """Each task, and each timer that is not a task's sleep or timeout. `handlers` maps the handlers' tasks to their requests."""
     calls = open_calls()
     tasks: list[Any] = loop.tasks()

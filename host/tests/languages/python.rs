@@ -103,6 +103,28 @@ fn what_python_reads_comes_back_exactly_and_what_it_cannot_read_is_refused() {
     });
 }
 
+#[test]
+#[ignore = "suite: python"]
+fn fast_paths_behave_like_the_standard_library() {
+    with_language("python", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "python");
+        fs::write(dir.join("plugin.py"), include_str!("python/fast_paths.py")).unwrap();
+        host_ok(&dir, &["build"]);
+        let mut talk = INIT.to_owned();
+        // The second `context` must see nothing of the first.
+        for (id, check) in (2..).zip(["json", "durations", "context", "context", "tasks"]) {
+            talk += &format!(
+                r#"> {{"src":"c1","dest":"n1","body":{{"type":"{check}","msg_id":{id}}}}}
+< {{"src":"n1","dest":"c1","body":{{"type":"ok","in_reply_to":{id}}}}}
+"#
+            );
+        }
+        fs::write(dir.join("talk.txt"), talk).unwrap();
+        host_ok(&dir, &["converse", "talk.txt", "--plugin", "trial"]);
+    });
+}
+
 /// What would end the build is only told here, so that one build is enough.
 const MISTAKEN: &str = r#"
 import asyncio
