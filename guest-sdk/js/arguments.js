@@ -15,38 +15,38 @@ function brief(value) {
   return text.length > 60 ? `${text.slice(0, 60)}…` : text;
 }
 
-function check(isRight, what, expected, value) {
-  if (!isRight) throw new TypeError(`${what} must be ${expected}, not ${brief(value)}`);
+function mismatch(what, expected, value) {
+  throw new TypeError(`${what} must be ${expected}, not ${brief(value)}`);
 }
 
 /** A string, in a form that the host accepts: without half a surrogate pair. */
 export function string(value, what) {
-  check(typeof value === 'string', what, 'a string', value);
+  if (typeof value !== 'string') mismatch(what, 'a string', value);
   return value.toWellFormed();
 }
 
 export function callable(value, what) {
-  check(typeof value === 'function', what, 'a function', value);
+  if (typeof value !== 'function') mismatch(what, 'a function', value);
   return value;
 }
 
 export function uint8Array(value, what) {
-  check(value instanceof Uint8Array, what, 'a Uint8Array', value);
+  if (!(value instanceof Uint8Array)) mismatch(what, 'a Uint8Array', value);
   return value;
 }
 
 export function object(value, what) {
-  check(typeof value === 'object' && value !== null && !Array.isArray(value), what, 'an object', value);
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) mismatch(what, 'an object', value);
   return value;
 }
 
 export function natural(value, what) {
-  check(Number.isInteger(value) && value >= 0 && value <= MAX, what, `an integer from 0 to ${MAX}`, value);
+  if (!Number.isInteger(value) || value < 0 || value > MAX) mismatch(what, `an integer from 0 to ${MAX}`, value);
   return value;
 }
 
 /** How long to wait: not at all if that time is over already, and for ever is 49 days. */
 export function milliseconds(value, what) {
-  check(typeof value === 'number' && !Number.isNaN(value), what, 'a number of milliseconds', value);
+  if (typeof value !== 'number' || Number.isNaN(value)) mismatch(what, 'a number of milliseconds', value);
   return Math.min(Math.max(Math.ceil(value), 0), MAX);
 }

@@ -3,8 +3,8 @@ import { milliseconds, object } from './arguments.js';
 import { ErrorCode, RpcError } from './errors.js';
 import { parse } from './json.js';
 import { START, isAwaited, owner } from './owner.js';
-import { captureStack, placesIn } from './places.js';
-import { Promise } from './promise.js';
+import { placesIn, recordCallers } from './places.js';
+import { pendingPromise, reject, resolve } from './promise.js';
 
 /**
  * How to wait for the outcome of a call.
@@ -13,22 +13,34 @@ import { Promise } from './promise.js';
  * @property {boolean} [asText] whether to get the JSON text as it was written, instead of its value
  */
 
+const DEFAULT_TIMEOUT_MS = 1000;
+
+/** @type {Waiting} */
+const NO_OPTIONS = {};
+
+/** The keys are the ids as strings, because QuickJS puts small integers into the same hash bucket. */
 const waiting = new Map();
 
 /**
  * A promise of the outcome of a call: `start` gets the milliseconds to wait, starts it and returns its id.
- * @param {(timeoutMs: number) => unknown} start
+ * @param {(timeoutMs: number, first: any, second: any) => unknown} start
  * @param {Waiting} [how]
+ * @param {unknown} [first] passed on to `start`, which then need not be a closure
+ * @param {unknown} [second] likewise
  * @returns {Promise<any>}
  */
-export function outcomeOf(start, how = {}) {
-  const { timeoutMs = 1000, asText = false } = object(how, 'the options of a call');
-  // This function, the SDK's method, and its caller.
-  const stack = captureStack(3);
-  return new Promise((resolve, reject) => {
-    const call = start(milliseconds(timeoutMs, 'timeoutMs'));
-    waiting.set(call, { resolve, reject, asText, owner, stack });
-  });
+export function outcomeOf(start, how, first, second) {
+  const { timeoutMs, asText = false } = how === undefined ? NO_OPTIONS : object(how, 'the options of a call');
+  const call = { promise: pendingPromise(), asText, owner };
+  // The SDK's method, and its caller.
+  recordCallers(call, outcomeOf, 2);
+  try {
+    const id = start(timeoutMs === undefined ? DEFAULT_TIMEOUT_MS : milliseconds(timeoutMs, 'timeoutMs'), first, second);
+    waiting.set(String(id), call);
+  } catch (error) {
+    reject(call.promise, error);
+  }
+  return call.promise;
 }
 
 /** Whether a call is outstanding that has to be over before a swap. */
@@ -57,16 +69,18 @@ export function callers() {
 
 /** Takes the outcome of a call. One that a predecessor made means nothing here. */
 export function settle(call, outcome) {
-  if (!waiting.has(call)) return;
-  const { resolve, reject, asText } = waiting.get(call);
-  waiting.delete(call);
-  if (outcome.tag === 'err') return reject(new RpcError(outcome.val.code, outcome.val.text));
-  if (asText) return resolve(outcome.val);
+  const id = String(call);
+  const open = waiting.get(id);
+  if (open === undefined) return;
+  const { promise, asText } = open;
+  waiting.delete(id);
+  if (outcome.tag === 'err') return reject(promise, new RpcError(outcome.val.code, outcome.val.text));
+  if (asText) return resolve(promise, outcome.val);
   let value;
   try {
     value = parse(outcome.val);
   } catch (error) {
-    return reject(new RpcError(ErrorCode.CRASH, `the reply cannot be read: ${error.message}`));
+    return reject(promise, new RpcError(ErrorCode.CRASH, `the reply cannot be read: ${error.message}`));
   }
-  resolve(value);
+  resolve(promise, value);
 }

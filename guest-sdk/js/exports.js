@@ -16,10 +16,10 @@ import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
 import { fire, pendingTimers, timerTasks } from './timers.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */
-function run(event) {
+function run(event, first, second) {
   enter(AWAITED);
   try {
-    event();
+    event(first, second);
     runJobs();
   } catch (error) {
     log('error', `uncaught ${describe(error)}`);
@@ -79,17 +79,17 @@ export const node = {
   },
 
   onMessage(message) {
-    run(() => receive(message));
+    run(receive, message);
   },
 };
 
 export const events = {
   onReply(call, outcome) {
-    run(() => settle(call, outcome));
+    run(settle, call, outcome);
   },
 
   onTimer(timer) {
-    run(() => fire(timer));
+    run(fire, timer);
   },
 };
 

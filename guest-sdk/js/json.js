@@ -9,7 +9,7 @@ const MAX_DEPTH = 544;
 export const MAX_REQUEST_DEPTH = 512;
 
 /** Matches every text with a number that a double might alter. */
-const SUSPECT_NUMBER = /\d[.eE]|\d{16}/;
+const SUSPECT_NUMBER = /\d(?:[.eE]|\d{15})/;
 
 /** The length from which a saved state takes the quicker paths. */
 export const LARGE_STATE = 100_000;
@@ -32,7 +32,7 @@ export function useExactNumbers() {
  * @returns {any}
  */
 export function parse(text, maxDepth = MAX_DEPTH) {
-  if (isTooDeep(text, maxDepth)) throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'nested too deeply');
+  if (text.length >= 2 * maxDepth && isTooDeep(text, maxDepth)) throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'nested too deeply');
   return keepsNumbers && SUSPECT_NUMBER.test(text) ? JSON.parse(text, keepNumber) : JSON.parse(text);
 }
 
@@ -76,7 +76,7 @@ export function stringifyBody(body) {
  * QuickJS would remember every letter of it for backtracking.
  */
 function isTooDeep(text, maxDepth) {
-  if (text.length < 2 * maxDepth || count(text, '[') + count(text, '{') <= maxDepth) return false;
+  if (count(text, '[') + count(text, '{') <= maxDepth) return false;
   const outside = /[[{\]}"]/g;
   const inString = /["\\]/g;
   let letters = outside;

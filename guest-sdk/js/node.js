@@ -58,7 +58,7 @@ export class Message {
   /** Answers with a body. */
   reply(body) {
     const text = stringifyBody(body);
-    if (this.wantsAnswer) host.reply(this.#request, text);
+    if (this.#request !== null) host.reply(this.#request, text);
   }
 
   /**
@@ -193,7 +193,7 @@ export const node = {
    * @param {import('./calls.js').Waiting} [how]
    */
   call(dest, body, how) {
-    return outcomeOf((timeoutMs) => host.call(nameOf(dest), stringifyBody(body), timeoutMs), how);
+    return outcomeOf(startCall, how, dest, body);
   },
 
   /**
@@ -206,6 +206,8 @@ export const node = {
 };
 
 const nameOf = (dest) => string(dest, 'the destination of a message');
+
+const startCall = (timeoutMs, dest, body) => host.call(nameOf(dest), stringifyBody(body), timeoutMs);
 
 /** Tells the node who it is. */
 export function identify({ nodeId, nodeIds, settings }) {
@@ -291,13 +293,21 @@ export function receive({ src, request, body: text }) {
     return refuse(message, error);
   }
   if (typeof answer?.then !== 'function') return reply(message, answer, handler);
-  const invocation = { handler, owner, request };
+  replyLater(message, answer, { handler, owner, request });
+}
+
+function replyLater(message, answer, invocation) {
   underWay.add(invocation);
-  const over = (finish) => (outcome) => {
-    underWay.delete(invocation);
-    finish(message, outcome, handler);
-  };
-  answer.then(over(reply), over(refuse));
+  answer.then(
+    (body) => {
+      underWay.delete(invocation);
+      reply(message, body, invocation.handler);
+    },
+    (error) => {
+      underWay.delete(invocation);
+      refuse(message, error);
+    },
+  );
 }
 
 /** A client has given up. */
@@ -313,11 +323,12 @@ function handlerOf(type) {
 }
 
 /** Sends what a handler has returned. It is no longer on the stack, so an error names it. */
-function reply(message, body, { type, stack }) {
+function reply(message, body, handler) {
   if (body === undefined) return;
   try {
     message.reply(body);
   } catch (error) {
+    const { type, stack } = handler;
     const named = new TypeError(`the handler of ${type} returned a value that cannot be sent: ${error?.message ?? error}`);
     named.stack = `${error?.stack ?? ''}${stack}`;
     throw named;

@@ -35,6 +35,27 @@ export function captureStack(depth) {
   return stack;
 }
 
+/** @type {any} The members for stacks are not standard. */
+const EngineError = Error;
+
+// A package may replace it.
+const { captureStackTrace } = EngineError;
+
+/**
+ * Sets `target.stack` to the innermost callers of a function that is running. It is cheaper than `captureStack`, because it formats
+ * no other frames.
+ * @param {object} target
+ * @param {Function} callee
+ * @param {number} depth
+ * @returns {void}
+ */
+export function recordCallers(target, callee, depth) {
+  const limit = EngineError.stackTraceLimit;
+  EngineError.stackTraceLimit = depth;
+  captureStackTrace(target, callee);
+  EngineError.stackTraceLimit = limit;
+}
+
 /**
  * The author's file and line for a line of the bundle.
  * @param {number} line

@@ -5,6 +5,10 @@
  */
 import { enter, owner } from './owner.js';
 
+/**
+ * Each job is a record with an `owner`, and a function `run` that takes the record. In QuickJS, that is much cheaper than a closure.
+ * A reaction is a job that waits for a promise, which becomes its `source` when it is settled.
+ */
 let jobs = [];
 
 /** The jobs that `postponeJobs` has set aside. */
@@ -13,9 +17,13 @@ const postponed = [];
 /** Rejected promises without a handler. */
 const unhandled = new Set();
 
-/** Has a job run at the end of the event, as part of the work that runs now unless told otherwise. */
-export function queueJob(job, jobOwner = owner) {
-  jobs.push({ job, jobOwner });
+/** Has a job run at the end of the event, as part of the work that runs now. */
+export function queueJob(callback) {
+  jobs.push({ run: runCallback, owner, callback });
+}
+
+function runCallback({ callback }) {
+  callback();
 }
 
 /**
@@ -23,14 +31,19 @@ export function queueJob(job, jobOwner = owner) {
  * reason is thrown.
  */
 export function runJobs() {
+  if (jobs.length > 0) runQueue();
+  if (unhandled.size === 0) return;
+  for (const promise of unhandled) throw promise._value;
+}
+
+function runQueue() {
   // The array grows meanwhile.
   for (let next = 0; next < jobs.length; next++) {
-    const { job, jobOwner } = jobs[next];
-    enter(jobOwner);
-    job();
+    const job = jobs[next];
+    enter(job.owner);
+    job.run(job);
   }
-  jobs = [];
-  for (const promise of unhandled) throw promise._value;
+  jobs.length = 0;
 }
 
 /**
@@ -39,8 +52,8 @@ export function runJobs() {
  */
 export function postponeJobs() {
   for (const queued of jobs) {
-    enter(queued.jobOwner);
-    if (queued.isLink) queued.job();
+    enter(queued.owner);
+    if (queued.run === follow) follow(queued);
     else postponed.push(queued);
   }
   jobs = [];
@@ -57,12 +70,33 @@ const REJECTED = 2;
 
 function nothing() {}
 
+/**
+ * A promise for the SDK's own use, which must be passed to `resolve` or `reject` at most once.
+ * @returns {any}
+ */
+export function pendingPromise() {
+  return new Promise(nothing);
+}
+
+function subscribe(promise, reaction) {
+  if (promise._state === PENDING) {
+    promise._reactions.push(reaction);
+    return;
+  }
+  reaction.source = promise;
+  jobs.push(reaction);
+  if (promise._state === REJECTED) unhandled.delete(promise);
+}
+
 function settle(promise, state, value) {
   const reactions = promise._reactions;
   promise._state = state;
   promise._value = value;
   promise._reactions = undefined;
-  for (const reaction of reactions) queueJob(() => react(promise, reaction), reaction.owner);
+  for (let index = 0; index < reactions.length; index++) {
+    reactions[index].source = promise;
+    jobs.push(reactions[index]);
+  }
   if (state === REJECTED && reactions.length === 0) unhandled.add(promise);
 }
 
@@ -77,12 +111,12 @@ function deciders(promise) {
   return { resolve: once(resolve), reject: once(reject) };
 }
 
-function reject(promise, reason) {
+export function reject(promise, reason) {
   settle(promise, REJECTED, reason);
 }
 
 /** Fulfils a promise, or makes it follow another. */
-function resolve(promise, value) {
+export function resolve(promise, value) {
   if (value === promise) return reject(promise, new TypeError('a promise cannot wait for itself'));
   if (value === null || (typeof value !== 'object' && typeof value !== 'function')) {
     return settle(promise, FULFILLED, value);
@@ -94,8 +128,11 @@ function resolve(promise, value) {
     return reject(promise, error);
   }
   if (typeof then !== 'function') return settle(promise, FULFILLED, value);
-  const job = () => decide(promise, (resolve, reject) => then.call(value, resolve, reject));
-  jobs.push({ job, jobOwner: owner, isLink: true });
+  jobs.push({ run: follow, owner, promise, then, value });
+}
+
+function follow({ promise, then, value }) {
+  decide(promise, (resolve, reject) => then.call(value, resolve, reject));
 }
 
 function decide(promise, executor) {
@@ -107,7 +144,7 @@ function decide(promise, executor) {
   }
 }
 
-function react(promise, { derived, onFulfilled, onRejected }) {
+function react({ source: promise, derived, onFulfilled, onRejected }) {
   const handler = promise._state === FULFILLED ? onFulfilled : onRejected;
   if (typeof handler !== 'function') {
     // Not through `resolve`: a promise is never settled with another promise.
@@ -122,6 +159,38 @@ function react(promise, { derived, onFulfilled, onRejected }) {
   resolve(derived, value);
 }
 
+/** Runs the generator of an async function to its next `await`, or to its end. A task is its own reaction. */
+function advance(task, state, value) {
+  try {
+    const step = state === FULFILLED ? task.generator.next(value) : task.generator.throw(value);
+    if (step.done) return finishTask(task, resolve, step.value);
+    const awaited = globalThis.Promise.resolve(step.value);
+    const { then } = awaited;
+    if (then !== originalThen) return awaitThrough(then, awaited, task);
+    task.owner = owner;
+    task.source = undefined;
+    subscribe(awaited, task);
+  } catch (error) {
+    finishTask(task, reject, error);
+  }
+}
+
+function resumeTask(task) {
+  advance(task, task.source._state, task.source._value);
+}
+
+/** A subclass or a library has replaced `then`, and must see each `await`. */
+function awaitThrough(then, awaited, task) {
+  then.call(awaited, (value) => advance(task, FULFILLED, value), (reason) => advance(task, REJECTED, reason));
+}
+
+/** Only the first outcome counts, because a replaced `then` may call back twice. */
+function finishTask(task, decide, outcome) {
+  const { derived } = task;
+  task.derived = undefined;
+  if (derived !== undefined) decide(derived, outcome);
+}
+
 class Promise {
   constructor(executor) {
     if (typeof executor !== 'function') throw new TypeError('the argument of new Promise must be a function');
@@ -133,10 +202,7 @@ class Promise {
 
   then(onFulfilled, onRejected) {
     const derived = new Promise(nothing);
-    const reaction = { derived, onFulfilled, onRejected, owner };
-    if (this._state === PENDING) this._reactions.push(reaction);
-    else queueJob(() => react(this, reaction));
-    if (this._state === REJECTED) unhandled.delete(this);
+    subscribe(this, { run: react, source: undefined, derived, onFulfilled, onRejected, owner });
     return derived;
   }
 
@@ -156,8 +222,29 @@ class Promise {
     return 'Promise';
   }
 
+  /**
+   * Calls an async function. `host build` makes esbuild's helper try this first. The helper queues the same jobs, but its closures
+   * form a cycle that only the garbage collector frees. It remains in use if the plugin replaces the global `Promise`.
+   */
+  static _callAsync(self, args, body) {
+    if (this !== Promise) return undefined;
+    const derived = new Promise(nothing);
+    let generator;
+    try {
+      generator = body.apply(self, args);
+    } catch (error) {
+      reject(derived, error);
+      return derived;
+    }
+    advance({ run: resumeTask, source: undefined, derived, generator, owner }, FULFILLED, undefined);
+    return derived;
+  }
+
   static resolve(value) {
-    return value instanceof Promise ? value : new Promise((resolve) => resolve(value));
+    if (value instanceof Promise) return value;
+    const promise = new Promise(nothing);
+    resolve(promise, value);
+    return promise;
   }
 
   static reject(reason) {
@@ -195,6 +282,8 @@ class Promise {
     });
   }
 }
+
+const originalThen = Promise.prototype.then;
 
 /** A promise of what `join` makes of everything that was `put`, in order, unless `watch` settles it earlier. */
 function gather(promises, watch, join = (found) => found) {

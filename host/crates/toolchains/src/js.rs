@@ -91,6 +91,12 @@ pub(super) const RETURN_AGAIN: &str = r#"k === "return" ? k : "next""#;
 /// What it should do: only `yield*` has to be told, or the generator would go on behind it.
 pub(super) const RETURN_ONCE: &str = r#"k === "return" && v[1] ? k : "next""#;
 
+/// How esbuild's helper for async functions begins.
+const ASYNC_HELPER: &str = "var __async = (__this, __arguments, generator) => {\n  return ";
+
+/// Makes that helper try the SDK's faster equivalent, which older SDKs lack. It adds no line, so the source map stays valid.
+const TRY_SDK_ASYNC: &str = "Promise._callAsync?.(__this, __arguments, generator) ?? ";
+
 /// The runtime without the component model's own async, which this host has switched off.
 const COMPONENT_FLAGS: &[&str] = &["--sync", "--world", WHOLE_WORLD];
 
@@ -155,6 +161,7 @@ fn add_places(source: &Source, sdk: &Path, bundle: &Path) -> Result<Places> {
     let text = read(bundle)?;
     let places = Places::read(&text, &map, &scratch, &source.dir, is_own)?;
     let text = text.replace(RETURN_AGAIN, RETURN_ONCE);
+    let text = text.replacen(ASYNC_HELPER, &format!("{ASYNC_HELPER}{TRY_SDK_ASYNC}"), 1);
     let text = format!("{text}\nglobalThis.glomersPlaces = {};\n", serde_json::to_string(&places)?);
     write(bundle.to_owned(), &text)?;
     Ok(places)

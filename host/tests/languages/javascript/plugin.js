@@ -15,7 +15,50 @@ class Counter {
   @twice count(to) { return to; }
 }
 
+/** When and how async functions of every kind end, among the jobs of a chain of reactions. */
+async function traceAsyncFunctions() {
+  class Traced extends Promise {
+    then(...reactions) {
+      trace.push('then');
+      return super.then(...reactions);
+    }
+  }
+  const trace = [];
+  const shared = Promise.withResolvers();
+  const functions = {
+    async receiver() { return [this === functions, ...arguments]; },
+    parameter: async (_, { missing }) => missing,
+    values: async () => (await 1) + (await Promise.resolve(2)),
+    promise: async () => Promise.resolve(3),
+    thenable: async () => await { then(resolve) { resolve(4); resolve(5); } },
+    getter: async () => await { get then() { throw 6; } },
+    caught: async () => { try { await Promise.reject(7); } catch (error) { return await error; } },
+    subclass: async () => await new Traced((resolve) => resolve(8)),
+    twice: async () => await Object.assign(Promise.resolve(), { then(resolve) { resolve(9); resolve(10); } }),
+    first: async () => await shared.promise,
+    second: async () => await shared.promise,
+  };
+  for (const name of Object.keys(functions)) {
+    functions[name](0).then((value) => trace.push(`${name}=${value}`), (error) => trace.push(`${name}!${error.name ?? error}`));
+  }
+  let chain = Promise.resolve(11).then(shared.resolve);
+  for (let turn = 0; turn < 4; turn++) chain = chain.then(() => trace.push('|'));
+  await chain;
+  return trace.join(' ');
+}
+
 const cases = {
+  /** The SDK runs async functions itself, exactly as esbuild's helper does. The helper serves a replaced `Promise`. */
+  async helper() {
+    const Original = Promise;
+    const isRunBySdk = async () => new Error().stack.includes('_callAsync');
+    const bySdk = [await isRunBySdk(), await traceAsyncFunctions()];
+    globalThis.Promise = class extends Original {};
+    const byHelper = [await isRunBySdk(), await traceAsyncFunctions()];
+    globalThis.Promise = Original;
+    return [bySdk, byHelper];
+  },
+
   /** Jobs run in the language's order, before the next event. */
   async order() {
     const order = [];
