@@ -2,10 +2,15 @@
 //! compaction. Short runs never reach the defaults, so a plugin declares small values for `host hunt` to try.
 //!
 //! A setting can only lower a threshold, because the defaults are chosen to fit the limits on memory and message size.
+//! The limit on stored data, [`Capacity`], can also be raised.
 
 #![deny(missing_docs)]
 
+mod capacity;
+
 use guest_sdk::{Error, ErrorCode, Node, Result, Settings};
+
+pub use capacity::Capacity;
 
 /// Defines a struct with one `usize` field for each threshold. A line names the field, its setting and its default, and then
 /// the values that a hunt picks from. A value that is listed twice is picked twice as often.
