@@ -21,7 +21,6 @@
 
 mod store;
 
-use guest_sdk::size::json_bytes;
 use guest_sdk::{Context, Error, ErrorCode, Handler, Inspect, Json, Migrate, Node, Origin, Result};
 use raft::server::{self, HasServer, Server};
 use raft::{Message, Standing, StateMachine};
@@ -39,28 +38,14 @@ struct LinKv {
 #[derive(Serialize, Deserialize)]
 struct Limits {
     deadline_ms: u64,
-    store_mib: usize,
+    /// The server enforces this limit. Older versions read it from here after a swap.
+    store_mib: u64,
 }
 
 impl Default for Limits {
-    /// Maelstrom's clients wait for one second, and snapshots need up to three more copies of the store in 256 MiB.
+    /// Maelstrom's clients wait for one second.
     fn default() -> Self {
-        Limits { deadline_ms: 850, store_mib: 64 }
-    }
-}
-
-impl LinKv {
-    /// Refuses to enlarge a full store. Writes in flight are not counted, so the limit is approximate.
-    fn check_capacity(&self, key: &Json, value: &Json) -> Result<()> {
-        let (store, limit) = (self.server.raft().machine(), self.limits.store_mib);
-        if store.bytes() >> 20 < limit
-            || store.get(key).is_some_and(|old| json_bytes(value) <= json_bytes(old))
-        {
-            return Ok(());
-        }
-        let text =
-            format!("the store is full at {limit} MiB; raise the setting max-store-mib and --max-memory");
-        Err(Error::new(ErrorCode::Abort, text))
+        Limits { deadline_ms: 850, store_mib: Store::CAPACITY_MIB }
     }
 }
 
@@ -93,6 +78,15 @@ impl StateMachine for Store {
     type Command = Command;
     type Query = Json;
     type Answer = Result<Response>;
+
+    fn stored_bytes(&self) -> usize {
+        self.bytes()
+    }
+
+    fn added_bytes(&self, command: &Command) -> usize {
+        let (Command::Write { key, value } | Command::Cas { key, to: value, .. }) = command;
+        self.growth(key, value)
+    }
 
     fn apply(&mut self, command: &Command) -> Result<Response> {
         match command {
@@ -140,7 +134,7 @@ impl Handler for LinKv {
     type Response = Option<Response>;
 
     fn init(context: &Context) -> Result<Self> {
-        server::check_settings(context, &["deadline-ms", "max-store-mib"])?;
+        server::check_settings(context, &["deadline-ms"])?;
         let limits = Limits {
             deadline_ms: context.settings.get_or("deadline-ms", Limits::default().deadline_ms)?,
             store_mib: context.settings.get_or("max-store-mib", Limits::default().store_mib)?,
@@ -157,11 +151,9 @@ impl Handler for LinKv {
         match request {
             Request::Read { key } => server::query(&node, origin.defer(), key),
             Request::Write { key, value } => {
-                node.state().check_capacity(&key, &value)?;
                 server::propose(&node, origin.defer(), Command::Write { key, value });
             }
             Request::Cas { key, from, to } => {
-                node.state().check_capacity(&key, &to)?;
                 server::propose(&node, origin.defer(), Command::Cas { key, from, to });
             }
             Request::Raft(message) => server::receive(&node, &origin, message)?,

@@ -6,6 +6,14 @@ use guest_sdk::Json;
 use guest_sdk::size::json_bytes;
 use serde::{Deserialize, Serialize, Serializer};
 
+/// The memory of an entry besides its text: its share of the map, and two allocations.
+const ENTRY_BYTES: usize = 96;
+
+/// A key counts as it is written in a snapshot, where escaping can double its length.
+fn key_bytes(key: &str) -> usize {
+    json_bytes(key) + ENTRY_BYTES
+}
+
 /// Values by the normalized text of their keys.
 #[derive(Clone, Default, Deserialize)]
 #[serde(from = "BTreeMap<Box<str>, Json>")]
@@ -19,9 +27,17 @@ impl Store {
         self.values.len()
     }
 
-    /// The total length of all keys and values.
+    /// An estimate of the memory of all entries.
     pub fn bytes(&self) -> usize {
         self.bytes
+    }
+
+    /// How much [`set`](Self::set) would add to that estimate.
+    pub fn growth(&self, key: &Json, value: &Json) -> usize {
+        match self.get(key) {
+            Some(old) => json_bytes(value).saturating_sub(json_bytes(old)),
+            None => key_bytes(&key.normalized()) + json_bytes(value),
+        }
     }
 
     pub fn get(&self, key: &Json) -> Option<&Json> {
@@ -30,7 +46,7 @@ impl Store {
 
     pub fn set(&mut self, key: &Json, value: &Json) {
         let key = key.normalized();
-        let key_bytes = key.len();
+        let key_bytes = key_bytes(&key);
         self.bytes += json_bytes(value);
         match self.values.insert(key.into(), value.clone()) {
             Some(old) => self.bytes -= json_bytes(&old),
@@ -41,7 +57,7 @@ impl Store {
 
 impl From<BTreeMap<Box<str>, Json>> for Store {
     fn from(values: BTreeMap<Box<str>, Json>) -> Store {
-        Store { bytes: values.iter().map(|(key, value)| key.len() + json_bytes(value)).sum(), values }
+        Store { bytes: values.iter().map(|(key, value)| key_bytes(key) + json_bytes(value)).sum(), values }
     }
 }
 

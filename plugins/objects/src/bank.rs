@@ -3,24 +3,32 @@
 use std::collections::BTreeMap;
 
 use guest_sdk::Result;
-use serde::{Deserialize, Serialize};
+use guest_sdk::size::json_bytes;
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::refused;
 
-#[derive(Clone, Default, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct Bank(BTreeMap<String, i64>);
+/// The memory of an account besides its name.
+const ACCOUNT_BYTES: usize = 80;
+
+#[derive(Clone, Default, Deserialize)]
+#[serde(from = "BTreeMap<String, i64>")]
+pub struct Bank {
+    accounts: BTreeMap<String, i64>,
+    bytes: usize,
+}
 
 impl Bank {
     /// Opens accounts with these balances. Those that are there already stay as they are.
     pub fn open(&mut self, accounts: &BTreeMap<String, i64>) {
+        self.bytes += self.growth(accounts);
         for (name, balance) in accounts {
-            self.0.entry(name.clone()).or_insert(*balance);
+            self.accounts.entry(name.clone()).or_insert(*balance);
         }
     }
 
     pub fn transfer(&mut self, from: &str, to: &str, amount: i64) -> Result<()> {
-        let (Some(source), Some(target)) = (self.0.get(from), self.0.get(to)) else {
+        let (Some(source), Some(target)) = (self.accounts.get(from), self.accounts.get(to)) else {
             return Err(refused("there is no such account"));
         };
         if amount < 0 || *source < amount {
@@ -29,13 +37,43 @@ impl Bank {
         if from != to {
             let target = target.checked_add(amount).ok_or_else(|| refused("the balance would overflow"))?;
             let source = source - amount;
-            self.0.insert(from.to_owned(), source);
-            self.0.insert(to.to_owned(), target);
+            self.accounts.insert(from.to_owned(), source);
+            self.accounts.insert(to.to_owned(), target);
         }
         Ok(())
     }
 
+    /// An estimate of the memory in use.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// How much [`open`](Self::open) would add to that estimate.
+    pub fn growth(&self, accounts: &BTreeMap<String, i64>) -> usize {
+        accounts
+            .keys()
+            .filter(|name| !self.accounts.contains_key(*name))
+            .map(|name| account_bytes(name))
+            .sum()
+    }
+
     pub fn accounts(&self) -> &BTreeMap<String, i64> {
-        &self.0
+        &self.accounts
+    }
+}
+
+fn account_bytes(name: &str) -> usize {
+    json_bytes(name) + ACCOUNT_BYTES
+}
+
+impl From<BTreeMap<String, i64>> for Bank {
+    fn from(accounts: BTreeMap<String, i64>) -> Self {
+        Bank { bytes: accounts.keys().map(|name| account_bytes(name)).sum(), accounts }
+    }
+}
+
+impl Serialize for Bank {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.accounts.serialize(serializer)
     }
 }

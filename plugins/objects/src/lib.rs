@@ -8,7 +8,7 @@
 //!
 //! **Costs** what `lin-kv` costs.
 //!
-//! Settings: `storage`; the thresholds in `plugins/README.md`.
+//! Settings: `storage`; `max-store-mib` (default 32); the thresholds in `plugins/README.md`.
 
 mod bank;
 mod lock;
@@ -74,6 +74,21 @@ impl StateMachine for Objects {
     type Command = Command;
     type Query = ();
     type Answer = Result<Response>;
+
+    /// One reply holds all accounts, and the lock's owner is not counted.
+    const CAPACITY_MIB: u64 = 32;
+
+    fn stored_bytes(&self) -> usize {
+        self.queue.bytes() + self.bank.bytes()
+    }
+
+    fn added_bytes(&self, command: &Command) -> usize {
+        match command {
+            Command::Enqueue { value } => queue::value_bytes(value),
+            Command::Open { accounts } => self.bank.growth(accounts),
+            _ => 0,
+        }
+    }
 
     fn apply(&mut self, command: &Command) -> Result<Response> {
         Ok(match command {

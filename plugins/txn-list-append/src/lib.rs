@@ -13,24 +13,21 @@
 //! are shared. An idle follower gets a heartbeat every 100 ms, and replies to it. A transaction that appends waits for
 //! two or three disk syncs. `--set storage=memory` avoids them, but a killed node then loses all its state.
 //!
-//! Settings: `storage`; the thresholds in `plugins/README.md`.
+//! Settings: `storage`; `max-store-mib` (default 32); the thresholds in `plugins/README.md`.
 
-use std::collections::BTreeMap;
+mod lists;
 
 use guest_sdk::{Context, Handler, Inspect, Json, JsonKey, Migrate, Node, Origin, Result};
 use raft::server::{self, HasServer, Server};
 use raft::{Message, Standing, StateMachine};
 use serde::{Deserialize, Serialize};
 
+use lists::Lists;
+
 #[derive(Serialize, Deserialize)]
 struct TxnListAppend {
     server: Server<Lists, Response>,
 }
-
-/// The replicated state: lists by key.
-#[derive(Clone, Default, Serialize, Deserialize)]
-#[serde(transparent)]
-struct Lists(#[serde(with = "guest_sdk::json_map")] BTreeMap<JsonKey, Vec<Json>>);
 
 /// One step of a transaction: `["r", key, null]` or `["append", key, element]`.
 #[derive(Clone, Serialize, Deserialize)]
@@ -93,11 +90,11 @@ enum Response {
 
 impl Lists {
     fn read(&self, key: JsonKey) -> Completed {
-        Completed::Read(Function::R, key.clone(), self.0.get(&key).cloned())
+        Completed::Read(Function::R, key.clone(), self.get(&key).cloned())
     }
 
     fn append(&mut self, key: JsonKey, element: Json) -> Completed {
-        self.0.entry(key.clone()).or_default().push(element.clone());
+        self.push(key.clone(), element.clone());
         Completed::Append(Function::Append, key, element)
     }
 }
@@ -107,6 +104,21 @@ impl StateMachine for Lists {
     /// The keys to read.
     type Query = Vec<JsonKey>;
     type Answer = Result<Response>;
+
+    /// One reply can hold the whole state.
+    const CAPACITY_MIB: u64 = 32;
+
+    fn stored_bytes(&self) -> usize {
+        self.bytes()
+    }
+
+    fn added_bytes(&self, txn: &Vec<MicroOp>) -> usize {
+        let added = txn.iter().map(|op| match op {
+            MicroOp::Read { .. } => 0,
+            MicroOp::Append { key, element } => self.growth(key, element),
+        });
+        added.sum()
+    }
 
     fn apply(&mut self, txn: &Vec<MicroOp>) -> Result<Response> {
         let carry_out = |op: &MicroOp| match op.clone() {
@@ -179,7 +191,7 @@ struct Picture<'n> {
 impl Inspect for TxnListAppend {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let raft = self.server.raft();
-        Picture { raft: raft.standing(&context.node_ids), keys: raft.machine().0.len() }
+        Picture { raft: raft.standing(&context.node_ids), keys: raft.machine().len() }
     }
 }
 

@@ -16,7 +16,9 @@ use crate::message::{Body, Forward, Grant};
 // The side of the server whose clients they are.
 impl<M: StateMachine> Raft<M> {
     pub(crate) fn propose(&mut self, ticket: Ticket, command: M::Command) {
-        if let Err(refusal) = self.requests.add_command(ticket, command, self.now, &self.limits) {
+        let added_bytes = self.state.machine.added_bytes(&command);
+        if let Err(refusal) = self.requests.add_command(ticket, command, added_bytes, self.now, &self.limits)
+        {
             self.outputs.push(Output::Refuse(ticket, refusal));
         }
     }
@@ -69,9 +71,20 @@ impl<M: StateMachine> Raft<M> {
         if self.commit >= self.download.last.index {
             self.download.chunks.clear();
         }
+        self.skip_used_numbers();
         self.compact();
         self.answer_reads();
         origins
+    }
+
+    /// After a restore, the log can hold commands of this server that its disk does not know. New commands need higher
+    /// numbers, or they would be dropped as duplicates.
+    pub(crate) fn skip_used_numbers(&mut self) {
+        let highest = self.state.highest_seq(self.me, self.incarnation);
+        if let Some(used) = highest.filter(|&used| used > self.requests.last_seq()) {
+            self.starts = self.requests.renumber_above(used);
+            self.give_up_settled();
+        }
     }
 
     /// Answers the reads that were granted and whose index is applied.

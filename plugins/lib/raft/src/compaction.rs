@@ -42,6 +42,14 @@ impl<M: StateMachine> Raft<M> {
         self.state_bytes.unwrap_or(0) + self.log.bytes_between(0, self.commit) > self.limits.batch_bytes
     }
 
+    /// The size of the entries that are not applied yet. Before the first input, the log may not have been measured.
+    pub(crate) fn unapplied_bytes(&self) -> usize {
+        match self.state_bytes {
+            Some(_) => self.log.bytes_between(self.commit, self.log.last().index),
+            None => self.log.after(self.commit, usize::MAX).map(json_bytes).sum(),
+        }
+    }
+
     fn has_follower_catching_up(&self) -> bool {
         let Role::Leader(leadership) = &self.role else { return false };
         let mut responsive =

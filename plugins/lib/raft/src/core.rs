@@ -14,6 +14,7 @@ use crate::message::{Body, Message};
 use crate::replicated::Replicated;
 use crate::requests::Requests;
 use crate::saved::Record;
+use crate::term_ids::TermIds;
 use crate::timing::{Millis, Timing};
 use crate::transfer::Download;
 
@@ -23,6 +24,15 @@ pub(crate) enum Role {
     Follower { leader: Option<Slot> },
     Candidate(Ballot),
     Leader(Leadership),
+}
+
+/// How a leader's history conflicts with this server's.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum Divergence {
+    /// They know different leaders for one term.
+    ReusedTerm,
+    /// The leader of this term lacks a committed entry.
+    LostCommit { term: Term },
 }
 
 /// A server. It has no clock and no random source: time comes with each input, randomness with the beginning of its life.
@@ -53,6 +63,14 @@ pub struct Raft<M: StateMachine> {
     /// When it last heard from the leader.
     pub(crate) leader_heard_at: Option<Millis>,
     pub(crate) requests: Requests<M>,
+    /// The `~` lets a swap to an older version drop this field and the next.
+    #[serde(rename = "~term_ids", default, skip_serializing_if = "TermIds::is_empty")]
+    pub(crate) term_ids: TermIds,
+    #[serde(rename = "~divergence", default, skip_serializing_if = "Option::is_none")]
+    pub(crate) divergence: Option<Divergence>,
+    /// Whether the server has no disk. It then has no data to keep for an operator, and does not compare histories.
+    #[serde(skip)]
+    pub(crate) is_volatile: bool,
     /// What was saved last.
     #[serde(default)]
     pub(crate) saved: Option<Record>,
@@ -91,6 +109,9 @@ impl<M: StateMachine> Raft<M> {
             election_due: 0,
             leader_heard_at: None,
             requests: Requests::default(),
+            term_ids: TermIds::default(),
+            divergence: None,
+            is_volatile: false,
             saved: None,
             limits: Limits::default(),
             state_bytes: None,
@@ -193,7 +214,13 @@ impl<M: StateMachine> Raft<M> {
     }
 
     pub(crate) fn send(&mut self, to: Slot, payload: Body<M>) {
-        let message = Message { incarnation: self.incarnation, term: self.term, payload };
+        let needs_term_ids = match &self.role {
+            Role::Leader(leadership) => leadership.followers[to].matched == 0,
+            _ => matches!(payload, Body::AskVote { .. } | Body::Vote { .. }),
+        };
+        let term_ids =
+            if needs_term_ids && !self.is_volatile { self.term_ids.clone() } else { TermIds::default() };
+        let message = Message { incarnation: self.incarnation, term: self.term, payload, term_ids };
         self.outputs.push(Output::Send(to, message));
     }
 }

@@ -141,6 +141,9 @@ impl<M: StateMachine> Raft<M> {
             self.timing.learn(rtt_ms);
         }
         assert::reachable!("an election is won", {"term": self.term});
+        // The incarnation is random for each new disk, and the request number for each restart.
+        self.term_ids.insert(self.term, (self.incarnation ^ self.requests.last_seq()) as u32);
+        self.divergence = None;
         let next = self.log.last().index + 1;
         self.role = Role::Leader(Leadership::new(self.slots(), next, self.now));
         self.log.push(Entry { term: self.term, payload });

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::Index;
 use crate::members::{Incarnation, Slot};
-use crate::message::Grant;
+use crate::message::{Ack, Grant, Outcome};
 use crate::timing::Millis;
 use crate::transfer::Upload;
 
@@ -40,6 +40,9 @@ pub(crate) struct Follower {
     pub(crate) next: Index,
     /// How far its log is known to agree.
     pub(crate) matched: Index,
+    /// The leader's round when `matched` last grew. The `~` lets a swap to an older version drop it.
+    #[serde(rename = "~matched_in", default)]
+    matched_in: u64,
     /// The latest round that it has answered.
     pub(crate) acked: u64,
     /// Conflicts in earlier rounds are settled already.
@@ -76,6 +79,7 @@ impl Leadership {
             incarnation: None,
             next: first,
             matched: 0,
+            matched_in: 0,
             acked: 0,
             rewound_in: 0,
             heard_at: now,
@@ -108,6 +112,18 @@ impl Follower {
         self.acked = acked;
         self.grant = None;
         self.upload = None;
+    }
+
+    /// Resets `matched` if the follower has lost entries that it confirmed. Messages can be reordered, so only the reply to
+    /// one that was sent after the confirmation proves this.
+    pub(crate) fn check_for_restore(&mut self, ack: &Ack, current_round: u64) {
+        match ack.outcome {
+            Outcome::Matched(index) if index > self.matched => self.matched_in = current_round,
+            Outcome::Conflict(hint) if hint.index < self.matched && ack.round > self.matched_in => {
+                self.matched = 0
+            }
+            _ => {}
+        }
     }
 
     pub(crate) fn is_absent(&self, now: Millis, absent_ms: Millis) -> bool {

@@ -2,6 +2,9 @@
 //! the network, the clocks and crashes do. [`Raft`] is sans-I/O, `(now, input) → outputs`, and says what has to be saved;
 //! [`server`] runs it on a node of the SDK and its disk.
 //!
+//! **This library is internal to the bundled plugins.** Its API can change in any release, and other projects should not
+//! depend on it.
+//!
 //! # Promises
 //!
 //! Commands take effect once and in one order, and reads see everything acknowledged before they began, under
@@ -29,6 +32,9 @@
 //!   found empty in a pre-vote before. At the moment between these two rounds all of them were without memory together, which
 //!   is excluded once the cluster is founded; and elections with a log count members only. If more are emptied at once the
 //!   cluster stops for good or starts anew, empty.
+//! * **An older copy of a disk** catches up from the leader, and its new requests are never mistaken for old ones. Until then
+//!   the server votes with a log that lacks entries it acknowledged, so an election can lose them. A server that finds its
+//!   history in conflict with the leader's keeps its data and refuses all requests.
 //! * **[`Storage::Memory`]** (the setting `storage=memory`) writes nothing. Then every restart is one with an empty disk.
 //! * **A disk that is full**, or has something else on it, ends the node: who cannot keep promises must not make any.
 //!
@@ -63,11 +69,11 @@
 
 // A module imports only those in lines above its own:
 //   limits, machine, members, timing
-//   log, replicated, message, interface, saved
+//   log, term_ids, replicated, message, interface, saved
 //   deadlines, ticker, transfer
 //   ballot, leader, requests: what a candidate, a leader and every server remember
 //   core
-//   compaction, clients, replication, snapshots, election: what servers do
+//   compaction, clients, replication, snapshots, election, divergence: what servers do
 //   idle, promises, standing, persistence
 //   step, storage, server, testing
 mod ballot;
@@ -75,6 +81,7 @@ mod clients;
 mod compaction;
 mod core;
 mod deadlines;
+mod divergence;
 mod election;
 mod idle;
 mod interface;
@@ -95,6 +102,7 @@ mod snapshots;
 mod standing;
 mod step;
 mod storage;
+mod term_ids;
 #[cfg(not(target_arch = "wasm32"))]
 pub mod testing;
 mod ticker;
@@ -114,4 +122,5 @@ pub use crate::replicated::Replicated;
 pub use crate::saved::{Changes, Record, Saved};
 pub use crate::standing::{INVARIANTS, Standing};
 pub use crate::storage::Storage;
+pub use crate::term_ids::TermIds;
 pub use crate::timing::Millis;

@@ -13,6 +13,19 @@ pub trait StateMachine: Clone + Default + Serialize + DeserializeOwned + Send + 
     /// The result of both.
     type Answer: Send + 'static;
 
+    /// The default limit on [`stored_bytes`](Self::stored_bytes). Snapshots need up to three more copies in 256 MiB.
+    const CAPACITY_MIB: u64 = 64;
+
+    /// An estimate of the state's memory. It is read for every command, so it must be cheap.
+    fn stored_bytes(&self) -> usize {
+        0
+    }
+
+    /// How much a command would add to that estimate. A full server accepts only commands that add nothing.
+    fn added_bytes(&self, _command: &Self::Command) -> usize {
+        0
+    }
+
     /// Carries out a command.
     fn apply(&mut self, command: &Self::Command) -> Self::Answer;
 

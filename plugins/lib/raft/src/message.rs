@@ -6,6 +6,7 @@ use crate::log::{Entry, Index, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::Incarnation;
 use crate::replicated::Replicated;
+use crate::term_ids::TermIds;
 
 /// A message from one server to another.
 #[derive(Clone, Serialize, Deserialize)]
@@ -17,6 +18,9 @@ pub struct Message<M: StateMachine> {
     pub term: Term,
     /// What it says.
     pub payload: Body<M>,
+    /// Sent in elections, and by a leader until the follower's log matches its own.
+    #[serde(default, skip_serializing_if = "TermIds::is_empty")]
+    pub term_ids: TermIds,
 }
 
 /// No cluster lives long enough to count this far; above it, arithmetic might overflow.

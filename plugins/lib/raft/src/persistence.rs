@@ -7,6 +7,7 @@ use crate::core::Raft;
 use crate::log::{Log, Position};
 use crate::machine::StateMachine;
 use crate::saved::{Changes, Record, Saved};
+use crate::term_ids::TermIds;
 
 impl<M: StateMachine> Raft<M> {
     /// What has to be saved since the last call. Nothing that this server has put out since then may leave the node before
@@ -26,6 +27,8 @@ impl<M: StateMachine> Raft<M> {
             is_successor: self.is_successor,
             snapshot,
             last,
+            // These matter only together with entries, so a change of them alone needs no write.
+            term_ids: TermIds::default(),
         };
         let first = self.log.take_unsaved().max(snapshot.index + 1);
         let is_unchanged = first > last && saved.as_ref() == Some(&record);
@@ -35,7 +38,7 @@ impl<M: StateMachine> Raft<M> {
         }
         let included = old.0.index + 1..=snapshot.index.min(old.1);
         Some(Changes {
-            record,
+            record: Record { term_ids: self.term_ids.clone(), ..record },
             state: (snapshot != old.0).then_some(&self.state),
             entries: (first..=last).filter_map(|index| Some((index, self.log.entry(index)?))).collect(),
             obsolete: included.chain(last.max(snapshot.index) + 1..=old.1).collect(),
@@ -44,10 +47,11 @@ impl<M: StateMachine> Raft<M> {
 
     /// Goes on with the life that was saved. `seed` decides what is random from now on.
     pub fn resume(&mut self, saved: Saved<M>, seed: u64) {
-        let Saved { record, state, entries } = saved;
+        let Saved { mut record, state, entries } = saved;
+        self.term_ids = std::mem::take(&mut record.term_ids);
         self.begin(record.incarnation, seed);
         self.starts = record.starts + 1;
-        self.requests.number_from(self.starts);
+        self.requests.number_from(self.starts, seed);
         (self.term, self.voted_for) = (record.term, record.voted_for);
         self.is_successor = record.is_successor;
         if let Some(state) = state {

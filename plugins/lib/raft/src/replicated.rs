@@ -39,6 +39,12 @@ impl<M: StateMachine> Replicated<M> {
         self.members.slots() == slots && self.sessions.len() == slots
     }
 
+    /// The highest number among an incarnation's applied commands.
+    pub(crate) fn highest_seq(&self, slot: Slot, incarnation: Incarnation) -> Option<u64> {
+        let session = self.sessions.get(slot)?.as_ref()?;
+        session.applied.last().copied().filter(|_| session.incarnation == incarnation)
+    }
+
     /// Whether a command must not be applied any more: it has been, or its node has given it up.
     pub fn is_settled(&self, slot: Slot, incarnation: Incarnation, seq: u64) -> bool {
         let session = self.sessions.get(slot).and_then(Option::as_ref);

@@ -231,6 +231,7 @@ impl<M: StateMachine> Raft<M> {
         follower.acked = follower.acked.max(ack.round);
         follower.heard_at = now;
         follower.rtt_ms = Some(smoothed(follower.rtt_ms, now.saturating_sub(ack.at)));
+        follower.check_for_restore(&ack, leadership.round);
         match ack.outcome {
             Outcome::Matched(index) => {
                 follower.confirm(index.min(last));
@@ -418,6 +419,7 @@ impl<M: StateMachine> Raft<M> {
             self.state = state;
             self.commit = last.index;
             self.measure_state();
+            self.skip_used_numbers();
             self.give_up_settled();
         }
         let outcome = Outcome::Matched(last.index.max(self.commit));

@@ -46,6 +46,9 @@ struct Waiting<T> {
     /// The size of a command as JSON.
     #[serde(default)]
     bytes: usize,
+    /// How much a command will add to the state.
+    #[serde(skip)]
+    added_bytes: usize,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -63,7 +66,7 @@ impl<M: StateMachine> Default for Requests<M> {
 
 impl<T> Waiting<T> {
     fn new(ticket: Ticket, what: T, now: Millis) -> Self {
-        Waiting { ticket, what, since: now, sent: false, due_at: now, bytes: 0 }
+        Waiting { ticket, what, since: now, sent: false, due_at: now, bytes: 0, added_bytes: 0 }
     }
 
     /// Whether it has to be passed on now; if so, it is taken to be.
@@ -78,9 +81,32 @@ impl<T> Waiting<T> {
 }
 
 impl<M: StateMachine> Requests<M> {
-    /// Numbers requests so that those before this start of the server have had smaller numbers.
-    pub(crate) fn number_from(&mut self, start: u64) {
-        self.next_seq = start * MOST_IN_ONE_RUN;
+    /// Numbers requests above those of earlier starts. A restored disk repeats a `start`, so the numbers begin at a random
+    /// point in the first half of its range.
+    pub(crate) fn number_from(&mut self, start: u64, random: u64) {
+        self.next_seq = start * MOST_IN_ONE_RUN + random % (MOST_IN_ONE_RUN / 2);
+    }
+
+    /// The number of the latest request.
+    pub(crate) fn last_seq(&self) -> u64 {
+        self.next_seq
+    }
+
+    /// Moves to the start after the one that `used` belongs to, and returns it. A command that was forwarded keeps its
+    /// number, because it could otherwise take effect twice.
+    pub(crate) fn renumber_above(&mut self, used: u64) -> u64 {
+        let start = used / MOST_IN_ONE_RUN + 1;
+        self.number_from(start, self.next_seq);
+        let unsent: Vec<_> = self.commands.extract_if(.., |_, waiting| !waiting.sent).collect();
+        for (_, waiting) in unsent {
+            self.next_seq += 1;
+            self.commands.insert(self.next_seq, waiting);
+        }
+        for waiting in std::mem::take(&mut self.reads).into_values() {
+            self.next_seq += 1;
+            self.reads.insert(self.next_seq, waiting);
+        }
+        start
     }
 
     /// Keeps a command, unless there are too many requests.
@@ -88,6 +114,7 @@ impl<M: StateMachine> Requests<M> {
         &mut self,
         ticket: Ticket,
         command: M::Command,
+        added_bytes: usize,
         now: Millis,
         limits: &Limits,
     ) -> Result<(), Refusal> {
@@ -97,7 +124,7 @@ impl<M: StateMachine> Requests<M> {
             return Err(Refusal::Unavailable);
         }
         let seq = self.next_seq(limits)?;
-        self.commands.insert(seq, Waiting { bytes, ..Waiting::new(ticket, command, now) });
+        self.commands.insert(seq, Waiting { bytes, added_bytes, ..Waiting::new(ticket, command, now) });
         Ok(())
     }
 
@@ -123,6 +150,11 @@ impl<M: StateMachine> Requests<M> {
         self.commands.values().map(|waiting| waiting.bytes).sum()
     }
 
+    /// How much the waiting commands will add to the state.
+    pub(crate) fn reserved_bytes(&self) -> usize {
+        self.commands.values().map(|waiting| waiting.added_bytes).sum()
+    }
+
     /// The refusal for a request that has missed its deadline. A command that was never forwarded is withdrawn.
     pub(crate) fn time_out(&mut self, ticket: Ticket) -> Refusal {
         let is_withdrawn = self
@@ -145,6 +177,10 @@ impl<M: StateMachine> Requests<M> {
 
     /// Reads with numbers up to `upto` may be answered from `index` on.
     pub(crate) fn grant(&mut self, upto: u64, index: Index) {
+        if upto > self.next_seq {
+            // This grant was requested before the disk was restored.
+            return;
+        }
         for waiting in self.reads.range_mut(..=upto).map(|(_, waiting)| waiting) {
             waiting.what.index.get_or_insert(index);
         }

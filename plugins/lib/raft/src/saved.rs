@@ -6,6 +6,7 @@ use crate::log::{Entry, Index, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::{Incarnation, Slot};
 use crate::replicated::Replicated;
+use crate::term_ids::TermIds;
 
 /// What a server remembers besides its state and its log, and where these begin and end.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -26,6 +27,9 @@ pub struct Record {
     pub snapshot: Position,
     /// The last entry of the log. Saved are those after the snapshot.
     pub last: Index,
+    /// The IDs of recent terms.
+    #[serde(default, skip_serializing_if = "TermIds::is_empty")]
+    pub term_ids: TermIds,
 }
 
 /// What has to be saved, all of it or nothing.

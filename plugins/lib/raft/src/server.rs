@@ -13,7 +13,7 @@ use std::time::Duration;
 use guest_sdk::size::{self, MAX_BATCH_BYTES};
 use guest_sdk::{Context, Deferred, DiskError, Error, ErrorCode, Node, Origin, Result, assert, warn};
 use serde::{Deserialize, Serialize};
-use thresholds::Table;
+use thresholds::{Capacity, Table};
 
 use crate::core::Raft;
 use crate::deadlines::{Deadlines, MAX_DEADLINE_MS};
@@ -25,6 +25,9 @@ use crate::saved::Changes;
 use crate::storage::{self, Storage};
 use crate::ticker::{TICK_MS, Ticker};
 use crate::timing::Millis;
+
+const DIVERGED: &str = "this node's log conflicts with the leader's, because a disk was restored or emptied; \
+    stop this node, keep a copy of its data directory, which may hold writes that the others lack, and start it with an empty one";
 
 /// A server and the clients that wait for it.
 #[derive(Serialize, Deserialize)]
@@ -48,6 +51,8 @@ pub struct Server<M: StateMachine, R> {
     deadlines: Deadlines,
     #[serde(skip)]
     ticker: Ticker,
+    #[serde(skip)]
+    capacity: Capacity,
 }
 
 /// What servers send each other, as a body of type `raft`.
@@ -109,6 +114,7 @@ where
             ready: VecDeque::new(),
             deadlines: Deadlines::default(),
             ticker: Ticker::default(),
+            capacity: Capacity::read(&context.settings, M::CAPACITY_MIB)?,
         })
     }
 
@@ -120,6 +126,20 @@ where
     /// What has to be saved since the last call.
     pub fn take_changes(&mut self) -> Option<Changes<'_, M>> {
         self.raft.take_changes()
+    }
+
+    /// Refuses a request if this server has diverged, or has no room for the bytes that it adds.
+    fn check_request(&self, added_bytes: usize) -> Result<()> {
+        let raft = &self.raft;
+        if raft.has_diverged() {
+            return Err(Error::new(ErrorCode::TemporarilyUnavailable, DIVERGED));
+        }
+        if added_bytes == 0 {
+            return Ok(());
+        }
+        // A command can be both waiting and in the log, so the sum would count it twice.
+        let pending = raft.unapplied_bytes().max(raft.requests.reserved_bytes());
+        self.capacity.check(raft.machine().stored_bytes() + pending, added_bytes)
     }
 
     fn admit(&mut self, client: Deferred<R>, reading: Millis, deadline_ms: Millis) -> Ticket {
@@ -180,7 +200,7 @@ fn error_of(refusal: Refusal) -> Error {
 
 /// Refuses settings that are neither those of a server nor among the plugin's `own`, and bad thresholds.
 pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
-    Limits::check(&context.settings, &[&["storage"], own].concat())
+    Limits::check(&context.settings, &[&["storage", Capacity::KEY], own].concat())
 }
 
 /// Declares the thresholds.
@@ -191,6 +211,9 @@ pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
 /// If there is something else on the disk than such a server has saved.
 pub fn start<H: HasServer>(node: &Node<H>) {
     node.state().server().raft.limits = Limits::declare(node);
+    node.state().server().capacity = Capacity::expect(node.settings(), H::Machine::CAPACITY_MIB);
+    let is_volatile = node.state().server().storage == Storage::Memory;
+    node.state().server().raft.is_volatile = is_volatile;
     if !node.state().server().raft.has_begun() {
         begin(node);
     }
@@ -266,7 +289,11 @@ fn clock_ms<H>(node: &Node<H>) -> Millis {
 pub fn receive<H: HasServer>(node: &Node<H>, origin: &Origin, message: Message<H::Machine>) -> Result<()> {
     let stranger = || Error::new(ErrorCode::MalformedRequest, "the sender is not a node of this cluster");
     let from = node.index_of(origin.src()).ok_or_else(stranger)?;
+    let had_diverged = node.state().server().raft.has_diverged();
     step(node, Input::Receive(from, message));
+    if !had_diverged && node.state().server().raft.has_diverged() {
+        warn!(node, "{DIVERGED}");
+    }
     Ok(())
 }
 
@@ -281,6 +308,10 @@ pub fn propose<H: HasServer>(
     if is_large && let Err(error) = size::check_request(&command) {
         return client.answer(Err(error));
     }
+    let added_bytes = node.state().server().raft.machine().added_bytes(&command);
+    if let Err(error) = node.state().server().check_request(added_bytes) {
+        return client.answer(Err(error));
+    }
     let deadline_ms = if is_large { MAX_DEADLINE_MS } else { node.state().deadline_ms() };
     let ticket = node.state().server().admit(client, clock_ms(node), deadline_ms);
     step(node, Input::Propose(ticket, command));
@@ -292,6 +323,9 @@ pub fn query<H: HasServer>(
     client: Deferred<H::Response>,
     query: <H::Machine as StateMachine>::Query,
 ) {
+    if let Err(error) = node.state().server().check_request(0) {
+        return client.answer(Err(error));
+    }
     let deadline_ms = node.state().deadline_ms();
     let ticket = node.state().server().admit(client, clock_ms(node), deadline_ms);
     step(node, Input::Query(ticket, query));

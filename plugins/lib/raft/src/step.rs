@@ -43,6 +43,9 @@ impl<M: StateMachine> Raft<M> {
         if from == self.me || from >= self.slots() || !message.is_plausible() {
             return;
         }
+        if !self.is_volatile && !self.check_history(from, &message) {
+            return;
+        }
         if message.term > self.term {
             self.enter_term(message.term);
         }

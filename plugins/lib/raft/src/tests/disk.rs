@@ -7,7 +7,7 @@ use crate::replicated::Replicated;
 use crate::tests::simulation::Journal;
 use crate::{Changes, Record, Saved};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Disk {
     record: Option<Record>,
     state: Option<Replicated<Journal>>,

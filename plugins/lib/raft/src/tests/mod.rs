@@ -3,6 +3,7 @@
 mod disk;
 mod kills;
 mod nonsense;
+mod restores;
 mod rules;
 pub(crate) mod simulation;
 

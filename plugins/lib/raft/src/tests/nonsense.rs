@@ -77,7 +77,7 @@ fn nonsense_never_panics() {
         for term in [0, 1, 2, LARGE, MOST] {
             let mut server = make();
             for (number, payload) in nonsense().into_iter().enumerate() {
-                let message = Message { incarnation: 9, term, payload };
+                let message = Message { incarnation: 9, term, payload, term_ids: Default::default() };
                 let now = 100 * number as u64;
                 step(&mut server, now, Input::Receive(1 + number % 3, message));
                 step(&mut server, now, Input::Tick);

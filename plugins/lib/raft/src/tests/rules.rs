@@ -26,7 +26,10 @@ fn receive(
     term: Term,
     payload: Body<Journal>,
 ) {
-    server.step(server.now, Input::Receive(from, Message { incarnation, term, payload }));
+    server.step(
+        server.now,
+        Input::Receive(from, Message { incarnation, term, payload, term_ids: Default::default() }),
+    );
 }
 
 fn vote(server: &mut Raft<Journal>, incarnation: Incarnation, pre: bool) {

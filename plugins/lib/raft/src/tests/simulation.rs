@@ -58,7 +58,7 @@ struct Request {
 
 pub struct Simulation {
     pub servers: Vec<Raft<Journal>>,
-    disks: Vec<Disk>,
+    pub disks: Vec<Disk>,
     /// How often a server is killed while it handles an input, in a thousand inputs.
     pub killed_permille: u64,
     pub now: Millis,

@@ -1,0 +1,49 @@
+//! Servers that restart on an older copy of their disks.
+
+use super::simulation::Simulation;
+use super::{FAST, SLOW, assert_works_everywhere, founded};
+use crate::{KEPT_ENTRIES, Slot};
+
+fn propose_all(cluster: &mut Simulation, slot: Slot, commands: std::ops::Range<u64>) {
+    for command in commands {
+        cluster.propose(slot, command);
+        cluster.advance(10);
+    }
+    cluster.advance(2000);
+}
+
+#[test]
+fn a_restored_follower_catches_up_under_the_same_leader() {
+    for commands in [0, 20, 3 * KEPT_ENTRIES] {
+        let mut cluster = founded(3, FAST);
+        let follower = (cluster.leader().expect("a leader") + 1) % 3;
+        let (backup, terms) = (cluster.disks[follower].clone(), cluster.terms_led());
+        propose_all(&mut cluster, follower, 0..commands);
+        cluster.disks[follower] = backup;
+        cluster.kill(follower);
+        cluster.advance(1000);
+        assert_works_everywhere(&mut cluster);
+        assert_eq!(cluster.terms_led(), terms);
+        cluster.check_outcomes();
+    }
+}
+
+#[test]
+fn a_restored_server_does_not_answer_new_commands_with_old_results() {
+    for seed in 0..24 {
+        let mut cluster = Simulation::new(3, [FAST, SLOW][seed as usize % 2], seed);
+        cluster.advance(5000);
+        let slot = seed as usize % 3;
+        let backup = cluster.disks[slot].clone();
+        for restart in 0..=seed / 12 {
+            cluster.kill(slot);
+            cluster.advance(4000);
+            propose_all(&mut cluster, slot, 20 * restart..20 * restart + 20);
+        }
+        cluster.disks[slot] = backup;
+        cluster.kill(slot);
+        propose_all(&mut cluster, slot, 100..400);
+        assert_works_everywhere(&mut cluster);
+        cluster.check_outcomes();
+    }
+}
