@@ -3,7 +3,8 @@
 //!
 //! **Promises** that an acknowledged value reaches all nodes, once the links are up, despite partitions, message loss,
 //! duplication, reordering, pauses, and crashes of any number of nodes. Links may be down at times, but the topology
-//! must connect all nodes. It does not survive `wipe`: a node that has lost its disk receives only new values.
+//! must connect all nodes. It does not survive `wipe`: a node that has lost its disk receives only new values. A node
+//! that restarts with data compares it with its neighbours', so it catches up if its disk is an older copy.
 //!
 //! **How**: reliable broadcast by eager flooding (Cachin, Guerraoui, Rodrigues: "Introduction to reliable and secure
 //! distributed programming", 2011, chapter 3) over stubborn links: a value is sent to every neighbour except the one it
@@ -15,6 +16,8 @@
 //! That is 2(n−1) in total on a tree, the minimum for flooding, and 112 on a grid of 25 nodes. If half of the
 //! operations are reads, 25 nodes send 24 and 56 messages per operation respectively. Nothing is batched, so a value
 //! reaches all nodes after as many latencies as the topology's diameter.
+//!
+//! Setting: `max-store-mib` (default 24).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,15 +37,28 @@ const NEIGHBOURS: &str = "neighbours";
 /// The key prefix of the neighbours that have yet to catch up.
 const BEHIND: &str = "behind/";
 
+/// The limit on stored data. Its default and the overhead of a value match those of `broadcast`.
+const CAPACITY: &str = "max-store-mib";
+const CAPACITY_MIB: u64 = 24;
+const VALUE_BYTES: usize = 64;
+/// What an unacknowledged send counts besides its value, for its task and its call.
+const SEND_BYTES: usize = 512;
+
 #[derive(Serialize, Deserialize)]
 struct Flood {
     values: BTreeSet<JsonKey>,
     neighbours: Vec<String>,
     /// The unacknowledged sends, as pairs of neighbour and value.
     untold: BTreeSet<(String, JsonKey)>,
-    /// The neighbours that may lack any value, after a swap from `broadcast`.
+    /// The neighbours that may lack any value, after their restart or a swap from `broadcast`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     behind: BTreeSet<String>,
+    /// The neighbours that have not checked this node's values since it restarted. The `~` lets an older build drop it.
+    #[serde(rename = "~unasked", default, skip_serializing_if = "BTreeSet::is_empty")]
+    unasked: BTreeSet<String>,
+    /// The size of the values and the unacknowledged sends.
+    #[serde(skip)]
+    bytes: usize,
     /// Whether the state was converted from that of `broadcast`, so that the disk does not have it yet.
     #[serde(skip)]
     is_converted: bool,
@@ -54,7 +70,7 @@ enum Request {
     Topology { topology: BTreeMap<String, Vec<String>> },
     Broadcast { message: JsonKey },
     Read,
-    Compare { checksums: Vec<u64> },
+    Compare { checksums: Vec<u64>, restarted: Option<bool> },
     Backlog { messages: Vec<JsonKey> },
     Batch {},
 }
@@ -74,7 +90,7 @@ enum Response {
 #[serde(rename_all = "snake_case")]
 enum Forward {
     Broadcast { message: JsonKey },
-    Compare { checksums: Vec<u64> },
+    Compare { checksums: Vec<u64>, restarted: bool },
     Backlog { messages: Vec<JsonKey> },
 }
 
@@ -83,7 +99,8 @@ impl Handler for Flood {
     type Response = Response;
 
     fn init(context: &Context) -> Result<Self> {
-        context.settings.expect_only(&[])?;
+        context.settings.expect_only(&[CAPACITY])?;
+        context.settings.get_or(CAPACITY, CAPACITY_MIB)?;
         let others = context.node_ids.iter().filter(|name| **name != context.node_id);
         let neighbours = others.cloned().collect();
         Ok(Flood {
@@ -91,6 +108,8 @@ impl Handler for Flood {
             neighbours,
             untold: BTreeSet::new(),
             behind: BTreeSet::new(),
+            unasked: BTreeSet::new(),
+            bytes: 0,
             is_converted: false,
         })
     }
@@ -98,9 +117,9 @@ impl Handler for Flood {
     /// Restores the state from the disk, and resumes the unacknowledged sends.
     fn start(node: &Node<Self>) {
         node.state().restore(&node.disk()).unwrap_or_else(|error| {
-            panic!("{error}. Restart this node with an empty disk; it will then receive only new values")
+            panic!("{error}. Restart this node on a backup; with an empty disk, it receives only new values")
         });
-        tell_untold(node);
+        resume_work(node);
     }
 
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Response> {
@@ -117,8 +136,9 @@ impl Handler for Flood {
                     // The value is stored and sent once for each neighbour, so all copies count.
                     if node.index_of(origin.src()).is_none() {
                         size::check_request(&vec![&message; node.nodes().len()])?;
+                        check_capacity(&node, &message)?;
                     }
-                    flood(&node, message, origin.src()).await?;
+                    add(&node, message, origin.src()).await?;
                 }
                 Response::BroadcastOk
             }
@@ -129,12 +149,16 @@ impl Handler for Flood {
             _ if node.index_of(origin.src()).is_none() => {
                 return Err(Error::new(ErrorCode::NotSupported, "only nodes may send this type of message"));
             }
-            Request::Compare { checksums } => {
-                Response::CompareOk { differing: catch_up::differing(&node.state().values, &checksums) }
+            Request::Compare { checksums, restarted } => {
+                let differing = catch_up::differing(&node.state().values, &checksums);
+                if restarted == Some(true) && !differing.is_empty() {
+                    catch_up::start(&node, origin.src()).await?;
+                }
+                Response::CompareOk { differing }
             }
             Request::Backlog { mut messages } => {
                 messages.retain(|message| !node.state().values.contains(message));
-                try_join_all(messages.into_iter().map(|message| flood(&node, message, origin.src()))).await?;
+                try_join_all(messages.into_iter().map(|message| add(&node, message, origin.src()))).await?;
                 Response::BroadcastOk
             }
             // The sender still runs `broadcast`, and expects no reply. Its values follow when it is swapped.
@@ -193,7 +217,7 @@ impl Migrate for Flood {
             let syncing = node.clone();
             node.spawn(async move { syncing.disk().sync().await });
         }
-        tell_untold(node);
+        resume_work(node);
     }
 }
 
@@ -217,6 +241,16 @@ impl Inspect for Flood {
 guest_sdk::export!(Flood, inspect, migrate);
 
 impl Flood {
+    /// Adds a value, and returns whether it is new.
+    fn insert(&mut self, value: JsonKey) -> bool {
+        let bytes = value_bytes(&value);
+        let is_new = self.values.insert(value);
+        if is_new {
+            self.bytes += bytes;
+        }
+        is_new
+    }
+
     fn store(&self, disk: &Disk) -> Result<(), DiskError> {
         let mut batch = disk.batch();
         self.values.iter().for_each(|value| batch.write(format!("{VALUES}{value}"), value));
@@ -229,15 +263,41 @@ impl Flood {
         self.values = disk.scan(VALUES)?.into_iter().map(|(_, value)| value).collect();
         self.untold = disk.scan(UNTOLD)?.into_iter().map(|(_, untold)| untold).collect();
         self.behind = disk.scan(BEHIND)?.into_iter().map(|(_, name)| name).collect();
-        if let Some(neighbours) = disk.read(NEIGHBOURS)? {
-            self.neighbours = neighbours;
+        match disk.read(NEIGHBOURS)? {
+            Some(neighbours) => self.neighbours = neighbours,
+            None if self.values.is_empty() => return Ok(()),
+            None => {}
         }
+        self.unasked = self.neighbours.iter().cloned().collect();
         Ok(())
     }
 }
 
 fn untold_key(neighbour: &str, message: &JsonKey) -> String {
     format!("{UNTOLD}{neighbour}/{}", message.canonical())
+}
+
+fn value_bytes(value: &JsonKey) -> usize {
+    size::json_bytes(value) + VALUE_BYTES
+}
+
+/// Refuses a client's value if the node is full.
+fn check_capacity(node: &Node<Flood>, value: &JsonKey) -> Result<()> {
+    let mib = node.settings().get_or(CAPACITY, CAPACITY_MIB)?;
+    if ((node.state().bytes + value_bytes(value)) as u64) >> 20 < mib {
+        return Ok(());
+    }
+    let text = format!("the store is full at {mib} MiB; raise the setting {CAPACITY} and --max-memory");
+    Err(Error::new(ErrorCode::Abort, text))
+}
+
+/// Floods a value, and counts it while it waits for the disk.
+async fn add(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()> {
+    let bytes = value_bytes(&message) * node.state().neighbours.len().max(1);
+    node.state().bytes += bytes;
+    let outcome = flood(node, message, known_to).await;
+    node.state().bytes -= bytes;
+    outcome
 }
 
 /// Stores a value durably, then adds it to the state and starts sending it to every neighbour except `known_to`.
@@ -250,7 +310,7 @@ async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<(
     batch.write_all()?;
     node.disk().sync().await;
     // It may have come from another neighbour meanwhile.
-    if node.state().values.insert(message.clone()) {
+    if node.state().insert(message.clone()) {
         for neighbour in others {
             node.state().untold.insert((neighbour.clone(), message.clone()));
             node.spawn_resident(tell(node.clone(), neighbour, message.clone()));
@@ -259,18 +319,25 @@ async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<(
     Ok(())
 }
 
-/// Resumes the unacknowledged sends.
-fn tell_untold(node: &Node<Flood>) {
+/// Measures a state that was restored or migrated, and resumes its unfinished work.
+fn resume_work(node: &Node<Flood>) {
+    let bytes = node.state().values.iter().map(value_bytes).sum();
+    node.state().bytes = bytes;
     for (neighbour, message) in node.state().untold.clone() {
         node.spawn_resident(tell(node.clone(), neighbour, message));
     }
     for neighbour in node.state().behind.clone() {
         node.spawn_resident(catch_up::catch_up(node.clone(), neighbour));
     }
+    for neighbour in node.state().unasked.clone() {
+        node.spawn_resident(catch_up::ask(node.clone(), neighbour));
+    }
 }
 
 /// Sends a value to a neighbour, and retries until it is acknowledged.
 async fn tell(node: Node<Flood>, neighbour: String, message: JsonKey) {
+    let bytes = size::json_bytes(&message) + SEND_BYTES;
+    node.state().bytes += bytes;
     node.writable().await;
     let told = node.call::<IgnoredAny, _>(&neighbour, &Forward::Broadcast { message: message.clone() });
     if let Err(error) = told.retry(Backoff::default()).await {
@@ -279,9 +346,10 @@ async fn tell(node: Node<Flood>, neighbour: String, message: JsonKey) {
     // If a crash undoes this removal, the value is only sent once more.
     node.disk().remove(untold_key(&neighbour, &message));
     node.state().untold.remove(&(neighbour, message));
+    node.state().bytes -= bytes;
 }
 
-/// Brings the neighbours up to date after a swap from `broadcast`, whose state does not say which values they have.
+/// Brings a neighbour up to date when its values are unknown: after its restart, or after a swap from `broadcast`.
 ///
 /// The values are split into buckets by their hashes. A node sends the checksum of each bucket, and then only the buckets
 /// whose checksums differ at the neighbour.
@@ -291,7 +359,7 @@ mod catch_up {
     use std::time::Duration;
 
     use guest_sdk::size::{Budget, json_bytes};
-    use guest_sdk::{ErrorCode, JsonKey, Node, Result};
+    use guest_sdk::{Error, ErrorCode, JsonKey, Node, Result};
     use serde::Deserialize;
 
     use super::{BEHIND, Flood, Forward, tell, untold_key};
@@ -306,6 +374,27 @@ mod catch_up {
     #[derive(Deserialize)]
     struct CompareOk {
         differing: BTreeSet<usize>,
+    }
+
+    /// Asks a neighbour to send the values that this node lacks. Older builds send none.
+    pub(super) async fn ask(node: Node<Flood>, neighbour: String) {
+        while compare(&node, &neighbour, true).await.is_err_and(|error| error.code != ErrorCode::NotSupported)
+        {
+            node.sleep(RETRY_PAUSE).await;
+        }
+        node.state().unasked.remove(&neighbour);
+    }
+
+    /// Starts [`catch_up`] for a neighbour that has asked, and makes sure that a crash does not cancel it.
+    pub(super) async fn start(node: &Node<Flood>, neighbour: &str) -> Result<()> {
+        node.disk().write(format!("{BEHIND}{neighbour}"), neighbour)?;
+        if !node.state().behind.insert(neighbour.to_owned()) {
+            // The running comparison may be older than the restart, so the neighbour must ask again.
+            return Err(Error::new(ErrorCode::TemporarilyUnavailable, "a comparison is already running"));
+        }
+        node.spawn_resident(catch_up(node.clone(), neighbour.to_owned()));
+        node.disk().sync().await;
+        Ok(())
     }
 
     /// Makes sure that a neighbour has every value that this node has now. Later values reach it by flooding.
@@ -329,11 +418,22 @@ mod catch_up {
         (0..theirs.len()).filter(|&bucket| ours[bucket] != theirs[bucket]).collect()
     }
 
-    async fn send_differences(node: &Node<Flood>, neighbour: &str) -> Result<()> {
+    /// Returns the number of buckets, and those that differ at the neighbour.
+    async fn compare(
+        node: &Node<Flood>,
+        neighbour: &str,
+        restarted: bool,
+    ) -> Result<(usize, BTreeSet<usize>)> {
         node.writable().await;
         let buckets = (node.state().values.len() / VALUES_PER_BUCKET).clamp(1, MAX_BUCKETS);
         let checksums = checksums(&node.state().values, buckets);
-        let CompareOk { differing } = node.call(neighbour, &Forward::Compare { checksums }).await?;
+        let CompareOk { differing } =
+            node.call(neighbour, &Forward::Compare { checksums, restarted }).await?;
+        Ok((buckets, differing))
+    }
+
+    async fn send_differences(node: &Node<Flood>, neighbour: &str) -> Result<()> {
+        let (buckets, differing) = compare(node, neighbour, false).await?;
         let differs = |value: &&JsonKey| differing.contains(&bucket(hash(value), buckets));
         let values: Vec<_> = node.state().values.iter().filter(differs).cloned().collect();
         let mut rest = &values[..];

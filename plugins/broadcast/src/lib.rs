@@ -13,7 +13,7 @@
 //! (at most 100 ms). With T = 1000 ms, the figures are 0.55 messages and 1300 ms. Scheduling delays of up to 50 ms add
 //! at most 200 ms if the margin absorbs them, and T if it does not. The tests measure these figures.
 //!
-//! Settings: `interval-ms`, the T above (default 100); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the T above (default 100); `max-store-mib` (default 24); the thresholds in `plugins/README.md`.
 
 use std::num::NonZeroU32;
 
@@ -128,6 +128,8 @@ impl Migrate for Broadcast {
             neighbours: Vec<String>,
             #[serde(rename = "behind", default)]
             _behind: serde::de::IgnoredAny,
+            #[serde(rename = "~unasked", default)]
+            _unasked: serde::de::IgnoredAny,
             #[serde(rename = "untold")]
             _untold: serde::de::IgnoredAny,
         }

@@ -13,7 +13,7 @@
 //! elements sends one. An element reaches all nodes within T + 2 latencies. For five nodes this is 1.9 messages per
 //! operation at 5 operations a second, 0.26 at 100.
 //!
-//! Settings: `interval-ms`, the T above (default 320); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the T above (default 320); `max-store-mib` (default 24); the thresholds in `plugins/README.md`.
 
 use std::num::NonZeroU32;
 

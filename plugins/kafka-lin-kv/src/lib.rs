@@ -38,12 +38,18 @@ thresholds::define! {
     }
 }
 
+/// A node drops its hints at this size, so that any number of keys fits its memory.
+const MAX_HINT_BYTES: usize = 32 << 20;
+
 #[derive(Default, Serialize, Deserialize)]
 struct KafkaLinKv {
     /// For each key an offset below which no entry is free.
     taken: BTreeMap<String, u64>,
     #[serde(skip)]
     limits: Limits,
+    /// An estimate of the memory of `taken`.
+    #[serde(skip)]
+    hint_bytes: usize,
 }
 
 #[derive(Deserialize)]
@@ -78,6 +84,8 @@ impl Handler for KafkaLinKv {
 
     fn start(node: &Node<Self>) {
         node.state().limits = Limits::declare(node);
+        let mut state = node.state();
+        state.hint_bytes = state.taken.keys().map(|key| hint_bytes(key)).sum();
     }
 
     async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
@@ -208,8 +216,20 @@ async fn read_committed(kv: &Kv, key: String) -> Result<(String, Option<u64>)> {
 /// Entries are never removed, so what is taken stays taken.
 fn note_taken(node: &Node<KafkaLinKv>, key: String, upto: u64) {
     let mut state = node.state();
+    if state.hint_bytes > MAX_HINT_BYTES {
+        state.taken.clear();
+        state.hint_bytes = 0;
+    }
+    if !state.taken.contains_key(&key) {
+        state.hint_bytes += hint_bytes(&key);
+    }
     let taken = state.taken.entry(key).or_default();
     *taken = upto.max(*taken);
+}
+
+/// A key, and its share of the map.
+fn hint_bytes(key: &str) -> usize {
+    key.len() + 64
 }
 
 fn entry_key(key: &str, offset: u64) -> String {

@@ -1,6 +1,6 @@
 //! One node's logs: clients' requests and peers' changes go in, answers and changes come out.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,9 +8,11 @@ use std::time::Duration;
 use anti_entropy::mesh::{Audience, Exchange};
 use guest_sdk::disk::Disk;
 use guest_sdk::size::{Budget, MAX_BATCH_BYTES, json_bytes};
-use guest_sdk::{Context, DiskError, Json, JsonKey, assert};
+use guest_sdk::{Context, DiskError, Error, ErrorCode, Json, JsonKey, Result, assert};
 use serde::{Deserialize, Serialize};
 use thresholds::piece_size;
+
+use crate::usage::{self, Usage};
 
 /// The most messages that a poll returns from one log; the next poll returns more.
 const MOST_POLLED: usize = 1000;
@@ -25,10 +27,11 @@ thresholds::define! {
     }
 }
 
-/// The disk keys, or key prefixes, of messages, committed offsets and tickets.
+/// The disk keys, or key prefixes, of messages, committed offsets, tickets and conflicts.
 const LOGS: &str = "log/";
 const COMMITTED: &str = "committed/";
 const TICKETS: &str = "tickets";
+const CONFLICTS: &str = "conflict/";
 
 /// The maximum number of logs that inspection lists.
 const MOST_SHOWN: usize = 20;
@@ -50,7 +53,7 @@ pub enum Placement {
 /// An update that is queued for replication.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Item {
-    /// A message in a log that this node owns.
+    /// A message in a log that this node owns, or that it returns to an owner that has lost data.
     Message { key: Arc<str>, offset: usize },
     /// How far a log has been processed.
     Committed { key: Arc<str> },
@@ -82,7 +85,15 @@ pub struct Broker {
     next_ticket: Ticket,
     /// For each node the lowest ticket that it has not used.
     unused_tickets: Vec<Ticket>,
+    /// Forwarded messages that wait until this node may append, by sender and ticket. A crash drops them unacknowledged.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    held: BTreeMap<usize, BTreeMap<Ticket, (String, Json)>>,
+    /// For each key, the peers whose copies have another message at some offset.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    conflicts: BTreeMap<String, BTreeSet<usize>>,
     pub exchange: Exchange<Item>,
+    #[serde(skip)]
+    pub usage: Usage,
     #[serde(skip)]
     pub limits: Limits,
 }
@@ -112,6 +123,9 @@ impl Broker {
             next_ticket: 0,
             unused_tickets: vec![0; context.node_ids.len()],
             exchange: Exchange::new(context, interval),
+            held: BTreeMap::new(),
+            conflicts: BTreeMap::new(),
+            usage: Usage::default(),
             limits: Limits::default(),
         }
     }
@@ -131,12 +145,63 @@ impl Broker {
         Standing { keys: self.logs.len(), logs: logs.collect() }
     }
 
+    /// Counts the memory of a state that was restored or migrated.
+    pub fn measure(&mut self) {
+        let held = self.held.values().flat_map(BTreeMap::values).map(|(key, message)| (&**key, message));
+        let messages = self.logs.iter().flat_map(|(key, log)| log.iter().map(|message| (&**key, message)));
+        let messages = messages.chain(held).map(|(key, message)| usage::message_bytes(key, message));
+        self.usage.stored = messages.chain(self.committed.keys().map(|key| usage::entry_bytes(key))).sum();
+        self.exchange.peers().for_each(|peer| self.measure_forwarded(peer));
+    }
+
+    /// Counts the forwarded messages that a peer has not confirmed.
+    pub fn measure_forwarded(&mut self, peer: usize) {
+        let sizes = self.exchange.backlog(peer).map(|item| match item {
+            Item::Send { key, message, .. } => usage::forwarded_bytes(key, message),
+            _ => 0,
+        });
+        self.usage.forwarded.insert(peer, sizes.sum());
+    }
+
+    /// Whether this node assigns the offsets of a key.
+    pub fn owns(&self, key: &str) -> bool {
+        self.owner(key) == self.me
+    }
+
+    /// A peer that may have messages that this node's own logs lack. An append could then assign an offset twice.
+    pub fn awaited_peer(&self) -> Option<usize> {
+        let exchange = &self.exchange;
+        if exchange.is_starting() || exchange.has_lost_data() {
+            exchange.missing_peer()
+        } else {
+            exchange.loading_peer()
+        }
+    }
+
+    /// Refuses a message if its log has conflicting copies, or the node is full.
+    pub fn check_send(&self, key: &str, message: &Json) -> Result<()> {
+        if self.conflicts.contains_key(key) {
+            let text = "the log of this key differs from another node's copy, because its owner lost data and \
+                reused an offset; poll each node to save its copy, and then restart the nodes whose copy you \
+                discard with empty disks";
+            return Err(Error::new(ErrorCode::TemporarilyUnavailable, text));
+        }
+        self.usage.check(usage::message_bytes(key, message))
+    }
+
+    /// Refuses offsets for unknown keys if the node is full. Consumers of existing logs can always commit.
+    pub fn check_commit(&self, offsets: &BTreeMap<String, u64>) -> Result<()> {
+        let is_unknown = |key: &&str| !self.committed.contains_key(*key) && !self.logs.contains_key(*key);
+        self.usage.check(offsets.keys().map(String::as_str).filter(is_unknown).map(usage::entry_bytes).sum())
+    }
+
     /// Takes a message from a client.
     pub fn send(&mut self, key: &str, message: JsonKey) -> Placement {
         let owner = self.owner(key);
         if owner == self.me {
             return Placement::Here { offset: self.append(key, message.value().clone()) };
         }
+        *self.usage.forwarded.entry(owner).or_default() += usage::forwarded_bytes(key, &message);
         let ticket = self.next_ticket;
         self.next_ticket += 1;
         self.save_tickets();
@@ -210,18 +275,42 @@ impl Broker {
         match change {
             Change::Message { key, offset, message } => self.copy(peer, &key, offset, message),
             Change::Committed { key, offset } => drop(self.raise(&key, offset)),
-            Change::Send { ticket, key, message } => self.place(peer, ticket, &key, message),
+            Change::Send { ticket, key, message } => self.accept(peer, ticket, key, message),
             Change::Placed { ticket, offset } => return Some((ticket, offset)),
         }
         None
     }
 
-    /// Resets a peer's logs and tickets after the peer has lost its state.
+    /// Appends the forwarded messages that were held, if this node has caught up.
+    pub fn place_held(&mut self) {
+        if self.held.is_empty() || self.awaited_peer().is_some() {
+            return;
+        }
+        for (peer, messages) in std::mem::take(&mut self.held) {
+            for (ticket, (key, message)) in messages {
+                self.usage.stored -= usage::message_bytes(&key, &message);
+                self.place(peer, ticket, &key, message);
+            }
+        }
+    }
+
+    /// Returns its logs and the committed offsets to a peer that may have lost them, and resets its tickets.
     pub fn forget(&mut self, peer: usize) {
         let owners = self.owners();
-        for (key, log) in self.logs.extract_if(.., |key, _| owner(key, owners) == peer) {
-            (0..log.len()).for_each(|offset| self.exchange.storage.remove(place_of(&key, offset)));
+        for (key, log) in self.logs.iter().filter(|(key, _)| owner(key, owners) == peer) {
+            let messages = (0..log.len()).map(|offset| Item::Message { key: key.clone(), offset });
+            self.exchange.extend(messages, Audience::Only(peer));
         }
+        let committed = self.committed.keys().map(|key| Item::Committed { key: key.clone() });
+        self.exchange.extend(committed, Audience::All);
+        for (key, message) in self.held.remove(&peer).unwrap_or_default().values() {
+            self.usage.stored -= usage::message_bytes(key, message);
+        }
+        // The two nodes compare their copies again, so a conflict that remains is found again.
+        for key in self.conflicts.keys().cloned().collect::<Vec<_>>() {
+            self.set_conflict(&key, peer, false);
+        }
+        self.usage.forwarded.remove(&peer);
         self.unused_tickets[peer] = 0;
         self.save_tickets();
     }
@@ -236,6 +325,7 @@ impl Broker {
             log.push(message);
         }
         self.committed = disk.scan(COMMITTED)?.into_iter().map(|(_, committed)| committed).collect();
+        self.conflicts = disk.scan(CONFLICTS)?.into_iter().map(|(_, conflict)| conflict).collect();
         if let Some(tickets) = disk.read(TICKETS)? {
             (self.next_ticket, self.unused_tickets) = tickets;
         }
@@ -260,29 +350,67 @@ impl Broker {
         let key: Arc<str> = key.into();
         let log = self.logs.entry(key.clone()).or_default();
         let offset = log.len();
+        self.usage.stored += usage::message_bytes(&key, &message);
         log.push(message.clone());
         self.exchange.storage.write(place_of(&key, offset), &(&key, offset, message));
         self.exchange.push(Item::Message { key, offset }, Audience::All);
         offset as u64
     }
 
-    /// Copies a message of a peer's log, unless its offset shows that it is already here.
+    /// Copies a message of a peer's log, or recovers one of this node's own, unless its offset shows that it is already here.
     fn copy(&mut self, peer: usize, key: &str, offset: usize, message: Json) {
-        if self.owner(key) != peer {
+        let owner = self.owner(key);
+        let is_conflicting = self.conflicts.get(key).is_some_and(|peers| peers.contains(&peer));
+        if is_conflicting || (owner != peer && owner != self.me) {
             return;
         }
         let log = self.logs.entry(key.into()).or_default();
         assert::always!(offset <= log.len(), "a log has no gaps", {"key": key, "offset": offset, "length": log.len()});
-        if log.len() == offset {
+        if log.get(offset).is_some_and(|known| *known != message) {
+            self.set_conflict(key, peer, true);
+        } else if log.len() == offset && owner == self.me {
+            self.exchange.note_lost_data();
+            self.append(key, message);
+        } else if log.len() == offset {
+            self.usage.stored += usage::message_bytes(key, &message);
             log.push(message.clone());
             self.exchange.storage.write(place_of(key, offset), &(key, offset, message));
+        }
+    }
+
+    fn set_conflict(&mut self, key: &str, peer: usize, is_conflicting: bool) {
+        let mut peers = self.conflicts.remove(key).unwrap_or_default();
+        if is_conflicting {
+            peers.insert(peer);
+        } else {
+            peers.remove(&peer);
+        }
+        if peers.is_empty() {
+            self.exchange.storage.remove(format!("{CONFLICTS}{key}"));
+        } else {
+            self.exchange.storage.write(format!("{CONFLICTS}{key}"), &(key, &peers));
+            self.conflicts.insert(key.to_owned(), peers);
+        }
+    }
+
+    /// Places a forwarded message, or holds it while this node may not append.
+    fn accept(&mut self, peer: usize, ticket: Ticket, key: String, message: Json) {
+        if self.held.is_empty() && self.awaited_peer().is_none() {
+            return self.place(peer, ticket, &key, message);
+        }
+        let bytes = usage::message_bytes(&key, &message);
+        // The sender no longer counts this message. If there is no room for it, its client gets a timeout.
+        if self.usage.check(bytes).is_ok()
+            && self.held.entry(peer).or_default().insert(ticket, (key, message)).is_none()
+        {
+            self.usage.stored += bytes;
         }
     }
 
     /// Appends a peer's message, unless its ticket shows that this has been done.
     fn place(&mut self, peer: usize, ticket: Ticket, key: &str, message: Json) {
         assert::sometimes!(ticket < self.unused_tickets[peer], "a message that comes twice is appended once");
-        if ticket < self.unused_tickets[peer] || self.owner(key) != self.me {
+        if ticket < self.unused_tickets[peer] || !self.owns(key) || self.conflicts.contains_key(key) {
             return;
         }
         self.unused_tickets[peer] = ticket + 1;
@@ -296,7 +424,9 @@ impl Broker {
         if self.committed.get(key).is_some_and(|committed| *committed >= offset) {
             return false;
         }
-        self.committed.insert(key.into(), offset);
+        if self.committed.insert(key.into(), offset).is_none() {
+            self.usage.stored += usage::entry_bytes(key);
+        }
         self.exchange.storage.write(format!("{COMMITTED}{key}"), &(key, offset));
         true
     }

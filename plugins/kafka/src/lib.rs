@@ -8,9 +8,10 @@
 //! needs the owner of its key. If the owner is unreachable, the client waits for at most 4 s and then gets error 0
 //! (outcome unknown); its message may still appear.
 //!
-//! **Does not survive** the loss of a node's disk (`--nemesis wipe`). A log has one owner, so its acknowledged messages
-//! are lost with that disk, and their offsets are assigned a second time. Where that matters, use `kafka-lin-kv`, which
-//! costs far more. A node whose disk is damaged stops with an error.
+//! **After the loss or restore of its disk**, an owner takes its logs back from its peers. So a node that starts appends
+//! nothing until all peers have replied, or two seconds have passed with no sign of lost data. Messages that no peer had
+//! are lost, and their offsets are assigned a second time. Where that matters, use `kafka-lin-kv`, which costs far more.
+//! A node whose disk is damaged stops with an error.
 //!
 //! **How**: each key has an owner, chosen by a hash of its name, which alone appends to its log. `broker.rs` is the
 //! whole algorithm.
@@ -29,10 +30,11 @@
 //! clients then wait longer and send fewer operations.
 //!
 //! Settings: `interval-ms`, the T above (default 5 for each pair of nodes, and at most 50); `owners`, how many nodes own
-//! logs, counted from the first (default all); the thresholds in `plugins/README.md`.
+//! logs, counted from the first (default all); `max-store-mib` (default 64); the thresholds in `plugins/README.md`.
 
 mod broker;
 mod patience;
+mod usage;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -46,7 +48,7 @@ use guest_sdk::{
     Origin, RequestId, Result, size,
 };
 use serde::{Deserialize, Serialize};
-use thresholds::Table;
+use thresholds::{Capacity, Table};
 
 use broker::{Broker, Change, Item, Limits, Placement, Ticket};
 use patience::Patience;
@@ -101,6 +103,7 @@ impl Handler for Kafka {
     fn init(context: &Context) -> Result<Self> {
         mesh::check_settings(context, &[&["interval-ms", "owners"], Limits::KEYS].concat())?;
         Limits::read(&context.settings)?;
+        Capacity::read(&context.settings, usage::CAPACITY_MIB)?;
         let interval_ms =
             context.settings.get_or("interval-ms", default_interval_ms(context.node_ids.len()))?;
         let interval = Duration::from_millis(interval_ms.get().into());
@@ -113,6 +116,8 @@ impl Handler for Kafka {
         node.state().broker.limits = Limits::declare(node);
         let interval = node.state().interval;
         mesh::start(node, interval);
+        node.state().broker.usage.capacity = Capacity::expect(node.settings(), usage::CAPACITY_MIB);
+        node.state().broker.measure();
         node.spawn(answer_in_time(node.clone()));
     }
 
@@ -120,11 +125,19 @@ impl Handler for Kafka {
         let response = match request {
             Request::Send { key, msg } => {
                 size::check_request(&(&key, &msg))?;
+                if node.state().broker.owns(&key) {
+                    mesh::wait_for_peers(&node).await;
+                    if let Some(peer) = node.state().broker.awaited_peer() {
+                        return Err(mesh::recovering(&node, peer));
+                    }
+                }
+                node.state().broker.check_send(&key, msg.value())?;
                 node.state().send(&key, msg, &origin)
             }
             Request::Poll { offsets } => Some(Response::PollOk { msgs: node.state().broker.poll(offsets) }),
             Request::CommitOffsets { offsets } => {
                 size::check_request(&offsets)?;
+                node.state().broker.check_commit(&offsets)?;
                 node.state().broker.commit(&offsets);
                 Some(Response::CommitOffsetsOk)
             }
@@ -193,6 +206,10 @@ impl Kafka {
                 client.answer(Ok(Response::SendOk { offset }));
             }
         }
+        self.broker.place_held();
+        if self.broker.usage.forwarded.get(&peer).is_some_and(|bytes| *bytes > 0) {
+            self.broker.measure_forwarded(peer);
+        }
     }
 }
 
@@ -214,6 +231,10 @@ impl Replicated for Kafka {
 
     fn batch(&mut self, peer: usize, header: Header) -> Batch {
         Batch { header, changes: self.broker.changes(peer) }
+    }
+
+    fn tick(&mut self) {
+        self.broker.place_held();
     }
 
     fn forget(&mut self, peer: usize) {
@@ -249,7 +270,7 @@ fn no_offset_in_time() -> Error {
 }
 
 fn owner_died() -> Error {
-    Error::new(ErrorCode::Crash, "the key's owner lost its state; the message may have been appended")
+    Error::new(ErrorCode::Crash, "this node or the key's owner lost data; the message may have been appended")
 }
 
 #[cfg(test)]

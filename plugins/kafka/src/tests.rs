@@ -1,6 +1,7 @@
 //! The algorithm's promises on the SDK's cluster in memory.
 
 mod price;
+mod restores;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -252,6 +253,10 @@ fn logs_agree_when_nodes_are_killed_alone_and_all_at_once() {
                 }
                 7 => cluster.restart(&names[message as usize / 20 % nodes]),
                 19 => {
+                    // A restarted owner appends only after its handshakes. Every other round is long enough for them.
+                    if message % 40 == 19 {
+                        cluster.advance(3 * SECOND);
+                    }
                     names.iter().for_each(|name| cluster.kill(name));
                     names.iter().for_each(|name| cluster.restart(name));
                 }
@@ -294,7 +299,7 @@ fn nodes_catch_up_within_two_seconds_after_a_partition() {
 }
 
 #[test]
-fn a_copy_survives_the_disk_of_its_node_but_a_log_does_not_survive_its_owners() {
+fn a_replicated_log_survives_the_disk_of_a_replica_or_of_its_owner() {
     let mut cluster = cluster(2, 1);
     let key = key_of("n1", 2);
     send(&mut cluster, "n1", &key, 7);
@@ -306,11 +311,11 @@ fn a_copy_survives_the_disk_of_its_node_but_a_log_does_not_survive_its_owners() 
     cluster.wipe("n1");
     cluster.restart("n1");
     cluster.advance(SECOND);
-    assert_eq!(send(&mut cluster, "n2", &key, 8), 0, "an offset is given a second time");
+    assert_eq!(send(&mut cluster, "n2", &key, 8), 1);
     cluster.advance(SECOND);
     assert_eq!(
         ["n1", "n2"].map(|node| poll(&mut cluster, node, &key, 0)),
-        [json!([[0, 8]]), json!([[0, 8]])]
+        [json!([[0, 7], [1, 8]]), json!([[0, 7], [1, 8]])]
     );
 }
 
@@ -394,4 +399,17 @@ fn acknowledged_values_read_back_unchanged() {
         |number, value| format!(r#"{{"type":"send","key":"é/\u0000{number}","msg":{value}}}"#),
         |number, _| format!(r#"{{"type":"poll","offsets":{{"é/\u0000{number}":0}}}}"#),
     );
+}
+
+#[test]
+fn messages_for_an_unreachable_owner_count_until_it_confirms_them() {
+    let mut cluster = with_settings(2, 1, &[("max-store-mib", "1")]);
+    let request = json!({"type": "send", "key": key_of("n2", 2), "msg": "x".repeat(300_000)});
+    cluster.partition(&[&["n1"], &["n2"]]);
+    let codes =
+        [(); 3].map(|()| cluster.request("n1", request.clone()).expect_err("no offset").code.number());
+    assert_eq!(codes, [0, 0, 14]);
+    cluster.heal();
+    cluster.advance(3 * SECOND);
+    assert_eq!(cluster.request("n1", request).expect("there is room")["offset"], 2);
 }

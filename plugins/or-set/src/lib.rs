@@ -11,7 +11,8 @@
 //!
 //! **Costs** what `g-set` costs. Marked entries are kept for good, because a late copy of one could bring its element back.
 //!
-//! Settings: `interval-ms`, how often nodes tell each other what is new (default 320); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, how often nodes tell each other what is new (default 320); `max-store-mib` (default 24);
+//! the thresholds in `plugins/README.md`.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
@@ -21,6 +22,9 @@ use guest_sdk::{Context, Handler, Inspect, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(320).unwrap();
+
+/// The most bytes of an [`Addition`] as JSON.
+const ADDITION_BYTES: usize = 73;
 
 #[derive(Serialize, Deserialize)]
 struct OrSet {
@@ -87,6 +91,7 @@ impl Handler for OrSet {
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Option<Response>> {
         Ok(match request {
             Request::Add { element } => {
+                node.state().replication.check_count(ADDITION_BYTES)?;
                 hub::join(&node, Addition { id: node.random_id(), element, is_removed: false }).await;
                 Some(Response::AddOk)
             }

@@ -12,8 +12,8 @@
 //! **How**: `registers.rs` is the whole algorithm.
 //!
 //! * A node executes one transaction at a time on its own registers. All writes of a transaction share one version,
-//!   which consists of a Lamport time, later than every time that the node has seen, and the node's unique incarnation
-//!   ID. So versions put all transactions in one order that respects causality, and in each register the last write
+//!   which consists of a Lamport time, later than every time that the node has seen, and a random ID of the node's
+//!   start. So versions put all transactions in one order that respects causality, and in each register the last write
 //!   wins.
 //! * A node's registers always reflect a causally closed set of transactions: with each transaction, the set includes
 //!   all those that its node had seen. Executing a transaction adds it to the set. Applying a batch forms the union of
@@ -28,9 +28,13 @@
 //! interval, or of a partition) and its clients' sessions; it gets the rest back from its peers. Even then snapshots
 //! stay atomic and causal. A node whose disk is damaged stops with an error.
 //!
+//! A restarted node may have an older copy of its disk, and its writes would then lose against earlier ones. So it delays
+//! transactions until its peers have replied, for up to two seconds, and refuses them while it receives data that it lost.
+//!
 //! **Costs** at most n−1 messages from each of n nodes each interval, none when there is nothing new, and two syncs of the disk at most.
 //!
-//! Settings: `interval-ms`, how often changes are passed on (default 50); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, how often changes are passed on (default 50); `max-store-mib` (default 32);
+//! the thresholds in `plugins/README.md`.
 
 mod registers;
 mod staging;
@@ -39,8 +43,8 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use anti_entropy::Unconfirmed;
 use anti_entropy::mesh::{self, Exchange, Header, Replicated};
+use anti_entropy::{Capacity, Unconfirmed};
 use guest_sdk::disk::Disk;
 use guest_sdk::{
     Context, DiskError, Error, ErrorCode, Handler, Inspect, Json, JsonKey, Migrate, Node, Origin, Result,
@@ -53,6 +57,9 @@ use staging::Staging;
 
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(50).unwrap();
 
+/// A node that catches up stages a copy of the registers from each peer.
+const CAPACITY_MIB: u64 = 32;
+
 #[derive(Serialize, Deserialize)]
 struct TxnRwRegister {
     registers: Registers,
@@ -62,6 +69,8 @@ struct TxnRwRegister {
     /// Whether each peer's version stages partial batches, according to its last batch.
     #[serde(skip)]
     can_stage: BTreeMap<usize, bool>,
+    #[serde(skip)]
+    capacity: Capacity,
 }
 
 #[derive(Deserialize)]
@@ -104,7 +113,11 @@ impl TxnRwRegister {
             return;
         }
         if batch.partial == Some(true) {
-            return self.staging.add(peer, batch.registers, &mut exchange.storage);
+            // A register that this node already has cannot become visible, so staging it would only take memory.
+            let mut registers = batch.registers;
+            registers
+                .retain(|(key, new)| self.registers.get(key).is_none_or(|old| old.version < new.version));
+            return self.staging.add(peer, registers, &mut self.registers.exchange.storage);
         }
         let mut registers = self.staging.take(peer, &mut exchange.storage);
         assert::sometimes!(!registers.is_empty(), "staged registers become visible");
@@ -126,12 +139,15 @@ impl Handler for TxnRwRegister {
             interval,
             staging: Staging::default(),
             can_stage: BTreeMap::new(),
+            capacity: Capacity::read(&context.settings, CAPACITY_MIB)?,
         })
     }
 
     fn start(node: &Node<Self>) {
         let interval = node.state().interval;
         mesh::start(node, interval);
+        node.state().capacity = Capacity::expect(node.settings(), CAPACITY_MIB);
+        node.state().registers.measure();
     }
 
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Option<Response>> {
@@ -139,6 +155,9 @@ impl Handler for TxnRwRegister {
             Request::Txn { txn } => {
                 size::check_request(&txn)?;
                 let micro_ops = txn.into_iter().map(parse).collect::<Result<Vec<_>>>()?;
+                catch_up(&node).await?;
+                let capacity = node.state().capacity;
+                node.state().registers.check_capacity(capacity, &micro_ops)?;
                 let executed = node.state().registers.execute(micro_ops);
                 mesh::settle(&node).await;
                 node.writable().await;
@@ -213,6 +232,18 @@ impl Replicated for TxnRwRegister {
 
     fn forget(&mut self, peer: usize) {
         self.staging.take(peer, &mut self.registers.exchange.storage);
+    }
+}
+
+/// Waits for the registers that a restored disk may lack. Silent peers only delay a transaction.
+async fn catch_up(node: &Node<TxnRwRegister>) -> Result<()> {
+    if !node.state().registers.exchange.is_new() {
+        mesh::wait_for_peers(node).await;
+    }
+    let exchange = &node.state().registers.exchange;
+    match exchange.loading_peer() {
+        Some(peer) if exchange.has_lost_data() => Err(mesh::recovering(node, peer)),
+        _ => Ok(()),
     }
 }
 

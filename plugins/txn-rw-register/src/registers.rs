@@ -2,20 +2,24 @@
 
 use std::collections::BTreeMap;
 
+use anti_entropy::Capacity;
 use anti_entropy::mesh::{Audience, Exchange};
 use guest_sdk::disk::Disk;
-use guest_sdk::{DiskError, Json, JsonKey, assert, size};
+use guest_sdk::{DiskError, Json, JsonKey, Result, assert, size};
 use serde::{Deserialize, Serialize};
 
 /// What the keys of registers begin with on the disk.
 const REGISTERS: &str = "register/";
+
+/// The memory of a register besides its text: its share of three maps, and of a staged backlog.
+const REGISTER_BYTES: usize = 640;
 
 /// When a register was written: all writes of one transaction have the same version, those of two never.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Version {
     /// Lamport's logical time.
     pub time: u64,
-    /// The life of the node that executed the transaction.
+    /// The random ID of the start of the node that executed the transaction.
     pub incarnation: u64,
 }
 
@@ -40,13 +44,16 @@ pub struct Registers {
     by_key: BTreeMap<JsonKey, Versioned>,
     /// The latest time seen.
     clock: u64,
+    /// An estimate of the memory of all registers.
+    #[serde(skip)]
+    bytes: usize,
     /// An item is the key of a register that changed.
     pub exchange: Exchange<JsonKey>,
 }
 
 impl Registers {
     pub fn new(exchange: Exchange<JsonKey>) -> Self {
-        Registers { by_key: BTreeMap::new(), clock: 0, exchange }
+        Registers { by_key: BTreeMap::new(), clock: 0, bytes: 0, exchange }
     }
 
     /// How many registers were ever written.
@@ -63,15 +70,38 @@ impl Registers {
         self.by_key.get(key)
     }
 
+    /// Counts the memory of a state that was restored or migrated.
+    pub fn measure(&mut self) {
+        self.bytes = self.by_key.iter().map(|(key, register)| register_bytes(key, &register.value)).sum();
+    }
+
+    /// Refuses a transaction that would enlarge a full node.
+    pub fn check_capacity(&self, capacity: Capacity, micro_ops: &[MicroOp]) -> Result<()> {
+        let added = micro_ops.iter().map(|micro_op| match micro_op {
+            MicroOp::Read { .. } => 0,
+            MicroOp::Write { key, value } => register_bytes(key, value).saturating_sub(self.bytes_of(key)),
+        });
+        capacity.check(self.bytes, added.sum())
+    }
+
+    fn bytes_of(&self, key: &JsonKey) -> usize {
+        self.get(key).map_or(0, |register| register_bytes(key, &register.value))
+    }
+
+    fn insert(&mut self, key: JsonKey, register: Versioned) -> Option<Versioned> {
+        self.bytes = self.bytes + register_bytes(&key, &register.value) - self.bytes_of(&key);
+        self.by_key.insert(key, register)
+    }
+
     /// Executes a transaction, and fills in what it reads.
     pub fn execute(&mut self, mut micro_ops: Vec<MicroOp>) -> Vec<MicroOp> {
         self.clock = self.clock.saturating_add(1);
-        let version = Version { time: self.clock, incarnation: self.exchange.incarnation() };
+        let version = Version { time: self.clock, incarnation: self.exchange.start_id() };
         for micro_op in &mut micro_ops {
             match micro_op {
                 MicroOp::Read { key, value } => *value = self.get(key).map(|register| register.value.clone()),
                 MicroOp::Write { key, value } => {
-                    let former = self.by_key.insert(key.clone(), Versioned { value: value.clone(), version });
+                    let former = self.insert(key.clone(), Versioned { value: value.clone(), version });
                     let is_later = former.as_ref().is_none_or(|former| former.version <= version);
                     assert::always!(is_later, "a write is later than what it replaces", {"key": key, "time": version.time});
                     self.changed(key, Audience::All);
@@ -92,7 +122,7 @@ impl Registers {
                 "a write loses against a later one"
             );
             if ours.is_none_or(|ours| ours.version < theirs.version) {
-                self.by_key.insert(key.clone(), theirs);
+                self.insert(key.clone(), theirs);
                 self.changed(&key, Audience::AllBut(peer));
             }
         }
@@ -123,4 +153,9 @@ impl Registers {
     pub fn news_for(&self, peer: usize) -> Vec<(JsonKey, Versioned)> {
         self.exchange.content(peer).map(|key| (key.clone(), self.by_key[key].clone())).collect()
     }
+}
+
+/// The key is repeated in the list of changes and in the disk records.
+fn register_bytes(key: &JsonKey, value: &Json) -> usize {
+    4 * size::json_bytes(key) + size::json_bytes(value) + REGISTER_BYTES
 }

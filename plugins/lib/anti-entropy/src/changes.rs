@@ -62,6 +62,11 @@ impl<C: Change> Changes<C> {
         self.end
     }
 
+    /// How many things have changed.
+    pub fn len(&self) -> usize {
+        self.entries.len()
+    }
+
     /// The latest change of something.
     pub fn latest(&self, key: &C::Key) -> Option<&C> {
         self.entries.get(self.position_of.get(key)?)

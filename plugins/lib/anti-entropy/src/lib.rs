@@ -37,3 +37,4 @@ mod storage;
 
 pub use changes::Unconfirmed;
 pub use storage::Storage;
+pub use thresholds::Capacity;

@@ -33,9 +33,9 @@ pub mod testing;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use guest_sdk::{Context, Error, ErrorCode, Handler, JsonList, Node, Notify, Origin, Result, size};
+use guest_sdk::{Context, Handler, JsonList, Node, Notify, Origin, Result, size};
 use serde::{Deserialize, Serialize};
-use thresholds::Table;
+use thresholds::{Capacity, Table};
 
 use crate::peers;
 use crate::storage::{self, Storage};
@@ -53,7 +53,10 @@ const LONGEST_SLEEP_MS: u64 = 1000;
 const PARTS: &str = "part/";
 
 /// A read returns the whole set, which takes several copies of it in a guest's 256 MiB.
-const MAX_SET_BYTES: usize = 24 << 20;
+const CAPACITY_MIB: u64 = 24;
+
+/// What a part counts besides its text. Its memory is about four times this, as it is for the text.
+const PART_BYTES: usize = 64;
 
 /// A node's copy of the replicated state.
 #[derive(Serialize, Deserialize)]
@@ -72,6 +75,11 @@ pub struct Replication<P: Part> {
     storage: Storage,
     #[serde(skip)]
     listed: Listed,
+    #[serde(skip)]
+    capacity: Capacity,
+    /// The size of the parts that wait for the disk before they are joined.
+    #[serde(skip)]
+    joining_bytes: usize,
 }
 
 /// The parts up to a mark, as they are told to clients. Only for parts that never change.
@@ -93,7 +101,7 @@ pub trait Replicated: Handler {
 impl<P: Part> Replication<P> {
     /// An empty copy. It has the setting `interval-ms`: how often what is new is sent on.
     pub fn new(context: &Context, default_interval_ms: NonZeroU32) -> Result<Self> {
-        Limits::check(&context.settings, &["interval-ms"])?;
+        Limits::check(&context.settings, &["interval-ms", Capacity::KEY])?;
         let interval_ms = context.settings.get_or("interval-ms", default_interval_ms)?;
         let replica = Replica::new(context.index(), interval_ms.get().into());
         Ok(Replication {
@@ -103,6 +111,8 @@ impl<P: Part> Replication<P> {
             replan: Notify::default(),
             storage: Storage::default(),
             listed: Listed::default(),
+            capacity: Capacity::read(&context.settings, CAPACITY_MIB)?,
+            joining_bytes: 0,
         })
     }
 
@@ -134,6 +144,12 @@ impl<P: Part> Replication<P> {
         replica.changed_since(end).for_each(|part| save(storage, part, &replica.limits));
     }
 
+    /// Refuses one more part if the node is full, given the most bytes that a part has as JSON.
+    pub fn check_count(&self, max_part_bytes: usize) -> Result<()> {
+        let part_bytes = max_part_bytes + PART_BYTES;
+        self.capacity.check(self.replica.len() * part_bytes + self.joining_bytes, part_bytes)
+    }
+
     /// All parts of the state, those that changed last at the end.
     pub fn parts(&self) -> impl Iterator<Item = &P> {
         self.replica.parts()
@@ -154,13 +170,11 @@ impl<P: Element> Replication<P> {
     /// Refuses an element that is too large, or that would make the set too large to read.
     pub fn check_capacity(&mut self, element: &P) -> Result<()> {
         size::check_request(element)?;
-        if size::json_bytes(&(self.elements(), element)) > MAX_SET_BYTES {
-            return Err(Error::new(
-                ErrorCode::Abort,
-                format!("the set is full at {} MiB", MAX_SET_BYTES >> 20),
-            ));
+        if self.replica.contains(element) {
+            return Ok(());
         }
-        Ok(())
+        let stored = size::json_bytes(&self.elements()) + self.replica.len() * PART_BYTES;
+        self.capacity.check(stored + self.joining_bytes, size::json_bytes(element) + PART_BYTES)
     }
 
     /// All elements of a grow-only set. Each is written once, however often the set is read.
@@ -179,6 +193,7 @@ impl<P: Element> Replication<P> {
 /// If there is something else on the disk.
 pub fn start<S: Replicated>(node: &Node<S>) {
     node.state().replication().replica.limits = Limits::declare(node);
+    node.state().replication().capacity = Capacity::expect(node.settings(), CAPACITY_MIB);
     let incarnation = node.random_id();
     if node.state().replication().incarnation() == 0 {
         let parts = storage::read_all(node, PARTS);
@@ -198,10 +213,13 @@ pub fn start<S: Replicated>(node: &Node<S>) {
 ///
 /// The part must include what was joined under its key before, and no other node may know more of it.
 pub async fn join<S: Replicated>(node: &Node<S>, part: S::Part) {
+    let bytes = size::json_bytes(&part) + PART_BYTES;
+    node.state().replication().joining_bytes += bytes;
     node.state().replication().save(&part);
     storage::settle(node, storage_of).await;
     let reading_ms = reading_ms(node);
     node.state().replication().change(reading_ms, |replica, now| replica.add(part, now));
+    node.state().replication().joining_bytes -= bytes;
 }
 
 fn save<P: Part>(storage: &mut Storage, part: &P, limits: &Limits) {

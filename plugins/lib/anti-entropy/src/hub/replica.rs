@@ -80,6 +80,16 @@ impl<P: Part> Replica<P> {
         self.log.parts()
     }
 
+    /// How many parts are known.
+    pub fn len(&self) -> usize {
+        self.log.len()
+    }
+
+    /// Whether a part with the same key is known.
+    pub fn contains(&self, part: &P) -> bool {
+        self.log.latest(&part.key()).is_some()
+    }
+
     /// A mark between the changes so far and those to come.
     pub fn end(&self) -> u64 {
         self.log.end()

@@ -5,6 +5,7 @@ use std::time::Duration;
 use guest_sdk::{Context, Notify};
 use serde::{Deserialize, Serialize};
 
+use super::handshake::{Phase, Recovery};
 use super::limits::Limits;
 use super::link::{Header, Link, Patience};
 use super::news::{Audience, Item, News};
@@ -21,11 +22,14 @@ pub struct Exchange<T: Ord + Clone> {
     pub(super) changes: News<T>,
     /// One for each node, this one included.
     pub(super) links: Vec<Link>,
-    patience: Patience,
+    pub(super) patience: Patience,
     #[serde(skip)]
     limits: Limits,
     /// How many intervals have passed; the rests do not count.
-    now: u64,
+    pub(super) now: u64,
+    /// The `~` lets a swap to an older version drop it.
+    #[serde(rename = "~recovery", default)]
+    pub(super) recovery: Recovery,
     #[serde(skip)]
     pub(crate) news: Notify,
     /// Where the plugin writes what has to last, too.
@@ -57,6 +61,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             patience: Patience::of(interval, &Limits::default()),
             limits: Limits::default(),
             now: 0,
+            recovery: Recovery::default(),
             news: Notify::default(),
             storage: Storage::default(),
         }
@@ -69,12 +74,19 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
     /// Begins a new life of the node.
     pub(crate) fn start(&mut self, incarnation: u64) {
         self.incarnation = incarnation;
+        self.links.iter_mut().for_each(|link| link.recovery.phase = Phase::Waiting);
         self.save();
     }
 
     /// The number of this life of the node.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
+    }
+
+    /// The indexes of all other nodes.
+    pub fn peers(&self) -> impl Iterator<Item = usize> + use<T> {
+        let me = self.me;
+        (0..self.links.len()).filter(move |peer| *peer != me)
     }
 
     /// How many changes each peer has not confirmed, given the names of all nodes.
@@ -85,15 +97,25 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
 
     /// An item has changed. What concerns one peer alone is dropped once that has confirmed it.
     pub fn push(&mut self, item: T, audience: Audience) {
-        let change = Item(item, audience);
-        self.save_change(self.changes.end(), &change);
-        self.changes.push(change);
+        self.extend([item], audience);
+    }
+
+    /// The same for several items.
+    pub fn extend(&mut self, items: impl IntoIterator<Item = T>, audience: Audience) {
+        for item in items {
+            let change = Item(item, audience);
+            self.save_change(self.changes.end(), &change);
+            self.changes.push(change);
+        }
         self.save();
         self.news.notify();
     }
 
     /// An interval has passed, or a rest has ended: the peers to whom a batch must go now.
     pub(crate) fn due(&mut self) -> Vec<usize> {
+        if self.is_starting() {
+            self.recovery.progress.notify();
+        }
         self.now += 1;
         let Exchange { me, changes, links, patience, now, .. } = self;
         let peers = links.iter_mut().enumerate().filter(|(peer, _)| peer != me);
@@ -106,19 +128,24 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
 
     /// Whether [`due`](Self::due) will find nothing before something changes or comes.
     pub(crate) fn is_at_rest(&self) -> bool {
-        (0..self.links.len()).filter(|peer| *peer != self.me).all(|peer| self.has_nothing_for(peer))
+        self.peers().all(|peer| self.has_nothing_for(peer))
     }
 
     fn has_nothing_for(&self, peer: usize) -> bool {
         let link = &self.links[peer];
         let nothing_new = self.changes.next_for(peer, link.progress.settled) == self.changes.end();
-        nothing_new && !link.owes_ack && link.heard.is_some()
+        nothing_new && !link.owes_ack && link.heard.is_some() && !link.needs_reply()
     }
 
     /// The items that a batch to a peer must contain.
     pub fn content(&self, peer: usize) -> impl Iterator<Item = &T> {
         let link = &self.links[peer];
         self.changes.batch(link.progress.acked, link.cut, peer).map(|Item(item, _)| item)
+    }
+
+    /// All items that a peer has not confirmed.
+    pub fn backlog(&self, peer: usize) -> impl Iterator<Item = &T> {
+        self.changes.since(self.links[peer].progress.settled, peer).map(|Item(item, _)| item)
     }
 
     /// Where a batch to a peer must end to stay within the byte limit, given each item's size. `None` if all items fit.
@@ -145,7 +172,10 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
     pub(crate) fn header(&mut self, peer: usize) -> Header {
         let end = self.changes.end();
         let link = &mut self.links[peer];
-        let confirm = link.progress.settled < end;
+        if link.is_unverified() {
+            link.cut = Some(link.progress.acked);
+        }
+        let confirm = link.progress.settled < end || link.needs_reply();
         link.note_sent(end, self.now);
         Header {
             incarnation: self.incarnation,
@@ -153,16 +183,20 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             upto: link.cut.unwrap_or(end),
             ack: link.heard,
             confirm,
+            handshake: Some(self.handshake(peer)),
         }
     }
 
     /// Takes note of the header of a batch from a peer.
     pub(crate) fn receive(&mut self, peer: usize, header: &Header) -> Receipt {
+        if !self.admit(peer, header) {
+            return Receipt { is_reborn: false, is_next: false };
+        }
         let link = &mut self.links[peer];
         let known = link.heard.filter(|heard| heard.incarnation == header.incarnation);
         let is_reborn = known.is_none() && link.heard.is_some();
         if is_reborn {
-            *link = Link::default();
+            link.reset();
             self.forget(peer);
         }
         let link = &mut self.links[peer];
@@ -186,6 +220,9 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
         if header.confirm || own.is_none() {
             link.owes_ack = true;
+        }
+        if is_next {
+            self.note_backlog(peer, header);
         }
         self.save();
         if !self.has_nothing_for(peer) {
@@ -369,7 +406,7 @@ mod tests {
             let mut pair = Pair::new();
             pair.tell(0, "ab");
             let ack = Some(Ack { incarnation: 100, upto: MOST });
-            let nonsense = Header { incarnation: 7, from, upto, ack, confirm: true };
+            let nonsense = Header { incarnation: 7, from, upto, ack, confirm: true, handshake: None };
             pair.nodes[0].receive(1, &nonsense);
             pair.run(5 * SECOND, |_| true);
             pair.tell(0, "c");

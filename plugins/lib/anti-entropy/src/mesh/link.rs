@@ -6,6 +6,7 @@ use std::time::Duration;
 use guest_sdk::assert;
 use serde::{Deserialize, Serialize};
 
+use super::handshake::{Handshake, PeerRecovery, Phase};
 use super::limits::Limits;
 use crate::progress::{Ack, Progress};
 
@@ -22,6 +23,8 @@ pub struct Header {
     pub(crate) ack: Option<Ack>,
     /// Whether there is something in here that the receiver should confirm.
     pub(crate) confirm: bool,
+    /// Older versions omit it.
+    pub(crate) handshake: Option<Handshake>,
 }
 
 /// How many intervals to wait for what.
@@ -36,6 +39,11 @@ pub(crate) struct Patience {
 }
 
 impl Patience {
+    /// Whether a node that started at time 0 still waits for silent peers. This lasts for two seconds.
+    pub fn is_grace_period(self, now: u64) -> bool {
+        now <= 2 * self.probe
+    }
+
     pub fn of(interval: Duration, limits: &Limits) -> Self {
         let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
         let at_least = |ms: u64, intervals: u64| ms.div_ceil(interval_ms).max(intervals);
@@ -60,13 +68,38 @@ pub(crate) struct Link {
     /// Where the latest batch was cut short, if it was.
     #[serde(skip)]
     pub cut: Option<u64>,
+    /// The `~` lets a swap to an older version drop it.
+    #[serde(rename = "~recovery", default)]
+    pub recovery: PeerRecovery,
 }
 
 impl Link {
+    /// Forgets all positions.
+    pub fn reset(&mut self) {
+        *self = Link { recovery: self.recovery, ..Link::default() };
+    }
+
+    /// Whether the peer has yet to confirm that this node's disk is current.
+    pub fn is_unverified(&self) -> bool {
+        self.recovery.phase.unverified_end().is_some()
+    }
+
+    /// Whether the handshake must ask for a reply. A peer that was never heard replies without being asked.
+    pub fn needs_reply(&self) -> bool {
+        self.is_unverified() || (self.recovery.phase != Phase::CaughtUp && self.heard.is_some())
+    }
+
     /// Whether a batch must go now, given where this node's changes end.
     pub fn is_due(&self, end: u64, now: u64, patience: Patience) -> bool {
         let Progress { settled, sent, unacked_since, .. } = self.progress;
         let paused = |intervals| self.last_sent.is_none_or(|last| now - last >= intervals);
+        let retry = if patience.is_grace_period(now) { patience.repeat } else { patience.probe };
+        if self.needs_reply() && paused(retry) {
+            return true;
+        }
+        if self.is_unverified() {
+            return self.owes_ack && paused(1);
+        }
         let is_suspect = unacked_since.is_some_and(|since| now - since >= patience.suspect);
         assert::sometimes!(is_suspect, "a silent peer is suspected");
         assert::sometimes!(is_suspect && sent < end, "a silent peer gets fewer batches");
@@ -82,7 +115,9 @@ impl Link {
 
     /// Takes note that everything up to `end` goes to the peer now.
     pub fn note_sent(&mut self, end: u64, now: u64) {
-        self.progress.note_sent(end, now);
+        if !self.is_unverified() {
+            self.progress.note_sent(end, now);
+        }
         self.last_sent = Some(now);
         self.owes_ack = false;
     }

@@ -10,21 +10,24 @@
 //! * Nothing leaves a node before what it rests on lasts: batches wait for the disk here, and answers to clients in the plugin,
 //!   which calls [`settle`] before each. So a crash is no more than a pause: a node that starts again goes on in the same life,
 //!   with what the plugin takes up in [`Replicated::restore`].
+//! * A node that starts asks its peers whether its disk is current, and catches up if it is not; see `recovery.rs`.
 //! * Time is counted in intervals that passed, not read from a clock: clocks that jump do no harm.
 
 mod exchange;
+mod handshake;
 mod limits;
 mod link;
 mod news;
+mod recovery;
 mod saved;
 
 use std::time::Duration;
 
 use guest_sdk::disk::Disk;
-use guest_sdk::{Context, DiskError, Handler, Node, Origin, Result};
+use guest_sdk::{Context, DiskError, Error, ErrorCode, Handler, Node, Origin, Result, warn};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use thresholds::Table;
+use thresholds::{Capacity, Table};
 
 use crate::peers;
 use crate::storage;
@@ -33,6 +36,9 @@ use limits::Limits;
 pub use exchange::Exchange;
 pub use link::Header;
 pub use news::Audience;
+
+/// The longest wait in [`wait_for_peers`], however long an interval is.
+const MAX_WAIT: Duration = Duration::from_secs(3);
 
 /// A handler that tells its peers of changes. It calls [`start`] in [`Handler::start`], and [`receive`] for each batch.
 pub trait Replicated: Handler {
@@ -57,7 +63,10 @@ pub trait Replicated: Handler {
     /// A batch for a peer, with all items in [`Exchange::content`].
     fn batch(&mut self, peer: usize, header: Header) -> Self::Batch;
 
-    /// A peer has lost its memory.
+    /// Called once an interval, unless the node is at rest.
+    fn tick(&mut self) {}
+
+    /// The exchange with a peer starts again, because it or this node has lost data.
     fn forget(&mut self, peer: usize) {
         let _ = peer;
     }
@@ -65,7 +74,7 @@ pub trait Replicated: Handler {
 
 /// Refuses settings that are neither those of a mesh nor among the plugin's `own`, and bad thresholds.
 pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
-    Limits::check(&context.settings, own)
+    Limits::check(&context.settings, &[own, &[Capacity::KEY]].concat())
 }
 
 /// Begins to send batches, at most one an interval to each peer: in a new life, or in the one that the node has begun before
@@ -77,9 +86,8 @@ pub fn start<S: Replicated>(node: &Node<S>, interval: Duration) {
     node.state().exchange().set_limits(Limits::declare(node), interval);
     let incarnation = node.random_id();
     if node.state().exchange().incarnation() == 0 {
-        let is_known = restore(node).unwrap_or_else(|error| {
-            panic!("{error}. Restart this node with an empty disk; data that it had not replicated is lost")
-        });
+        let is_known = restore(node).unwrap_or_else(|error| panic!("{error}. {}", advice(&error)));
+        node.state().exchange().recovery.start = incarnation;
         if !is_known {
             node.state().exchange().start(incarnation);
         }
@@ -87,6 +95,42 @@ pub fn start<S: Replicated>(node: &Node<S>, interval: Duration) {
     if node.peers().next().is_some() {
         node.spawn(replicate(node.clone(), interval));
     }
+}
+
+fn advice(error: &DiskError) -> &'static str {
+    match error {
+        DiskError::Unreadable => {
+            "Restart this node with an empty disk while all others are running, and it copies their data. \
+             Keep the damaged disk, which has the only copy of any write that was not replicated"
+        }
+        _ => {
+            "Keep this disk, and start the node with the plugin, --node and --nodes that wrote it; \
+             a cluster cannot be resized"
+        }
+    }
+}
+
+/// Waits until a node that has just started has caught up with its peers, or has stopped waiting for silent ones.
+pub async fn wait_for_peers<S: Replicated>(node: &Node<S>) {
+    if !node.state().exchange().is_starting() {
+        return;
+    }
+    let progress = node.state().exchange().recovery.progress.clone();
+    let started = async {
+        while node.state().exchange().is_starting() {
+            progress.changed().await;
+        }
+    };
+    // The caller checks the state, so a timeout is not a failure.
+    let _ = node.timeout(MAX_WAIT, started).await;
+}
+
+/// The error for a request that cannot run before this node has caught up with a peer.
+pub fn recovering<S>(node: &Node<S>, peer: usize) -> Error {
+    let peer = &node.nodes()[peer];
+    let text =
+        format!("this node is recovering its data from {peer}; make sure that {peer} is up, and retry");
+    Error::new(ErrorCode::TemporarilyUnavailable, text)
 }
 
 fn restore<S: Replicated>(node: &Node<S>) -> Result<bool, DiskError> {
@@ -111,6 +155,14 @@ pub async fn settle<S: Replicated>(node: &Node<S>) {
 pub fn receive<S: Replicated>(node: &Node<S>, origin: &Origin, header: &Header) -> Result<Option<usize>> {
     let peer = peers::sender(node, origin)?;
     let mut state = node.state();
+    if state.exchange().verify(peer, header) {
+        warn!(
+            node,
+            "this node's disk is older than {} remembers; it catches up from its peers",
+            origin.src()
+        );
+        state.exchange().peers().for_each(|peer| state.forget(peer));
+    }
     let receipt = state.exchange().receive(peer, header);
     if receipt.is_reborn {
         state.forget(peer);
@@ -140,6 +192,7 @@ async fn replicate<S: Replicated>(node: Node<S>, interval: Duration) {
 }
 
 async fn send_due<S: Replicated>(node: &Node<S>) {
+    node.state().tick();
     let due = node.state().exchange().due();
     if due.is_empty() {
         return;

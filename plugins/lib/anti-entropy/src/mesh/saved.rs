@@ -7,7 +7,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::exchange::Exchange;
-use super::news::{Item, News};
+use super::handshake::Phase;
+use super::news::{Audience, Item, News};
 use crate::progress::{Ack, Progress};
 
 const RECORD: &str = "exchange";
@@ -21,6 +22,8 @@ struct Record {
     /// Where the list of changes ends.
     end: u64,
     peers: Vec<Peer>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_lost_data: bool,
 }
 
 /// How far a peer has this node's changes, and this node the peer's.
@@ -28,6 +31,9 @@ struct Record {
 struct Peer {
     acked: u64,
     heard: Option<Ack>,
+    /// Kept across restarts, because later changes would hide that the disk was restored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unverified_end: Option<u64>,
 }
 
 /// Where a change is saved: in place of the former one of the same item.
@@ -38,9 +44,15 @@ pub(super) fn key_of<T: Serialize>(Item(item, _): &Item<T>) -> String {
 
 impl<T: Ord + Clone + Serialize> Exchange<T> {
     pub(super) fn save(&mut self) {
-        let peers = self.links.iter().map(|link| Peer { acked: link.progress.acked, heard: link.heard });
+        let peers = self.links.iter().map(|link| Peer {
+            acked: link.progress.acked,
+            heard: link.heard,
+            unverified_end: link.recovery.phase.unverified_end(),
+        });
         let (me, incarnation, end) = (self.me, self.incarnation, self.changes.end());
-        self.storage.write(RECORD.to_owned(), &Record { me, incarnation, end, peers: peers.collect() });
+        let has_lost_data = self.recovery.has_lost_data;
+        let record = Record { me, incarnation, end, peers: peers.collect(), has_lost_data };
+        self.storage.write(RECORD.to_owned(), &record);
     }
 
     pub(super) fn save_change(&mut self, position: u64, change: &Item<T>) {
@@ -49,11 +61,14 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
 
     /// A peer has lost its memory. That is rare, and may concern every change.
     pub(super) fn forget(&mut self, peer: usize) {
+        for (position, Item(item, audience)) in self.changes.entries() {
+            if *audience == Audience::AllBut(peer) {
+                let change = Item(item, Audience::All);
+                self.storage.write(key_of(&change), &(position, change));
+            }
+        }
         for change in self.changes.forget(peer) {
             self.storage.remove(key_of(&change));
-        }
-        for (position, change) in self.changes.entries() {
-            self.storage.write(key_of(change), &(position, change));
         }
     }
 
@@ -70,11 +85,13 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             )));
         }
         let changes = disk.scan::<(u64, Item<T>)>(CHANGES)?;
+        self.recovery.has_lost_data = record.has_lost_data;
         self.incarnation = record.incarnation;
         self.changes = News::restore(changes.into_iter().map(|(_, change)| change).collect(), record.end);
-        for (link, Peer { acked, heard }) in self.links.iter_mut().zip(record.peers) {
+        for (link, Peer { acked, heard, unverified_end }) in self.links.iter_mut().zip(record.peers) {
             link.progress = Progress { acked, settled: acked, sent: acked, unacked_since: None };
             link.heard = heard;
+            link.recovery.phase = Phase::Unverified { end: unverified_end.unwrap_or(record.end) };
         }
         Ok(true)
     }

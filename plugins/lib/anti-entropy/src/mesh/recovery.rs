@@ -1,0 +1,138 @@
+//! Detects that a node has started on an older copy of its disk, and tracks how far it has caught up.
+//!
+//! A restarted node exchanges no changes with a peer until that peer has reported how many of this node's changes it has. If
+//! it has more than the disk, positions would repeat. The node then takes a new incarnation, as if its disk were empty, and
+//! both sides send everything again.
+
+use guest_sdk::Random;
+use serde::Serialize;
+
+use super::exchange::Exchange;
+use super::handshake::{Handshake, Phase};
+use super::link::Header;
+use crate::progress::Ack;
+
+impl<T: Ord + Clone + Serialize> Exchange<T> {
+    /// A random ID of this start of the node. Unlike the incarnation, a restored disk cannot repeat it.
+    pub fn start_id(&self) -> u64 {
+        // A state from an older version has none.
+        if self.recovery.start == 0 { self.incarnation } else { self.recovery.start }
+    }
+
+    /// Whether the node started with an empty disk, and is not known to have lost data.
+    pub fn is_new(&self) -> bool {
+        self.start_id() == self.incarnation && !self.recovery.has_lost_data
+    }
+
+    /// Whether the node has just started, and should still wait for its peers before it writes.
+    pub fn is_starting(&self) -> bool {
+        self.patience.is_grace_period(self.now) && self.missing_peer().is_some()
+    }
+
+    /// Whether the disk is known to have lost data that the peers have not all returned yet.
+    pub fn has_lost_data(&self) -> bool {
+        self.recovery.has_lost_data
+    }
+
+    /// Records that a peer has returned data that this node had lost, so that other peers may have more.
+    pub fn note_lost_data(&mut self) {
+        self.recovery.has_lost_data = self.missing_peer().is_some();
+        self.save();
+    }
+
+    /// A peer with which this node has not caught up since it started.
+    pub fn missing_peer(&self) -> Option<usize> {
+        self.peers().find(|&peer| self.links[peer].recovery.phase != Phase::CaughtUp)
+    }
+
+    /// Such a peer, part of whose backlog has arrived.
+    pub fn loading_peer(&self) -> Option<usize> {
+        self.peers().find(|&peer| self.links[peer].recovery.phase == Phase::Loading)
+    }
+
+    pub(super) fn handshake(&self, peer: usize) -> Handshake {
+        let link = &self.links[peer];
+        Handshake {
+            start: self.start_id(),
+            echo: link.recovery.start,
+            is_probe: link.is_unverified(),
+            is_partial: link.cut.is_some(),
+            retired: self.recovery.retired,
+        }
+    }
+
+    /// Compares a peer's acknowledgement with the disk. Returns whether this node has taken a new incarnation.
+    pub(super) fn verify(&mut self, peer: usize, header: &Header) -> bool {
+        let unverified_end = self.links[peer].recovery.phase.unverified_end();
+        let is_behind = header.ack.is_some_and(|ack| match unverified_end {
+            Some(end) => ack.incarnation != self.incarnation || ack.upto > end,
+            None => ack.incarnation == self.incarnation && ack.upto > self.changes.end(),
+        });
+        if unverified_end.is_some() {
+            if !self.is_fresh(header) {
+                return false;
+            }
+            self.links[peer].recovery.phase = Phase::Waiting;
+        }
+        if is_behind {
+            self.reincarnate();
+        }
+        is_behind
+    }
+
+    /// Records a header's handshake. Returns whether its positions can be trusted; otherwise it only gets a reply.
+    pub(super) fn admit(&mut self, peer: usize, header: &Header) -> bool {
+        let link = &mut self.links[peer];
+        let mut is_trusted = !link.is_unverified();
+        if let Some(handshake) = header.handshake {
+            link.recovery.start = Some(handshake.start);
+            is_trusted &= !handshake.is_probe && link.recovery.retired != Some(header.incarnation);
+            if is_trusted {
+                link.recovery.retired = handshake.retired;
+            }
+        }
+        if !is_trusted {
+            link.owes_ack = true;
+            self.news.notify();
+        }
+        is_trusted
+    }
+
+    /// Advances the phase of a peer whose batch was accepted.
+    pub(super) fn note_backlog(&mut self, peer: usize, header: &Header) {
+        let is_current = header.ack.is_none() || self.is_fresh(header);
+        let phase = &mut self.links[peer].recovery.phase;
+        if *phase == Phase::CaughtUp || !is_current {
+            return;
+        }
+        let is_partial = header.handshake.is_some_and(|handshake| handshake.is_partial);
+        *phase = if is_partial { Phase::Loading } else { Phase::CaughtUp };
+        if self.missing_peer().is_none() {
+            self.recovery.has_lost_data = false;
+            self.recovery.progress.notify();
+        }
+    }
+
+    /// Whether a header was sent after this node started. Older versions cannot prove it, and are believed.
+    fn is_fresh(&self, header: &Header) -> bool {
+        header.handshake.is_none_or(|handshake| handshake.echo == Some(self.start_id()))
+    }
+
+    fn reincarnate(&mut self) {
+        self.recovery.start = self.start_id();
+        self.recovery.retired = Some(self.incarnation);
+        self.recovery.has_lost_data = true;
+        // An ID is not zero, and has 53 bits so that every JSON parser preserves it.
+        self.incarnation = (Random::new(self.incarnation.wrapping_add(self.recovery.start)).draw() >> 11) | 1;
+        for peer in self.peers() {
+            let link = &mut self.links[peer];
+            // Keep the peer's incarnation, to notice if it changes too.
+            let heard = link.heard.map(|heard| Ack { upto: 0, ..heard });
+            link.reset();
+            (link.heard, link.recovery.phase) = (heard, Phase::Waiting);
+            self.forget(peer);
+        }
+        self.save();
+        self.news.notify();
+    }
+}
