@@ -5,7 +5,9 @@
 //! output is buffered while the loop waits. A node that is waiting only for input blocks in `read` instead of `poll`,
 //! so a batch costs two system calls.
 
+mod heartbeat;
 mod input;
+mod pauses;
 mod terminal;
 
 use std::io::{self, IsTerminal};
@@ -16,9 +18,10 @@ use glomers_protocol::{Envelope, json};
 use glomers_runtime::guest::{Level, Plugin};
 use glomers_runtime::node::{Environment, Node};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::io::Errno;
+use rustix::io::{Errno, retry_on_intr};
 
 use self::input::{Input, Line};
+use self::pauses::{Filtered, Pauses};
 use self::terminal::Terminal;
 use crate::process::{self, Fatal, Stop, fallback, finish_syncs, fire, swap};
 
@@ -29,8 +32,9 @@ pub use crate::process::{End, Load, Options, Process, Reload};
 /// Runs a node until its input ends, SIGTERM or SIGINT arrives, the reader closes standard output, or the plugin traps.
 pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
     let mut stop = Stop::on_signals()?;
+    let request_timeout = options.timeouts.request_timeout;
     let Some((mut node, reload)) = process::start(plugin, options) else { return Ok(End::Trapped) };
-    match serve(&mut node, &mut stop, &reload) {
+    match serve(&mut node, &mut stop, &reload, Pauses::watch(request_timeout)?) {
         Ok(end) => Ok(end),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(End::Finished),
         Err(error) => Err(error),
@@ -38,7 +42,12 @@ pub fn run(plugin: &Plugin, options: Options) -> io::Result<End> {
 }
 
 /// The event loop.
-fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Result<End> {
+fn serve(
+    node: &mut Node<Process>,
+    stop: &mut Stop,
+    reload: &Reload,
+    mut pauses: Option<Pauses>,
+) -> io::Result<End> {
     let mut input = Input::default();
     let mut woken = Woken::Alarm;
     let mut terminal = io::stdin().is_terminal().then(Terminal::default);
@@ -55,8 +64,7 @@ fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Resu
             .and_then(|()| handle_lines(node, &mut input, reload, &mut terminal))
             .and_then(|()| fire(node));
         fallback::record(node, reload);
-        write_all(rustix::stdio::stdout(), node.outbox().bytes())?;
-        node.outbox().clear();
+        write_outbox(node, &mut input, pauses.as_mut())?;
         if let Err((occasion, trap)) = handled {
             let id = node.id().to_owned();
             node.environment().report(&id, &occasion, &trap);
@@ -70,6 +78,7 @@ fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Resu
             match stop.while_idle(|| input.read(rustix::stdio::stdin()))? {
                 None => return Ok(End::Finished),
                 Some(true) => continue,
+                Some(false) if pauses.as_ref().is_some_and(Pauses::is_pending) => continue,
                 Some(false) => {}
             }
         }
@@ -80,6 +89,21 @@ fn serve(node: &mut Node<Process>, stop: &mut Stop, reload: &Reload) -> io::Resu
             Woken::Stop => return Ok(End::Finished),
         }
     }
+}
+
+/// Writes and clears the outbox, without the replies that a pause has made late.
+fn write_outbox(node: &mut Node<Process>, input: &mut Input, pauses: Option<&mut Pauses>) -> io::Result<()> {
+    let all = node.outbox().bytes();
+    let filtered = pauses.and_then(|pauses| pauses.filter(input.take_returned(), all));
+    write_all(rustix::stdio::stdout(), filtered.as_ref().map_or(all, |filtered| &filtered.output))?;
+    node.outbox().clear();
+    if let Some(Filtered { dropped: count @ 1.., .. }) = filtered {
+        let replies = if count == 1 { "1 reply".to_owned() } else { format!("{count} replies") };
+        let text =
+            format!("dropped {replies} that a pause of this process may have delayed past --request-timeout");
+        node.log(Level::Warn, &text);
+    }
+    Ok(())
 }
 
 /// Warns about messages that are still queued for `init`. Otherwise the node would appear to have ignored them.
@@ -233,7 +257,7 @@ fn write_all(fd: BorrowedFd<'_>, mut bytes: &[u8]) -> io::Result<()> {
             Ok(written) => bytes = &bytes[written..],
             Err(Errno::INTR) => {}
             Err(Errno::AGAIN) => {
-                poll(&mut [PollFd::from_borrowed_fd(fd, PollFlags::OUT)], None)?;
+                retry_on_intr(|| poll(&mut [PollFd::from_borrowed_fd(fd, PollFlags::OUT)], None))?;
             }
             Err(error) => return Err(error.into()),
         }

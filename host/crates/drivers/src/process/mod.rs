@@ -21,6 +21,7 @@ pub use self::rehearsal::warn_unless_swappable;
 pub use self::reload::{Load, Reload};
 pub(crate) use self::stop::Stop;
 pub(crate) use self::turn::{Fatal, finish_syncs, fire, swap};
+pub(crate) use self::wake::Sleeper;
 pub(crate) use self::watch::anchored;
 
 /// How a node is run.

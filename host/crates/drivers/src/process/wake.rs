@@ -8,7 +8,7 @@ const SIGNAL: libc::c_int = libc::SIGURG;
 
 /// A thread that may wait in a system call. Holds the thread's ID until the thread exits.
 #[derive(Clone)]
-pub(super) struct Sleeper(Arc<Mutex<Option<libc::pthread_t>>>);
+pub(crate) struct Sleeper(Arc<Mutex<Option<libc::pthread_t>>>);
 
 /// Clears the ID when its thread exits: signalling a stale ID is undefined behaviour.
 struct ExitGuard(Sleeper);

@@ -18,6 +18,8 @@ pub(super) struct Input {
     buffer: Vec<u8>,
     /// The part of `buffer` that has been read but not yet returned as a line.
     filled: Range<usize>,
+    /// The end of the lines that [`Input::take_returned`] has covered.
+    taken: usize,
     /// `filled` has no line break before this offset.
     searched: usize,
     /// Whether the rest of an overlong line is being discarded.
@@ -77,6 +79,11 @@ impl Input {
         }
     }
 
+    /// The lines that [`Input::next_line`] has returned since the last call or read.
+    pub fn take_returned(&mut self) -> &[u8] {
+        &self.buffer[std::mem::replace(&mut self.taken, self.filled.start)..self.filled.start]
+    }
+
     /// Discards the buffered part of an overlong line, and reports the line once.
     fn give_up_long_line(&mut self) -> Option<Line<'_>> {
         if self.skipping {
@@ -96,6 +103,7 @@ impl Input {
     fn make_room(&mut self) {
         self.buffer.copy_within(self.filled.clone(), 0);
         self.searched -= self.filled.start;
+        self.taken = 0;
         self.filled = 0..self.filled.len();
         if self.filled.is_empty() && self.buffer.len() > CHUNK {
             self.buffer = Vec::new();
