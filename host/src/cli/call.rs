@@ -78,7 +78,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { node, body, timeout, nats } = arguments;
     let body = if body == STDIN { read_body().context("standard input")? } else { body };
     let answer = runtime()?.block_on(async {
-        let (client, names) = (nats.access().connect().await?, nats.names());
+        let (client, names) = (nats.connect().await?, nats.names());
         let Ok(answer) = tokio::time::timeout(timeout, request(&client, &names, &node, &body)).await else {
             bail!("{node} did not reply within {timeout:?}; the request may or may not have taken effect")
         };

@@ -30,7 +30,7 @@ enum Command {
     Upgrade(upgrade::Arguments),
 }
 
-/// List each node's plugin, last hot swap, uptime, message counts and state.
+/// List each node's plugin, last hot swap, uptime, message and error counts, and state.
 ///
 /// The exit status is 1 if a node is not responding, is running twice or is unhealthy, or if nodes disagree
 /// about --nodes. The reasons are printed to standard error.
@@ -62,8 +62,7 @@ fn ensure_found(reports: &[Report], names: &Names) -> Result<()> {
 
 fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCode> {
     let names = nats.names();
-    let found =
-        runtime()?.block_on(async { status::reports(&nats.access().connect().await?, &names).await })?;
+    let found = runtime()?.block_on(async { status::reports(&nats.connect().await?, &names).await })?;
     ensure_found(&found, &names)?;
     let processes = |node: &str| -> Vec<_> { found.iter().filter(|one| one.status.node == node).collect() };
     if json {
@@ -97,6 +96,7 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
                 let line = format!("{}: last swap {swap}", report.status.node);
                 say(&line.replace(char::is_control, " "))?;
             }
+            error_lines(report).try_for_each(|line| say(&line.replace(char::is_control, " ")))?;
         }
     }
     let problems = status::problems(&found);
@@ -104,6 +104,17 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
         note(format_args!("{}", problem.replace(char::is_control, " ")));
     }
     Ok(if problems.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// One line for a node's error replies, and one for each service that has returned errors.
+fn error_lines(report: &Report) -> impl Iterator<Item = String> {
+    let errors = status::errors(report);
+    let services = errors.services.iter().map(|(service, counts)| (format!("errors from {service}"), counts));
+    let all = [("error replies".to_owned(), &errors.replies)].into_iter().chain(services);
+    all.filter(|(_, counts)| !counts.is_empty()).map(|(title, counts)| {
+        let counts: Vec<_> = counts.iter().map(|(code, count)| format!("{count} with code {code}")).collect();
+        format!("{}: {title}: {}", report.status.node, counts.join(", "))
+    })
 }
 
 fn row(report: &Report) -> Vec<String> {

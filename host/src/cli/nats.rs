@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use glomers_drivers::cluster::names::{self, Names};
-use glomers_drivers::cluster::{Access, Tls};
+use glomers_drivers::cluster::{self, Access, Handshake, Tls};
 
 /// A cluster's name, unless somebody chooses another.
 const CLUSTER: &str = "glomers";
@@ -58,6 +58,12 @@ pub(super) struct Nats {
     #[arg(long)]
     tls: bool,
 
+    /// Start TLS before the server's greeting.
+    ///
+    /// A server with `handshake_first` needs this. It implies --tls.
+    #[arg(long)]
+    tlsfirst: bool,
+
     /// CA certificates to trust in addition to the system's.
     #[arg(long, value_name = "FILE", env = "NATS_CA")]
     tlsca: Option<PathBuf>,
@@ -80,6 +86,16 @@ impl Nats {
     /// The cluster's subjects.
     pub fn names(&self) -> Names {
         Names::new(&self.cluster)
+    }
+
+    /// Connects now, or fails with the reason.
+    pub async fn connect(&self) -> anyhow::Result<async_nats::Client> {
+        cluster::connect(&self.access(), self.handshake()).await
+    }
+
+    /// How a connection begins.
+    pub fn handshake(&self) -> Handshake {
+        if self.tlsfirst { Handshake::TlsFirst } else { Handshake::InfoFirst }
     }
 
     /// The way to the servers.

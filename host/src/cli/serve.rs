@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::trial::spec::shell::quoted_path;
-use glomers_drivers::cluster::{self, Member, Options, Plugin};
+use glomers_drivers::cluster::{self, Deployment, Member, Options, Plugin};
 use glomers_drivers::process::has_disk;
 use glomers_protocol::{file_name, services};
 
@@ -40,6 +40,12 @@ pub(super) struct Arguments {
     #[command(flatten)]
     nats: Nats,
 
+    /// JetStream domain that stores the services' buckets.
+    ///
+    /// On a leaf node, pass the hub's domain. All nodes of a cluster must use the same JetStream.
+    #[arg(long, value_name = "DOMAIN", value_parser = name)]
+    js_domain: Option<String>,
+
     /// Serve Prometheus metrics and a health check on ADDRESS.
     ///
     /// The endpoints are /metrics and /healthz. ADDRESS is a host and a port, such as `127.0.0.1:9090`.
@@ -62,7 +68,7 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
-    let Arguments { node, nodes, nats, http, guest, .. } = arguments;
+    let Arguments { node, nodes, nats, js_domain, http, guest, .. } = arguments;
     ensure!(nodes.contains(&node), "--node {node} is not one of --nodes {}", nodes.join(","));
     services::check_nodes(&nodes).map_err(anyhow::Error::msg)?;
     // Nobody here minds a message to a node that is not there yet.
@@ -72,7 +78,8 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     }
     let member = Member { cluster: nats.names().cluster().to_owned(), node, nodes };
     let cluster = Options { access: nats.access(), http, plugin: Plugin::new(path, &wasm) };
-    node::exit_status(|| cluster::serve(&plugin, member, cluster, options))
+    let deployment = Deployment { handshake: nats.handshake(), js_domain };
+    node::exit_status(|| cluster::serve_on(&deployment, &plugin, member, cluster, options))
 }
 
 /// Where a cluster's nodes have their disks, below `--data`: nodes of others may be called the same.

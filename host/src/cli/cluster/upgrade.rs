@@ -57,7 +57,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Returns the problem at which the upgrade stopped.
 async fn upgrade_nodes(arguments: &Arguments) -> Result<Option<String>> {
-    let (client, names) = (arguments.nats.access().connect().await?, arguments.nats.names());
+    let (client, names) = (arguments.nats.connect().await?, arguments.nats.names());
     let reports = status::reports(&client, &names).await?;
     super::ensure_found(&reports, &names)?;
     let members = status::members(&reports);
@@ -142,6 +142,9 @@ impl Cluster {
             if !problems.is_empty() {
                 return Ok(Some(problems.join("; ")));
             }
+        }
+        for (node, failure) in watch.failures() {
+            note(format_args!("{node} has not recovered yet: {}", failure.replace(char::is_control, " ")));
         }
         Ok(None)
     }

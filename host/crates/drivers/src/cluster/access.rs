@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
-use async_nats::{Client, ConnectOptions, Event, ServerAddr};
+use anyhow::{Context, Result, ensure};
+use async_nats::{AuthError, Client, ConnectErrorKind, ConnectOptions, Event, ServerAddr};
 use glomers_protocol::without_secrets;
 use percent_encoding::percent_decode_str;
 use tokio::sync::mpsc;
+
+use super::credentials::Credentials;
 
 /// How often a silent server is asked whether it is there. After three unanswered ones the connection counts as broken; NATS
 /// itself waits minutes, which is long for a protocol that elects leaders.
@@ -59,20 +61,45 @@ pub struct Tls {
 /// What happens to a connection, for its user to tell.
 pub type Events = mpsc::Receiver<Event>;
 
+/// How a connection begins.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Handshake {
+    /// The server introduces itself in plain text, and TLS may follow.
+    #[default]
+    InfoFirst,
+    /// TLS comes first, as a server with `handshake_first` expects.
+    TlsFirst,
+}
+
+/// [`Access::connect`] with a choice of the handshake. It is not a method, which would become part of the released API.
+pub async fn connect(access: &Access, handshake: Handshake) -> Result<Client> {
+    access.connect_once(access.options(handshake)?).await
+}
+
 impl Access {
     /// Connects now, or fails in a line. For a command that somebody waits for.
     pub async fn connect(&self) -> Result<Client> {
-        let options = self.options("host").await?.max_reconnects(self.servers.len());
-        let connected = options.connect(self.addresses()?).await;
+        connect(self, Handshake::default()).await
+    }
+
+    pub(super) async fn connect_once(&self, options: ConnectOptions) -> Result<Client> {
+        let connected =
+            options.name("host").max_reconnects(self.servers.len()).connect(self.addresses()?).await;
         connected.map_err(|error| {
-            anyhow::anyhow!("cannot reach {}: {}", self.told(), by_flags(&error.to_string()))
+            let is_silent = error.kind() == ConnectErrorKind::TimedOut;
+            let hint = if is_silent { " (a server with handshake_first needs --tlsfirst)" } else { "" };
+            anyhow::anyhow!("cannot reach {}: {}{hint}", self.told(), by_flags(&error.to_string()))
         })
     }
 
     /// Connects as soon as a server can be reached, and again whenever the connection breaks. The events tell how it goes.
     pub async fn stay_connected(&self, name: &str) -> Result<(Client, Events)> {
+        self.stay_connected_with(self.options(Handshake::default())?.name(name)).await
+    }
+
+    pub(super) async fn stay_connected_with(&self, options: ConnectOptions) -> Result<(Client, Events)> {
         let (tell, events) = mpsc::channel(MAX_EVENTS);
-        let options = self.options(name).await?.retry_on_initial_connect().event_callback(move |event| {
+        let options = options.retry_on_initial_connect().event_callback(move |event| {
             let tell = tell.clone();
             async move {
                 // Who does not keep up has been told enough.
@@ -101,7 +128,7 @@ impl Access {
     }
 
     /// The user and the password. The library does not look for them in a URL, where NATS's own tools take them too.
-    fn user(&self) -> Result<(Option<String>, Option<String>)> {
+    pub(super) fn user(&self) -> Result<(Option<String>, Option<String>)> {
         let in_url = self.addresses()?.into_iter().find(ServerAddr::has_user_pass);
         let decode = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
         Ok(match in_url.filter(|_| self.user.is_none()) {
@@ -110,9 +137,14 @@ impl Access {
         })
     }
 
-    async fn options(&self, name: &str) -> Result<ConnectOptions> {
-        let mut options = ConnectOptions::new()
-            .name(name)
+    pub(super) fn options(&self, handshake: Handshake) -> Result<ConnectOptions> {
+        let credentials = Credentials::new(self)?;
+        let authenticate = move |nonce: Vec<u8>| {
+            std::future::ready(
+                credentials.answer(&nonce).map_err(|error| AuthError::new(format!("{error:#}"))),
+            )
+        };
+        let mut options = ConnectOptions::with_auth_callback(authenticate)
             .ping_interval(PING_INTERVAL)
             .connection_timeout(CONNECT_TIMEOUT)
             .retain_servers_order()
@@ -121,23 +153,8 @@ impl Access {
                 0 | 1 => Duration::ZERO,
                 _ => MAX_DELAY.min(Duration::from_millis(50 * attempts as u64)),
             });
-        if let Some(file) = &self.credentials {
-            let read = options.credentials_file(file).await;
-            options = read.with_context(|| format!("cannot use the credentials in {}", file.display()))?;
-        }
-        if let Some(file) = &self.nkey {
-            let seed = glomers_checker::input::read_text(file);
-            let seed = seed.with_context(|| format!("cannot read the key in {}", file.display()))?;
-            options = options.nkey(seed.trim().to_owned());
-        }
-        options = match self.user()? {
-            (Some(user), Some(password)) => options.user_and_password(user, password),
-            (Some(token), None) => options.token(token),
-            (None, Some(_)) => bail!("--password requires --user"),
-            (None, None) => options,
-        };
-        if let Some(token) = &self.token {
-            options = options.token(token.clone());
+        if handshake == Handshake::TlsFirst {
+            options = options.tls_first();
         }
         let Tls { is_required, authorities, certificate } = &self.tls;
         if let Some(file) = authorities {

@@ -69,7 +69,7 @@ pub async fn publish(client: &Client, to: Subject, from: Subject, body: &[u8]) -
     Ok(())
 }
 
-async fn enqueue(
+pub(super) async fn enqueue(
     client: &Client,
     publish: impl Future<Output = Result<(), PublishError>>,
 ) -> Result<(), SendError> {

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use super::outcomes::Outcomes;
+
 /// An event or a sync is overdue after this long. Maelstrom's clients and `host call` have timed out by then.
 const OVERDUE: Duration = Duration::from_secs(5);
 
@@ -37,6 +39,8 @@ pub(super) struct Indicators {
     pub subscription_error: Option<String>,
     /// Why the plugin is degraded after a crash.
     pub degradation: Option<String>,
+    /// The recent outcomes of client requests and service calls.
+    pub outcomes: Outcomes,
     send_failures: Option<SendFailures>,
     /// The nodes with a different `--nodes`: when each last announced it, and a description.
     conflicts: BTreeMap<String, (Instant, String)>,
@@ -93,7 +97,7 @@ impl Indicators {
             self.conflict(),
             self.degradation.as_ref().map(|reason| format!("the plugin is degraded and needs a corrected file: {reason}")),
         ];
-        problems.into_iter().flatten().collect()
+        problems.into_iter().flatten().chain(self.outcomes.lasting_failures(now)).collect()
     }
 }
 

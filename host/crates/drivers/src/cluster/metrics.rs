@@ -1,14 +1,21 @@
 //! What a node counts, for Prometheus (`/metrics`).
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use glomers_protocol::ErrorCode;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
 use prometheus_client::registry::{Registry, Unit};
+
+use super::status::Errors;
+
+/// A plugin can invent any number of error codes. Beyond this many, new ones are counted as `other`.
+const MAX_CODES: usize = 64;
 
 /// A name and its value.
 type Label = [(&'static str, &'static str); 1];
@@ -38,6 +45,10 @@ pub(super) struct Metrics {
     memory: Gauge,
     plugin: Family<Vec<(&'static str, String)>, Gauge>,
     swaps: Family<Vec<(&'static str, String)>, Counter>,
+    error_replies: Family<Vec<(&'static str, String)>, Counter>,
+    service_errors: Family<Vec<(&'static str, String)>, Counter>,
+    /// The same counts for the status, because a family cannot be listed.
+    errors: Arc<Mutex<Errors>>,
 }
 
 impl Metrics {
@@ -71,8 +82,29 @@ impl Metrics {
         let plugin_help = "The running version of the plugin, and the outcome of the last hot swap";
         registry.register("plugin", plugin_help, plugin.clone());
         registry.register("swaps", "Hot swaps, by outcome", swaps.clone());
-        let registry = Arc::new(registry);
-        Metrics { registry, received, sent, lost, connections, event, service, memory, plugin, swaps }
+        let (error_replies, service_errors) = (Family::default(), Family::default());
+        registry.register("error_replies", "Error replies to clients, by code", error_replies.clone());
+        registry.register(
+            "service_errors",
+            "Service calls that ended in an error, by code",
+            service_errors.clone(),
+        );
+        let (registry, errors) = (Arc::new(registry), Arc::default());
+        Metrics {
+            registry,
+            received,
+            sent,
+            lost,
+            connections,
+            event,
+            service,
+            memory,
+            plugin,
+            swaps,
+            error_replies,
+            service_errors,
+            errors,
+        }
     }
 
     /// Records the running version at startup, or after a swap with this outcome.
@@ -112,6 +144,20 @@ impl Metrics {
         self.service.get_or_create(&[("service", service)]).observe(took.as_secs_f64());
     }
 
+    pub fn error_reply(&self, code: ErrorCode) {
+        let code = count(&mut self.errors().replies, code);
+        self.error_replies.get_or_create(&vec![("code", code)]).inc();
+    }
+
+    pub fn service_error(&self, service: &str, code: ErrorCode) {
+        let code = count(self.errors().services.entry(service.to_owned()).or_default(), code);
+        self.service_errors.get_or_create(&vec![("service", service.to_owned()), ("code", code)]).inc();
+    }
+
+    pub fn errors(&self) -> MutexGuard<'_, Errors> {
+        self.errors.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Messages handled, sent and lost so far.
     pub fn totals(&self) -> [u64; 3] {
         let sum = |family: &Family<Label, Counter>, name, values: &[&'static str]| -> u64 {
@@ -128,4 +174,14 @@ impl Metrics {
         encode(&mut text, &self.registry).expect("writing to a string cannot fail");
         text
     }
+}
+
+/// Counts an error, and returns its label. Maelstrom's own codes always get theirs.
+fn count(counts: &mut BTreeMap<String, u64>, code: ErrorCode) -> String {
+    let mut label = code.0.to_string();
+    if code > ErrorCode::TXN_CONFLICT && counts.len() >= MAX_CODES && !counts.contains_key(&label) {
+        label = "other".to_owned();
+    }
+    *counts.entry(label.clone()).or_default() += 1;
+    label
 }

@@ -4,6 +4,7 @@
 //! `host/docs/cluster.md` tells people what to expect of it.
 
 mod access;
+mod credentials;
 pub mod fragments;
 mod health;
 mod http;
@@ -12,6 +13,9 @@ mod membership;
 mod metrics;
 pub mod names;
 mod namesake;
+pub mod nkey;
+mod outcomes;
+mod requests;
 mod serve;
 pub mod services;
 pub mod status;
@@ -25,7 +29,7 @@ use glomers_runtime::guest;
 
 use crate::process::{self, End};
 
-pub use self::access::{Access, Tls};
+pub use self::access::{Access, Handshake, Tls, connect};
 pub use self::status::Plugin;
 
 /// A node's place in its cluster. All names have been [checked](names::check).
@@ -49,6 +53,15 @@ pub struct Options {
     pub plugin: Plugin,
 }
 
+/// How the NATS servers are set up. These are not fields of [`Options`], whose shape is released.
+#[derive(Clone, Debug, Default)]
+pub struct Deployment {
+    /// How a connection begins.
+    pub handshake: Handshake,
+    /// The JetStream domain of the buckets, if it is not that of the connected server.
+    pub js_domain: Option<String>,
+}
+
 /// Runs a node until SIGTERM or SIGINT, or its plugin's death.
 pub fn serve(
     plugin: &guest::Plugin,
@@ -56,7 +69,18 @@ pub fn serve(
     options: Options,
     process: process::Options,
 ) -> Result<End> {
-    runtime()?.block_on(serve::serve(plugin, member, options, process))
+    serve_on(&Deployment::default(), plugin, member, options, process)
+}
+
+/// Like [`serve()`], for servers that are set up in another way.
+pub fn serve_on(
+    deployment: &Deployment,
+    plugin: &guest::Plugin,
+    member: Member,
+    options: Options,
+    process: process::Options,
+) -> Result<End> {
+    runtime()?.block_on(serve::serve(deployment, plugin, member, options, process))
 }
 
 /// What the connection runs on.

@@ -22,6 +22,11 @@ pub(super) fn accepts_fragments(name: &str) -> bool {
     !name.starts_with(OUTSIDE) || name.ends_with(FRAGMENTS_SUFFIX)
 }
 
+/// Whether a participant is outside the cluster and has given a reply subject.
+pub(super) fn awaits_reply(name: &str) -> bool {
+    name.strip_prefix(OUTSIDE).is_some_and(|subject| !subject.is_empty())
+}
+
 /// The subjects of a cluster.
 #[derive(Clone, Debug)]
 pub struct Names {

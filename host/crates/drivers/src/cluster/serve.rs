@@ -3,6 +3,7 @@
 //! The node runs on the calling thread. The connection and the services have threads of their own, so a plugin that takes long
 //! for an event does not make the servers think that the node is gone.
 
+mod clients;
 mod telling;
 mod upgrades;
 
@@ -12,9 +13,10 @@ use std::os::unix::net::UnixStream as Pipe;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use async_nats::{Client, Event, Message, StatusCode, Subscriber};
+use async_nats::connection::State;
+use async_nats::{Client, ConnectOptions, Event, Message, StatusCode, Subscriber};
 use futures_util::StreamExt;
-use glomers_protocol::{Envelope, is_client};
+use glomers_protocol::{Envelope, ErrorCode, is_client};
 use glomers_runtime::guest::{self, Level};
 use glomers_runtime::node::{Environment, Node};
 use tokio::io::Interest;
@@ -29,11 +31,12 @@ use super::http::Endpoint;
 use super::inbox::Inbox;
 use super::membership::{self, Membership};
 use super::metrics::{self, Metrics};
-use super::names::Names;
-use super::services::{self, Answer, Services};
+use super::names::{Names, awaits_reply};
+use super::requests::Requests;
+use super::services::{self, Answer, JetStream, Services};
 use super::status::{LastSwap, Plugin};
 use super::wire::{self, Wire};
-use super::{Member, Options, namesake};
+use super::{Deployment, Member, Options, namesake};
 use crate::process::{self, End, Fatal, Process, Reload, Stop, fallback, finish_syncs, fire};
 
 /// Messages that are handled before the node looks at its timers again.
@@ -45,11 +48,15 @@ const DRAIN: Duration = Duration::from_secs(5);
 /// How long the last messages may take to leave.
 const FLUSH: Duration = Duration::from_secs(1);
 
+/// How often a disconnected node checks why it cannot connect.
+const DIAGNOSIS_INTERVAL: Duration = Duration::from_secs(3);
+
 /// Warnings that wait to be logged.
 const MAX_WARNINGS: usize = 64;
 
 /// Runs a node until SIGTERM or SIGINT, or its plugin's death.
 pub(super) async fn serve(
+    deployment: &Deployment,
     plugin: &guest::Plugin,
     member: Member,
     options: Options,
@@ -58,10 +65,13 @@ pub(super) async fn serve(
     let stop = Stop::on_signals()?;
     let stopped = watched(stop.signals())?;
     let data = process.data.directory.clone();
+    let requests = Requests::new(process.timeouts.request_timeout);
     let Some((mut node, reload)) = process::start(plugin, process) else { return Ok(End::Trapped) };
     let names = Names::new(&member.cluster);
-    let (client, mut events) =
-        options.access.stay_connected(&format!("{} {}", member.cluster, member.node)).await?;
+    let connect_options = options.access.options(deployment.handshake)?;
+    let named = connect_options.clone().name(format!("{} {}", member.cluster, member.node));
+    let (client, mut events) = options.access.stay_connected_with(named).await?;
+    let connection = (options.access, connect_options);
     let (metrics, health) = (Metrics::new(), Health::default());
     metrics.set_version(&options.plugin.version, None);
     if let Some(address) = &options.http {
@@ -71,9 +81,10 @@ pub(super) async fn serve(
     }
     tokio::select! {
         () = rings(&stopped) => return Ok(End::Finished),
-        () = first_connection(&mut node, &member.node, &options.access, &mut events) => {}
+        () = first_connection(&mut node, &member.node, &connection, &mut events) => {}
     }
     let (warn, warnings) = mpsc::channel(MAX_WARNINGS);
+    tokio::spawn(explain_disconnections(client.clone(), connection, warn.clone()));
     Membership::join(&client, &member, health.clone(), warn.clone()).await?;
     namesake::refuse(&client, &names, &member.node).await?;
     let resized = data.map(|data| membership::record(&data, &member)).transpose()?.flatten();
@@ -89,7 +100,9 @@ pub(super) async fn serve(
         (subscribe(names.all_status()).await?, subscribe(names.status(&member.node)).await?);
     let orders = subscribe(names.upgrade(&member.node)).await?;
     namesake::watch(&client, &names, &member.node, warn.clone()).await?;
-    let (services, answers) = Services::new(&client, &member.cluster, metrics.clone(), &warn);
+    let jetstream = JetStream::new(client.clone(), deployment.js_domain.clone());
+    let (services, answers) =
+        Services::new(&jetstream, &member.cluster, metrics.clone(), health.clone(), &warn);
     let wire = Wire::new(client.clone(), names.clone(), &member.node, &member.nodes, metrics.clone());
     let mut server = Server {
         inputs: Inputs { messages, all_status, status, orders, answers, events, warnings },
@@ -98,6 +111,8 @@ pub(super) async fn serve(
         member,
         client,
         wire,
+        requests,
+        has_called_clients: false,
         services,
         metrics,
         health,
@@ -112,7 +127,12 @@ pub(super) async fn serve(
 }
 
 /// Waits until a server can be reached, and says why that takes long.
-async fn first_connection(node: &mut Node<Process>, name: &str, access: &Access, events: &mut Events) {
+async fn first_connection(
+    node: &mut Node<Process>,
+    name: &str,
+    (access, options): &(Access, ConnectOptions),
+    events: &mut Events,
+) {
     let mut told = String::new();
     while let Some(event) = events.recv().await {
         if let Event::Connected = event {
@@ -121,11 +141,32 @@ async fn first_connection(node: &mut Node<Process>, name: &str, access: &Access,
         let text = event.to_string();
         if text != told {
             // The event does not say what is wrong.
-            let reason = access.connect().await.err();
+            let reason = access.connect_once(options.clone()).await.err();
             let reason = reason.map_or_else(|| text.clone(), |error| format!("{error:#}"));
             node.log(Level::Warn, &format!("{name} is waiting for a NATS connection: {reason}"));
             told = text;
         }
+    }
+}
+
+/// Logs each new reason why reconnecting fails, such as an expired certificate. The client's events omit it, but a separate
+/// attempt to connect returns it.
+async fn explain_disconnections(
+    client: Client,
+    (access, options): (Access, ConnectOptions),
+    warn: mpsc::Sender<String>,
+) {
+    let mut logged = None;
+    loop {
+        tokio::time::sleep(DIAGNOSIS_INTERVAL).await;
+        let reason = match client.connection_state() {
+            State::Connected => None,
+            _ => access.connect_once(options.clone()).await.err().map(|error| format!("{error:#}")),
+        };
+        if let Some(text) = reason.clone().filter(|_| reason != logged) {
+            let _ = warn.try_send(text);
+        }
+        logged = reason;
     }
 }
 
@@ -136,6 +177,9 @@ struct Server {
     member: Member,
     client: Client,
     wire: Wire,
+    requests: Requests,
+    /// Whether the plugin has ever called a client, so that a client's message can be a reply.
+    has_called_clients: bool,
     services: Services,
     metrics: Metrics,
     health: Health,
@@ -183,14 +227,17 @@ impl Server {
         let mut handled = self.start();
         self.report_swaps().await;
         loop {
+            self.record_replies();
             self.send().await;
+            let now_ns = self.node.environment().now_ns();
+            self.expire_requests(now_ns, "the plugin did not reply within --request-timeout").await;
             if let Err((occasion, trap)) = handled {
                 self.node.environment().report(&self.member.node, &occasion, &trap);
-                let _ = tokio::time::timeout(FLUSH, self.client.flush()).await;
+                self.finish().await;
                 return Ok(End::Trapped);
             }
             if ends_at.is_some_and(|end| Instant::now() >= end || !self.node.is_awaited()) {
-                let _ = tokio::time::timeout(FLUSH, self.client.flush()).await;
+                self.finish().await;
                 return Ok(End::Finished);
             }
             if disk.is_none() {
@@ -208,6 +255,12 @@ impl Server {
             handled = self.handle(woken, ends_at.is_some()).await;
             self.metrics.handled(began.elapsed(), self.node.memory_bytes());
         }
+    }
+
+    /// Replies to the requests that are still open, and waits until the last messages have left.
+    async fn finish(&mut self) {
+        self.expire_requests(u64::MAX, "the node stopped before its plugin replied").await;
+        let _ = tokio::time::timeout(FLUSH, self.client.flush()).await;
     }
 
     fn record_idle(&mut self) {
@@ -241,8 +294,8 @@ impl Server {
         ends_at: Option<Instant>,
     ) -> Woken {
         let now_ns = self.node.environment().now_ns();
-        let alarm =
-            self.node.next_alarm_ns().map(|alarm_ns| Duration::from_nanos(alarm_ns.saturating_sub(now_ns)));
+        let alarm_ns = self.node.next_alarm_ns().into_iter().chain(self.requests.next_deadline_ns()).min();
+        let alarm = alarm_ns.map(|alarm_ns| Duration::from_nanos(alarm_ns.saturating_sub(now_ns)));
         let alarm = alarm.map(|after| Instant::now() + after).into_iter().chain(ends_at).min();
         let Inputs { messages, all_status, status, orders, answers, events, warnings } = &mut self.inputs;
         tokio::select! {
@@ -263,11 +316,11 @@ impl Server {
     async fn handle(&mut self, woken: Woken, is_ending: bool) -> Result<(), Fatal> {
         match woken {
             Woken::Message(message) => {
-                self.take(&message, is_ending)?;
+                self.take(&message, is_ending).await?;
                 // Those that are here already.
                 for _ in 1..BATCH {
                     let Some(message) = self.inputs.messages.take() else { break };
-                    self.take(&message, is_ending)?;
+                    self.take(&message, is_ending).await?;
                 }
                 let lost = self.inputs.messages.take_lost();
                 self.lost(
@@ -281,7 +334,10 @@ impl Server {
             }
             Woken::Answer(Answer { service, body: Ok(body) }) => {
                 self.metrics.received(metrics::SERVICE);
-                self.hand_over(service, &body, None)?;
+                let node = self.member.node.clone();
+                self.hand_over(
+                    &Envelope::new(service, &node, &body).expect("a service replies with an object"),
+                )?;
             }
             Woken::Answer(Answer { service, body: Err(reason) }) => {
                 self.node.log(Level::Warn, &format!("{service} did not reply: {reason}"));
@@ -301,7 +357,7 @@ impl Server {
     }
 
     /// Takes a message from NATS.
-    fn take(&mut self, message: &Message, is_ending: bool) -> Result<(), Fatal> {
+    async fn take(&mut self, message: &Message, is_ending: bool) -> Result<(), Fatal> {
         // The server's own word, to the sender of a message that it could hand to nobody.
         if message.status == Some(StatusCode::NO_RESPONDERS) {
             self.lost(wire::NOT_THERE, "a message to a node or client that is not listening", 1);
@@ -320,24 +376,45 @@ impl Server {
             (true, false) => self.health.lock().conflict(),
             (false, _) => None,
         };
-        self.hand_over(&src, body, refusal)
-    }
-
-    fn hand_over(&mut self, src: &str, body: &str, refusal: Option<String>) -> Result<(), Fatal> {
-        let message = match Envelope::new(src, &self.member.node, body) {
-            Ok(message) => message,
-            Err(error) => {
-                let text = format!("a message from {src} that is not a JSON object ({error})");
-                self.lost(wire::NOT_JSON, &text, 1);
-                return Ok(());
-            }
-        };
+        let node = self.member.node.clone();
+        let numbered;
+        let Some(mut message) = self.parse(&src, &node, body).await else { return Ok(()) };
+        if awaits_reply(&src) && message.fields.msg_id.is_none() && message.fields.in_reply_to.is_none() {
+            numbered = self.requests.with_msg_id(body);
+            message = Envelope::new(&src, &node, &numbered).expect("it is still an object");
+        }
         if let Some(reason) = refusal {
             self.node.reply_unavailable(&message, &reason);
             return Ok(());
         }
-        let now_ns = self.node.environment().now_ns();
-        self.node.receive(now_ns, &message).map_err(|trap| (format!("on a message from {src}"), trap))
+        self.hand_over(&message)
+    }
+
+    /// Parses a message. If it is malformed, tells its sender where possible.
+    async fn parse<'m>(&mut self, src: &'m str, node: &'m str, body: &'m str) -> Option<Envelope<'m>> {
+        let (msg_id, text) = match Envelope::new(src, node, body) {
+            Ok(message)
+                if message.fields.in_reply_to.is_some() && awaits_reply(src) && !self.has_called_clients =>
+            {
+                (message.fields.msg_id, "a request must not have `in_reply_to`".to_owned())
+            }
+            Ok(message) => return Some(message),
+            Err(error) => {
+                let text = format!("a message from {src} that is not a JSON object ({error})");
+                self.lost(wire::NOT_JSON, &text, 1);
+                (None, format!("a request must be a JSON object in UTF-8: {error}"))
+            }
+        };
+        self.reply_error(src, msg_id.as_ref(), ErrorCode::MALFORMED_REQUEST, &text).await;
+        None
+    }
+
+    fn hand_over(&mut self, message: &Envelope<'_>) -> Result<(), Fatal> {
+        let (now_ns, src) = (self.node.environment().now_ns(), &message.src);
+        if awaits_reply(src) && message.fields.in_reply_to.is_none() {
+            self.requests.open(now_ns, src, message.body);
+        }
+        self.node.receive(now_ns, message).map_err(|trap| (format!("on a message from {src}"), trap))
     }
 
     /// Sends what the node has said.

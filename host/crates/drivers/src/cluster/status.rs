@@ -1,6 +1,6 @@
 //! How a node is: who asks, and what it answers.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -65,12 +65,29 @@ pub struct Report {
     pub problems: Vec<String>,
     /// The outcome of the last hot swap, if there was one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    last_swap: Option<LastSwap>,
+    pub(super) last_swap: Option<LastSwap>,
     /// Whether a crash of the running version would be rolled back.
-    on_probation: bool,
+    pub(super) on_probation: bool,
     /// The version that crashed: the running one if the node is degraded or about to roll back, or else the one that it has rejected.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) crashed_version: Option<String>,
+    /// Those of the `problems` that are lasting failures of client requests or service calls.
+    pub(super) failures: Vec<String>,
+    pub(super) errors: Errors,
+}
+
+/// The number of errors since a node started, by code.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Errors {
+    /// Error replies to clients.
+    pub replies: BTreeMap<String, u64>,
+    /// Errors of the calls to each service. A call without a response has code 0.
+    pub services: BTreeMap<String, BTreeMap<String, u64>>,
+}
+
+/// A node's error counts.
+pub fn errors(report: &Report) -> &Errors {
+    &report.errors
 }
 
 /// The outcome of a hot swap.
@@ -123,18 +140,8 @@ pub fn is_on_probation(report: &Report) -> bool {
 }
 
 impl Report {
-    pub(super) fn new(
-        status: Status,
-        problems: Vec<String>,
-        last_swap: Option<LastSwap>,
-        on_probation: bool,
-        crashed_version: Option<String>,
-    ) -> Report {
-        Report { status, problems, last_swap, on_probation, crashed_version }
-    }
-
     /// Parses twice, because serde cannot read a raw value through `flatten`.
-    fn parse(payload: &[u8]) -> serde_json::Result<Report> {
+    pub(super) fn parse(payload: &[u8]) -> serde_json::Result<Report> {
         #[derive(Deserialize)]
         struct Additions {
             #[serde(default)]
@@ -143,8 +150,12 @@ impl Report {
             #[serde(default)]
             on_probation: bool,
             crashed_version: Option<String>,
+            #[serde(default)]
+            failures: Vec<String>,
+            #[serde(default)]
+            errors: Errors,
         }
-        let Additions { problems, last_swap, on_probation, crashed_version } =
+        let Additions { problems, last_swap, on_probation, crashed_version, failures, errors } =
             serde_json::from_slice(payload)?;
         Ok(Report {
             status: serde_json::from_slice(payload)?,
@@ -152,6 +163,8 @@ impl Report {
             last_swap,
             on_probation,
             crashed_version,
+            failures,
+            errors,
         })
     }
 }

@@ -21,18 +21,30 @@ pub struct Watch {
     upgraded: BTreeMap<String, String>,
     /// The versions that had crashed before the upgrade. Their further crashes must not stop the upgrade that replaces them.
     faulty_versions: BTreeSet<String>,
+    /// The nodes whose requests kept failing before their swap. They may recover only when most nodes have the fix.
+    failing: BTreeSet<String>,
 }
 
 impl Watch {
     /// Starts from reports that have just arrived. A problem in them counts only if it outlasts its node's swap.
     pub fn new(reports: Vec<Report>) -> Watch {
         let faulty_versions = reports.iter().filter_map(|report| report.crashed_version.clone()).collect();
-        Watch { reports, reported_at: Instant::now(), upgraded: BTreeMap::new(), faulty_versions }
+        let failing =
+            reports.iter().filter(|it| !it.failures.is_empty()).map(|it| it.status.node.clone()).collect();
+        Watch { reports, reported_at: Instant::now(), upgraded: BTreeMap::new(), faulty_versions, failing }
     }
 
     /// Records that a node has swapped to `version`.
     pub fn add_upgraded(&mut self, node: &str, version: String) {
+        if self.reports.iter().any(|report| report.status.node == node && !report.failures.is_empty()) {
+            self.failing.insert(node.to_owned());
+        }
         self.upgraded.insert(node.to_owned(), version);
+    }
+
+    /// Each node's lasting failures at the last poll.
+    pub fn failures(&self) -> impl Iterator<Item = (&String, &String)> {
+        self.reports.iter().flat_map(|report| report.failures.iter().map(|text| (&report.status.node, text)))
     }
 
     /// Polls the cluster for `period`, and at least once. Returns the problems of the first poll that has any.
@@ -72,13 +84,13 @@ impl Watch {
         if now.status.up < least_uptime || has_swapped && last_swap(now).is_none() {
             return Some("it has restarted".to_owned());
         }
-        let (health, swap) = (now.problems.first(), last_swap(now));
+        let (health, swap) = (self.health_problem(now), last_swap(now));
         let (health, swap) = match expected {
             // After an immediate rollback, an older host reports the swap with the previous version.
             Some(version) => (health, swap.filter(|swap| swap.is_crash() || now.status.version != *version)),
             None if self.is_known_crash(before, now) => return None,
             None => (
-                health.filter(|_| before.problems.is_empty()),
+                health.filter(|_| self.health_problem(before).is_none()),
                 swap.filter(|swap| swap.is_crash() && Some(*swap) != last_swap(before)),
             ),
         };
@@ -89,9 +101,78 @@ impl Watch {
         })
     }
 
+    /// The first reason why a node is unhealthy, apart from failures that preceded the upgrade. Those may spread to any node that
+    /// still runs the old version.
+    fn health_problem<'r>(&self, report: &'r Report) -> Option<&'r String> {
+        let node = &report.status.node;
+        let may_fail = if self.upgraded.contains_key(node) {
+            self.failing.contains(node)
+        } else {
+            !self.failing.is_empty()
+        };
+        report.problems.iter().find(|problem| !(may_fail && report.failures.contains(problem)))
+    }
+
     /// Whether the node ran a version that was known to be faulty, and has crashed with it.
     fn is_known_crash(&self, before: &Report, now: &Report) -> bool {
         let version = &before.status.version;
         self.faulty_versions.contains(version) && now.crashed_version.as_ref() == Some(version)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// The report of a healthy node that has swapped before, with some fields replaced.
+    fn report(node: &str, changes: &Value) -> Report {
+        let mut fields = json!({
+            "node": node, "nodes": [], "plugin": "p", "version": "v", "up": 100, "server": "s",
+            "messages": [0, 0, 0], "memory": 0, "last_swap": {"outcome": "swapped", "text": ""},
+        });
+        fields.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+        Report::parse(fields.to_string().as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn a_restart_and_a_pending_rollback_stop_the_upgrade() {
+        let before = report("n1", &json!({}));
+        let mut watch = Watch::new(vec![before.clone()]);
+        watch.add_upgraded("n1", "v".to_owned());
+        let problem = |changes, seconds, is_last| {
+            watch.problem(&before, Some(&report("n1", &changes)), Duration::from_secs(seconds), is_last)
+        };
+        assert_eq!(problem(json!({"up": 299}), 200, true), None);
+        for (changes, seconds) in
+            [(json!({"up": 0}), 0), (json!({"up": 150}), 200), (json!({"last_swap": null}), 0)]
+        {
+            assert_eq!(problem(changes, seconds, false).unwrap(), "it has restarted");
+        }
+        assert!(problem(json!({"crashed_version": "v"}), 0, true).unwrap().contains("about to roll back"));
+        assert_eq!(problem(json!({"crashed_version": "v"}), 0, false), None);
+        assert_eq!(problem(json!({"crashed_version": "older"}), 0, true), None);
+    }
+
+    #[test]
+    fn failures_stop_the_upgrade_unless_they_preceded_it() {
+        let (healthy, failing) = (json!({}), json!({"problems": ["fails"], "failures": ["fails"]}));
+        let stuck = json!({"problems": ["stuck", "fails"], "failures": ["fails"]});
+        // Only n1 is upgraded.
+        for (n1, n2, later, expected) in [
+            (&healthy, &healthy, &failing, [true, true]),
+            (&failing, &healthy, &failing, [false, false]),
+            (&healthy, &failing, &failing, [true, false]),
+            (&failing, &failing, &stuck, [true, true]),
+        ] {
+            let before = [report("n1", n1), report("n2", n2)];
+            let mut watch = Watch::new(before.to_vec());
+            watch.add_upgraded("n1", "v".to_owned());
+            let stops = before.map(|it| {
+                watch.problem(&it, Some(&report(&it.status.node, later)), Duration::ZERO, true).is_some()
+            });
+            assert_eq!(stops, expected, "{n1} and {n2}, then {later}");
+        }
     }
 }

@@ -65,6 +65,16 @@ impl Wire {
         } else {
             Err(SendError::TooLarge)
         };
+        self.count(dest, sent)
+    }
+
+    /// Sends a short message without a reply subject, so that two hosts cannot exchange errors forever.
+    pub async fn send_final(&mut self, dest: &str, body: String) -> Result<(), &'static str> {
+        let Some(subject) = self.subject(dest)? else { return Ok(()) };
+        self.count(dest, fragments::enqueue(&self.client, self.client.publish(subject, body.into())).await)
+    }
+
+    fn count(&self, dest: &str, sent: Result<(), SendError>) -> Result<(), &'static str> {
         match sent {
             Ok(()) => {
                 self.metrics.sent(if is_client(dest) { metrics::CLIENT } else { metrics::NODE });
@@ -86,6 +96,9 @@ impl Wire {
              use `{HOST} call`, which receives large replies in fragments, or raise max_payload"
         );
         let error = in_reply_to(Some(&MsgId::Other(request.into())), kv::error(ErrorCode::CRASH, &text));
+        if is_client(dest) {
+            self.metrics.error_reply(ErrorCode::CRASH);
+        }
         // The caller counts the loss.
         let _ = self.send(dest, &error).await;
     }

@@ -81,10 +81,19 @@ impl Server {
             memory: self.node.memory_bytes(),
             state: state.and_then(|state| RawValue::from_string(state).ok()),
         };
-        let problems = self.health.lock().problems(Instant::now());
-        let on_probation = is_on_probation(&self.node);
-        let mut report =
-            Report::new(status, problems, self.last_swap.clone(), on_probation, self.crashed_version());
+        let (problems, failures) = {
+            let (health, now) = (self.health.lock(), Instant::now());
+            (health.problems(now), health.outcomes.lasting_failures(now))
+        };
+        let mut report = Report {
+            status,
+            problems,
+            last_swap: self.last_swap.clone(),
+            on_probation: is_on_probation(&self.node),
+            crashed_version: self.crashed_version(),
+            failures,
+            errors: self.metrics.errors().clone(),
+        };
         let mut text = serde_json::to_vec(&report).expect("it is JSON");
         if text.len() > self.client.max_payload() {
             report.status.state = to_raw_value("the state is larger than the NATS server's max_payload").ok();

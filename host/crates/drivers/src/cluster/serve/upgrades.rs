@@ -1,12 +1,14 @@
 //! The node's side of a rolling upgrade, and the record of its swaps.
 
 use async_nats::Message;
+use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::Level;
 use glomers_runtime::node::{
     SwapEvent, SwapOptions, degradation, first_crash, rejected_version, running_version, take_swap_event,
 };
 
 use super::{FLUSH, Server};
+use crate::cluster::outcomes::Activity;
 use crate::cluster::status::{LastSwap, version_of};
 use crate::cluster::upgrade::{Action, Order, Outcome};
 use crate::process::{Fatal, swap};
@@ -22,8 +24,11 @@ pub(super) struct OpenOrder {
 impl Server {
     /// Acknowledges an order, and has the file read and compiled.
     pub(super) async fn take_order(&mut self, message: Message) {
-        let (Ok(Order { upgrade }), Some(inbox)) = (serde_json::from_slice(&message.payload), message.reply)
-        else {
+        let order = serde_json::from_slice(&message.payload);
+        let (Ok(Order { upgrade }), Some(inbox)) = (order, message.reply.clone()) else {
+            let client = self.names.sender(message.reply.as_deref()).unwrap_or_default();
+            let text = r#"expected {"upgrade": "swap"}, "check" or "force""#;
+            self.reply_error(&client, None, ErrorCode::MALFORMED_REQUEST, text).await;
             return self.node.log(Level::Warn, "ignored a malformed request for an upgrade");
         };
         let reply = format!("{inbox}.outcome");
@@ -52,6 +57,10 @@ impl Server {
         let mut outcome: Option<LastSwap> = None;
         while let Some(event) = take_swap_event(&mut self.node) {
             let is_check = matches!(event, SwapEvent::Checked { .. });
+            if matches!(event, SwapEvent::Swapped { .. }) {
+                // The previous version's replies say nothing about this one.
+                self.health.lock().outcomes.clear(Activity::Clients);
+            }
             let swap = LastSwap::of(event);
             if !is_check {
                 self.plugin.set_version(running_version(&self.node));

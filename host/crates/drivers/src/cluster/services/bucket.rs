@@ -9,15 +9,17 @@
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use async_nats::{Client, HeaderMap, Message, Request, RequestErrorKind};
+use async_nats::{HeaderMap, Message, Request, RequestErrorKind};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use futures_util::StreamExt;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::oneshot;
 
+use super::jetstream::{ApiError, JetStream};
+use super::setup;
 use crate::cluster::names::MAX_SUBJECT_BYTES;
 
 /// The key under which entries stand that only mark a place in the log. No JSON text begins with an underscore.
@@ -26,8 +28,11 @@ const MARK: &str = "_mark";
 /// JetStream's numbers for: the key was written since, and: it is being written just now.
 const WRONG_LAST_SEQUENCE: [u32; 2] = [10071, 10164];
 
-/// JetStream's number for: there is a stream of that name, which is set up in another way.
-const STREAM_NAME_IN_USE: u32 = 10058;
+/// JetStream's error codes for a full account, a full server, and a stream that cannot store an entry.
+const NO_SPACE: [u32; 3] = [10002, 10023, 10077];
+
+/// JetStream's error code for an entry that exceeds the stream's `max_msg_size`.
+const ENTRY_TOO_LARGE: u32 = 10054;
 
 /// JetStream's error code for a key without an entry.
 const NO_MESSAGE_FOUND: u32 = 10037;
@@ -47,21 +52,12 @@ const NOTHING_FOUND: u16 = 404;
 /// The status if no replica is there.
 const NOBODY_THERE: u16 = 503;
 
-/// Nodes that ask for a bucket within so many microseconds have mostly started together.
-const TOGETHER_US: u64 = 10_000_000;
-
-/// How long it may take to make a bucket.
-const MAKING_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// How many copies a cluster of servers keeps: as many as can lose one and go on.
-const REPLICAS: usize = 3;
-
 /// How long a replica may take to answer a read. Then another is asked.
 const READ_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// A bucket, shared by all nodes of a cluster.
 pub(super) struct Bucket {
-    client: Client,
+    jetstream: JetStream,
     name: String,
     is_replicated: bool,
     /// Where answers to reads come, but for their number.
@@ -101,8 +97,10 @@ pub(super) enum Failure {
     Conflict,
     /// Nothing was written.
     Refused(String),
-    /// Nothing was written, because the value exceeds the server's `max_payload`.
-    TooLarge,
+    /// Nothing was written, because the value or the key exceeds a limit of NATS.
+    TooLarge(String),
+    /// JetStream has no space. Some replicas may have stored the entry.
+    Full(String),
     /// Nothing was written or read, for nobody answers for the bucket.
     Absent,
     /// It may have been written, or still will be.
@@ -124,20 +122,15 @@ struct StoredMessage {
     data: Option<String>,
 }
 
-#[derive(Deserialize)]
-struct ApiError {
-    err_code: u32,
-    description: String,
-}
-
 impl Bucket {
-    /// Opens a bucket, or makes it.
-    pub async fn open(client: &Client, name: String) -> Result<Bucket, String> {
-        Bucket::make(client, &name, false).await?;
+    /// Opens a bucket that has been [prepared](setup::prepare).
+    pub async fn open(jetstream: &JetStream, name: String) -> Result<Bucket, String> {
+        let client = &jetstream.client;
         let (inbox, reads) = (client.new_inbox(), Arc::<Mutex<Reads>>::default());
         let answers = client.subscribe(format!("{inbox}.*")).await.map_err(|error| error.to_string())?;
-        let is_replicated = client.server_info().cluster.is_some();
-        let bucket = Bucket { client: client.clone(), name, is_replicated, inbox, reads: Arc::clone(&reads) };
+        let is_replicated = !jetstream.is_single_server();
+        let bucket =
+            Bucket { jetstream: jetstream.clone(), name, is_replicated, inbox, reads: Arc::clone(&reads) };
         tokio::spawn(answers.for_each(move |message| {
             reads.lock().unwrap_or_else(PoisonError::into_inner).take(&message);
             std::future::ready(())
@@ -145,42 +138,24 @@ impl Bucket {
         Ok(bucket)
     }
 
-    /// Makes a bucket if there is none, perhaps because it `is_lost`, and returns whether there was none. In a cluster of servers
-    /// it is kept three times, or not at all.
-    pub async fn make(client: &Client, name: &str, is_lost: bool) -> Result<bool, String> {
-        let now_us = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros() as u64;
-        // Nodes that start together should ask for the same. But a lost log must not begin where it was.
-        let first = if is_lost { now_us } else { now_us - now_us % TOGETHER_US };
-        let is_clustered = client.server_info().cluster.is_some();
-        let config = json!({
-            "name": format!("KV_{name}"),
-            "subjects": [format!("$KV.{name}.>")],
-            "max_msgs_per_subject": 1,
-            "storage": "file",
-            "num_replicas": if is_clustered { REPLICAS } else { 1 },
-            "discard": "new",
-            "allow_direct": true,
-            "allow_rollup_hdrs": true,
-            "deny_delete": true,
-            "first_seq": first,
-        });
-        let subject = format!("$JS.API.STREAM.CREATE.KV_{name}");
-        let request = Request::new().payload(config.to_string().into()).timeout(Some(MAKING_TIMEOUT));
-        let reply = client.send_request(subject, request).await.map_err(|error| match error.kind() {
-            RequestErrorKind::NoResponders => {
-                "no reachable NATS server has JetStream enabled; start the servers with --jetstream"
-                    .to_owned()
-            }
-            _ => format!(
-                "JetStream is not responding ({error}); check that a majority of the NATS servers is running"
-            ),
-        })?;
-        let reply: Reply = serde_json::from_slice(&reply.payload).map_err(|error| error.to_string())?;
-        match reply.error {
-            None => Ok(true),
-            Some(error) if error.err_code == STREAM_NAME_IN_USE => Ok(false),
-            Some(error) => Err(format!("JetStream cannot create the bucket {name}: {}", error.description)),
+    /// A position at or after every entry that was acknowledged before this call. It is a new mark, unless JetStream is full.
+    pub async fn end(&self) -> Result<u64, Failure> {
+        match self.mark().await {
+            Err(full @ Failure::Full(_)) => self.end_of_only_replica().await.ok_or(full),
+            mark => mark,
         }
+    }
+
+    /// The number of the last entry, if the bucket has only one replica. Among several, a deposed leader could answer.
+    async fn end_of_only_replica(&self) -> Option<u64> {
+        let info = setup::look_up(&self.jetstream, &self.name).await.ok()?;
+        info["state"]["last_seq"].as_u64().filter(|_| info["config"]["num_replicas"] == 1)
+    }
+
+    /// Discards all entries before `number`, and makes the log continue there if it is shorter.
+    pub async fn skip_to(&self, number: u64) -> Result<(), ApiError> {
+        let endpoint = format!("STREAM.PURGE.KV_{}", self.name);
+        self.jetstream.request(&endpoint, &json!({"seq": number}), LEADER_TIMEOUT).await.map(drop)
     }
 
     fn subject(&self, key: &str) -> String {
@@ -201,21 +176,43 @@ impl Bucket {
     /// Writes a value, if the key's last entry still is the expected one (0: if the key has none), and returns the number of
     /// the new entry.
     pub async fn write(&self, key: &str, value: &str, expected: Option<u64>) -> Result<u64, Failure> {
-        let subject = self.subject(key);
+        let subject = self.jetstream.write_subject(self.subject(key));
+        // A domain lengthens the subject. It cannot decide which keys get an alias, because all nodes must agree on that.
+        if subject.len() + REPLY_SUBJECT_BYTES > MAX_SUBJECT_BYTES {
+            return Err(Failure::TooLarge(
+                "the key is too long for a subject with --js-domain; shorten it".to_owned(),
+            ));
+        }
         let mut headers = HeaderMap::new();
         if let Some(expected) = expected {
             headers.insert("Nats-Expected-Last-Subject-Sequence", expected.to_string());
         }
-        let sent = self.client.request_with_headers(subject, headers, value.to_owned().into()).await;
+        let sent =
+            self.jetstream.client.request_with_headers(subject, headers, value.to_owned().into()).await;
         let reply = sent.map_err(|error| match error.kind() {
             // The server has found nobody to hand it to.
             RequestErrorKind::NoResponders => Failure::Absent,
-            RequestErrorKind::MaxPayloadExceeded => Failure::TooLarge,
+            RequestErrorKind::MaxPayloadExceeded => Failure::TooLarge(format!(
+                "the value exceeds the NATS server's max_payload of {} bytes; split it, or raise max_payload",
+                self.jetstream.client.max_payload()
+            )),
             _ => Failure::Unknown(format!("JetStream is not responding: {error}")),
         })?;
         match serde_json::from_slice::<Reply>(&reply.payload) {
             Ok(Reply { error: Some(error), .. }) if WRONG_LAST_SEQUENCE.contains(&error.err_code) => {
                 Err(Failure::Conflict)
+            }
+            Ok(Reply { error: Some(error), .. }) if error.err_code == ENTRY_TOO_LARGE => {
+                Err(Failure::TooLarge(format!(
+                    "the value exceeds max_msg_size of the stream KV_{}; split it, or raise that limit",
+                    self.name
+                )))
+            }
+            Ok(Reply { error: Some(error), .. }) if NO_SPACE.contains(&error.err_code) => {
+                Err(Failure::Full(format!(
+                    "{}; check the storage limits of the stream KV_{}, its account and its servers",
+                    error.description, self.name
+                )))
             }
             Ok(Reply { error: Some(error), .. }) => Err(Failure::Unknown(error.description)),
             Ok(Reply { seq: Some(number), .. }) => Ok(number),
@@ -241,8 +238,8 @@ impl Bucket {
     async fn read_from_leader(&self, key: &str) -> Option<Seen> {
         let payload = json!({"last_by_subj": self.subject(key)}).to_string();
         let request = Request::new().payload(payload.into()).timeout(Some(LEADER_TIMEOUT));
-        let subject = format!("$JS.API.STREAM.MSG.GET.KV_{}", self.name);
-        let reply = self.client.send_request(subject, request).await.ok()?;
+        let subject = self.jetstream.api_subject(&format!("STREAM.MSG.GET.KV_{}", self.name));
+        let reply = self.jetstream.client.send_request(subject, request).await.ok()?;
         let reply: Reply = serde_json::from_slice(&reply.payload).ok()?;
         let Some(StoredMessage { seq, data }) = reply.message else {
             return (reply.error?.err_code == NO_MESSAGE_FOUND).then_some(Seen { entry: None, up_to: 0 });
@@ -258,9 +255,12 @@ impl Bucket {
         // With the mark there is an answer in any case.
         let keys = [key, MARK].map(|key| self.subject(key));
         let request = json!({"multi_last": keys, "batch": keys.len()}).to_string();
-        let subject = format!("$JS.API.DIRECT.GET.KV_{}", self.name);
-        let sent =
-            self.client.publish_with_reply(subject, format!("{}.{number}", self.inbox), request.into()).await;
+        let subject = self.jetstream.api_subject(&format!("DIRECT.GET.KV_{}", self.name));
+        let sent = self
+            .jetstream
+            .client
+            .publish_with_reply(subject, format!("{}.{number}", self.inbox), request.into())
+            .await;
         let seen = match sent {
             Ok(()) => tokio::time::timeout(READ_TIMEOUT, answered).await.ok().and_then(Result::ok),
             Err(_) => None,

@@ -6,9 +6,15 @@
 //! * `lin-kv`: everything up to an entry that was written after the read began;
 //! * `seq-kv`: everything that this node has seen or written before;
 //! * `lww-kv`: anything.
+//!
+//! A restore shortens the log, and a read cannot tell that from a replica that lags. Only a new entry can: its number is
+//! greater than all acknowledged ones, unless some are lost.
 
 mod bucket;
+mod jetstream;
+mod setup;
 
+use std::collections::BTreeSet;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, PoisonError};
@@ -22,7 +28,10 @@ use glomers_protocol::{Body, ErrorCode};
 use tokio::sync::{Mutex, OnceCell, Semaphore, mpsc};
 
 use self::bucket::{Bucket, Entry, Failure, Seen};
+pub(super) use self::jetstream::JetStream;
+use super::health::Health;
 use super::metrics::Metrics;
+use super::outcomes::{Activity, ErrorReply};
 
 /// Requests of one node that are on their way. What comes after waits.
 const MAX_UNDER_WAY: usize = 1 << 10;
@@ -36,6 +45,9 @@ const MARK_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long to wait before a replica that lags behind is asked again: at first, and at most.
 const MIN_PAUSE: Duration = Duration::from_micros(200);
 const MAX_PAUSE: Duration = Duration::from_millis(50);
+
+/// How long a read waits for replicas to catch up before it checks whether the log has become shorter.
+const MAX_LAG: Duration = Duration::from_millis(200);
 
 /// How often is looked for a bucket that does not answer.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -72,21 +84,23 @@ pub(super) struct Services {
     answers: mpsc::Sender<Answer>,
     under_way: Arc<Semaphore>,
     metrics: Metrics,
+    health: Health,
 }
 
 impl Services {
     /// Answers come out of the channel. Buckets are opened when they are first needed. `warn` is told what fails.
     pub fn new(
-        client: &Client,
+        jetstream: &JetStream,
         cluster: &str,
         metrics: Metrics,
+        health: Health,
         warn: &mpsc::Sender<String>,
     ) -> (Services, mpsc::Receiver<Answer>) {
         let (tell, answers) = mpsc::channel(MAX_UNDER_WAY);
         let all = NAMES
-            .map(|name| Service::new(client.clone(), cluster, name, Consistency::of(name), warn.clone()));
+            .map(|name| Service::on(jetstream.clone(), cluster, name, Consistency::of(name), warn.clone()));
         let under_way = Arc::new(Semaphore::new(MAX_UNDER_WAY));
-        (Services { all: Arc::new(all), answers: tell, under_way, metrics }, answers)
+        (Services { all: Arc::new(all), answers: tell, under_way, metrics, health }, answers)
     }
 
     /// Asks a service, if there is one of that name.
@@ -101,14 +115,29 @@ impl Services {
             };
             let answer = tokio::time::timeout(PATIENCE, served).await;
             this.metrics.served(NAMES[place], began.elapsed());
-            let Ok((_turn, body)) = answer else {
+            let Ok((_turn, reply)) = answer else {
                 // Its own timeout tells the plugin that the outcome is open.
-                return this.all[place].warn(&format!("no response within {PATIENCE:?}"));
+                let text = format!("no response within {PATIENCE:?}");
+                this.all[place].warn(&text);
+                return this.record(NAMES[place], &body, Some(ErrorReply { code: ErrorCode::TIMEOUT, text }));
             };
-            let body = body.map_err(|error| error.to_string());
+            if let Ok(reply) = &reply {
+                this.record(NAMES[place], &body, ErrorReply::parse(reply));
+            }
+            let body = reply.map_err(|error| error.to_string());
             let _ = this.answers.send(Answer { service: NAMES[place], body }).await;
         });
         true
+    }
+
+    /// Passes the outcome of a call to the metrics and the health check.
+    fn record(&self, service: &'static str, request: &str, error: Option<ErrorReply>) {
+        if let Some(error) = &error {
+            self.metrics.service_error(service, error.code);
+        }
+        let is_read = Body::scan(request).is_ok_and(|request| request.is("read"));
+        let activity = if is_read { Activity::Reads(service) } else { Activity::Writes(service) };
+        self.health.lock().outcomes.record(Instant::now(), activity, error);
     }
 }
 
@@ -135,7 +164,7 @@ impl Consistency {
 
 /// A service with its bucket.
 pub struct Service {
-    client: Client,
+    jetstream: JetStream,
     name: String,
     bucket: OnceCell<Bucket>,
     bucket_name: String,
@@ -149,6 +178,8 @@ pub struct Service {
     warn: mpsc::Sender<String>,
     /// When it was last told that something fails.
     warned: std::sync::Mutex<Option<Instant>>,
+    /// The warnings about the bucket's configuration that have been logged.
+    setup_warnings: Mutex<BTreeSet<String>>,
 }
 
 impl Service {
@@ -160,8 +191,18 @@ impl Service {
         consistency: Consistency,
         warn: mpsc::Sender<String>,
     ) -> Service {
+        Service::on(JetStream::new(client, None), cluster, name, consistency, warn)
+    }
+
+    fn on(
+        jetstream: JetStream,
+        cluster: &str,
+        name: &str,
+        consistency: Consistency,
+        warn: mpsc::Sender<String>,
+    ) -> Service {
         Service {
-            client,
+            jetstream,
             name: name.to_owned(),
             bucket: OnceCell::new(),
             bucket_name: format!("{cluster}_{name}"),
@@ -171,6 +212,7 @@ impl Service {
             search: Mutex::default(),
             warn,
             warned: std::sync::Mutex::default(),
+            setup_warnings: Mutex::default(),
         }
     }
 
@@ -194,19 +236,32 @@ impl Service {
 
     /// The number of a new entry: greater than that of every entry before.
     async fn timestamp(&self) -> Result<String, Failure> {
-        let number = self.bucket().await?.mark().await?;
+        let bucket = self.bucket().await?;
+        let seen = self.seen.load(SeqCst);
+        let mut number = bucket.mark().await?;
+        // A restored log would repeat timestamps. It holds nothing but a mark, so it can start again as a new one would.
+        if number <= seen && bucket.skip_to(setup::now_us().max(seen + 1)).await.is_ok() {
+            number = bucket.mark().await?;
+        }
+        if number <= seen {
+            let name = &self.bucket_name;
+            return Err(Failure::Refused(format!(
+                "the bucket {name} was restored, and would repeat timestamps; delete it"
+            )));
+        }
+        self.saw(number);
         Ok(format!(r#"{{"type":"ts_ok","ts":{number}}}"#))
     }
 
     async fn serve(&self, Request { key, operation }: &Request) -> Result<String, Failure> {
         if !self.bucket.initialized() {
-            check_version(&self.client).map_err(Failure::Refused)?;
+            check_version(&self.jetstream.client).map_err(Failure::Refused)?;
         }
         let (bucket, key) = (self.bucket().await?, key_text(key));
         let alias = bucket.alias(&key);
         let stored_key = alias.as_ref().unwrap_or(&key);
         if let Operation::Write(value) = operation {
-            self.saw(bucket.write(stored_key, &value.to_string(), None).await?);
+            self.track_end(bucket.write(stored_key, &value.to_string(), None)).await?;
             return Ok(operation.apply(None).reply);
         }
         let is_linearizable = self.consistency == Consistency::Linearizable;
@@ -218,14 +273,17 @@ impl Service {
             _ => self.seen.load(SeqCst),
         };
         loop {
-            let Seen { mut entry, up_to } = self.read(bucket, stored_key, at_least).await?;
+            let Seen { mut entry, up_to } = self.read(bucket, stored_key, &mut at_least).await?;
             // On a server with a raised `max_control_line`, an earlier release may have stored the long key itself.
             if entry.is_none()
                 && alias.is_some()
-                && key.len() <= MAX_PLAIN_KEY_BYTES.min(self.client.max_payload() / 2)
+                && key.len() <= MAX_PLAIN_KEY_BYTES.min(self.jetstream.client.max_payload() / 2)
             {
-                entry =
-                    self.read(bucket, &key, at_least).await?.entry.map(|entry| Entry { number: 0, ..entry });
+                entry = self
+                    .read(bucket, &key, &mut at_least)
+                    .await?
+                    .entry
+                    .map(|entry| Entry { number: 0, ..entry });
             }
             let (number, current) = match entry {
                 Some(Entry { number, value }) => (number, value.map(|text| parse(&text)).transpose()?),
@@ -238,15 +296,14 @@ impl Service {
                     return Ok(outcome.reply);
                 }
                 None => (at_least, is_proved) = (self.mark(bucket).await?, true),
-                Some(value) => match bucket.write(stored_key, &value.to_string(), Some(number)).await {
-                    Ok(number) => {
-                        self.saw(number);
-                        return Ok(outcome.reply);
+                Some(value) => {
+                    match self.track_end(bucket.write(stored_key, &value.to_string(), Some(number))).await {
+                        Ok(_) => return Ok(outcome.reply),
+                        // The replica did not know the newest entry: there is one after all that it knew.
+                        Err(Failure::Conflict) => at_least = at_least.max(up_to + 1),
+                        Err(failure) => return Err(failure),
                     }
-                    // The replica did not know the newest entry: there is one after all that it knew.
-                    Err(Failure::Conflict) => at_least = at_least.max(up_to + 1),
-                    Err(failure) => return Err(failure),
-                },
+                }
             }
         }
     }
@@ -262,7 +319,7 @@ impl Service {
         loop {
             let began = Instant::now();
             // One that is lost on the way does no harm, and must not hold up the others.
-            if let Ok(number) = tokio::time::timeout(MARK_TIMEOUT, bucket.mark()).await {
+            if let Ok(number) = tokio::time::timeout(MARK_TIMEOUT, self.track_end(bucket.end())).await {
                 *newest = (number?, began);
                 return Ok(newest.0);
             }
@@ -274,14 +331,52 @@ impl Service {
         self.seen.fetch_max(number, SeqCst);
     }
 
+    /// Runs an operation that returns the end of the log, and notes that position even if it is before an earlier one.
+    async fn track_end(&self, operation: impl Future<Output = Result<u64, Failure>>) -> Result<u64, Failure> {
+        let seen = self.seen.load(SeqCst);
+        let end = operation.await?;
+        if end < seen && self.seen.compare_exchange(seen, end, SeqCst, SeqCst).is_ok() {
+            let _ = self.warn.try_send(format!(
+                "the bucket {} was restored or replaced, so its latest writes are lost; continuing with its current contents",
+                self.bucket_name
+            ));
+        }
+        self.saw(end);
+        Ok(end)
+    }
+
+    /// Finds or creates the bucket, and returns whether it is new.
+    async fn prepare(&self) -> Result<bool, String> {
+        let prepared = setup::prepare(&self.jetstream, &self.bucket_name, self.bucket.initialized()).await?;
+        let mut logged = self.setup_warnings.lock().await;
+        for warning in prepared.warnings.into_iter().filter(|warning| logged.insert(warning.clone())) {
+            let _ = self.warn.try_send(warning);
+        }
+        Ok(prepared.is_new)
+    }
+
     async fn bucket(&self) -> Result<&Bucket, Failure> {
+        let asked = Instant::now();
         let open = || async {
+            // Calls that waited for a failed attempt share its error. Otherwise they would time out without a reason.
+            let mut last = self.search.lock().await;
+            if let Some((ended, Err(reason))) = &*last
+                && *ended > asked
+            {
+                return Err(Failure::Refused(reason.clone()));
+            }
+            if let Err(reason) = self.prepare().await {
+                *last = Some((Instant::now(), Err(reason.clone())));
+                return Err(Failure::Refused(reason));
+            }
+            *last = None;
+            drop(last);
             let bucket =
-                Bucket::open(&self.client, self.bucket_name.clone()).await.map_err(Failure::Refused)?;
+                Bucket::open(&self.jetstream, self.bucket_name.clone()).await.map_err(Failure::Refused)?;
             let began = Instant::now();
             // What an earlier life of this node has seen stands before it. A new bucket has no leader for a moment.
             let mark = loop {
-                match bucket.mark().await {
+                match bucket.end().await {
                     Err(Failure::Absent) if began.elapsed() < MARK_TIMEOUT => {
                         tokio::time::sleep(MAX_PAUSE).await
                     }
@@ -307,14 +402,8 @@ impl Service {
                 return kv::error(ErrorCode::TEMPORARILY_UNAVAILABLE, "the service has no leader");
             }
             Err(Failure::Refused(text)) => (ErrorCode::TEMPORARILY_UNAVAILABLE, text),
-            Err(Failure::TooLarge) => {
-                let limit = self.client.max_payload();
-                let text = format!(
-                    "the value exceeds the NATS server's max_payload of {limit} bytes; split it, or raise max_payload"
-                );
-                (ErrorCode::MALFORMED_REQUEST, text)
-            }
-            Err(Failure::Unknown(text)) => (ErrorCode::CRASH, text),
+            Err(Failure::TooLarge(text)) => (ErrorCode::MALFORMED_REQUEST, text),
+            Err(Failure::Unknown(text) | Failure::Full(text)) => (ErrorCode::CRASH, text),
             Err(Failure::Conflict) => {
                 (ErrorCode::CRASH, "the write conflicted with a concurrent write".to_owned())
             }
@@ -332,8 +421,8 @@ impl Service {
             return found.clone().map_err(Failure::Refused);
         }
         let name = &self.bucket_name;
-        let found = match Bucket::make(&self.client, name, true).await {
-            Ok(true) => {
+        let found = match self.prepare().await {
+            Ok(true) if self.bucket.initialized() => {
                 // Whatever was told before, this must be.
                 *self.warned.lock().unwrap_or_else(PoisonError::into_inner) = None;
                 Err(format!(
@@ -341,7 +430,7 @@ impl Service {
                      recreated empty"
                 ))
             }
-            Ok(false) => {
+            Ok(_) => {
                 if last.as_ref().is_some_and(|(at, found)| found.is_ok() && at.elapsed() < WARNING_INTERVAL) {
                     self.warn(&format!(
                         "the bucket {name} has no leader; check that a majority of the NATS servers is \
@@ -359,18 +448,24 @@ impl Service {
         found.map_err(Failure::Refused)
     }
 
-    /// Asks replicas until one knows enough of the log.
-    async fn read(&self, bucket: &Bucket, key: &str, at_least: u64) -> Result<Seen, Failure> {
-        let mut pause = MIN_PAUSE;
+    /// Asks replicas until one knows enough of the log. Lowers `at_least` if the log now ends before it.
+    async fn read(&self, bucket: &Bucket, key: &str, at_least: &mut u64) -> Result<Seen, Failure> {
+        let (mut pause, mut checked) = (MIN_PAUSE, Instant::now());
         loop {
             let seen = match self.consistency {
                 Consistency::Eventual => bucket.read(key).await,
                 _ => bucket.read_with_leader(key).await,
             };
             match seen {
-                Ok(Some(seen)) if seen.up_to >= at_least => return Ok(seen),
+                Ok(Some(seen)) if seen.up_to >= *at_least => return Ok(seen),
+                Ok(Some(_)) if checked.elapsed() >= MAX_LAG => {
+                    if let Ok(Ok(end)) = tokio::time::timeout(MARK_TIMEOUT, self.mark(bucket)).await {
+                        *at_least = end.min(*at_least);
+                    }
+                    checked = Instant::now();
+                }
                 Err(Failure::Absent) => self.search().await?,
-                _ => check_version(&self.client).map_err(Failure::Refused)?,
+                _ => check_version(&self.jetstream.client).map_err(Failure::Refused)?,
             }
             tokio::time::sleep(pause).await;
             pause = MAX_PAUSE.min(pause * 2);
