@@ -127,6 +127,7 @@ fn a_damaged_disk_is_named_and_left_as_it_is() {
         assert!(!ending.status.success(), "{} bytes", damaged.len());
         let named = format!("cannot open {}: it is damaged", file(data.path()).display());
         assert!(ending.stderr.contains(&named), "{}", ending.stderr);
+        assert!(ending.stderr.contains("restore all of them from one backup"), "{}", ending.stderr);
         assert!(fs::read(file(data.path())).unwrap() == damaged, "{} bytes", damaged.len());
     }
 }

@@ -69,8 +69,10 @@ impl Stored {
                 cannot(&"another process is running this node; stop it, or choose another --data")
             }
             DatabaseError::Storage(StorageError::Corrupted(what)) => cannot(&format!(
-                "it is damaged ({what}) and was left unchanged; restore it from a backup, or remove it to \
-                 start the node with an empty disk"
+                "it is damaged ({what}) and was left unchanged; if the other nodes hold its data, move the \
+                 file away and restart this node, so that it recovers from them. Otherwise stop all nodes and \
+                 restore all of them from one backup; restoring only this one can lose acknowledged writes \
+                 (see \"Backup and recovery\" in cluster.md)"
             )),
             error => cannot(&error),
         })?;
