@@ -26,21 +26,12 @@
 #include <utility>
 #include <vector>
 
+/* This comes first, so that `host build` can use its precompiled form. */
+#include "json_library.hpp"
+
 #include "assertions.h"
 
 namespace glomers {
-
-/* Logs the reason and ends the node. Called in place of a throw. */
-[[noreturn]] void uncaught(const char *what);
-
-} // namespace glomers
-
-#define JSON_THROW_USER(exception) ::glomers::uncaught((exception).what())
-#include <nlohmann/json.hpp>
-
-namespace glomers {
-
-using json = nlohmann::json;
 
 /* Maelstrom's errors. 0, 13 and codes from 1000 on leave open whether anything happened. */
 enum Code : std::uint32_t {

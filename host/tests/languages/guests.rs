@@ -1,5 +1,7 @@
 //! The guests in `plugins/lang`: each language has the same three, and they give the verdicts of the Rust ones.
 
+mod cpp_builds;
+
 use glomers_toolchains::Language;
 
 use super::support::{guest, host_ok};

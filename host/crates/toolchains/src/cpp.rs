@@ -1,16 +1,19 @@
 //! C++: as C, with nlohmann::json from the package registry, and without exceptions, which WASI's C++ library does not
 //! have.
 
-use std::fs;
+mod objects;
+mod preamble;
+
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 
+use self::objects::Compiler;
 use super::compiler::run_for_module;
-use super::files::{File, with_extension};
+use super::files::File;
 use super::inputs::dep_info;
 use super::language::{Language, Packaging, Place, Source};
-use super::tool::{Registry, Tool};
+use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
 use super::{c, zig};
 
@@ -43,22 +46,14 @@ const COMPILE_FLAGS: &[&str] = &["-std=c++20", "-fno-exceptions", "-O2", "-UNDEB
 
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let zig = CPP.require(&zig::COMPILER)?;
-    let json = json_headers()?;
+    let json = CPP.require(&NLOHMANN_JSON)?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
-    // Reading the headers of nlohmann::json takes most of the time, so the SDK does it once for all its files.
-    let whole_sdk = source.scratch()?.join("sdk.cpp");
-    let parts = with_extension(&sdk, "cpp")?;
-    let text: String = parts.iter().map(|part| format!("#include \"{}\"\n", part.display())).collect();
-    fs::write(&whole_sdk, text).with_context(|| format!("cannot write {}", whole_sdk.display()))?;
-    let mut cxx = zig.command();
-    cxx.args(["c++", "--target=wasm32-wasi"]).args(COMPILE_FLAGS).args(c::TRAP_FLAGS).args(c::LINK_FLAGS);
-    cxx.arg("-I").arg(&sdk).arg("-isystem").arg(json);
-    cxx.arg(c::relative_places(source));
-    cxx.args(with_extension(&source.dir, "cpp")?).arg(&whole_sdk);
-    // What is C and C++ alike.
-    cxx.args(["-x", "c++"]).args(with_extension(&sdk, "c")?);
-    let component = run_for_module(cxx.arg("-o").arg(&module), source, &module)?;
+    let objects = Compiler::new(&zig, &json_headers(&json)?, &json.version, &sdk).objects(source, &sdk)?;
+    let mut linker = zig.command();
+    // The flags of the compiler also select the build of the standard libraries.
+    linker.args(["c++", "--target=wasm32-wasi"]).args(COMPILE_FLAGS).args(c::TRAP_FLAGS).args(c::LINK_FLAGS);
+    let component = run_for_module(linker.args(objects).arg("-o").arg(&module), source, &module)?;
     let mut preprocessor = zig.command();
     preprocessor.args(["c++", "--target=wasm32-wasi"]).args(COMPILE_FLAGS);
     source.record(dep_info::of_clang(&mut preprocessor, &source.dir, &sdk, "cpp"));
@@ -69,8 +64,8 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
 const FOLDERS: &[&str] = &["abi", "cpp"];
 
 /// Where the package keeps its headers.
-fn json_headers() -> Result<PathBuf> {
-    let mut python = CPP.require(&NLOHMANN_JSON)?.command();
+fn json_headers(package: &Found) -> Result<PathBuf> {
+    let mut python = package.command();
     let where_is_it = "import nlohmann_json, os; print(os.path.join(nlohmann_json.__path__[0], 'include'))";
     let output = python.args(["-c", where_is_it]).output().context("cannot run python3")?;
     let dir = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());

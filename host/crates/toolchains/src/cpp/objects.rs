@@ -1,0 +1,163 @@
+//! Compiles C++ files to objects. Zig's cache skips the files of a project that have not changed. All projects share the
+//! precompiled JSON library and the objects of an unmodified SDK, through the host's cache.
+
+use std::num::NonZero;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::{fs, thread};
+
+use anyhow::{Context, Result};
+
+use super::{COMPILE_FLAGS, CPP, FOLDERS, preamble};
+use crate::build_directory::BuildDirectory;
+use crate::files::{self, File, with_extension};
+use crate::language::Source;
+use crate::tool::Found;
+use crate::vendored_sdk::{self, SDK_DIR};
+use crate::{c, compiler, subprocess};
+
+/// The SDK's header that includes nlohmann::json. Older SDKs lack it.
+const JSON_HEADER: &str = "json_library.hpp";
+
+/// Without timestamps, the result stays valid when the same tools are installed again.
+const PRECOMPILE_FLAGS: &[&str] =
+    &["-fpch-instantiate-templates", "-Xclang", "-fno-pch-timestamp", "-x", "c++-header"];
+
+pub(super) struct Compiler<'a> {
+    zig: &'a Found,
+    json_headers: &'a Path,
+    json_version: &'a str,
+    precompiled: Option<PathBuf>,
+}
+
+impl<'a> Compiler<'a> {
+    pub fn new(zig: &'a Found, json_headers: &'a Path, json_version: &'a str, sdk: &Path) -> Self {
+        let compiler = Compiler { zig, json_headers, json_version, precompiled: None };
+        Compiler { precompiled: compiler.precompile(sdk), ..compiler }
+    }
+
+    /// The objects of the plugin's files, followed by those of the SDK.
+    pub fn objects(&self, source: &Source, sdk: &Path) -> Result<Vec<PathBuf>> {
+        let scratch = source.scratch()?;
+        let mut objects =
+            self.compile_all(source, sdk, &with_extension(&source.dir, "cpp")?, &scratch.join("objects"))?;
+        objects.extend(match self.shared_sdk(source, sdk)? {
+            Some(shared) => shared,
+            None => {
+                self.compile_all(source, sdk, &sdk_units(sdk, &scratch)?, &scratch.join("sdk-objects"))?
+            }
+        });
+        Ok(objects)
+    }
+
+    /// Backtraces need only the names of functions, which the linker takes from the symbols.
+    fn command(&self) -> Command {
+        let mut command = self.zig.command();
+        command.args(["c++", "--target=wasm32-wasi", "-c", "-g0"]).args(COMPILE_FLAGS).args(c::TRAP_FLAGS);
+        command.arg("-isystem").arg(self.json_headers);
+        command
+    }
+
+    /// A locked directory with a copy of these files of the SDK, for what this compiler makes of them.
+    fn shared_directory(&self, inputs: &[File]) -> Result<BuildDirectory> {
+        let command = self.command();
+        let words = [command.get_program()].into_iter().chain(command.get_args());
+        let words = words.chain(inputs.iter().map(|file| file.path.as_os_str()));
+        let texts =
+            [&*self.zig.version, self.json_version].into_iter().chain(inputs.iter().map(|file| &*file.text));
+        let key = CPP.cache_key(words.map(|word| word.as_encoded_bytes()).chain(texts.map(str::as_bytes)));
+        let directory = BuildDirectory::open(Path::new(&key))?;
+        for file in inputs {
+            files::update(&directory.path.join(SDK_DIR).join(&file.path), file.text.as_bytes())?;
+        }
+        Ok(directory)
+    }
+
+    /// If this fails, each file reads the header itself, and reports any error in it.
+    fn precompile(&self, sdk: &Path) -> Option<PathBuf> {
+        let text = fs::read_to_string(sdk.join(JSON_HEADER)).ok()?;
+        let directory = self.shared_directory(&[File { path: JSON_HEADER.into(), text }]).ok()?;
+        let [finished, unfinished] = ["json.pch", "unfinished.pch"].map(|name| directory.path.join(name));
+        if !finished.is_file() {
+            let mut command = self.command();
+            command.args(PRECOMPILE_FLAGS).arg(directory.path.join(SDK_DIR).join(JSON_HEADER));
+            // The result refers to the header by its path. This flag makes the path part of the key in zig's cache.
+            command.arg("-I").arg(&directory.path);
+            subprocess::run(command.arg("-o").arg(&unfinished).current_dir(&directory.path)).ok()?.ok()?;
+            fs::rename(unfinished, &finished).ok()?;
+        }
+        Some(finished)
+    }
+
+    /// `None` without a usable cache, and for a modified SDK, which may include files of its project.
+    fn shared_sdk(&self, source: &Source, sdk: &Path) -> Result<Option<Vec<PathBuf>>> {
+        let embedded = vendored_sdk::embedded(FOLDERS)?;
+        let is_intact =
+            |file: &File| fs::read_to_string(sdk.join(&file.path)).is_ok_and(|text| text == file.text);
+        if files::entries(sdk).count() != embedded.len() || !embedded.iter().all(is_intact) {
+            return Ok(None);
+        }
+        let Ok(directory) = self.shared_directory(&embedded) else { return Ok(None) };
+        let [copy, finished, unfinished] =
+            [SDK_DIR, "objects", "unfinished"].map(|name| directory.path.join(name));
+        let units = sdk_units(&copy, &directory.path)?;
+        let objects: Vec<_> = units.iter().map(|unit| object_of(unit, &finished)).collect();
+        if !objects.iter().all(|object| object.is_file()) {
+            let shared =
+                Source { dir: directory.path.clone(), name: source.name.clone(), profile: source.profile };
+            self.compile_all(&shared, &copy, &units, &unfinished)?;
+            let _ = fs::remove_dir_all(&finished);
+            fs::rename(unfinished, &finished)
+                .with_context(|| format!("cannot create {}", finished.display()))?;
+        }
+        Ok(Some(objects))
+    }
+
+    /// Compiles files in parallel into the directory `out`.
+    fn compile_all(
+        &self,
+        source: &Source,
+        sdk: &Path,
+        units: &[PathBuf],
+        out: &Path,
+    ) -> Result<Vec<PathBuf>> {
+        fs::create_dir_all(out).with_context(|| format!("cannot create {}", out.display()))?;
+        let compile = |unit: &PathBuf| {
+            let mut command = self.command();
+            command.arg("-I").arg(sdk).arg(c::relative_places(source));
+            if let Some(header) =
+                self.precompiled.as_ref().filter(|_| preamble::starts_with(unit, sdk, JSON_HEADER))
+            {
+                command.arg("-include-pch").arg(header);
+            }
+            command.args(["-x", "c++"]).arg(unit).arg("-o").arg(object_of(unit, out));
+            compiler::run(command.current_dir(&source.dir), &source.name)
+        };
+        let share = units.len().div_ceil(thread::available_parallelism().map_or(1, NonZero::get)).max(1);
+        thread::scope(|scope| {
+            let workers: Vec<_> = units
+                .chunks(share)
+                .map(|units| scope.spawn(move || units.iter().try_for_each(compile)))
+                .collect();
+            workers
+                .into_iter()
+                .try_for_each(|worker| worker.join().expect("running a compiler does not panic"))
+        })?;
+        Ok(units.iter().map(|unit| object_of(unit, out)).collect())
+    }
+}
+
+fn object_of(unit: &Path, out: &Path) -> PathBuf {
+    let mut name = unit.file_name().unwrap_or_default().to_owned();
+    name.push(".o");
+    out.join(name)
+}
+
+/// The SDK's translation units. Its C++ files become one, in `scratch`, so that their templates are compiled once.
+fn sdk_units(sdk: &Path, scratch: &Path) -> Result<Vec<PathBuf>> {
+    let whole = scratch.join("sdk.cpp");
+    let parts = with_extension(sdk, "cpp")?;
+    let text: String = parts.iter().map(|part| format!("#include \"{}\"\n", part.display())).collect();
+    files::update(&whole, text.as_bytes())?;
+    Ok([vec![whole], with_extension(sdk, "c")?].concat())
+}
