@@ -184,7 +184,9 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
     glomers_message message = {
         .src = src, .request = {has_request != 0, request}, .body = parsed, .text = body,
     };
-    glomers_json_profile profile = glomers_profile_json(body);
+    /* Each level of nesting takes two brackets, and NUL takes an escape. */
+    bool needs_scan = length > 2 * GLOMERS_MAX_REQUEST_DEPTH || (refuses_nul && memchr(body, '\\', length) != NULL);
+    glomers_json_profile profile = needs_scan ? glomers_profile_json(body) : (glomers_json_profile){0};
     if (profile.depth > glomers_max_depth_from(src)) {
         glomers_fail(message.request, GLOMERS_MALFORMED_REQUEST, "the body is nested too deeply");
     } else if (parsed == NULL) {
@@ -246,7 +248,8 @@ void contract_on_expired(uint64_t request) { glomers_expired((glomers_request){t
 
 /* The text of a JSON value, which is freed. */
 static char *text_of(cJSON *value) {
-    char *text = cJSON_PrintUnformatted(value);
+    /* Unlike cJSON_PrintUnformatted, this does not copy the text to a block of its exact size. */
+    char *text = cJSON_PrintBuffered(value, 256, false);
     if (text == NULL) abort();
     cJSON_Delete(value);
     return text;

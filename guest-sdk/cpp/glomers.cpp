@@ -9,6 +9,7 @@
 #include "contract_work.h"
 #include "internal.hpp"
 #include "json_limits.h"
+#include "plain_json.hpp"
 
 namespace glomers {
 namespace {
@@ -63,6 +64,7 @@ void settle(std::uint64_t call, const Outcome &outcome) { calls.run(call, outcom
 constexpr const char *unrepresentable = "is nested too deeply, or has a lone surrogate or a number out of range";
 
 json parse_within(const std::string &text, int max_depth) {
+    if (json value; plain_json::Reader::read(text, value)) return value;
     glomers_json_profile profile = glomers_profile_json(text.c_str());
     if (profile.depth > max_depth || profile.has_big_integer) return json(json::value_t::discarded);
     return json::parse(text, nullptr, false);
@@ -119,6 +121,7 @@ std::string take(char *bytes, std::size_t length) {
 }
 
 std::string text_of(const json &value) {
+    if (std::string text; plain_json::Writer::write(value, text)) return text;
     return value.dump(-1, ' ', false, json::error_handler_t::replace);
 }
 
@@ -248,12 +251,13 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
         message.request.fail(malformed_request, std::string("the body ") + unrepresentable);
         return;
     }
-    if (!message.body.is_object() || !message.body.contains("type") || !message.body["type"].is_string()) {
+    auto type = message.body.find(std::string_view("type"));
+    if (type == message.body.end() || !type->is_string()) {
         message.request.fail(malformed_request, "the body has no type");
         return;
     }
     auto &handlers = the_plugin().on;
-    auto handler = handlers.find(message.body["type"].get_ref<const std::string &>());
+    auto handler = handlers.find(type->get_ref<const std::string &>());
     if (handler == handlers.end()) {
         message.request.fail(not_supported, "this type of message is not supported");
         return;
@@ -261,6 +265,7 @@ void contract_on_message(char *src, size_t src_length, int32_t has_request, uint
     running.request = {has_request != 0, request};
     handler->second(message);
     running = {};
+    message.body.clear(); /* The destructor would first move the fields to a new vector. */
 }
 
 void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintptr_t second, size_t third) {
@@ -273,7 +278,9 @@ void contract_on_reply(uint64_t call, int32_t is_failure, uintptr_t first, uintp
     if (value.is_discarded()) {
         settle(call, {false, nullptr, crash, std::string("the reply ") + unrepresentable});
     } else {
-        settle(call, {true, std::move(value), 0, ""});
+        Outcome outcome{true, std::move(value), 0, {}};
+        settle(call, outcome);
+        outcome.value.clear(); /* as for a message */
     }
 }
 

@@ -1,5 +1,7 @@
 //! Awkward values in every language: each comes back unchanged or is refused with error 12.
 
+mod fast_paths;
+
 use std::process::Command;
 
 use glomers_test_support::host_executable;
