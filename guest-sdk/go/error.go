@@ -47,6 +47,9 @@ func ErrorCodeText(code int) string {
 
 // ErrorCode returns the code of an *[RPCError], also of a wrapped one, and -1 for any other error and for nil.
 func ErrorCode(err error) int {
+	if err == nil {
+		return -1
+	}
 	var failure *RPCError
 	if errors.As(err, &failure) {
 		return failure.Code

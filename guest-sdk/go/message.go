@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"sync/atomic"
+	"unicode/utf8"
 	"unsafe"
 )
 
@@ -165,17 +166,26 @@ func stringAt(text []byte) (value string, ok bool) {
 	if len(text) == 0 || text[0] != '"' {
 		return "", false
 	}
-	err := json.Unmarshal(text[:stringEnd(text, 0)], &value)
-	return value, err == nil
+	if content, _, ok := cutPlainString(text); ok {
+		return string(content), true
+	}
+	var decoded string // escapes to the heap
+	err := json.Unmarshal(text[:stringEnd(text, 0)], &decoded)
+	return decoded, err == nil
 }
 
 // valid turns a text into UTF-8, since the host ends a node that sends anything else. Go's strings may hold any bytes, and
 // so may raw JSON.
-func valid(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
+func valid(text string) string {
+	if utf8.ValidString(text) {
+		return text
+	}
+	return strings.ToValidUTF8(text, "\uFFFD")
+}
 
 // encode makes a body's text.
 func encode(body any) (string, error) {
-	text, err := json.Marshal(body)
+	text, err := marshal(body)
 	if err != nil {
 		return "", err
 	}

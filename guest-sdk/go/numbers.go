@@ -13,6 +13,9 @@ func UseNumber() { useNumber = true }
 
 // unmarshal is [json.Unmarshal], subject to [UseNumber].
 func unmarshal(text []byte, v any) error {
+	if decodePlain(text, v) {
+		return nil
+	}
 	// A decoder would accept trailing data, so invalid text is left to json.Unmarshal.
 	if !useNumber || !json.Valid(text) {
 		return json.Unmarshal(text, v)

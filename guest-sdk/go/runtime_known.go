@@ -6,6 +6,7 @@ package glomers
 // the tag, and the linker flag that it needs. Other builds get runtime_unknown.go.
 
 import (
+	"runtime"
 	"time"
 	"unsafe"
 )
@@ -35,6 +36,18 @@ func collectLeaks()
 //
 //go:linkname hasUsedTimers runtime.netpollinited
 func hasUsedTimers() bool
+
+//go:linkname startingStackSize runtime.startingStackSize
+var startingStackSize uint32
+
+// enlargeNewStacks saves a goroutine that makes a call from growing its stack. Each garbage collection resets the size, so
+// a plugin with many goroutines keeps the runtime's choice.
+func enlargeNewStacks() {
+	const stackBytes, maxGoroutines = 4096, 1024
+	if startingStackSize < stackBytes && runtime.NumGoroutine() <= maxGoroutines {
+		startingStackSize = stackBytes
+	}
+}
 
 // findTimerHeap follows a new timer to the runtime's heap. It returns nil if the layout is not the expected one.
 func findTimerHeap() *timerHeap {

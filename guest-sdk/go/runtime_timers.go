@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"runtime"
 	"sync"
+	"unsafe"
 )
 
 // runtimeTimer mirrors the start of runtime.timer.
@@ -44,14 +45,23 @@ func goTimers() *timerHeap {
 // deadlineCode is the function with which a context expires, once it has been seen.
 var deadlineCode uintptr
 
-// callback returns the code that a timer will call. It is zero for a sleep, a channel, a deadline and a stopped timer.
-func (t *runtimeTimer) callback() uintptr {
-	fn, ok := t.argument.(func())
-	if !ok || t.when == 0 {
+// candidate is the part of callback that makes no call, and so is cheap enough for every timer in every event.
+func (t *runtimeTimer) candidate() uintptr {
+	fn, _ := t.argument.(func())
+	if fn == nil || t.when == 0 {
 		return 0
 	}
-	code := codeOf(fn)
-	if code == deadlineCode || runtime.FuncForPC(code).Name() == "context.WithDeadlineCause.func2" {
+	// A function value points to the address of its code.
+	if code := **(**uintptr)(unsafe.Pointer(&fn)); code != deadlineCode {
+		return code
+	}
+	return 0
+}
+
+// callback returns the code that a timer will call. It is zero for a sleep, a channel, a deadline and a stopped timer.
+func (t *runtimeTimer) callback() uintptr {
+	code := t.candidate()
+	if code != 0 && runtime.FuncForPC(code).Name() == "context.WithDeadlineCause.func2" {
 		deadlineCode = code
 		return 0
 	}
@@ -65,6 +75,9 @@ func funcTimers(yield func(*runtimeTimer, uintptr) bool) {
 		return
 	}
 	for _, entry := range heap.entries {
+		if entry.timer.candidate() == 0 {
+			continue
+		}
 		if code := entry.timer.callback(); code != 0 && !yield(entry.timer, code) {
 			return
 		}

@@ -24,6 +24,8 @@ func profileLeaked([]stack, []*label) (count int, fits bool) { return 0, true }
 
 func collectLeaks() {}
 
+func enlargeNewStacks() {}
+
 func hasUsedTimers() bool { return true }
 
 func findTimerHeap() *timerHeap { return nil }

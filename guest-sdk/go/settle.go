@@ -39,6 +39,7 @@ func settle() {
 			return
 		}
 	}
+	enlargeNewStacks()
 	for {
 		runtime.Gosched()
 		if int64(runtime.NumGoroutine()) == parked.Load()+1 && !mayHaveFuncTimers() {
