@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use async_nats::Auth;
 use glomers_checker::input::read_text;
+use nkeys::KeyPair;
 
 use super::access::Access;
-use super::nkey::NKey;
 
 /// The credentials of one client.
 pub(super) struct Credentials {
@@ -38,9 +38,9 @@ impl Credentials {
     pub fn answer(&self, nonce: &[u8]) -> Result<Auth> {
         let mut auth = self.fixed.clone();
         if let Some(file) = &self.nkey {
-            let key = file.read().and_then(|seed| NKey::from_seed(seed.trim()));
+            let key = file.read().and_then(|seed| Ok(KeyPair::from_seed(seed.trim())?));
             let key = key.with_context(|| format!("cannot read the key in {file}"))?;
-            (auth.nkey, auth.signature) = (Some(key.public_key()?), Some(key.sign(nonce)?));
+            (auth.nkey, auth.signature) = (Some(key.public_key()), Some(key.sign(nonce)?));
         }
         if let Some(file) = &self.jwt {
             let parsed = file.read().and_then(|text| parse_creds(&text));
@@ -52,13 +52,13 @@ impl Credentials {
 }
 
 /// A `.creds` file has a JWT and then a seed, each between two lines that start with dashes.
-fn parse_creds(text: &str) -> Result<(String, NKey)> {
+fn parse_creds(text: &str) -> Result<(String, KeyPair)> {
     let lines: Vec<_> = text.lines().map(str::trim).collect();
     let is_value = |line: &str| !line.is_empty() && !line.contains([' ', '*']);
     let mut blocks =
         lines.windows(3).filter(|it| it[0].starts_with("---") && is_value(it[1]) && it[2].starts_with("---"));
     let (jwt, seed) = blocks.next().zip(blocks.next()).context("expected a user JWT and an NKey seed")?;
-    Ok((jwt[1].to_owned(), NKey::from_seed(seed[1])?))
+    Ok((jwt[1].to_owned(), KeyPair::from_seed(seed[1])?))
 }
 
 /// A file with a secret or a certificate.

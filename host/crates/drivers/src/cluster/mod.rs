@@ -13,7 +13,6 @@ mod membership;
 mod metrics;
 pub mod names;
 mod namesake;
-pub mod nkey;
 mod outcomes;
 mod requests;
 mod serve;

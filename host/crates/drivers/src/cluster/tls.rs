@@ -39,7 +39,7 @@ pub(super) fn config(authorities: &Path, identity: Option<&(PathBuf, PathBuf)>) 
 }
 
 #[allow(deprecated, reason = "the NATS client is built with ring, so no other provider is available")]
-pub(super) fn provider() -> CryptoProvider {
+fn provider() -> CryptoProvider {
     crypto::ring::default_provider()
 }
 
