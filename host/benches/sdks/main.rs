@@ -1,10 +1,14 @@
-//! Compares each SDK's echo with a plain native node in the same language, and measures how costs grow with size.
+//! Measures each SDK on a mix of broadcasts, calls and reads. It also compares the SDK's echo with a plain native node in the same
+//! language, and measures how costs grow with size.
 //!
-//!     cargo bench --bench sdks [-- LANGUAGE...]
+//!     cargo bench --bench sdks [-- [--mix] LANGUAGE...]
 //!
-//! Each figure is the median of ratios whose two sides run alternately.
+//! `--mix` measures only the mix. Each other figure is the median of ratios whose two sides run alternately.
+
+mod mix;
 
 use std::env;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
@@ -19,8 +23,16 @@ const BATCH: usize = 500;
 
 fn main() {
     let chosen: Vec<String> = env::args().skip(1).filter(|argument| !argument.starts_with('-')).collect();
+    let is_mix_only = env::args().any(|argument| argument == "--mix");
     let languages = glomers_toolchains::LANGUAGES.iter().map(|language| language.name);
     for language in languages.filter(|name| chosen.is_empty() || chosen.iter().any(|it| it == name)) {
+        let flooding = build(if language == "rust" { "broadcast-flood" } else { "broadcast" }, language);
+        let microseconds = 1e6 * mix::seconds_per_request(&mut host(&flooding));
+        println!("{language}: the mix takes {microseconds:.1} µs per request");
+        if is_mix_only {
+            continue;
+        }
+
         let mut echo = plugin("echo", language);
         let [small, large] = [10_000, 100_000].map(echo_of_integers);
         let message = median(|| seconds(&mut echo, &large, 1) / seconds(&mut echo, &small, 1));
@@ -73,9 +85,19 @@ fn start(command: &mut Command) -> Process {
 }
 
 fn plugin(name: &str, language: &str) -> Process {
+    start(&mut host(&build(name, language)))
+}
+
+fn host(plugin: &Path) -> Command {
+    let mut command = Command::new(host_executable());
+    command.arg("--plugin").arg(plugin);
+    command
+}
+
+fn build(name: &str, language: &str) -> PathBuf {
     let source = if language == "rust" { name.to_owned() } else { format!("lang/{name}-{language}") };
     let built = glomers_toolchains::one(&root().join("plugins").join(source), Some(&scratch().join("sdks")));
-    start(Command::new(host_executable()).arg("--plugin").arg(built.expect("the plugin builds").wasm))
+    built.expect("the plugin builds").wasm
 }
 
 fn native(language: &str) -> Option<Process> {
