@@ -12,12 +12,13 @@ use glomers_test_support::tools;
 use rustix::process::Signal;
 use serde_json::json;
 
+use super::buckets::{create_bucket, delete_bucket};
 use super::cluster::Hosts;
 use super::conversation::with_ulimit;
 
 const ECHO: &str = r#"{"type":"echo","echo":1}"#;
 
-fn free_address() -> String {
+pub fn free_address() -> String {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string()
 }
 
@@ -147,4 +148,81 @@ fn the_http_port_survives_a_shortage_of_file_descriptors() {
     node.expect_logged("serving");
     let _idle: Vec<_> = (0..48).map(|_| TcpStream::connect(&http).unwrap()).collect();
     expect_health(&http, "200", "ok");
+}
+
+fn fail(client: &Client, code: u32) {
+    // The puppet needs a state to show in the next status.
+    let request = json!({"script": [{"do": "show", "state": "{}"}, {"do": "fail", "code": code, "text": "the reason"}]});
+    assert_eq!(client.call("n1", request)["code"], code);
+}
+
+fn fail_until_unhealthy(client: &Client, http: &str) {
+    eventually("lasting failure", || {
+        fail(client, 11);
+        get(&format!("http://{http}/healthz")).contains("client requests keep failing")
+    });
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn error_replies_are_counted_and_only_lasting_failure_is_unhealthy() {
+    let Some(program) = tools::nats() else { return };
+    let (server, http) = (Servers::start(program, 1), free_address());
+    let (_node, client) =
+        (server.node("n1", &plugin("puppet"), &["--http", &http]), Client::connect(&server));
+    eventually("the node", || {
+        client.call("n1", json!({"script": [{"do": "reply", "body": "{}"}]})).is_object()
+    });
+    let is_healthy = || get(&format!("http://{http}/healthz")).starts_with("HTTP/1.1 200");
+    [22, 22, 22, 12, 13].into_iter().for_each(|code| fail(&client, code));
+    assert!(is_healthy());
+    assert!(get(&format!("http://{http}/metrics")).contains(r#"glomers_error_replies_total{code="22"} 3"#));
+    let status = String::from_utf8(output(&mut server.host(&["cluster", "status"])).stdout).unwrap();
+    assert!(status.contains("n1: error replies: 1 with code 12, 1 with code 13, 3 with code 22"), "{status}");
+    fail_until_unhealthy(&client, &http);
+    expect_failing_status(&server, "with error 11: the reason");
+    client.call("n1", json!({"script": [{"do": "reply", "body": "{}"}]}));
+    assert!(is_healthy());
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn a_node_whose_service_calls_fail_is_unhealthy_until_they_succeed() {
+    let Some(program) = tools::nats() else { return };
+    let (server, http) = (Servers::start(program, 1), free_address());
+    let client = Client::connect(&server);
+    create_bucket(&client, "seq-kv", &json!({"no_ack": true}));
+    let _node = start(&server, "g-counter", "n1", "n1", &["--http", &http]);
+    eventually("the node", || client.call("n1", json!({"type": "add", "delta": 1}))["type"] == "error");
+    expect_health(&http, "503", "seq-kv keep failing");
+    expect_failing_status(&server, "because it has no_ack");
+    let metrics = get(&format!("http://{http}/metrics"));
+    assert!(metrics.contains(r#"glomers_service_errors_total{service="seq-kv",code="11"}"#), "{metrics}");
+    let status = client.request("glomers.host.status.n1", &json!({}));
+    assert!(status["errors"]["services"]["seq-kv"]["11"].as_u64() >= Some(3), "{status}");
+    delete_bucket(&client, "seq-kv");
+    eventually("the sum", || client.call("n1", json!({"type": "read"}))["value"] == 1);
+    expect_health(&http, "200", "ok");
+}
+
+#[test]
+#[ignore = "suite: nats"]
+fn new_failures_stop_an_upgrade_but_earlier_ones_do_not() {
+    let Some(program) = tools::nats() else { return };
+    let server = Servers::start(program, 1);
+    // Without its peers, the node refuses every request.
+    let (_node, client) = (server.node("n1", &plugin("lin-kv"), &[]), Client::connect(&server));
+    for (period, is_stopped) in [("1h", true), ("12s", false)] {
+        let mut upgrade =
+            Process::start(&mut server.host(&["cluster", "upgrade", "n1", "--watch-for", period]));
+        assert!(upgrade.hear().contains(": swapped: "));
+        let waiter = std::thread::spawn(|| upgrade.wait());
+        eventually("the end of the upgrade", || {
+            client.call("n1", json!({"type": "read", "key": 1}));
+            waiter.is_finished()
+        });
+        let ending = waiter.join().unwrap();
+        assert_eq!(ending.status.success(), !is_stopped, "{}", ending.stderr);
+        assert!(ending.stderr.contains("client requests keep failing"), "{}", ending.stderr);
+    }
 }

@@ -2,7 +2,9 @@
 
 mod assertions;
 mod batches;
+mod buckets;
 mod cache;
+mod capacity;
 mod cluster;
 mod contract;
 mod conversation;
@@ -13,7 +15,11 @@ mod input;
 mod large_messages;
 mod lifecycle;
 mod nats_access;
+mod outside_requests;
+mod pauses;
 mod plugins;
+mod recovery;
+mod renewal;
 mod rollback;
 mod sandbox;
 mod services;

@@ -1,0 +1,67 @@
+//! A node that was paused does not reply to clients that have timed out meanwhile, and replies to all others.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use rustix::process::Signal;
+
+use super::conversation::{Conversation, Node};
+
+const REPLY: &str = r#"{"script":[{"do":"reply","body":"{}"}]}"#;
+
+/// Sends `count` requests at the start of a pause.
+fn pause(node: &mut Node, milliseconds: u64, count: u64, body: &str) {
+    node.signal(Signal::STOP);
+    sleep(Duration::from_millis(200));
+    (0..count).for_each(|number| node.request(100 + number, body));
+    sleep(Duration::from_millis(milliseconds));
+    node.signal(Signal::CONT);
+}
+
+/// Asserts that a peer's request gets the next reply.
+#[track_caller]
+fn expect_only_peer_reply(node: &mut Node) {
+    node.say(r#"{"src":"n2","dest":"n1","body":{"msg_id":7,"script":[{"do":"reply","body":"{}"}]}}"#);
+    node.expect(r#"{"src":"n1","dest":"n2","body":{"in_reply_to":7}}"#);
+}
+
+#[test]
+fn requests_that_waited_through_a_long_pause_get_no_reply_and_later_ones_do() {
+    // Without a timer the node blocks in `read`, and with one in `poll`.
+    for has_timer in [false, true] {
+        let mut node = Node::initialised("puppet", &["--request-timeout", "1s"]);
+        if has_timer {
+            node.script(r#"{"do":"set_timer","after_ms":1000000}"#);
+            node.hear();
+        }
+        expect_only_peer_reply(&mut node);
+        pause(&mut node, 1000, 3, REPLY);
+        expect_only_peer_reply(&mut node);
+        node.expect_logged("dropped 3 replies that a pause");
+        node.request(100, REPLY);
+        node.expect_reply(r#"{"in_reply_to":100}"#);
+    }
+}
+
+#[test]
+fn a_pause_counts_towards_the_timeout_of_a_request_that_is_answered_later() {
+    let mut node = Node::initialised("puppet", &["--request-timeout", "2s"]);
+    pause(&mut node, 1000, 1, r#"{"script":[{"do":"quote"}]}"#);
+    assert!(node.hear().contains(r#""request":2"#));
+    sleep(Duration::from_secs(1));
+    node.script(r#"{"do":"reply","request":2,"body":"{}"}"#);
+    let ending = node.finish();
+    assert!(ending.stdout.iter().all(|line| !line.contains("in_reply_to")), "{:?}", ending.stdout);
+    assert!(ending.stderr.contains("--request-timeout"), "{}", ending.stderr);
+}
+
+#[test]
+fn a_short_pause_and_a_long_idle_period_lose_no_reply() {
+    for (timeout, idle_ms) in [("2s", 2100), ("0s", 0)] {
+        let mut node = Node::initialised("puppet", &["--request-timeout", timeout]);
+        expect_only_peer_reply(&mut node);
+        sleep(Duration::from_millis(idle_ms));
+        pause(&mut node, 50, 1, REPLY);
+        node.expect_reply(r#"{"in_reply_to":100}"#);
+    }
+}
