@@ -66,6 +66,27 @@ const VERTICAL_ARROWS: &str = "(() => { const { area } = panes.find(pane => pane
 
 #[test]
 #[ignore = "suite: browser"]
+fn service_failures_and_restores_are_described() {
+    let scenario = r#"{"plugin":{"name":"clerk"},"test":"-w lin-kv --nodes n1 --concurrency 2 --time-limit 2","schedule":[
+        {"at":0.1,"node":"n1","f":"write","value":[0,1]},
+        {"message":"n1 -> lin-kv","nth":1,"failure":"crash-after"},
+        {"at":0.5,"until":0.7,"fault":"service","nodes":["n1"],"failure":"unavailable"},
+        {"at":1,"until":1.5,"fault":"restore","nodes":["n1"],"age-ms":300}]}"#;
+    let mut browser = opened(&replay(scenario, &[]));
+    let bands = json!(["n1: every call fails with error 11", "n1: disk of 300 ms earlier"]);
+    assert_eq!(browser.eval("run.bands.map(aboutBand)"), bands);
+    let timeline = browser.text("#timeline");
+    for event in [
+        "takes effect, but fails with error 13",
+        "service outage for n1 until 0.700 s",
+        "n1 gets its disk of 300 ms earlier",
+    ] {
+        assert!(timeline.contains(event), "{timeline}");
+    }
+}
+
+#[test]
+#[ignore = "suite: browser"]
 fn a_scenario_opens_in_event_order_with_its_lane_marks_and_lost_message() {
     let mut browser = opened(&replay(LOST_BROADCAST, &[]));
     assert_eq!(browser.text("#axes [aria-pressed=true]"), "event order");

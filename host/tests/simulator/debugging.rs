@@ -41,6 +41,26 @@ fn answers(run: &Path, lines: &str) -> Vec<String> {
 const UNTOLD: &str = "g-set-untold.json";
 
 #[test]
+fn a_branch_can_fail_service_calls_or_restore_a_disk() {
+    for (subject, change, usage) in [
+        ("-w lin-kv --plugin clerk --set on-error=acknowledge", "service unavailable n1", "service n1"),
+        ("-w g-set --plugin g-set", "restore 800 n1", "restore n1"),
+    ] {
+        let run = test(&format!(
+            "{subject} --nodes n1 --concurrency 2 --rate 50 --time-limit 3 --seed 1 --no-report"
+        ));
+        let run = run.store.path().join("latest");
+        let answer = &answers(&run, &format!("go 1\n{change} for 500\n"))[1];
+        assert!(
+            answer.contains("original: valid") && answer.to_lowercase().contains("branch 1: invalid"),
+            "{answer}"
+        );
+        let refused = say(&run, &format!("go 1\n{usage}\n"));
+        assert!(String::from_utf8_lossy(&[refused.stdout, refused.stderr].concat()).contains("usage: "));
+    }
+}
+
+#[test]
 fn back_and_forth_lead_through_the_same_events() {
     let answers = answers(
         &scenario("lin-kv-forgets.json"),

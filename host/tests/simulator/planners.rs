@@ -64,7 +64,7 @@ fn ambushes_inject_the_only_requested_fault() {
 
 #[test]
 fn rounds_with_any_fault_replay_byte_for_byte() {
-    for faults in ["skew", "duplicate", "slow-disk", "skew,corrupt,swap=lin-kv"] {
+    for faults in ["skew", "duplicate", "slow-disk", "restore", "skew,corrupt,swap=lin-kv"] {
         for seed in 1000..1002 {
             let flags = format!("--swarm --strategies --nemesis {faults} --seed {seed} --no-report");
             let first = test(&format!("-w lin-kv --plugin lin-kv {flags}"));
