@@ -59,7 +59,7 @@ fn a_register_that_forgets_is_a_few_operations_and_a_fault() {
 #[test]
 fn a_log_that_dies_with_its_owner_is_a_kill_between_sends() {
     let (told, scenario) = shrunk(
-        "-w kafka --plugin kafka --nemesis wipe --nemesis-interval 3 --rate 50 --time-limit 15 --concurrency 2n --seed 1",
+        "-w kafka --plugin kafka --nemesis wipe --nemesis-interval 3 --rate 50 --time-limit 15 --concurrency 2n --seed 3",
     );
     is_minimal(&told, &scenario, "lost-write", 6);
 }
