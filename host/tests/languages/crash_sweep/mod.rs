@@ -97,9 +97,9 @@ fn only_repeated_crashes_outside_client_requests_silence_a_node(language: &'stat
     rig.wait_ms(5000);
     assert!(rig.is_degraded(), "{}", rig.log());
 
-    for src in ["c1", "c1", "c1", "c1", "n2"] {
+    for (src, code) in [("c1", 13), ("c1", 13), ("c1", 13), ("c1", 13), ("n2", 0)] {
         let crash = rig.request(src, "crash");
-        assert!(talks_to_peers(&mut rig) && rig.has_crash_error(crash), "{}", rig.log());
+        assert!(talks_to_peers(&mut rig) && rig.replies[&crash]["code"] == code, "{}", rig.log());
     }
     rig.request("n2", "crash");
     notes.push(rig.request("c1", "note"));
