@@ -180,7 +180,7 @@ fn a_node_that_waits_for_input_hears_its_timers_all_the_same() {
     let mut node = Node::initialised("puppet", &["--request-timeout", "40ms"]);
     node.request(
         7,
-        r#"{"script":[{"do":"set_timer","after_ms":60},{"do":"call","dest":"n2","body":"{}","timeout_ms":20}]}"#,
+        r#"{"script":[{"do":"set_timer","after_ms":1000},{"do":"call","dest":"n2","body":"{}","timeout_ms":20}]}"#,
     );
     node.expect_told(r#"{"timer":1}"#);
     node.expect(r#"{"src":"n1","dest":"n2","body":{"msg_id":1}}"#);
