@@ -134,3 +134,21 @@ fn an_offset_that_an_isolated_owner_reuses_blocks_its_log_and_erases_nothing() {
     assert_eq!(send(&mut cluster, "n2", &key, 10), 1);
     assert_everywhere(&mut cluster, &key, json!([[0, 7], [1, 10]]));
 }
+
+#[test]
+fn a_crash_during_the_handshake_is_not_mistaken_for_a_restore() {
+    let incarnation = |cluster: &Cluster<Kafka>| cluster.node("n1").state().broker.exchange.incarnation();
+    for seed in 0..200 {
+        let mut cluster = with_settings(2, seed, &[]);
+        cluster.set_jitter(Duration::from_millis(100));
+        cluster.advance(SECOND);
+        let before = incarnation(&cluster);
+        cluster.restart("n1");
+        cluster.restart("n2");
+        submit(&mut cluster, "n1", &key_of("n2", 2), 1);
+        cluster.advance(Duration::from_millis(3 * seed));
+        cluster.restart("n1");
+        cluster.advance(QUIESCENCE);
+        assert_eq!(incarnation(&cluster), before, "seed {seed}");
+    }
+}

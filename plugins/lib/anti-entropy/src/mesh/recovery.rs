@@ -73,6 +73,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
                 return false;
             }
             self.links[peer].recovery.phase = Phase::Waiting;
+            // The peer now gets changes beyond the unverified end. After a crash, they would look like a restore.
+            self.save();
         }
         if is_behind {
             self.reincarnate();

@@ -24,6 +24,9 @@ struct Record {
     peers: Vec<Peer>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     has_lost_data: bool,
+    /// Kept across restarts, so that peers still ignore its delayed batches.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    retired: Option<u64>,
 }
 
 /// How far a peer has this node's changes, and this node the peer's.
@@ -50,8 +53,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             unverified_end: link.recovery.phase.unverified_end(),
         });
         let (me, incarnation, end) = (self.me, self.incarnation, self.changes.end());
-        let has_lost_data = self.recovery.has_lost_data;
-        let record = Record { me, incarnation, end, peers: peers.collect(), has_lost_data };
+        let (has_lost_data, retired) = (self.recovery.has_lost_data, self.recovery.retired);
+        let record = Record { me, incarnation, end, peers: peers.collect(), has_lost_data, retired };
         self.storage.write(RECORD.to_owned(), &record);
     }
 
@@ -86,6 +89,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
         let changes = disk.scan::<(u64, Item<T>)>(CHANGES)?;
         self.recovery.has_lost_data = record.has_lost_data;
+        self.recovery.retired = record.retired;
         self.incarnation = record.incarnation;
         self.changes = News::restore(changes.into_iter().map(|(_, change)| change).collect(), record.end);
         for (link, Peer { acked, heard, unverified_end }) in self.links.iter_mut().zip(record.peers) {
