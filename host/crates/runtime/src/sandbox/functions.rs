@@ -1,9 +1,9 @@
-//! Machine code of single functions, on disk. A plugin in Python, JavaScript or Go brings its language's runtime along:
-//! nearly all there is to compile, and nearly all of it the same after a change of the plugin, or in another one.
+//! Caches the machine code of single functions. Most of a Python, JavaScript or Go plugin is its language's runtime, whose functions
+//! are the same after an edit, and in other plugins.
 //!
-//! It is one file of records, to which every process adds what it had to compile. A record has the key that the compiler
-//! gives a function, and a checksum, without which nothing is run. What a process that was killed left half written is cut
-//! off by the next.
+//! The cache is one file of records, to which every process appends what it had to compile. A record has the compiler's key for a
+//! function, and a checksum. Opening the file reads only the records' headers. A process removes an incomplete last record before
+//! it appends.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -25,47 +25,46 @@ const HASH: usize = 32;
 
 type Hash = [u8; HASH];
 
-/// What was compiled before, and what is compiled now.
+/// The functions that were compiled before, and those that this process has compiled.
 pub(super) struct Functions {
     path: PathBuf,
-    known: Vec<u8>,
-    places: FxHashMap<Hash, Range<usize>>,
+    file: Option<Mutex<File>>,
+    /// The position of each key's checksum and code. A later record replaces an earlier one.
+    places: FxHashMap<Hash, Range<u64>>,
     added: Mutex<FxHashMap<Hash, Vec<u8>>>,
 }
 
 impl Functions {
-    /// Reads what there is in the cache of this directory.
+    /// Indexes the functions in the cache of this directory.
     pub(super) fn open(cache: &Path) -> Functions {
         let path = cache.join(FILE);
-        let known = fs::read(&path).unwrap_or_default();
-        let places = Records { bytes: &known, at: 0 }.collect();
-        Functions { path, known, places, added: Mutex::default() }
+        let file = File::open(&path).ok();
+        let places = file.iter().flat_map(Records::of).collect();
+        Functions { path, file: file.map(Mutex::new), places, added: Mutex::default() }
     }
 
-    /// Adds what was compiled since. A file that would grow beyond this many bytes begins anew.
+    /// Appends the new functions. A file that would exceed `max_bytes` is emptied first.
     pub(super) fn save(self, max_bytes: u64) -> io::Result<()> {
         let mut added = self.added.into_inner().unwrap_or_else(PoisonError::into_inner);
         fs::create_dir_all(self.path.parent().expect("it is in a directory"))?;
         let mut file =
             File::options().read(true).write(true).create(true).truncate(false).open(&self.path)?;
-        // When it was used last decides what is evicted first.
+        // The least recently used entry is evicted first.
         file.set_modified(SystemTime::now())?;
         if added.is_empty() {
             return Ok(());
         }
         file.lock()?;
-        let mut bytes = Vec::new();
-        file.read_to_end(&mut bytes)?;
-        let mut records = Records { bytes: &bytes, at: 0 };
+        // Another process may have appended to the file, or emptied it, since it was indexed.
+        let mut records = Records::of(&file);
         for (key, _) in &mut records {
-            // What was known and had to be compiled all the same is of no use; of two records the later counts.
+            // A function that was indexed and still had to be compiled has a damaged record, which the new one replaces.
             if !self.places.contains_key(&key) {
                 added.remove(&key);
             }
         }
-        let end = records.at as u64;
         let new: Vec<u8> = added.iter().flat_map(|(key, code)| record(key, code)).collect();
-        let end = if end + new.len() as u64 > max_bytes { 0 } else { end };
+        let end = if records.at + new.len() as u64 > max_bytes { 0 } else { records.at };
         file.set_len(end)?;
         file.seek(SeekFrom::Start(end))?;
         file.write_all(&new)
@@ -74,10 +73,16 @@ impl Functions {
 
 impl CacheStore for Functions {
     fn get(&self, key: &[u8]) -> Option<Cow<'_, [u8]>> {
-        let record = &self.known[self.places.get(key)?.clone()];
-        let (checksum, code) = record.split_at(HASH);
-        let is_whole = key.try_into().is_ok_and(|key| checksum_of(key, code).as_bytes() == checksum);
-        is_whole.then_some(Cow::Borrowed(code))
+        let place = self.places.get(key)?;
+        let mut record = vec![0; usize::try_from(place.end - place.start).ok()?];
+        read_at(
+            &self.file.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner),
+            place.start,
+            &mut record,
+        )?;
+        let code = record.split_off(HASH);
+        let is_whole = checksum_of(key.try_into().ok()?, &code).as_bytes()[..] == record;
+        is_whole.then_some(Cow::Owned(code))
     }
 
     fn insert(&self, key: &[u8], code: Vec<u8>) -> bool {
@@ -103,23 +108,37 @@ fn checksum_of(key: &Hash, code: &[u8]) -> blake3::Hash {
     blake3::keyed_hash(key, code)
 }
 
-/// The whole records from the start of a file: their keys, and where their checksums and codes are.
+fn read_at(mut file: &File, offset: u64, buffer: &mut [u8]) -> Option<()> {
+    file.seek(SeekFrom::Start(offset)).and_then(|_| file.read_exact(buffer)).ok()
+}
+
+/// The complete records of a file: their keys, and the positions of their checksums and code.
 struct Records<'a> {
-    bytes: &'a [u8],
-    at: usize,
+    file: &'a File,
+    file_bytes: u64,
+    at: u64,
+}
+
+impl Records<'_> {
+    fn of(file: &File) -> Records<'_> {
+        Records { file, file_bytes: file.metadata().map_or(0, |metadata| metadata.len()), at: 0 }
+    }
 }
 
 impl Iterator for Records<'_> {
-    type Item = (Hash, Range<usize>);
+    type Item = (Hash, Range<u64>);
 
     fn next(&mut self) -> Option<Self::Item> {
-        let (length, rest) = self.bytes[self.at..].split_first_chunk()?;
-        let (key, rest) = rest.split_first_chunk()?;
-        let length = HASH + u32::from_le_bytes(*length) as usize;
-        rest.get(..length)?;
-        let start = self.bytes.len() - rest.len();
-        self.at = start + length;
-        Some((*key, start..self.at))
+        let mut header = [0; size_of::<u32>() + HASH];
+        read_at(self.file, self.at, &mut header)?;
+        let (length, key) = header.split_first_chunk()?;
+        let start = self.at + header.len() as u64;
+        let end = start + HASH as u64 + u64::from(u32::from_le_bytes(*length));
+        if end > self.file_bytes {
+            return None;
+        }
+        self.at = end;
+        Some((key.try_into().ok()?, start..end))
     }
 }
 
@@ -189,6 +208,16 @@ mod tests {
         assert_eq!(known(cache.path()).iter().flatten().count(), 2);
         keep(cache.path(), &KEYS);
         assert_eq!(known(cache.path()), code, "a good record takes the place of a damaged one");
+    }
+
+    #[test]
+    fn a_record_that_was_overwritten_after_indexing_is_not_used() {
+        let cache = tempfile::tempdir().unwrap();
+        keep(cache.path(), &KEYS[..1]);
+        let (reader, writer) = (Functions::open(cache.path()), Functions::open(cache.path()));
+        writer.insert(&KEYS[1], vec![2; 100]);
+        writer.save(200).unwrap();
+        assert_eq!(reader.get(&KEYS[0]), None);
     }
 
     #[test]
