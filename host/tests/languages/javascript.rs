@@ -149,6 +149,7 @@ fn mistakes_are_named_by_their_line() {
         for (text, reason) in [
             ("import 'glomers';\nthis is no JavaScript", "plugin.js:2:"),
             ("import 'glomers';\nawait 1;", "plugin.js:2:"),
+            ("throw { why: 'not an error' };", r#"uncaught {"why":"not an error"}"#),
             ("console.log('hello');", "cannot call the host (log); move the call into node.on('init', ...)"),
             (
                 "import 'glomers';\nfunction look() {\n  return nxt;\n}\n\nlook();",
@@ -160,6 +161,32 @@ fn mistakes_are_named_by_their_line() {
             let said = String::from_utf8_lossy(&output.stderr).into_owned();
             assert!(!output.status.success() && said.contains(reason), "{said}");
             assert!(said.lines().last().unwrap().starts_with("host: trial does not compile"), "{said}");
+        }
+    });
+}
+
+/// A snapshot evaluates the bundle as a script, and falls back to a full build for syntax that only a module has.
+#[test]
+#[ignore = "suite: js"]
+fn the_top_level_behaves_as_a_module() {
+    with_language("js", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let dir = new_project(place.path(), "trial", "js");
+        let facts =
+            "const facts = [(function () { return this; })() === undefined, 'facts' in globalThis, 'é😀'];";
+        for more in [
+            "",
+            "facts.meta = import.meta;",
+            "import { now } from 'glomers:node/host@0.1.1'; facts.now = now;",
+        ] {
+            let handler = "node.on('facts', () => ({ type: 'facts_ok', facts }));";
+            let text = format!("import {{ node }} from 'glomers';\n{facts}\n{more}\n{handler}");
+            fs::write(dir.join("plugin.js"), text).unwrap();
+            host_ok(&dir, &["build"]);
+            let (said, log) = node(&dir, &request("facts", ""), &[]);
+            assert!(said.contains(r#""facts":[true,false,"é😀"]"#), "{more}: {said}\n{log}");
+            let is_full_build = dir.join("build/host-scratch/trial.wasm").exists();
+            assert_eq!(is_full_build, !more.is_empty(), "{more}");
         }
     });
 }

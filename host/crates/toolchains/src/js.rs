@@ -1,13 +1,18 @@
-//! JavaScript: esbuild makes one module of the plugin, the SDK and packages from npm; componentize-qjs runs its top level
-//! in QuickJS and makes a component of what is then in memory.
+//! JavaScript: esbuild bundles the plugin, the SDK and packages from npm into one module. The component is a snapshot of QuickJS
+//! after it has run that module's top level. [`interpreter`] takes the snapshot quickly, and componentize-qjs takes it for the
+//! bundles that need more.
+
+mod interpreter;
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
+use glomers_protocol::printable;
 use glomers_runtime::guest::Cache;
+use glomers_runtime::sandbox::snapshot::Outcome;
 
-use super::compiler::{TOP_LEVEL_LIMIT, run, run_top_level};
+use super::compiler::{TOP_LEVEL_LIMIT, run, run_top_level, timeout_message};
 use super::component::{WHOLE_WORLD, contract_at, with_whole_world};
 use super::files::{self, File};
 use super::inputs;
@@ -106,11 +111,17 @@ fn version(bundle: &str) -> Option<&str> {
     import.split(['"', '\'']).next()
 }
 
+/// Splits a bundle into the text before its export statement, the list in that statement, and the text after the list.
+fn split_exports(bundle: &str) -> Option<(&str, &str, &str)> {
+    let (before, rest) = bundle.rsplit_once("\nexport {")?;
+    let (list, after) = rest.split_once('}')?;
+    Some((before, list, after))
+}
+
 /// Whether a bundle, and so the SDK in it, exports an interface of the contract.
 fn exports(bundle: &str, interface: &str) -> bool {
-    let list = bundle.rsplit_once("\nexport {").and_then(|(_, list)| list.split_once('}'));
     // `name` or `other as name`.
-    list.is_some_and(|(list, _)| {
+    split_exports(bundle).is_some_and(|(_, list, _)| {
         list.split(',').any(|export| export.split_whitespace().last() == Some(interface))
     })
 }
@@ -176,17 +187,37 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
     let flags = format!("{COMPONENT_FLAGS:?}");
     let parts = [&componentize.version, &flags, &contract, &text].map(|part| part.as_bytes());
     let key = JS.cache_key(parts);
-    Cache::for_user().component_once(&key, || {
-        let scratch = source.scratch()?;
-        let component = scratch.join(format!("{}.wasm", source.name));
-        let mut command = componentize.command();
-        command.args(COMPONENT_FLAGS);
-        command.arg("--wit").arg(write(scratch.join("node.wit"), &contract)?);
-        command.arg("--js").arg(bundle).arg("--output").arg(&component);
-        let relevant = |said: &str| places.authored(thrown(said));
-        run_top_level(command.current_dir(&source.dir), &source.name, TOP_LEVEL_LIMIT, relevant)?;
-        fs::read(&component).with_context(|| format!("cannot read {}", component.display()))
+    Cache::for_user().component_once(&key, || match interpreter::load(componentize, &contract, &text)? {
+        Some(Outcome::Snapshot(wasm)) => Ok(wasm),
+        Some(Outcome::Timeout) => bail!(timeout_message(&source.name, TOP_LEVEL_LIMIT)),
+        Some(Outcome::Error(thrown)) => {
+            eprintln!("{}", printable(places.authored(&thrown).trim_end()));
+            bail!("{} does not compile; fix the errors above", source.name)
+        }
+        // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for `import.meta`.
+        Some(Outcome::SyntaxError(_) | Outcome::Unsupported(_)) | None => {
+            full_build(source, componentize, &contract, bundle, places)
+        }
     })
+}
+
+/// Has componentize-qjs run the top level. It compiles QuickJS on every call, which takes seconds.
+fn full_build(
+    source: &Source,
+    componentize: &Found,
+    contract: &str,
+    bundle: &Path,
+    places: &Places,
+) -> Result<Vec<u8>> {
+    let scratch = source.scratch()?;
+    let component = scratch.join(format!("{}.wasm", source.name));
+    let mut command = componentize.command();
+    command.args(COMPONENT_FLAGS);
+    command.arg("--wit").arg(write(scratch.join("node.wit"), contract)?);
+    command.arg("--js").arg(bundle).arg("--output").arg(&component);
+    let relevant = |said: &str| places.authored(thrown(said));
+    run_top_level(command.current_dir(&source.dir), &source.name, TOP_LEVEL_LIMIT, relevant)?;
+    fs::read(&component).with_context(|| format!("cannot read {}", component.display()))
 }
 
 /// Of what componentize-qjs says, what the plugin's top level has thrown.

@@ -19,36 +19,51 @@ pub(super) const PAGE_BYTES: usize = 1 << 16;
 const MARK: CustomSection<'_> =
     CustomSection { name: Cow::Borrowed("glomers-snapshot"), data: Cow::Borrowed(&[]) };
 
-/// The only memory of a component, with its data segments.
+/// componentize-qjs puts its modules in an inner component.
+const MAX_NESTING: usize = 1;
+
+/// The length of a component's magic number and version.
+const HEADER_BYTES: usize = 8;
+
+/// The first memory of a component, with its data segments.
 pub(super) struct MemoryImage<'a> {
-    component: &'a [u8],
-    /// The section of the module that defines the memory, with its header.
-    section: Range<usize>,
+    /// The components around the module that defines the memory, innermost first. Each has the range of the section, with its
+    /// header, that contains the module.
+    parents: Vec<(&'a [u8], Range<usize>)>,
     module: &'a [u8],
     memory: MemoryType,
 }
 
 impl<'a> MemoryImage<'a> {
-    /// Finds the module that defines the memory. It must be at the top level of the component.
+    /// Finds the first module that defines a memory.
     pub fn of(component: &'a [u8]) -> Result<MemoryImage<'a>> {
+        MemoryImage::find(component, MAX_NESTING)?.context("the component defines no memory")
+    }
+
+    fn find(component: &'a [u8], nesting: usize) -> Result<Option<MemoryImage<'a>>> {
         let mut reader = wasmparser::BinaryReader::new(component, 0);
-        reader.read_bytes(8)?;
+        reader.read_bytes(HEADER_BYTES)?;
         while !reader.eof() {
             let start = reader.current_position();
             let (id, length) = (reader.read_u8()?, reader.read_var_u32()?);
-            let module = reader.read_bytes(length as usize)?;
-            if id == u8::from(ComponentSectionId::CoreModule)
-                && let Some(memory) = memory_of(module)?
-            {
-                return Ok(MemoryImage {
-                    component,
-                    section: start..reader.current_position(),
-                    module,
+            let contents = reader.read_bytes(length as usize)?;
+            let found = if id == u8::from(ComponentSectionId::CoreModule) {
+                memory_of(contents)?.map(|memory| MemoryImage {
+                    parents: Vec::new(),
+                    module: contents,
                     memory,
-                });
+                })
+            } else if id == u8::from(ComponentSectionId::Component) && nesting > 0 {
+                MemoryImage::find(contents, nesting - 1)?
+            } else {
+                None
+            };
+            if let Some(mut image) = found {
+                image.parents.push((component, start..reader.current_position()));
+                return Ok(Some(image));
             }
         }
-        bail!("the component defines no memory")
+        Ok(None)
     }
 
     /// Like [`MemoryImage::of`], but only for the result of [`MemoryImage::replace`].
@@ -102,13 +117,16 @@ impl<'a> MemoryImage<'a> {
             };
         }
         module.section(&data);
-        let (before, after) = (&self.component[..self.section.start], &self.component[self.section.end..]);
-        let mut component = before.to_vec();
-        RawSection { id: ComponentSectionId::CoreModule.into(), data: module.as_slice() }
-            .append_to(&mut component);
+        let mut component = self.parents.iter().fold(module.finish(), |inner, (parent, section)| {
+            let mut outer = parent[..section.start].to_vec();
+            RawSection { id: parent[section.start], data: &inner }.append_to(&mut outer);
+            outer.extend_from_slice(&parent[section.end..]);
+            outer
+        });
         let mark = mark();
-        component.extend_from_slice(after.strip_suffix(&*mark).unwrap_or(after));
-        component.extend_from_slice(&mark);
+        if !component.ends_with(&mark) {
+            component.extend_from_slice(&mark);
+        }
         Ok(component)
     }
 }

@@ -1,17 +1,17 @@
 //! Loads a plugin's source into a prebuilt interpreter, and saves the result as a new component.
 //!
-//! The interpreter exports `load-plugin`, which reads source files through the `read` function of the plugin interface's disk. The
-//! snapshot is the interpreter with the memory that this call leaves. Globals and tables are not saved, so the call must not change
-//! them, and it gets no WASI resources, whose handles would be invalid in the next instance.
+//! The interpreter exports `load-plugin`, which takes the source as an argument, or reads source files through the `read` function
+//! of the plugin interface's disk. The snapshot is the interpreter with the memory that this call leaves. Globals and tables are not
+//! saved, so the call must not change them, and it gets no WASI resources, whose handles would be invalid in the next instance.
 
 use std::time::{Duration, SystemTime};
 
-use anyhow::{Context, Result, anyhow, ensure};
-use wasmtime::component::{Component, ComponentType, Instance, Lift, Linker, Lower, Resource};
+use anyhow::{Context, Result, anyhow};
+use wasmtime::component::{Component, ComponentNamedList, ComponentType, Instance, Linker, Lower, Resource};
 use wasmtime::{Store, StoreContextMut, Trap, WasmCoreDump};
 
 use super::engine::TICK;
-use super::memory_image::MemoryImage;
+use super::memory_image::{MemoryImage, PAGE_BYTES};
 use super::{Cache, Sandbox};
 use crate::guest::DiskError;
 
@@ -19,8 +19,13 @@ use crate::guest::DiskError;
 /// `load-error` then returns the message.
 pub const EXPORTS: &str = "export load-plugin: func() -> option<bool>; export load-error: func() -> string;";
 
-/// The memory of a snapshot is a multiple of this, so that most edits leave its size the same and the cache can reuse its code.
-const SIZE_STEP: usize = 4 << 20;
+/// The same for [`load_text`].
+pub const TEXT_EXPORTS: &str =
+    "export load-plugin: func(source: string) -> option<bool>; export load-error: func() -> string;";
+
+/// The memory of a snapshot is rounded up, so that most edits leave its size the same and the cache can reuse its code. The step is a
+/// quarter of the next power of two, and at most this.
+const MAX_SIZE_STEP: usize = 4 << 20;
 
 /// Data segments leave out aligned runs of this many zeros.
 const BLOCK: usize = 512;
@@ -60,49 +65,60 @@ struct DateTime {
 
 /// Runs the interpreter's `load-plugin` for at most `limit`, with the machine's clock and entropy.
 pub fn load(cache: &Cache, interpreter: &[u8], read: ReadFile, limit: Duration) -> Result<Outcome> {
+    load_with(cache, interpreter, read, (), limit)
+}
+
+/// Like [`load`], for an interpreter that takes the whole source as an argument.
+pub fn load_text(cache: &Cache, interpreter: &[u8], source: &str, limit: Duration) -> Result<Outcome> {
+    load_with(cache, interpreter, Box::new(|_| None), (source,), limit)
+}
+
+fn load_with<Arguments: ComponentNamedList + Lower>(
+    cache: &Cache,
+    interpreter: &[u8],
+    read: ReadFile,
+    arguments: Arguments,
+    limit: Duration,
+) -> Result<Outcome> {
     let sandbox = Sandbox::new()?;
     let component = cache.component(sandbox.engine(), interpreter)?;
     let mut store = Store::new(sandbox.engine(), Loading { read, has_used_files: false });
     store.set_epoch_deadline(limit.div_duration_f64(TICK) as u64);
     let instance = linker(&component)?.instantiate(&mut store, &component)?;
-    let result = call::<Option<bool>>(&instance, &mut store, "load-plugin");
+    let load = instance.get_typed_func::<Arguments, (Option<bool>,)>(&mut store, "load-plugin")?;
+    let result = load.call(&mut store, arguments).map(|(failure,)| failure);
     let trapped = |error: wasmtime::Error| {
         Outcome::Unsupported(format!("its top-level code trapped ({})", error.root_cause()))
     };
     Ok(match result {
         // CPython opens a file to quote the line of a syntax error.
-        Ok(Some(true)) => {
-            call(&instance, &mut store, "load-error").map_or_else(trapped, Outcome::SyntaxError)
-        }
+        Ok(Some(true)) => load_error(&instance, &mut store).map_or_else(trapped, Outcome::SyntaxError),
         Err(error) if error.downcast_ref() == Some(&Trap::Interrupt) => Outcome::Timeout,
         _ if store.data().has_used_files => {
             Outcome::Unsupported("its top-level code uses the file system".to_owned())
         }
-        Ok(Some(false)) => call(&instance, &mut store, "load-error").map_or_else(trapped, Outcome::Error),
+        Ok(Some(false)) => load_error(&instance, &mut store).map_or_else(trapped, Outcome::Error),
         Err(error) => trapped(error),
         Ok(None) => Outcome::Snapshot(save(interpreter, &instance, &mut store)?),
     })
 }
 
-fn call<T: Lift + 'static>(
-    instance: &Instance,
-    store: &mut Store<Loading>,
-    export: &str,
-) -> wasmtime::Result<T> {
-    let (result,) = instance.get_typed_func::<(), (T,)>(&mut *store, export)?.call(store, ())?;
-    Ok(result)
+fn load_error(instance: &Instance, store: &mut Store<Loading>) -> wasmtime::Result<String> {
+    let (message,) = instance.get_typed_func::<(), (String,)>(&mut *store, "load-error")?.call(store, ())?;
+    Ok(message)
 }
 
 /// The interpreter with the instance's current memory.
 fn save(interpreter: &[u8], instance: &Instance, store: &mut Store<Loading>) -> Result<Vec<u8>> {
     // A component does not export its memory, but a core dump lists it. This call traps before its first instruction.
     store.set_epoch_deadline(0);
-    let trap =
-        call::<String>(instance, store, "load-error").err().context("the interpreter was not interrupted")?;
+    let trap = load_error(instance, store).err().context("the interpreter was not interrupted")?;
     let dump = trap.downcast_ref::<WasmCoreDump>().ok_or_else(|| anyhow!("no core dump: {trap}"))?;
-    ensure!(dump.memories().len() == 1, "the interpreter does not have exactly one memory");
-    let memory = dump.memories()[0].data(&*store);
-    MemoryImage::of(interpreter)?.replace(memory.len().next_multiple_of(SIZE_STEP), &segments(memory))
+    // componentize-qjs adds stubs with an empty memory of their own.
+    let memories = dump.memories().iter().map(|memory| memory.data(&*store));
+    let memory = memories.max_by_key(|memory| memory.len()).context("the interpreter has no memory")?;
+    let step = (memory.len().next_power_of_two() / 4).clamp(PAGE_BYTES, MAX_SIZE_STEP);
+    MemoryImage::of(interpreter)?.replace(memory.len().next_multiple_of(step), &segments(memory))
 }
 
 /// The parts of a memory that are not zero, with their offsets.

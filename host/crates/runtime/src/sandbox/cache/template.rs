@@ -52,14 +52,17 @@ mod tests {
 
     #[test]
     fn a_filled_template_is_what_the_compiler_writes() {
+        let module = r#"
+            (core module $m (memory 1) (func (export "get") (result i32) i32.const 9 i32.load) (data (i32.const 9) "a"))
+            (core instance (instantiate $m))"#;
+        check_template(&format!("(component {module})"));
+        check_template(&format!("(component (component $c {module}) (instance (instantiate $c)))"));
+    }
+
+    fn check_template(text: &str) {
         let (dir, sandbox) = (tempfile::tempdir().unwrap(), Sandbox::new().unwrap());
         let (cache, engine) = (Cache::at(dir.path(), u64::MAX), sandbox.engine());
-        let plain = wat::parse_str(
-            r#"(component
-                (core module $m (memory 1) (func (export "get") (result i32) i32.const 9 i32.load) (data (i32.const 9) "a"))
-                (core instance (instantiate $m)))"#,
-        )
-        .unwrap();
+        let plain = wat::parse_str(text).unwrap();
         assert_eq!(fill(&cache, engine, &plain), None);
         for step in [3, 7] {
             let memory: Vec<u8> = (1..=2 << 16).map(|index: u32| (index * step % 251) as u8).collect();
