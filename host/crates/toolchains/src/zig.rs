@@ -1,8 +1,12 @@
 //! Zig: `plugin.zig` is a module beside the SDK's, and the SDK's `start.zig` the root of the program. No libc.
 
+use std::fs;
+use std::path::Path;
+
 use anyhow::Result;
 
 use super::compiler::run_for_module;
+use super::component::componentize;
 use super::files::File;
 use super::inputs;
 use super::language::{Language, Packaging, Place, Source};
@@ -62,9 +66,35 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
         build.args(MODULE_FLAGS).args(imports.iter().flat_map(|import| ["--dep", import]));
         build.arg(format!("-M{name}={}", file.display()));
     }
-    let emit = format!("-femit-bin={}", module.display());
-    let component = run_for_module(build.arg(emit), source, &module)?;
-    source.record(Ok(inputs::zig::of(modules.map(|(_, file, _)| file).into())));
+    build.arg(format!("-femit-bin={}", module.display()));
+    let roots = modules.map(|(_, file, _)| file);
+    let settings = format!("{} {build:?}", zig.version);
+    let read_inputs = || inputs::zig::of(roots.to_vec());
+    let state = || Some(format!("{} {settings}", inputs::zig::hash(&read_inputs())?));
+    let component = unless_unchanged(&module, state, || run_for_module(&mut build, source, &module))?;
+    source.record(Ok(read_inputs()));
+    Ok(component)
+}
+
+/// Calls `build`, unless `module` is its result for the same `state` of the inputs. Zig itself would compile everything again.
+fn unless_unchanged(
+    module: &Path,
+    state: impl Fn() -> Option<String>,
+    build: impl FnOnce() -> Result<Vec<u8>>,
+) -> Result<Vec<u8>> {
+    let Some(before) = state() else { return build() };
+    let record = module.with_extension("sum");
+    let checksum = |wasm: &[u8]| ZIG.cache_key([before.as_bytes(), wasm]);
+    if let Ok(wasm) = fs::read(module)
+        && fs::read_to_string(&record).is_ok_and(|recorded| recorded == checksum(&wasm))
+    {
+        return componentize(&wasm, "plugin");
+    }
+    let component = build()?;
+    // A file may have been saved while the compiler ran.
+    if state().as_ref() == Some(&before) {
+        let _ = fs::read(module).and_then(|wasm| fs::write(&record, checksum(&wasm)));
+    }
     Ok(component)
 }
 
