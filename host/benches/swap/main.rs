@@ -35,7 +35,7 @@ fn main() {
         host(place.path(), &["new", "records", "--lang", language]);
         fs::copy(root().join(format!("host/benches/swap/{language}.txt")), project.join(file))
             .expect("the source is there");
-        host(&project, &["build"]);
+        host(&project, &["build", "--release"]);
 
         let mut node = Process::start(
             Command::new(host_executable()).arg("--plugin").arg(project.join("plugins/records.wasm")),
