@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use bytesize::ByteSize;
 use clap::Args;
+use glomers_runtime::guest::draft::is_draft;
 use glomers_toolchains::{Built, Missing, Profile, from_module, is_module};
 
 use super::program;
@@ -16,7 +17,8 @@ use super::terminal::{note, say, while_saying};
 /// Checks each component against the plugin interface and writes it to plugins/. A file in the plugin's directory, such as
 /// Cargo.toml or plugin.py, selects the language. `host toolchains` lists the tools that each language needs.
 ///
-/// Rust plugins and their dependencies are built with debug assertions and overflow checks, unless you pass --release.
+/// Without --release, a Rust or Go plugin is a draft: it builds sooner and runs slower. A Rust draft and its dependencies have
+/// debug assertions and overflow checks.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Directories of the plugins to build, or core modules as .wasm or .wat files
@@ -31,10 +33,10 @@ pub(super) struct Arguments {
     #[arg(long, conflicts_with = "paths")]
     all: bool,
 
-    /// Build for production, without Rust's debug checks
+    /// Build for production: fully optimized, and without Rust's debug checks
     ///
     /// Omits debug assertions and overflow checks. To omit them from every build of a crate, set `checks = false` under
-    /// `[package.metadata.glomers]` in its Cargo.toml. Other languages are not affected.
+    /// `[package.metadata.glomers]` in its Cargo.toml. Only Rust and Go are affected.
     #[arg(long)]
     release: bool,
 
@@ -100,7 +102,8 @@ fn build_other_languages(here: &Path, profile: Profile) -> Result<()> {
 
 fn report(Built { wasm, bytes, is_new, .. }: Built) -> Result<()> {
     let state = if is_new { "" } else { ", unchanged" };
-    let has_checks = std::fs::read(&wasm).is_ok_and(|wasm| glomers_toolchains::has_checks(&wasm));
-    let checks = if has_checks { ", with debug checks" } else { "" };
-    say(&format!("{} ({}{checks}{state})", glomers_toolchains::from_here(&wasm), ByteSize(bytes)))
+    let contents = std::fs::read(&wasm).unwrap_or_default();
+    let draft = if is_draft(&contents) { ", draft" } else { "" };
+    let checks = if glomers_toolchains::has_checks(&contents) { ", with debug checks" } else { "" };
+    say(&format!("{} ({}{draft}{checks}{state})", glomers_toolchains::from_here(&wasm), ByteSize(bytes)))
 }

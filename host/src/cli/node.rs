@@ -13,7 +13,8 @@ use clap::Args;
 use glomers_campaign::subject::program::{DEFAULT_MEMORY, command_line};
 use glomers_drivers::process::{Data, End, Log, LogFormat, Options, Reload, warn_unless_swappable};
 use glomers_drivers::stdio;
-use glomers_runtime::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
+use glomers_protocol::HOST;
+use glomers_runtime::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox, draft};
 use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
 use glomers_runtime::program::{Exit, Stop};
@@ -147,13 +148,13 @@ impl Running {
         }
     }
 
-    /// Compiles the plugin, and follows its file from now on.
+    /// Compiles the plugin for `host serve`, and follows its file from now on.
     pub fn load(self, cluster_wait: Duration, shell_dir: Option<&Path>) -> Result<Loaded> {
         self.load_with(cluster_wait, shell_dir, false)
     }
 
-    /// `is_urgent` means that `init` must be answered within Maelstrom's timeout.
-    fn load_with(self, cluster_wait: Duration, shell_dir: Option<&Path>, is_urgent: bool) -> Result<Loaded> {
+    /// On standard input and output, `init` must be answered within Maelstrom's timeout, and drafts are usual.
+    fn load_with(self, cluster_wait: Duration, shell_dir: Option<&Path>, is_stdio: bool) -> Result<Loaded> {
         let path = plugin::find_from(self.plugin.as_deref().unwrap_or_default(), shell_dir)?;
         let wasm = plugin::read(&path)?;
         let sandbox =
@@ -161,15 +162,19 @@ impl Running {
         let log = Log { level: self.log_level.into(), format: self.log_format };
         let absolute = std::path::absolute(&path)?;
         let warn = |text: &str| log.write("", Level::Warn, Origin::Host, text);
-        let quick = is_urgent.then(|| quick_start::load(&sandbox, &absolute, &wasm, warn)).flatten();
+        let quick = is_stdio.then(|| quick_start::load(&sandbox, &absolute, &wasm, warn)).flatten();
         let log_loaded = move |wasm: &[u8]| {
             let text = format!("loaded the plugin {} (BLAKE3 {})", absolute.display(), blake3::hash(wasm));
             log.write("", Level::Info, Origin::Host, &text);
+            if !is_stdio && draft::is_draft(wasm) {
+                let text = format!("this plugin is a draft, which runs slower; use `{HOST} build --release`");
+                log.write("", Level::Warn, Origin::Host, &text);
+            }
         };
         let quick = quick.inspect(|_| log_loaded(&wasm));
         let load = Box::new(move |wasm: &[u8]| -> Result<Plugin> {
             glomers_runtime::sandbox::cache::release();
-            Ok(Plugin::load(&sandbox, &Cache::for_user(), wasm).inspect(|_| log_loaded(wasm))?)
+            Ok(draft::load_for_node(&sandbox, &Cache::for_user(), wasm).inspect(|_| log_loaded(wasm))?)
         });
         let plugin = quick.map_or_else(|| load(&wasm), Ok);
         let plugin = plugin.with_context(|| format!("cannot use {}", path.display()))?;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{env, fmt};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result, bail};
 use clap::ValueEnum;
 pub(super) use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::load;
@@ -13,7 +13,7 @@ pub(super) use glomers_campaign::trial::load::{engine, read};
 pub(super) use glomers_campaign::trial::spec::setting;
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_protocol::HOST;
-use glomers_runtime::guest::{Level, Plugin};
+use glomers_runtime::guest::{Cache, Level, Plugin, draft};
 pub(super) use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
@@ -212,14 +212,26 @@ pub(super) fn name_from_here(wasm: &Path) -> String {
     if found.is_some_and(|found| found == wasm) { name } else { from_here(wasm) }
 }
 
-/// Loads a plugin to run in virtual time, on so many nodes.
-pub(super) fn load(path: &Path, nodes: usize) -> Result<Plugin> {
-    compile(path, &read(path)?, nodes)
+/// Puts a plugin's optimized code in the cache.
+pub(super) fn optimize(path: &Path) -> Result<()> {
+    let wasm = read(path)?;
+    while_compiling(path, || load::plugin(path, &wasm, 1)).map(drop)
 }
 
-/// Compiles the bytes of a plugin for so many nodes.
+/// Loads a plugin as a real node does.
+pub(super) fn load_for_node(path: &Path) -> Result<Plugin> {
+    let (wasm, engine) = (read(path)?, load::engine(1)?);
+    while_compiling(path, || Ok(draft::load_for_node(engine, &Cache::for_user(), &wasm)?))
+        .with_context(|| format!("cannot use {}", path.display()))
+}
+
+/// Compiles the bytes of a plugin for a simulation of so many nodes.
 pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-    while_saying(&format!("compiling {}", path.display()), || load::plugin(path, wasm, nodes))
+    while_compiling(path, || load::tiered_plugin(path, wasm, nodes))
+}
+
+fn while_compiling(path: &Path, compile: impl FnOnce() -> Result<Plugin>) -> Result<Plugin> {
+    while_saying(&format!("compiling {}", path.display()), compile)
 }
 
 /// The user's places, and then those above the host's executable.

@@ -1,5 +1,6 @@
 //! Core modules as plugins: the manual's examples, every naming scheme, and the errors for a module that does not fit.
 
+mod drafts;
 mod managed;
 mod starting;
 

@@ -25,6 +25,8 @@ fn from_nothing_to_a_tested_plugin(language: &'static Language) {
 
     let built = host_ok(&dir, &["build"]);
     assert!(built.starts_with("plugins/parrot.wasm ("), "{built}");
+    assert_eq!(built.contains(", draft"), ["rust", "go"].contains(&language.name), "{built}");
+    an_unchanged_build_compiles_nothing(&dir, language);
     own_test(language, &dir);
     let verdict = host_ok(&dir, &["test", "-w", "echo", "--plugin", "parrot", "--time-limit", "5"]);
     assert!(verdict.contains("Everything looks good"), "{verdict}");
@@ -36,6 +38,16 @@ fn from_nothing_to_a_tested_plugin(language: &'static Language) {
         its_folder_may_have_another_name(&dir);
     }
     a_change_that_was_not_built_is_told(&dir, language);
+}
+
+fn an_unchanged_build_compiles_nothing(dir: &Path, language: &Language) {
+    // Zig has no cache of its own, so the host must not call it.
+    let module = dir.join("build/host-scratch/parrot.core.wasm");
+    let written = || (language.name == "zig").then(|| module.metadata().unwrap().modified().unwrap());
+    let before = written();
+    let again = host_ok(dir, &["build"]);
+    assert!(again.trim_end().ends_with(", unchanged)"), "{again}");
+    assert_eq!(written(), before);
 }
 
 /// A new plugin inside one that is a crate. A crate that both need has the same name.

@@ -74,6 +74,7 @@ impl Subject {
                 successor: successor.as_deref().cloned(),
                 setup: setup.clone(),
                 swap_model: glomers_runtime::node::SwapModel::Forecasting,
+                optimizer: None,
             }),
             Subject::Program(program) => Arc::new(ProcessSubject { program: program.clone(), plugin: None }),
             Subject::SimulatedProgram { name, program } => {

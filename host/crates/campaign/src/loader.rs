@@ -32,7 +32,7 @@ pub trait Loader {
 
     /// Compiles a plugin, read from `path`, for a cluster of `nodes` nodes.
     fn compile_plugin(&self, path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
-        load::plugin(path, wasm, nodes)
+        load::tiered_plugin(path, wasm, nodes)
     }
 
     /// Builds a program. `advice` gives the sentence that follows the cause if it cannot be simulated.

@@ -95,14 +95,16 @@ impl Compiler {
 fn compile(source: &Source) -> Result<Vec<u8>> {
     let go = Compiler::for_plugin(&source.dir)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
-    let component = integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {
-        run_for_module(go.command().args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
-    })?;
+    let mut component =
+        integrity::guard(&module.with_extension("sum"), std::slice::from_ref(&module), || {
+            run_for_module(go.command().args(BUILD).arg("-o").arg(&module).arg("."), source, &module)
+        })?;
     source.record(inputs::go::of(&mut go.command(), &[".".into()]).map(|mut inputs| {
         inputs.files().for_each(warn_of_compared_timeouts);
         go.workspace.iter().for_each(|file| inputs.add(file));
         inputs
     }));
+    source.profile.mark(&mut component);
     Ok(component)
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, Result, anyhow};
-use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
+use glomers_runtime::guest::{Cache, Limits, Sandbox, draft};
 use glomers_simulator::workload::component::Component;
 
 use super::files;
@@ -36,7 +36,7 @@ pub(super) fn check(sandbox: &Sandbox, name: &str, wasm: &[u8]) -> Result<()> {
             Component::load(sandbox, &cache, name, wasm, Limits::default()).map_err(anyhow::Error::msg);
         return loaded.map(drop).with_context(|| format!("{name} is not a workload"));
     }
-    Plugin::load(sandbox, &cache, wasm).map(drop).with_context(|| format!("{name} is not a plugin"))
+    draft::load_for_node(sandbox, &cache, wasm).map(drop).with_context(|| format!("{name} is not a plugin"))
 }
 
 /// Checks a component and writes it to where plugins are looked up, unless it is there already.

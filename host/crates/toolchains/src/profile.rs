@@ -1,10 +1,11 @@
-//! What a plugin is built for, and the Cargo settings that follow. Other languages have one build: C and C++ always keep `assert`,
-//! and Zig its safety checks.
+//! What a plugin is built for, and the Cargo settings that follow. A Go draft differs only in how the host compiles it. Other
+//! languages have one build: C and C++ always keep `assert`, and Zig its safety checks.
 
 use std::env;
 use std::path::Path;
 
 use anyhow::Result;
+use glomers_runtime::guest::draft;
 use wasmparser::{Parser, Payload};
 
 use super::cargo;
@@ -16,9 +17,9 @@ use super::cargo_metadata::{Metadata, Package};
 pub enum Profile {
     /// For production: the workspace's profile as it is written.
     Release,
-    /// For testing: the same, with debug assertions and overflow checks.
+    /// For `host build`: the same, but incremental, and with debug assertions and overflow checks.
     Test,
-    /// For `host dev`: compiles quickly, with the same checks.
+    /// For `host dev` and the bundled plugins: less optimized, so that a first build is quicker. It has the same checks.
     Draft,
 }
 
@@ -32,6 +33,10 @@ const DRAFT: [&str; 6] = [
     r#"profile.draft.lto="off""#,
 ];
 
+/// What [`Profile::Test`] changes in the workspace's profile. `lto=false` still inlines between the codegen units of a crate; with
+/// `"off"`, a hunt takes half as long again.
+const INCREMENTAL: [&str; 3] = ["incremental=true", "lto=false", "codegen-units=256"];
+
 /// The keys of a Cargo profile that enable checks.
 const CHECKS: [&str; 2] = ["debug-assertions", "overflow-checks"];
 
@@ -43,7 +48,7 @@ const MARK: &str = "glomers-checks";
 pub(super) struct CargoProfile {
     /// The arguments that select and configure the profile.
     arguments: Vec<String>,
-    is_draft: bool,
+    pub profile: Profile,
     /// Whether they enable a check.
     pub has_checks: bool,
 }
@@ -51,12 +56,12 @@ pub(super) struct CargoProfile {
 impl CargoProfile {
     /// Arguments for `cargo build` in the workspace at `root`.
     ///
-    /// A draft lowers the optimization level of each member. Raising the level of `package."*"` instead would also optimize the
+    /// [`Profile::Draft`] lowers the optimization level of each member. Raising the level of `package."*"` instead would also optimize the
     /// crates of macros, which takes longer than the rest of a first build.
     pub(super) fn arguments(&self, root: &Path) -> Result<Vec<String>> {
         let mut arguments = self.arguments.clone();
         // If Cargo cannot list the members, the build fails too and says why.
-        if self.is_draft
+        if self.profile == Profile::Draft
             && let Ok(workspace) = Metadata::of_workspace(root)?
         {
             let is_macro = |member: &&Package| member.targets.iter().any(|target| target.is("proc-macro"));
@@ -70,12 +75,21 @@ impl CargoProfile {
 }
 
 impl Profile {
+    /// Marks a Rust or Go component as a draft, unless it is for production.
+    pub(super) fn mark(self, wasm: &mut Vec<u8>) {
+        if self != Profile::Release {
+            draft::mark(wasm);
+        }
+    }
+
     /// The settings for the crate in `dir`, a member of the workspace at `root`.
     pub(super) fn for_crate(self, root: &Path, dir: &Path) -> CargoProfile {
         let own = if cargo::profile(root, "plugin").is_some() { "plugin" } else { "release" };
-        let is_draft = self == Profile::Draft;
-        let (name, settings) = if is_draft { ("draft", &DRAFT[..]) } else { (own, &[][..]) };
-        let mut settings: Vec<_> = settings.iter().map(|setting| (*setting).to_owned()).collect();
+        let (name, mut settings): (_, Vec<_>) = match self {
+            Profile::Release => (own, Vec::new()),
+            Profile::Test => (own, INCREMENTAL.map(|setting| format!("profile.{own}.{setting}")).into()),
+            Profile::Draft => ("draft", DRAFT.map(str::to_owned).into()),
+        };
         let mut has_checks = false;
         if self != Profile::Release && cargo::wants_checks(dir) {
             for key in CHECKS {
@@ -87,7 +101,7 @@ impl Profile {
         let settings = settings.into_iter().map(|setting| format!("--config={setting}"));
         CargoProfile {
             arguments: settings.chain([format!("--profile={name}")]).collect(),
-            is_draft,
+            profile: self,
             has_checks,
         }
     }

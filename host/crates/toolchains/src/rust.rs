@@ -164,6 +164,7 @@ impl Artefact {
         if profile.has_checks {
             mark_checks(&mut wasm);
         }
+        profile.profile.mark(&mut wasm);
         Ok(wasm)
     }
 }

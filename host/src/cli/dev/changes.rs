@@ -82,6 +82,7 @@ impl Interrupt {
             thread::sleep(CALLS_ENDED);
             if self.is_there() {
                 engine.end_calls();
+                glomers_runtime::guest::draft::end_calls();
                 glomers_runtime::program::end_calls();
             }
         }

@@ -100,8 +100,8 @@ impl Subject {
         match self {
             Subject::Plugin { directory, .. } => compile(directory),
             Subject::Module { file } => {
-                let load = || plugin::load(&binary_of(file)?, 1);
-                Ok(load().map(drop).map_err(|error| format!("{error:#}")))
+                let load = || plugin::optimize(&binary_of(file)?);
+                Ok(load().map_err(|error| format!("{error:#}")))
             }
             Subject::Program { typed, .. } => Ok(compiler_error(crate::cli::program::rebuild(typed))),
             Subject::Server(server) => Ok(compiler_error(server.rebuild())),

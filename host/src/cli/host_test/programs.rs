@@ -53,7 +53,7 @@ impl Arguments {
     /// This program as a node that runs the plugin.
     pub(super) fn own_program(&self, plugin: &Path) -> Result<Program> {
         // All nodes take what is compiled from the cache. Each for itself they would take too long to start.
-        plugin::load(plugin, 1)?;
+        plugin::optimize(plugin)?;
         let plugin = dunce::canonicalize(plugin)?;
         let mut arguments = vec!["--plugin".into(), plugin.into_os_string()];
         if self.on.is_some() {

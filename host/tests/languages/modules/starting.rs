@@ -53,7 +53,7 @@ fn isolated(executable: &Path, dir: &Path) -> Command {
     command
 }
 
-fn host_in(dir: &Path) -> Command {
+pub(super) fn host_in(dir: &Path) -> Command {
     isolated(host_executable().as_ref(), dir)
 }
 
@@ -68,7 +68,7 @@ fn padded(text: &str) -> tempfile::TempDir {
 }
 
 /// Starts a node, checks that it serves a request, and returns its log.
-fn serve(dir: &Path) -> String {
+pub(super) fn serve(dir: &Path) -> String {
     let mut node = start(host_in(dir).args(["--plugin", "node.wasm"]));
     let reply = ask(&mut node, r#""type":"generate""#).unwrap();
     assert!(reply.contains("generate_ok"), "{reply}");

@@ -1,10 +1,11 @@
-//! Optimizes a subject's programs before a run, or during one that turns out to be long. A process cannot change its tier, so such a
+//! Optimizes a subject's code before a run, or during one that turns out to be long. An instance cannot change its tier, so such a
 //! run starts again. It is deterministic, and gives the same result.
 
 use std::mem;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use glomers_runtime::guest::{Plugin, draft};
 use glomers_runtime::program::upgrade::{SAVED_SHARE, Upgrade, thread_time};
 use glomers_runtime::program::{Executable, pending_upgrade};
 use glomers_simulator::{Progress, Test};
@@ -15,10 +16,25 @@ const SAMPLE_NS: u64 = 1_000_000_000;
 /// Forecasts are this much CPU time apart.
 const FORECAST_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The programs of a subject.
+/// A program or a plugin.
+enum Code {
+    Program(Executable),
+    Plugin(Plugin),
+}
+
+impl Code {
+    fn pending_upgrade(&self) -> Option<&Upgrade> {
+        match self {
+            Code::Program(program) => pending_upgrade(program),
+            Code::Plugin(plugin) => draft::pending_upgrade(plugin),
+        }
+    }
+}
+
+/// The programs or plugins of a subject.
 pub struct Optimizer {
-    program: Executable,
-    client: Option<Executable>,
+    /// The first is the one that a long run optimizes.
+    code: Vec<Code>,
     /// When the runs will end, if that is known.
     end: Mutex<Option<Instant>>,
 }
@@ -31,7 +47,15 @@ pub(crate) struct TimeLimit<'o> {
 
 impl Optimizer {
     pub(super) fn new(program: &Executable, client: Option<&Executable>) -> Optimizer {
-        Optimizer { program: program.clone(), client: client.cloned(), end: Mutex::default() }
+        let code = [program].into_iter().chain(client).cloned().map(Code::Program).collect();
+        Optimizer { code, end: Mutex::default() }
+    }
+
+    /// `None` if all the plugins are optimized.
+    pub(super) fn of_plugins<'a>(plugins: impl Iterator<Item = &'a Plugin>) -> Option<Optimizer> {
+        let code = plugins.cloned().map(Code::Plugin);
+        let code: Vec<_> = code.filter(|code| code.pending_upgrade().is_some()).collect();
+        (!code.is_empty()).then(|| Optimizer { code, end: Mutex::default() })
     }
 
     pub(super) fn limit(&self, remaining: Duration) -> TimeLimit<'_> {
@@ -50,7 +74,13 @@ impl Optimizer {
     }
 
     fn upgrades(&self) -> Vec<&Upgrade> {
-        [&self.program].into_iter().chain(&self.client).filter_map(pending_upgrade).collect()
+        self.code.iter().filter_map(Code::pending_upgrade).collect()
+    }
+
+    /// Counts a run towards the upgrade of each plugin. A cluster of programs divides its time between them itself.
+    fn record(&self, time: Duration) {
+        let plugins = self.code.iter().filter(|code| matches!(code, Code::Plugin(_)));
+        plugins.filter_map(Code::pending_upgrade).for_each(|upgrade| upgrade.record(time));
     }
 
     /// Calls `attempt` until a run of `test` needs no further optimization. Its argument says whether the run should continue.
@@ -64,7 +94,7 @@ impl Optimizer {
         loop {
             due.iter().for_each(|upgrade| upgrade.apply(&test.given_up));
             let is_cancelled = !due.drain(..).all(Upgrade::is_done);
-            let (baseline, main) = (self.upgrades(), pending_upgrade(&self.program));
+            let (baseline, main) = (self.upgrades(), self.code[0].pending_upgrade());
             if is_cancelled || baseline.is_empty() {
                 return attempt(&mut |_| true);
             }
@@ -77,6 +107,7 @@ impl Optimizer {
                 }
                 due.is_empty()
             });
+            self.record(thread_time().saturating_sub(forecast.began));
             due.extend(baseline.into_iter().filter(|upgrade| upgrade.is_required()));
             if due.is_empty() {
                 return result;

@@ -11,7 +11,7 @@ use glomers_simulator::cluster::Cluster;
 use glomers_simulator::simulated::{Setup, SimulatedCluster, set_swap_model};
 use glomers_toolchains::coverage::{self, Probes};
 
-use super::{Capabilities, Source, Subject};
+use super::{Capabilities, Optimizer, Source, Subject};
 use crate::code_coverage::BUILD_ACTIVITY;
 use crate::trial::scenario::PluginName;
 use crate::trial::spec::TestSpec;
@@ -43,6 +43,8 @@ pub struct PluginSubject {
     pub setup: Setup,
     /// The rules of its swaps.
     pub swap_model: SwapModel,
+    /// Present if a version starts on baseline code.
+    pub optimizer: Option<Arc<Optimizer>>,
 }
 
 impl Source for PluginSource {
@@ -73,7 +75,22 @@ impl Source for PluginSource {
             Some(3) => SwapModel::Draining,
             _ => SwapModel::Forecasting,
         };
-        Ok(Arc::new(PluginSubject { name, plugin, successor, setup, swap_model }))
+        let subject = PluginSubject { name, plugin, successor, setup, swap_model, optimizer: None };
+        Ok(Arc::new(subject.with_optimizer(test)))
+    }
+}
+
+impl PluginSubject {
+    /// The versions besides the plugin itself that nodes may run in `test`.
+    fn other_plugins<'a>(&'a self, test: &'a Test) -> impl Iterator<Item = &'a Plugin> {
+        let versions = &test.variation.versions;
+        let others = versions.initial.iter().map(|(_, version)| version).chain(&versions.upgrade);
+        others.map(|version| &version.plugin).chain(&self.successor)
+    }
+
+    fn with_optimizer(self, test: &Test) -> PluginSubject {
+        let optimizer = Optimizer::of_plugins([&self.plugin].into_iter().chain(self.other_plugins(test)));
+        PluginSubject { optimizer: optimizer.map(Arc::new), ..self }
     }
 }
 
@@ -126,11 +143,13 @@ impl Subject for PluginSubject {
     }
 
     fn other_versions(&self, test: &Test) -> Vec<Arc<dyn Subject>> {
-        let versions = &test.variation.versions;
-        let others = versions.initial.iter().map(|(_, version)| version).chain(&versions.upgrade);
         let subject =
             |plugin: &Plugin| Arc::new(PluginSubject { plugin: plugin.clone(), ..self.clone() }) as _;
-        others.map(|version| &version.plugin).chain(&self.successor).map(subject).collect()
+        self.other_plugins(test).map(subject).collect()
+    }
+
+    fn optimizer(&self) -> Option<&Optimizer> {
+        self.optimizer.as_deref()
     }
 
     fn can_inspect(&self) -> bool {
@@ -145,6 +164,6 @@ impl Subject for PluginSubject {
         let path = loader.find_plugin(&self.name.name)?;
         let built = loader.during(BUILD_ACTIVITY, || coverage::plugin(&path))?;
         let plugin = loader.compile_plugin(&path, &built.wasm, test.options.nodes.len())?;
-        Ok((Arc::new(PluginSubject { plugin, ..self.clone() }), built.probes))
+        Ok((Arc::new(PluginSubject { plugin, ..self.clone() }.with_optimizer(test)), built.probes))
     }
 }

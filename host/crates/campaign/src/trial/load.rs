@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use anyhow::{Context, Result, anyhow};
-use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
+use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox, draft};
 use glomers_simulator::workload::Definition;
 use glomers_simulator::workload::component::Component;
 
@@ -30,6 +30,16 @@ pub fn engine(nodes: usize) -> Result<&'static Sandbox> {
 /// Compiles a plugin, read from `path`, for a cluster of `nodes` nodes.
 pub fn plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
     Plugin::load(engine(nodes)?, &Cache::for_user(), wasm)
+        .with_context(|| format!("cannot use {}", path.display()))
+}
+
+/// Like [`plugin`], but a large draft starts on baseline code. Only a subject with an optimizer may run the result.
+pub fn tiered_plugin(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
+    // Only the optimizing engine shares memory between nodes.
+    if nodes >= CROWD {
+        return plugin(path, wasm, nodes);
+    }
+    draft::load_for_simulation(engine(nodes)?, &Cache::for_user(), wasm)
         .with_context(|| format!("cannot use {}", path.display()))
 }
 

@@ -11,7 +11,7 @@ use wasmtime::{Result, Store};
 use self::handover::Handover;
 use super::contract::Exports;
 use super::host::Host;
-use super::plugin::Plugin;
+use super::plugin::{Code, Plugin};
 use super::types::{Answers, Context, Entry, Failure, Message, Saved, Task};
 use crate::sandbox::{Limits, Running, State, Trap, TrapCause, function};
 
@@ -24,6 +24,7 @@ pub struct Guest<H> {
     host: Option<Box<H>>,
     running: Running<dyn Host>,
     functions: Functions,
+    code: Code,
 }
 
 /// The guest's exports. `'static` stands for any lifetime, because `TypedFunc` is covariant in its parameters.
@@ -61,11 +62,13 @@ impl<H: Host> Guest<H> {
     /// Creates an instance that owns `host`. On failure, returns the host with the trap.
     fn around(plugin: &Plugin, host: Box<H>, limits: Limits) -> Result<Guest<H>, (Trap, Box<H>)> {
         let find = |instance: &Instance, store: &mut _| Functions::find(instance, store, &plugin.exports);
-        let started = Running::start(&plugin.pre, host, limits, find);
+        let started = Running::start(plugin.code.current(), host, limits, find);
+        // Start-up code can reach a limit of its tier too.
+        let started = started.inspect_err(|_| plugin.code.require_optimized());
         let (mut running, functions) = started.map_err(|(trap, host)| (trap, own(host)))?;
         running.state().set_toolchain(plugin.toolchain);
         let host = Some(own(running.state().take_host()));
-        Ok(Guest { host, running, functions })
+        Ok(Guest { host, running, functions, code: plugin.code.clone() })
     }
 
     /// Runs one event. The host moves into the instance's store for the duration of the call.
@@ -75,7 +78,8 @@ impl<H: Host> Guest<H> {
     ) -> Result<R, Trap> {
         let host = self.host.take().expect("events do not nest");
         self.running.state().put_host(host);
-        let result = self.running.enter(call);
+        let code = &self.code;
+        let result = self.running.enter(|store| call(store).inspect_err(|error| note_failure(code, error)));
         self.host = Some(own(self.running.state().take_host()));
         result
     }
@@ -236,6 +240,14 @@ impl<H: Host> Guest<H> {
     /// printed.
     pub fn refusal(&mut self, reason: impl Into<String>) -> Trap {
         self.running.refusal(reason)
+    }
+}
+
+/// Asks for optimized code if a call has exhausted its stack or its CPU time, which that code might not have.
+#[cold]
+fn note_failure(code: &Code, error: &wasmtime::Error) {
+    if matches!(error.downcast_ref(), Some(wasmtime::Trap::StackOverflow | wasmtime::Trap::Interrupt)) {
+        code.require_optimized();
     }
 }
 

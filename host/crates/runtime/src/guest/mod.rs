@@ -4,6 +4,7 @@
 
 pub mod anatomy;
 mod contract;
+pub mod draft;
 mod host;
 mod imports;
 mod instance;

@@ -1,16 +1,22 @@
 //! From bytes to a [`Plugin`]: compiled, checked against the contract, linked. That is done once for all instances.
 
+use std::sync::Arc;
+
 use wasmtime::component::{InstancePre, Linker};
 
 use super::contract::{self, CONTRACT, Exports};
 use super::host::Host;
 use super::{imports, module, toolchain};
+use crate::program::Tiers;
 use crate::sandbox::{Cache, Rejected, Sandbox, State, Toolchain, wasi};
+
+/// A linked component. Only a [draft](super::draft) in a simulation has two tiers.
+pub(super) type Code = Arc<Tiers<InstancePre<State<dyn Host>>>>;
 
 /// A component, compiled, checked and linked: everything instances share, whatever [`Host`] each of them runs on.
 #[derive(Clone)]
 pub struct Plugin {
-    pub(super) pre: InstancePre<State<dyn Host>>,
+    pub(super) code: Code,
     pub(super) exports: Exports,
     /// The hash of the file, which identifies a version.
     pub(crate) digest: blake3::Hash,
@@ -30,7 +36,8 @@ impl Plugin {
             .and_then(|()| linker.instantiate_pre(&component))
             .map_err(|error| CONTRACT.reject_unlinkable(&error))?;
         contract::check_exports(&pre, &exports)?;
-        Ok(Plugin { pre, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes) })
+        let code = Arc::new(Tiers::single(pre));
+        Ok(Plugin { code, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes) })
     }
 
     /// Whether its instances expose their state through `inspect`.
@@ -49,7 +56,7 @@ impl Plugin {
 
     /// Whether it imports a disk.
     pub fn has_disk(&self) -> bool {
-        let component = self.pre.component();
+        let component = self.code.current().component();
         let kind = component.component_type();
         kind.imports(component.engine()).any(|(name, _)| name.starts_with("glomers:node/disk@"))
     }

@@ -27,7 +27,7 @@ pub fn show_compilations(display: CompilationDisplay) {
 
 /// The compilation of a module or a component for one tier.
 #[derive(Clone, Copy)]
-pub(super) struct Compilation {
+pub(crate) struct Compilation {
     pub code_bytes: usize,
     pub tier: Tier,
 }

@@ -108,6 +108,13 @@ impl Executable {
         if self.has_shared_memory() { THREADS } else { &[] }
     }
 
+    pub(super) fn require_optimized(&self) {
+        match &self.format {
+            Format::Command(tiers) => tiers.require_optimized(),
+            Format::Script { interpreter, .. } => interpreter.require_optimized(),
+        }
+    }
+
     pub(super) fn launcher(&self) -> Launcher {
         match &self.format {
             Format::Command(tiers) => Launcher::Command(tiers.current().launcher()),

@@ -24,6 +24,7 @@ mod tiers;
 pub mod upgrade;
 mod wasi;
 
+pub(crate) use self::compilation::Compilation;
 pub use self::compilation::{CompilationDisplay, show_compilations};
 pub use self::engines::end_calls;
 pub use self::executable::{Executable, code_hash, pending_upgrade};
@@ -36,3 +37,4 @@ pub use self::properties::{Properties, properties};
 pub use self::scheduler::{Preemption, mix};
 pub use self::script::SCRIPT_WORLD;
 pub use self::sockets::{Hosts, SharedStack, Stack};
+pub(crate) use self::tiers::Tiers;

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use glomers_protocol::interface::Origin;
 
 use super::descriptors::Stream;
-use super::executable::{Executable, Fiber, Launcher, pending_upgrade};
+use super::executable::{Executable, Fiber, Launcher};
 use super::exit::{Exit, Stop};
 use super::files::DiskCommand;
 use super::kernel::{Kernel, Options, Output, Thread, Time};
@@ -147,8 +147,8 @@ impl Process {
             Poll::Ready(Err(error)) => {
                 let depends_on_tier = self.main.kernel().deadline.has_expired
                     || error.downcast_ref() == Some(&wasmtime::Trap::StackOverflow);
-                if let Some(upgrade) = pending_upgrade(&self.executable).filter(|_| depends_on_tier) {
-                    upgrade.require();
+                if depends_on_tier {
+                    self.executable.require_optimized();
                 }
                 self.end(Exit::of(&error, id == MAIN));
             }

@@ -1,5 +1,5 @@
 //! Chooses the compiler for a command or an interpreter. New code starts on the baseline tier, and has an [`Upgrade`] to the
-//! optimized one.
+//! optimized one. Drafts of plugins use the same [`Tiers`].
 
 use std::sync::{Arc, OnceLock};
 
@@ -23,22 +23,43 @@ pub(super) struct Source<'a> {
 }
 
 /// Compiled code in one or both tiers.
-pub(super) struct Tiers<Code> {
+pub(crate) struct Tiers<Code> {
     /// The code that was available first.
     first: Code,
-    /// `None` if that code is optimized.
+    /// `None` if that code is never replaced.
     upgrade: Option<Upgrade>,
     /// The result of the upgrade. It stays empty if the compilation fails.
     optimized: Arc<OnceLock<Code>>,
 }
 
 impl<Code: Send + Sync + 'static> Tiers<Code> {
-    pub fn load(cache: &Cache, source: &Source<'_>, compile: Compiler<Code>) -> Result<Self> {
+    /// Code that is never replaced.
+    pub fn single(code: Code) -> Self {
+        Tiers { first: code, upgrade: None, optimized: Arc::default() }
+    }
+
+    /// Baseline code, which its upgrade replaces with the result of `optimize`.
+    pub fn upgradable(
+        first: Code,
+        optimization: Compilation,
+        stored_ns: Option<Counter>,
+        optimize: impl FnOnce() -> Option<Code> + Send + 'static,
+    ) -> Self {
+        let optimized = Arc::<OnceLock<Code>>::default();
+        let result = optimized.clone();
+        let job = move || {
+            if let Some(code) = optimize() {
+                result.get_or_init(|| code);
+            }
+        };
+        Tiers { first, upgrade: Some(Upgrade::new(optimization, stored_ns, Box::new(job))), optimized }
+    }
+
+    pub(super) fn load(cache: &Cache, source: &Source<'_>, compile: Compiler<Code>) -> Result<Self> {
         let &Source { wasm, has_threads, is_permanent } = source;
         let optimizing = sandbox(Tier::Optimized, has_threads)?.engine();
-        let optimized = Arc::<OnceLock<Code>>::default();
         if cache.contains(optimizing, wasm) {
-            return Ok(Tiers { first: compile(cache, source, Tier::Optimized)?, upgrade: None, optimized });
+            return compile(cache, source, Tier::Optimized).map(Tiers::single);
         }
         let baseline = || {
             let load = || compile(cache, source, Tier::Baseline);
@@ -48,24 +69,24 @@ impl<Code: Send + Sync + 'static> Tiers<Code> {
         let optimization = Compilation::of(wasm, Tier::Optimized);
         // Winch lacks some proposals, and the tests cover it only on x86-64.
         let Some(Ok(first)) = cfg!(target_arch = "x86_64").then(baseline) else {
-            let first = optimization.show(|| compile(cache, source, Tier::Optimized))?;
-            return Ok(Tiers { first, upgrade: None, optimized });
+            return optimization.show(|| compile(cache, source, Tier::Optimized)).map(Tiers::single);
         };
         let stored = is_permanent.then(|| Counter::of(cache, optimizing, wasm)).flatten();
-        let (cache, wasm, result) = (cache.clone(), wasm.to_vec(), optimized.clone());
-        let job = move || {
-            if let Ok(code) =
-                compile(&cache, &Source { wasm: &wasm, has_threads, is_permanent }, Tier::Optimized)
-            {
-                result.get_or_init(|| code);
-            }
-        };
-        Ok(Tiers { first, upgrade: Some(Upgrade::new(optimization, stored, Box::new(job))), optimized })
+        let (cache, wasm) = (cache.clone(), wasm.to_vec());
+        let optimize =
+            move || compile(&cache, &Source { wasm: &wasm, has_threads, is_permanent }, Tier::Optimized).ok();
+        Ok(Tiers::upgradable(first, optimization, stored, optimize))
     }
 
     /// The best code that is available now.
     pub fn current(&self) -> &Code {
         self.optimized.get().unwrap_or(&self.first)
+    }
+
+    /// Notes that an instance has reached a limit that depends on the tier. Another thread may have finished the upgrade since
+    /// that instance started, so this applies to a finished one too.
+    pub fn require_optimized(&self) {
+        self.upgrade.iter().for_each(Upgrade::require);
     }
 
     pub fn pending_upgrade(&self) -> Option<&Upgrade> {

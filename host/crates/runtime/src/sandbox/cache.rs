@@ -35,7 +35,7 @@ pub use self::eviction::{Deferral, build_directory, size_and_limit, tree_bytes, 
 use self::eviction::{is_artefact, is_key};
 pub use self::lease::{hold, release};
 use super::functions::Functions;
-use super::{Sandbox, async_abi, engine, go, segments};
+use super::{async_abi, engine, go, segments};
 
 /// Enough for some thousand Rust plugins, or ten in Python.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
@@ -176,11 +176,6 @@ pub fn user_limit() -> anyhow::Result<u64> {
     })
 }
 
-/// Whether a component is in the cache, compiled for this sandbox.
-pub fn is_compiled(cache: &Cache, sandbox: &Sandbox, component: &[u8]) -> bool {
-    cache.contains(sandbox.engine(), component)
-}
-
 /// Calls `compiler` with the optimized form of `wasm`, if it has one, and without the async ABI. An error refers to the original.
 ///
 /// The call has its own thread pool. The caller holds locks, for which the workers of a shared pool may be waiting.
@@ -306,6 +301,7 @@ fn artefacts(dir: &Path) -> io::Result<impl Iterator<Item = PathBuf>> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::Sandbox;
     use super::*;
 
     const A: &[u8] = b"(component)";

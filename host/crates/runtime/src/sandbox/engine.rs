@@ -93,10 +93,9 @@ impl Sandbox {
 }
 
 /// An engine for plugins that compiles with Winch. `None` on platforms where the tests do not cover Winch.
-pub fn baseline_sandbox() -> Option<Sandbox> {
+pub(crate) fn baseline_sandbox(stack_bytes: usize) -> Option<Sandbox> {
     let mut config = config();
-    // Winch's frames are larger, so this is twice the default.
-    config.strategy(Strategy::Winch).max_wasm_stack(1 << 20);
+    config.strategy(Strategy::Winch).max_wasm_stack(stack_bytes);
     cfg!(target_arch = "x86_64").then(|| Sandbox::with(&config).ok())?
 }
 

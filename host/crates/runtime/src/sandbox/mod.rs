@@ -29,8 +29,8 @@ pub mod wasi;
 
 pub use cache::Cache;
 pub use contract::{Contract, Rejected};
-pub(crate) use engine::Tier;
-pub use engine::{Sandbox, baseline_sandbox};
+pub use engine::Sandbox;
+pub(crate) use engine::{Tier, baseline_sandbox};
 pub(crate) use go::go_version;
 pub use limits::Limits;
 pub use running::{Running, function};

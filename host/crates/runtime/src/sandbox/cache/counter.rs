@@ -30,7 +30,8 @@ impl Counter {
 mod tests {
     use std::fs;
 
-    use super::super::{Sandbox, artefacts};
+    use super::super::super::Sandbox;
+    use super::super::artefacts;
     use super::*;
 
     #[test]
