@@ -75,6 +75,9 @@ pub(super) enum Kind {
 }
 
 impl Kind {
+    /// The Go SDK cancels this unassigned ID just before it sets a timer that only lets the runtime check its own timers.
+    pub const WAKEUP_MARK: Kind = Kind::CancelTimer(u64::MAX);
+
     /// Whether it would do harm to repeat it, or to forget that it happened.
     pub fn is_effect(self) -> bool {
         matches!(self, Kind::Call | Kind::ServiceWrite | Kind::Reply | Kind::Output)

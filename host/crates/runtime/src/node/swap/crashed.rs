@@ -16,7 +16,7 @@ use super::forecast::changes;
 use super::standby::{Replica, Standby};
 use crate::guest::Trap;
 
-/// The timer with which the Go SDK lets the runtime check its own timers. It belongs to no task.
+/// The timer with which older Go SDKs let the runtime check its own timers. Newer ones use [`Kind::WAKEUP_MARK`].
 const POLL_MS: u32 = 10;
 
 /// The number of a task's events around which the state is saved. With more, it is assumed to have changed.
@@ -95,9 +95,12 @@ impl<E: Environment> Node<E> {
     fn causes<'a>(versions: &'a super::Versions, imports: &'a [Import]) -> Option<Causes<'a>> {
         let (recording, mut of_wakeups) = (versions.recording.as_ref()?, HashMap::new());
         for (index, range) in recording.imports.iter().enumerate() {
-            let own = imports[range.clone()]
-                .iter()
-                .filter(|it| !(versions.running.polls_timers() && it.sets_timer_of(POLL_MS)));
+            // A timer for the runtime belongs to no task, whichever event has set it.
+            let is_for_runtime = |at: usize| {
+                let is_marked = at > range.start && imports[at - 1].kind == Kind::WAKEUP_MARK;
+                versions.running.polls_timers() && (is_marked || imports[at].sets_timer_of(POLL_MS))
+            };
+            let own = range.clone().filter(|at| !is_for_runtime(*at)).map(|at| &imports[at]);
             of_wakeups.extend(own.filter_map(|import| Some((import.wakeup()?, (index, import)))));
         }
         Some(Causes { events: &recording.events, of_wakeups })

@@ -59,6 +59,7 @@ impl<'a> Handlers<'a> {
             wakeups.iter().filter_map(|it| self.of_wakeups.get(it).copied()).collect();
         for (handler, kind) in self.imports() {
             let is_effect = match kind {
+                Kind::WAKEUP_MARK => false,
                 Kind::CancelTimer(timer) => self.of_wakeups.get(&Wakeup::Timer(timer)) != Some(&handler),
                 kind => kind.is_effect(),
             };
