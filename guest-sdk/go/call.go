@@ -99,8 +99,13 @@ func await(ctx context.Context, start func(timeoutMs uint32) uint64) (string, er
 		})
 		defer stop()
 	}
-	came := result.begin()
 	deadline, hasDeadline := ctx.Deadline()
+	var counted *timeoutSlot
+	if hasDeadline {
+		counted = countCallTimeout(timeout)
+	}
+	came := result.begin()
+	counted.release()
 	switch isTimeout := came.err != nil && ErrorCode(came.err) == Timeout; {
 	case isTimeout && !hasDeadline:
 		warnOnce("a call without a deadline timed out; it waits for 1 s here, and for ever in Maelstrom's library; " +
@@ -126,10 +131,12 @@ func timeoutOf(ctx context.Context) (time.Duration, error) {
 	return DefaultTimeout, nil
 }
 
-// milliseconds rounds up, as far as the host can count.
+// maxHostDelay is the longest timer or timeout that the host can count, about 50 days.
+const maxHostDelay = math.MaxUint32 * time.Millisecond
+
+// milliseconds rounds up, to at most maxHostDelay.
 func milliseconds(d time.Duration) uint32 {
-	ms := (max(d, 0) + time.Millisecond - 1) / time.Millisecond
-	return uint32(min(ms, math.MaxUint32))
+	return uint32((min(max(d, 0), maxHostDelay) + time.Millisecond - 1) / time.Millisecond)
 }
 
 // table holds what to do when an event comes that was asked for, by the id that the host gave.

@@ -108,8 +108,10 @@ func (n *Node) initialise() error {
 func onMessage(src string, wantsAnswer bool, request uint64, body string) {
 	msg := Message{strings.Clone(src), running.id, json.RawMessage(body), request, wantsAnswer}
 	clearArena()
+	isClusterUp = true
 	running.dispatch(msg)
 	settle()
+	searchLeaksIfWanted()
 }
 
 //go:wasmexport glomers:node/events@0.1.1#on-reply
@@ -123,10 +125,13 @@ func onReply(call uint64, failed bool, first, second, third uint32) {
 	clearArena()
 	calls.deliver(call, result)
 	settle()
+	searchLeaksIfWanted()
 }
 
 //go:wasmexport glomers:node/events@0.1.1#on-timer
 func onTimer(timer uint64) {
+	isClusterUp = true
+	recordWakeup(timer)
 	timers.deliver(timer, struct{}{})
 	settle()
 	searchLeaksIfWanted()

@@ -3,7 +3,7 @@ package glomers
 // This file finds the goroutines that nothing can wake, so that a swap does not wait for them.
 //
 // The search needs a garbage collection, during which Go's timers may fire. So it cannot run in `pending`, and runs
-// after the following timer events instead. Those include the steps with which the host runs a copy ahead.
+// after the following events instead. Those include the steps with which the host runs a copy ahead.
 
 import (
 	"maps"

@@ -26,9 +26,9 @@
 // assertions that the tests of a whole cluster check.
 //
 // What is different:
-//   - [Node.Sleep], [Node.After] and [Node.AfterFunc] are exact, and so is the deadline of a context for a call, which is
-//     the host's to watch. Go's own timers are checked at each event, and every 10 ms while one may be
-//     waiting. So time.Sleep, tickers and [time.AfterFunc] work, up to 10 ms late.
+//   - Timers have a resolution of one millisecond. That holds for [Node.Sleep], [Node.After] and [Node.AfterFunc], and for
+//     time.Sleep, tickers and [time.AfterFunc]. With a Go version newer than 1.27, the node checks Go's own timers every
+//     10 ms, so they can be that much late.
 //   - A call whose context has no deadline waits for one second. A timeout is an *[RPCError]: compare it with
 //     context.DeadlineExceeded by errors.Is, not by ==.
 //   - A message of a type without a handler is answered with error 10 and does not end the node. A panic does.

@@ -37,6 +37,35 @@ func collectLeaks()
 //go:linkname hasUsedTimers runtime.netpollinited
 func hasUsedTimers() bool
 
+// nanotime reads the clock of the runtime's timers.
+//
+//go:linkname nanotime runtime.nanotime
+func nanotime() int64
+
+// earliestTimer returns a lower bound on the deadlines of all timers, or never. It includes those that have stopped.
+//
+//go:linkname earliestTimer runtime.timeSleepUntil
+func earliestTimer() int64
+
+// scavenger stands for the state of the goroutine that returns memory to the system. Only its address is used.
+//
+//go:linkname scavenger runtime.scavenger
+var scavenger uintptr
+
+// isScavengerTimer recognizes the runtime's only timer of its own. It needs no event, because a plugin's memory cannot shrink.
+func isScavengerTimer(timer *runtimeTimer) bool {
+	return wordsOf(&timer.argument)[1] == uintptr(unsafe.Pointer(&scavenger))
+}
+
+// wordsOf returns the type and the data pointer of an interface value.
+func wordsOf(value *any) [2]uintptr { return *(*[2]uintptr)(unsafe.Pointer(value)) }
+
+//go:linkname gcPhase runtime.gcphase
+var gcPhase uint32
+
+// mayBeCollecting reports whether a garbage collection is in progress.
+func mayBeCollecting() bool { return gcPhase != 0 }
+
 //go:linkname startingStackSize runtime.startingStackSize
 var startingStackSize uint32
 
@@ -55,12 +84,11 @@ func findTimerHeap() *timerHeap {
 	probe := time.AfterFunc(time.Hour, fn)
 	defer probe.Stop()
 	timer := (*runtimeTimer)(unsafe.Add(unsafe.Pointer(probe), unsafe.Sizeof(*probe)))
-	words := func(value *any) [2]uintptr { return *(*[2]uintptr)(unsafe.Pointer(value)) }
-	if expected := any(fn); words(&timer.argument) != words(&expected) || timer.when < int64(time.Hour) || timer.heap == nil {
+	if expected := any(fn); wordsOf(&timer.argument) != wordsOf(&expected) || timer.when < int64(time.Hour) || timer.heap == nil {
 		return nil
 	}
 	for _, entry := range timer.heap.entries {
-		if entry.timer == timer {
+		if entry.timer == timer && !timer.isZombie() && probe.Stop() && timer.isZombie() {
 			return timer.heap
 		}
 	}

@@ -1,6 +1,6 @@
 package glomers
 
-// This file finds the timers of time.AfterFunc. They have no goroutine, so only the runtime's heap shows them.
+// This file reads the runtime's heap of timers, for the next deadline and for the timers of time.AfterFunc, which have no goroutine.
 
 import (
 	"reflect"
@@ -12,13 +12,21 @@ import (
 // runtimeTimer mirrors the start of runtime.timer.
 type runtimeTimer struct {
 	_        uintptr
-	_        [3]uint32
+	_        uint8
+	state    uint8
+	_        [2]uint32
 	when     int64 // zero once it has stopped
 	_        int64
 	_        func()
 	argument any
 	_        uintptr
 	heap     *timerHeap
+}
+
+// isZombie reports whether the timer only awaits its removal from the heap: it has stopped, or no goroutine waits for its channel.
+func (t *runtimeTimer) isZombie() bool {
+	const timerZombie = 4
+	return t.state&timerZombie != 0
 }
 
 // timerHeap mirrors the start of runtime.timers. WebAssembly has one processor, and so one heap.
@@ -34,7 +42,7 @@ var timerHeapOnce = sync.OnceValue(findTimerHeap)
 
 var noTimers timerHeap
 
-// goTimers returns nil on an unknown runtime. The search sets a timer, which would make a plugin without timers poll the host.
+// goTimers returns nil on an unknown runtime. The search sets a timer, so it waits until the runtime has had one.
 func goTimers() *timerHeap {
 	if !hasUsedTimers() {
 		return &noTimers
@@ -94,6 +102,36 @@ func mayHaveFuncTimers() bool {
 		return true
 	}
 	return false
+}
+
+// nextDeadline returns a time no later than the next at which a timer needs an event, or never. A channel's timer is in the heap
+// only while a goroutine waits for it. Otherwise the runtime checks it when the channel is read.
+func nextDeadline() int64 {
+	const maxSearched = 256
+	heap := goTimers()
+	if heap == nil {
+		return nextPoll()
+	}
+	if len(heap.entries) > maxSearched {
+		return earliestTimer()
+	}
+	// The heap's order is no help, because the runtime restores it lazily after a Reset.
+	next := int64(never)
+	for _, entry := range heap.entries {
+		timer := entry.timer
+		if timer.when >= next || timer.isZombie() || isScavengerTimer(timer) {
+			continue
+		}
+		if !isCallTimeout(timer.when) || !timer.isContextDeadline() {
+			next = timer.when
+		}
+	}
+	return next
+}
+
+func (t *runtimeTimer) isContextDeadline() bool {
+	_, hasFunction := t.argument.(func())
+	return hasFunction && t.callback() == 0
 }
 
 func codeOf(fn any) uintptr { return reflect.ValueOf(fn).Pointer() }

@@ -4,8 +4,12 @@ package glomers
 
 // This file replaces runtime_known.go with the runtime's public interface. A swap then waits for more: no goroutine counts
 // as leaked, or as a descendant of the start. Go's timers are not listed, but they fire when the host runs a copy ahead.
+// Their deadlines are unknown, so the node polls.
 
-import "runtime"
+import (
+	"runtime"
+	"time"
+)
 
 func currentLabel() *label { return nil }
 
@@ -29,3 +33,13 @@ func enlargeNewStacks() {}
 func hasUsedTimers() bool { return true }
 
 func findTimerHeap() *timerHeap { return nil }
+
+var clockOrigin = time.Now()
+
+func nanotime() int64 { return int64(time.Since(clockOrigin)) }
+
+func earliestTimer() int64 { return nextPoll() }
+
+func isScavengerTimer(*runtimeTimer) bool { return false }
+
+func mayBeCollecting() bool { return true }

@@ -5,7 +5,6 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
-	"time"
 )
 
 // An event has been handled when no goroutine can go on: then, and not before, its exported function returns. Blocking
@@ -31,8 +30,8 @@ func (w wait[T]) end(result T) {
 	w.result <- result
 }
 
-// settle runs all goroutines until each of them waits. There is one thread and no preemption, so the scheduler's metrics are
-// exact here.
+// settle runs all goroutines until each of them waits, and schedules the event that Go's timers need. There is one thread and
+// no preemption, so the scheduler's metrics are exact here.
 func settle() {
 	if isExclusive {
 		if resumeExclusive(); isExclusive {
@@ -43,30 +42,29 @@ func settle() {
 	for {
 		runtime.Gosched()
 		if int64(runtime.NumGoroutine()) == parked.Load()+1 && !mayHaveFuncTimers() {
-			return // All others wait for the host.
+			cancelWakeups() // All others wait for the host.
+			return
 		}
+		goTimers() // Its first search allocates, which can make a goroutine runnable.
 		if runnable() == 0 {
 			break
 		}
 	}
-	// The others wait for each other, or for the garbage collector, which goes on only while somebody else runs. Switching it
-	// off waits for its current cycle to end; then only the former are left.
-	percent := debug.SetGCPercent(-1)
-	for runnable() > 0 {
-		runtime.Gosched()
+	// The others wait for timers, for each other, or for the garbage collector, which advances only while a goroutine runs.
+	// Switching it off waits for its current cycle to end.
+	if mayBeCollecting() {
+		percent := debug.SetGCPercent(-1)
+		for runnable() > 0 {
+			runtime.Gosched()
+		}
+		debug.SetGCPercent(percent)
 	}
-	debug.SetGCPercent(percent)
-	if pulse == 0 {
-		pulse = setTimer(pulseInterval, func(struct{}) { pulse = 0 })
+	deadline := nextDeadline()
+	if mayBeCollecting() { // runtime.GC has started another cycle.
+		deadline = min(deadline, nextPoll())
 	}
+	scheduleWakeup(deadline)
 }
-
-// Go cannot ask the host to wake it when a goroutine in time.Sleep is due. So while there are goroutines that do not wait
-// for the host, or timers of time.AfterFunc, an empty event comes from time to time and lets those continue whose time has passed.
-const pulseInterval = 10 * time.Millisecond
-
-// pulse is the timer of the next such event, or zero.
-var pulse uint64
 
 // ready is how many goroutines could run at once. Since Go 1.26.
 var ready = []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
