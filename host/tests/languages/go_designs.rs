@@ -154,7 +154,9 @@ fn work_that_comes_back_does_not_block_a_swap() {
 #[ignore = "suite: go"]
 fn a_leak_does_not_block_a_swap_but_an_idle_worker_does() {
     with_designs(|plugin| {
-        assert_eq!(Driven::used(plugin, "leaks").swap(false), Ok(()));
+        for design in ["leaks", "leaks-and-clock"] {
+            assert_eq!(Driven::used(plugin, design).swap(false), Ok(()), "{design}");
+        }
         for (design, mark) in [("worker", "worker"), ("unsaved-retry", "deliver")] {
             let mut node = Driven::used(plugin, design);
             node.expect_refusal(mark);

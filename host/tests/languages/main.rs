@@ -16,6 +16,7 @@ mod frozen;
 mod go;
 mod go_designs;
 mod go_library;
+mod go_timers;
 mod grading;
 mod growth;
 mod guests;

@@ -115,7 +115,7 @@ func main() {
 		return answer(msg, time.Since(start).Milliseconds())
 	})
 
-	// Go's own timers, which the host does not know of.
+	// Go's own timers.
 	n.Handle("nap", func(msg glomers.Message) error {
 		napped.Reached()
 		time.Sleep(15 * time.Millisecond)
