@@ -34,7 +34,11 @@ import (
 //
 // A swap is refused, with the field's path, if JSON would drop or alter a part of the state: an unexported field, an atomic
 // type or a sync.Map, two fields with one JSON name, invalid UTF-8, or an interface that holds a type which decoding does not
-// produce, such as an int. To reset a field in a swap, tag it `json:"-"`. Locks, loggers, a [Node] and a [KV] need no tag.
+// produce, such as an int. To reset a field in a swap, tag it `json:"-"`.
+//
+// Locks, channels, loggers, a [Node] and a [KV] need no tag. The successor gets new locks. The others must be created again by
+// main, the handler of "init" or [Node.OnStart], or the swap is refused. A timer, a context or a function that these do not
+// create is nil after a swap.
 //
 // A swap waits for the handlers that have not replied, and for the goroutines, timers and callbacks whose work the state and
 // [Node.OnStart] would not bring back. Requests that wait for an answer stay open: a [Message] in the state can be answered by

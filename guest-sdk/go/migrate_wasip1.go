@@ -88,6 +88,7 @@ func (n *Node) load(version int, saved []byte) error {
 	err := n.read(version, saved)
 	switch {
 	case err == nil:
+		createLocks(n.state)
 		return nil
 	case !errors.Is(err, ErrUnknownVersion):
 		return fmt.Errorf("its state cannot be read: %w", err)

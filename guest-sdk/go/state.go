@@ -16,17 +16,19 @@ import (
 type defaults struct {
 	text     []byte
 	prepared map[unsafe.Pointer]bool
+	handles  []string
 }
 
 // defaultsOf records a state before the node starts. If it cannot be marshaled yet, there is nothing to record.
 func defaultsOf(state any) (initial defaults) {
 	// A MarshalJSON method may rely on what the handler of "init" creates.
 	defer func() { _ = recover() }()
+	initial.handles = handlesOf(state)
 	text, err := json.Marshal(state)
 	if err != nil {
 		return initial
 	}
-	initial = defaults{text: text, prepared: map[unsafe.Pointer]bool{}}
+	initial.text, initial.prepared = text, map[unsafe.Pointer]bool{}
 	walk := newValueCheck(initial.prepared)
 	walk.isPreparing = true
 	_ = walk.checkValue(reflect.ValueOf(state), false) // marshalState reports the problems.

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// workItem is a handler, a goroutine, a timer or a callback that waits.
+// workItem is a handler, a goroutine, a timer or a callback that waits, or a handle in the state.
 type workItem struct {
 	name        string
 	isFromStart bool
@@ -66,6 +66,12 @@ func pendingWork() (items []workItem) {
 			name:        names.of(workCode{kind: timerActivity, code: code}),
 			isFromStart: slices.Contains(mainTimers, armedTimer{timer, timer.when}),
 		})
+	}
+	// The host checks that a reloaded copy has the same work, and so that init or a start hook creates these again.
+	if running.hasStarted {
+		for _, path := range laterHandles(running.state, running.defaults.handles) {
+			items = append(items, workItem{name: valid("the unsaved field " + path)})
+		}
 	}
 	return items
 }

@@ -261,3 +261,20 @@ fn init_reaches_a_service_before_init_ok_but_no_peer_before_a_request() {
         assert_eq!(node.destinations(), ["c1"]);
     });
 }
+
+/// Reduced from a public solution, whose `topology` handler created a record with a lock for each neighbour.
+#[test]
+#[ignore = "suite: go"]
+fn locks_in_the_state_come_back_and_a_channel_that_would_not_is_named() {
+    with_designs(|plugin| {
+        for design in ["peer-locks", "hooked-channel", "init-channel"] {
+            let mut node = Driven::used(plugin, design);
+            assert_eq!(node.swap(false), Ok(()), "{design}");
+            assert_eq!(node.ask("add")["type"], "add_ok", "{design}");
+        }
+        let mut node = Driven::used(plugin, "lost-channel");
+        let refusal = node.swap(false).unwrap_err();
+        assert!(refusal.contains("state.Peers[*].wake") && refusal.contains("start hook"), "{refusal}");
+        assert_eq!(node.swap(true), Ok(()));
+    });
+}
