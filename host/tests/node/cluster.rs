@@ -259,5 +259,7 @@ fn clusters_that_share_a_directory_share_no_disk() {
     let words = ["serve", "--node", "n1", "--nodes", "n1", "--cluster", "one", "--data", data, "--plugin"];
     let refused = output(server.host(&words).arg(&file));
     let said = String::from_utf8(refused.stderr).unwrap();
-    assert!(said.contains("from an unknown cluster") && after_load(&said).lines().count() == 1, "{said}");
+    // The tests build their plugins as drafts.
+    let error: Vec<_> = after_load(&said).lines().filter(|line| !line.contains("is a draft")).collect();
+    assert!(matches!(error[..], [line] if line.contains("from an unknown cluster")), "{said}");
 }
