@@ -82,6 +82,10 @@ fn nothing_synced_is_lost_however_often_the_process_is_killed() {
             .collect();
         node.write(lines.as_bytes());
         written += 20;
+        // Every fourth round waits for five syncs, so that a busy machine has enough of them too.
+        while round % 4 == 0 && synced < count + 5 {
+            synced += u64::from(node.hear().contains("answered"));
+        }
         // Some rounds are over before the first sync, and some after the last.
         std::thread::sleep(Duration::from_micros(round * 7919 % 4000));
         let heard = killed(node);
