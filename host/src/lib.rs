@@ -10,58 +10,15 @@
 //!
 //! # Embedding a node
 //!
-//! A [`Node`](node::Node) does no I/O. You pass it messages and the time, and send what appears in its outbox. This example loads the
-//! bundled broadcast plugin, sends it a value, swaps the plugin and reads the value.
+//! A [`Node`](node::Node) does no I/O. You pass it messages and the time, and send what appears in its outbox.
+//! Requests to the key-value services appear there too, so your program must answer or forward them.
 //!
+//! [`Node::swap`](node::Node::swap) replaces its plugin, and [`SwapEvent`](node::SwapEvent) reports each swap,
+//! refusal and rollback. This is the example `embed`:
+//!
+//! ```no_run
+#![doc = include_str!("../examples/embed.rs")]
 //! ```
-//! use host::guest::{Cache, Level, Limits, Origin, Plugin, Sandbox};
-//! use host::node::disk::{Disk, Memory};
-//! use host::node::{Environment, Node, Otherwise, Timeouts};
-//! use host::protocol::Envelope;
-//!
-//! /// A real program would read its clocks and a random generator here, and have a durable disk.
-//! struct Fixed(Memory);
-//! impl Environment for Fixed {
-//!     fn now_ns(&mut self) -> u64 { 0 }
-//!     fn wall_clock_ns(&mut self) -> u64 { 0 }
-//!     fn random(&mut self) -> u64 { 4 }
-//!     fn log(&mut self, _node: &str, _: Level, _: Origin, text: &str) { eprintln!("{text}") }
-//!     fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> { Ok(&mut self.0) }
-//! }
-//!
-//! let path = "plugins/broadcast-flood.wasm";
-//! # let path = glomers_test_support::plugins::plugin("broadcast-flood");
-//! // The sandbox enforces the time limit of each event, so it must outlive the node.
-//! let sandbox = Sandbox::new()?;
-//! let plugin = Plugin::load(&sandbox, &Cache::for_user(), &std::fs::read(path)?)?;
-//! let environment = Fixed(Memory::default());
-//! let mut node = Node::new(&plugin, environment, Limits::default(), Timeouts::default(), vec![])?;
-//!
-//! let request = |body: &str| format!(r#"{{"src":"c1","dest":"n1","body":{body}}}"#);
-//! let init = request(r#"{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}"#);
-//! node.receive(0, &Envelope::parse(init.as_bytes())?)?;
-//! let broadcast = request(r#"{"type":"broadcast","msg_id":2,"message":7}"#);
-//! node.receive(0, &Envelope::parse(broadcast.as_bytes())?)?;
-//!
-//! // Timers, timeouts and completed disk syncs run when you fire them.
-//! while node.next_alarm_ns() == Some(0) {
-//!     node.fire(0)?;
-//! }
-//!
-//! // Any plugin that understands the state can take over. A busy plugin swaps after later events.
-//! node.swap(0, &plugin, Otherwise::Refuse)?;
-//! node.take_swap().expect("an idle plugin swaps at once")?;
-//!
-//! node.outbox().clear();
-//! let read = request(r#"{"type":"read","msg_id":3}"#);
-//! node.receive(0, &Envelope::parse(read.as_bytes())?)?;
-//! let (client, body) = node.outbox().messages().next().expect("the node replies");
-//! assert!(client == "c1" && body.contains(r#""messages":[7]"#));
-//! # Ok::<(), Box<dyn std::error::Error>>(())
-//! ```
-//!
-//! Call [`Node::fire`](node::Node::fire) at the time that [`Node::next_alarm_ns`](node::Node::next_alarm_ns)
-//! returns. Requests to the key-value services appear in the outbox too, so your program must answer or forward them.
 //!
 //! The other paths of earlier releases still work, but are hidden from this documentation.
 

@@ -1,8 +1,8 @@
 //! A [`Node`] runs a plugin without doing I/O. [The front page](crate#embedding-a-node) has an example.
 
 pub use glomers_runtime::node::{
-    DropCause, DroppedReply, Environment, Handover, Node, OPERATOR, Otherwise, Outbox, SHOWING, Swapped,
-    Timeouts, is_declaration, log_prefix,
+    DropCause, DroppedReply, Environment, Handover, Node, OPERATOR, Otherwise, Outbox, SHOWING, SwapEvent,
+    SwapOptions, Swapped, Timeouts, is_declaration, log_prefix,
 };
 
 /// The storage behind a plugin's disk.

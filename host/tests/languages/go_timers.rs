@@ -6,7 +6,7 @@ use std::time::Duration;
 use glomers_campaign::trial::load;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Otherwise, SwapOptions, Timeouts, degradation, swap_with};
+use glomers_runtime::node::{Node, Otherwise, SwapOptions, Timeouts};
 use glomers_test_support::tools::with_language;
 use glomers_test_support::{once, scratch};
 use glomers_toolchains::Language;
@@ -81,7 +81,7 @@ impl Sleeper {
         let mut sleeper = Sleeper::running(&build(language, "polling"), "after-func");
         sleeper.run_until(1000);
         let (exact, options) = (build(language, "exact"), SwapOptions::default());
-        swap_with(&mut sleeper.node, sleeper.now_ms * MS, &exact, Otherwise::Refuse, options).unwrap();
+        sleeper.node.swap_with(sleeper.now_ms * MS, &exact, Otherwise::Refuse, options).unwrap();
         sleeper.run_until(2000);
         sleeper.node.take_swap().unwrap().unwrap();
         sleeper.receive("c1", &json!({"type": request, "msg_id": 3}));
@@ -235,7 +235,7 @@ fn the_old_version_handles_a_request_that_crashed_after_a_sleep() {
         let mut node = Sleeper::on_probation(language, "nap");
         node.run_until(10_000);
         assert_eq!(node.replies.last(), Some(&json!({"type": "ok", "in_reply_to": 3})));
-        assert!(degradation(&node.node).is_none());
+        assert!(node.node.degradation().is_none());
     });
 }
 
@@ -247,6 +247,6 @@ fn a_loop_that_crashes_after_a_write_is_not_mistaken_for_a_handler() {
         let mut node = Sleeper::on_probation(language, "flush");
         node.run_until(10_000);
         assert_eq!(node.replies.last(), Some(&json!({"type": "ok", "in_reply_to": 3})));
-        assert!(degradation(&node.node).is_some());
+        assert!(node.node.degradation().is_some());
     });
 }

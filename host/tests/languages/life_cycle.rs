@@ -7,7 +7,7 @@ use std::time::Duration;
 use glomers_campaign::trial::load;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Otherwise, SwapOptions, Timeouts, swap_with};
+use glomers_runtime::node::{Node, Otherwise, SwapOptions, Timeouts};
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
 use serde_json::{Value, json};
@@ -40,8 +40,8 @@ impl Swappable {
 
     /// Lets time pass until the swap has an outcome.
     fn swap(&mut self, is_forced: bool) -> Result<(), String> {
-        let options = SwapOptions { is_forced, is_single_attempt: true, ..SwapOptions::default() };
-        swap_with(&mut self.node, self.now_ns, &self.plugin, Otherwise::Refuse, options).unwrap();
+        let options = SwapOptions::default().forced(is_forced).single_attempt(true);
+        self.node.swap_with(self.now_ns, &self.plugin, Otherwise::Refuse, options).unwrap();
         loop {
             if let Some(outcome) = self.node.take_swap() {
                 return outcome.map(drop);

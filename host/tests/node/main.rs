@@ -10,6 +10,7 @@ mod contract;
 mod conversation;
 mod crowd;
 mod disk;
+mod embedding;
 mod health;
 mod input;
 mod large_messages;

@@ -6,8 +6,7 @@ use glomers_protocol::{Envelope, quote};
 use glomers_runtime::guest::{Assertion, Level, Limits, Origin, Plugin, Trap, TrapCause};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    DroppedReply, Environment, Node, OPERATOR, Otherwise, Protection, SwapEvent, SwapModel, Timeouts,
-    crash_count, degradation, first_crash, new_node, take_swap_event,
+    DroppedReply, Environment, Node, OPERATOR, Otherwise, SwapEvent, SwapModel, Timeouts, new_node,
 };
 use glomers_runtime::sandbox::shortage::Watch;
 use rand::Rng;
@@ -244,31 +243,31 @@ impl<'p> SimulatedCluster<'p> {
             slot.death = Some(death(trap));
             slot.trap_cause = running.trap_cause();
         }
-        while let Some(event) = take_swap_event(running) {
+        while let Some(event) = running.take_swap_event() {
             let direction = if slot.is_returning { "on the way back to the first plugin, " } else { "" };
             match event {
-                SwapEvent::Swapped { text, warning } => {
+                SwapEvent::Swapped { text, warning, .. } => {
                     (slot.runs_successor, slot.swap) =
                         (!slot.is_returning, Some(Ok(direction.to_owned() + &text)));
                     self.swap_incidents.extend(warning.map(|text| (node, SwapIncident::Unverified(text))));
                 }
                 SwapEvent::Refused(reason) => slot.swap = Some(Err(direction.to_owned() + &reason)),
-                SwapEvent::RolledBack { trap, cause } => {
+                SwapEvent::RolledBack { trap, cause, .. } => {
                     slot.runs_successor = slot.is_returning;
                     self.swap_incidents.push((node, SwapIncident::RolledBack(death(trap), cause)));
                     self.busy.push(node);
                 }
-                // The simulator asks for no checks.
-                SwapEvent::Checked { .. } => {}
-                SwapEvent::Degraded { trap, cause } => {
-                    slot.crashes_at_degradation = crash_count(running);
+                SwapEvent::Degraded { trap, cause, .. } => {
+                    slot.crashes_at_degradation = running.crash_count();
                     self.swap_incidents.push((node, SwapIncident::Degraded(death(trap), cause)));
                     self.busy.push(node);
                 }
+                // The simulator asks for no checks.
+                _ => {}
             }
         }
-        let keeps_crashing = degradation(running).is_some()
-            && crash_count(running) >= slot.crashes_at_degradation + MAX_FURTHER_CRASHES;
+        let keeps_crashing = running.degradation().is_some()
+            && running.crash_count() >= slot.crashes_at_degradation + MAX_FURTHER_CRASHES;
         let is_quiet = running.outbox().is_empty() && running.environment().has_nothing_to_say();
         slot.note_shortage(shortage);
         if slot.death.is_some() || slot.swap.is_some() || !is_quiet {
@@ -279,10 +278,10 @@ impl<'p> SimulatedCluster<'p> {
         }
     }
 
-    /// Reports the first crash of a node's running version, if it has crashed. Runs of the earlier swap models have no such reports.
+    /// Reports the first crash of a node's running version, if it has crashed.
     fn report_crash(&mut self, node: usize, state: Unrecovered) {
-        if self.swap_model == SwapModel::Forecasting
-            && let Some((trap, cause)) = self.nodes[node].node.as_ref().and_then(first_crash)
+        if self.swap_model.reports_unrecovered_crashes()
+            && let Some((trap, cause)) = self.nodes[node].node.as_ref().and_then(Node::first_crash)
         {
             self.swap_incidents
                 .push((node, SwapIncident::Degraded(state.attach_to(death(trap.clone())), cause)));
@@ -318,8 +317,6 @@ impl Cluster for SimulatedCluster<'_> {
         slot.death = None;
         slot.trap_cause = None;
         let successor = self.successor.filter(|_| slot.runs_successor);
-        let protection =
-            if self.swap_model == SwapModel::Unverified { Protection::InProcess } else { Protection::Replay };
         let shortage = Watch::start();
         match new_node(
             successor.unwrap_or(first),
@@ -327,7 +324,7 @@ impl Cluster for SimulatedCluster<'_> {
             self.setup.limits,
             timeouts,
             self.setup.settings.clone(),
-            (self.swap_model, protection),
+            (self.swap_model, self.swap_model.simulated_protection()),
         ) {
             Ok(running) => slot.node = Some(running),
             Err(trap) => {
@@ -340,7 +337,7 @@ impl Cluster for SimulatedCluster<'_> {
 
     fn kill(&mut self, node: usize) {
         // A degraded node has reported its crash already.
-        if self.nodes[node].node.as_ref().and_then(degradation).is_none() {
+        if self.nodes[node].node.as_ref().and_then(Node::degradation).is_none() {
             self.report_crash(node, Unrecovered::Stopped);
         }
         let slot = &mut self.nodes[node];

@@ -8,8 +8,7 @@ use glomers_protocol::{Envelope, ErrorCode};
 use glomers_runtime::guest::{Level, Limits, Origin, Plugin, Trap};
 use glomers_runtime::node::disk::{Disk, DiskLimits};
 use glomers_runtime::node::{
-    Environment, Node, Otherwise, Protection, SwapEvent, SwapModel, SwapOptions, Timeouts, degradation,
-    new_node, swap_with, take_swap_event,
+    Environment, Node, Otherwise, Protection, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node,
 };
 use glomers_simulator::disks::SimulatedDisk;
 use rand::{Rng, SeedableRng};
@@ -116,8 +115,8 @@ impl Rig {
 
     /// Requests a swap, and waits for its outcome. An error is the reason for its refusal.
     pub fn swap(&mut self, plugin: &Plugin, is_forced: bool) -> Result<(), String> {
-        let (seen, options) = (self.swap_events.len(), SwapOptions { is_forced, ..SwapOptions::default() });
-        self.event(|node, now_ns| swap_with(node, now_ns, plugin, Otherwise::Refuse, options));
+        let (seen, options) = (self.swap_events.len(), SwapOptions::default().forced(is_forced));
+        self.event(|node, now_ns| node.swap_with(now_ns, plugin, Otherwise::Refuse, options));
         for _ in 0..10_000 {
             for event in &self.swap_events[seen..] {
                 match event {
@@ -152,7 +151,7 @@ impl Rig {
     }
 
     pub fn is_degraded(&self) -> bool {
-        degradation(&self.node).is_some()
+        self.node.degradation().is_some()
     }
 
     /// The IDs that have reached the peer, the service or the disk, with repetitions.
@@ -177,7 +176,7 @@ impl Rig {
         if let Err(trap) = event(&mut self.node, self.now_ns) {
             panic!("the node died: {}\n{}", trap.reason, self.log());
         }
-        self.swap_events.extend(std::iter::from_fn(|| take_swap_event(&mut self.node)));
+        self.swap_events.extend(std::iter::from_fn(|| self.node.take_swap_event()));
         let due_ns = self.now_ns + ROUND_TRIP_NS;
         let syncs = self.node.environment().disk.asked.drain(..);
         self.arrivals.extend(syncs.map(|call| (due_ns, Arrival::Synced(call))));

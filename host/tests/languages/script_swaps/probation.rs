@@ -1,6 +1,6 @@
 //! Which Python exceptions count as a crash of a new version.
 
-use glomers_runtime::node::{SwapEvent, first_crash, is_on_probation, take_swap_event};
+use glomers_runtime::node::SwapEvent;
 use glomers_test_support::tools::with_language;
 use serde_json::json;
 
@@ -34,11 +34,11 @@ const ORDINARY_FAILURES: [(&str, Option<u64>); 10] = [
 
 /// The reason and the frames of the first crash.
 fn crash(rig: &mut Rig) -> Option<String> {
-    let reported = std::iter::from_fn(|| take_swap_event(&mut rig.node)).find_map(|event| match event {
+    let reported = std::iter::from_fn(|| rig.node.take_swap_event()).find_map(|event| match event {
         SwapEvent::RolledBack { trap, .. } | SwapEvent::Degraded { trap, .. } => Some(trap),
         _ => None,
     });
-    let trap = reported.as_ref().or(first_crash(&rig.node).map(|(trap, _)| trap))?;
+    let trap = reported.as_ref().or(rig.node.first_crash().map(|(trap, _)| trap))?;
     Some(format!("{} {:?}", trap.reason, trap.frames))
 }
 
@@ -73,7 +73,7 @@ fn an_uncaught_exception_is_a_crash_only_during_probation() {
             rig.request(json!({"type": "read"}));
             rig.pass(60);
         }
-        assert!(!is_on_probation(&rig.node));
+        assert!(!rig.node.is_on_probation());
         let request = rig.request(json!({"type": "fail"}));
         assert_eq!(json!([rig.reply_to(request)["code"], rig.read()["release"]]), json!([13, 2]));
     });

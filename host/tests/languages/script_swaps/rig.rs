@@ -7,7 +7,7 @@ use glomers_campaign::trial::load;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Level, Limits, Origin, Plugin};
 use glomers_runtime::node::disk::{Disk, Memory};
-use glomers_runtime::node::{Environment, Node, Otherwise, SwapOptions, Timeouts, swap_with};
+use glomers_runtime::node::{Environment, Node, Otherwise, SwapOptions, Timeouts};
 use glomers_test_support::root;
 use glomers_toolchains::Language;
 use serde_json::{Value, json};
@@ -129,9 +129,9 @@ impl Rig {
 
     /// Lets time pass until the swap has an outcome.
     pub fn swap(&mut self, plugin: &Plugin, is_forced: bool) -> Result<(), String> {
-        let options = SwapOptions { is_forced, is_single_attempt: true, ..SwapOptions::default() };
+        let options = SwapOptions::default().forced(is_forced).single_attempt(true);
         let now_ns = self.now_ns();
-        swap_with(&mut self.node, now_ns, plugin, Otherwise::Refuse, options).unwrap();
+        self.node.swap_with(now_ns, plugin, Otherwise::Refuse, options).unwrap();
         self.route();
         for _ in 0..1000 {
             if let Some(outcome) = self.node.take_swap() {

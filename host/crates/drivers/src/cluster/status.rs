@@ -102,12 +102,15 @@ pub struct LastSwap {
 impl LastSwap {
     pub(super) fn of(event: SwapEvent) -> LastSwap {
         let (outcome, text) = match event {
-            SwapEvent::Swapped { text, warning: None } => ("swapped", text),
+            SwapEvent::Swapped { text, warning: None, .. } => ("swapped", text),
             SwapEvent::Swapped { warning: Some(warning), .. } => ("unverified", warning),
-            SwapEvent::Checked { outcome: Ok(text) } => ("checked", text),
-            SwapEvent::Refused(reason) | SwapEvent::Checked { outcome: Err(reason) } => ("refused", reason),
+            SwapEvent::Checked { outcome: Ok(text), .. } => ("checked", text),
+            SwapEvent::Refused(reason) | SwapEvent::Checked { outcome: Err(reason), .. } => {
+                ("refused", reason)
+            }
             SwapEvent::RolledBack { trap, .. } => ("rolled-back", trap.reason),
             SwapEvent::Degraded { trap, .. } => ("degraded", trap.reason),
+            other => ("unknown", format!("{other:?}")),
         };
         LastSwap { outcome: outcome.to_owned(), text }
     }

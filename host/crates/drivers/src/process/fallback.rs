@@ -11,9 +11,7 @@ use std::{fs, io};
 use blake3::Hash;
 use glomers_protocol::file_name;
 use glomers_runtime::guest::{Level, Trap};
-use glomers_runtime::node::{
-    Environment, Node, Otherwise, known_versions, rejected_version, running_version,
-};
+use glomers_runtime::node::{Environment, Node, Otherwise};
 
 use super::environment::Process;
 use super::reload::Reload;
@@ -38,8 +36,8 @@ impl Files {
 
     /// Notes that the file has been read again, and forgets the versions that the node no longer needs.
     pub fn add(&mut self, node: &Node<Process>, contents: Arc<[u8]>) {
-        let known = known_versions(node);
-        self.contents.retain(|hash, _| known.contains(hash));
+        let known = node.known_versions();
+        self.contents.retain(|hash, _| known.contains(hash.as_bytes()));
         self.latest = blake3::hash(&contents);
         self.contents.insert(self.latest, contents);
     }
@@ -51,7 +49,7 @@ fn directory(node: &mut Node<Process>, name: &str) -> Option<PathBuf> {
 
 /// Switches a node that waits for `init` to its stored copy, if it has rolled back its file before.
 pub(crate) fn restore(node: &mut Node<Process>, reload: &Reload, name: &str) -> Result<(), Fatal> {
-    let rejected = running_version(node);
+    let rejected = Hash::from(node.running_version());
     let Some(path) = directory(node, name).map(|it| it.join(format!("{PREFIX}{rejected}.wasm"))) else {
         return Ok(());
     };
@@ -85,10 +83,10 @@ pub(crate) fn record(node: &mut Node<Process>, reload: &Reload) {
     if node.environment().data_directory().is_none() {
         return;
     }
-    let (running, mut files) = (running_version(node), reload.files());
+    let (running, mut files) = (Hash::from(node.running_version()), reload.files());
     let Some(files) = files.as_mut() else { return };
     // A swap and its rollback can both happen between two calls of this function.
-    let has_run = running == files.latest || rejected_version(node) == Some(files.latest);
+    let has_run = running == files.latest || node.rejected_version() == Some(files.latest.into());
     let current = (running, if has_run { files.latest } else { files.installed });
     if current == (files.running, files.installed) {
         return;

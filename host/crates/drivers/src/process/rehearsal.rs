@@ -8,7 +8,7 @@ use std::time::Duration;
 use glomers_protocol::Envelope;
 use glomers_runtime::guest::{Level, Origin, Plugin};
 use glomers_runtime::node::disk::{Disk, Memory};
-use glomers_runtime::node::{Environment, Node, Otherwise, SwapEvent, Timeouts, take_swap_event};
+use glomers_runtime::node::{Environment, Node, Otherwise, SwapEvent, Timeouts};
 
 use super::Options;
 
@@ -39,7 +39,7 @@ fn obstacle(plugin: &Plugin, options: &Options) -> Option<String> {
     let mut node = Node::new(plugin, environment, options.limits, timeouts, options.settings.clone()).ok()?;
     node.receive(0, &Envelope::new("c0", "n1", INIT).ok()?).ok()?;
     match node.swap(0, plugin, Otherwise::Refuse) {
-        Ok(()) => match take_swap_event(&mut node)? {
+        Ok(()) => match node.take_swap_event()? {
             SwapEvent::Refused(reason) => Some(reason),
             _ => None,
         },

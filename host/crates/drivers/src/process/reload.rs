@@ -99,12 +99,7 @@ impl Reload {
         let (signalled, load, first) = (reason.clone(), file.load.clone(), file.seen);
         thread::Builder::new().name("hangup".into()).spawn(move || {
             for signal in hangups.forever() {
-                if signalled
-                    .send(Reason::Request(SwapOptions {
-                        is_forced: signal == SIGUSR2,
-                        ..SwapOptions::default()
-                    }))
-                    .is_err()
+                if signalled.send(Reason::Request(SwapOptions::default().forced(signal == SIGUSR2))).is_err()
                 {
                     return;
                 }

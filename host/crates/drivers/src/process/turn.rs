@@ -1,7 +1,7 @@
 //! A node's work between messages: it completes disk syncs, fires timers, and swaps its plugin.
 
 use glomers_runtime::guest::Trap;
-use glomers_runtime::node::{Environment, Node, SwapOptions, refuse_swap, swap_with};
+use glomers_runtime::node::{Environment, Node, SwapOptions};
 
 use super::disk::Stored;
 use super::environment::Process;
@@ -20,11 +20,11 @@ pub(crate) fn swap(node: &mut Node<Process>, reload: &Reload) -> Result<Option<S
                 files.add(node, contents);
             }
             let now_ns = node.environment().now_ns();
-            let swapped = swap_with(node, now_ns, &plugin, reload.otherwise, options);
+            let swapped = node.swap_with(now_ns, &plugin, reload.otherwise, options);
             swapped.map_err(|trap| ("during a hot swap".to_owned(), trap))?;
             fallback::record(node, reload);
         }
-        Err(error) => refuse_swap(node, format!("{error:#}")),
+        Err(error) => node.refuse_swap(format!("{error:#}")),
     }
     Ok(Some(options))
 }

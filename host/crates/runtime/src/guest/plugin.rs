@@ -40,6 +40,11 @@ impl Plugin {
         Ok(Plugin { code, exports, digest: blake3::hash(wasm), toolchain: toolchain::of(&bytes) })
     }
 
+    /// The BLAKE3 hash of its file, by which a node identifies it.
+    pub fn version(&self) -> [u8; 32] {
+        self.digest.into()
+    }
+
     /// Whether its instances expose their state through `inspect`.
     pub fn can_inspect(&self) -> bool {
         self.exports.inspect.is_some()

@@ -37,9 +37,7 @@ use self::outbox::Mark;
 pub use self::outbox::Outbox;
 use self::recorder::Recorder;
 pub use self::swap::{
-    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped, crash_count,
-    degradation, first_crash, is_on_probation, known_versions, refuse_swap, rejected_version,
-    running_version, swap_with, take_swap_event,
+    Handover, Otherwise, Protection, Subprocess, SwapEvent, SwapModel, SwapOptions, Swapped,
 };
 use self::swap::{Standby, Versions};
 use crate::guest::{Guest, Level, Limits, Origin, Plugin, Trap, TrapCause};
@@ -70,7 +68,7 @@ enum Phase {
     Running,
 }
 
-/// [`Node::new`] with a choice of the rules and the protection of swaps. It is not a method, which would become part of the released API.
+/// [`Node::new`] with a choice of the rules and the protection of swaps, for the simulator and the drivers.
 pub fn new_node<E: Environment>(
     plugin: &Plugin,
     environment: E,
@@ -99,6 +97,9 @@ pub fn new_node<E: Environment>(
 
 impl<E: Environment> Node<E> {
     /// Instantiates a plugin. The node waits for `init`.
+    ///
+    /// If the plugin exports `migrate`, the node records its events, so that it can rebuild the instance. The
+    /// recording restarts with each swap and ends at 64 MiB. Without it, a crash in `save` ends the node.
     pub fn new(
         plugin: &Plugin,
         environment: E,
@@ -107,8 +108,14 @@ impl<E: Environment> Node<E> {
         settings: Vec<(String, String)>,
     ) -> Result<Node<E>, Trap> {
         // A swap compares a copy of the running instance, and a library must not fork its caller to get one.
-        let protection = if plugin.can_migrate() { Protection::Replay } else { Protection::InProcess };
-        new_node(plugin, environment, limits, timeouts, settings, (SwapModel::Forecasting, protection))
+        new_node(
+            plugin,
+            environment,
+            limits,
+            timeouts,
+            settings,
+            (SwapModel::Forecasting, Protection::Replay),
+        )
     }
 
     fn core(&mut self) -> &mut Core<E> {

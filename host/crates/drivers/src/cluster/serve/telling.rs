@@ -4,7 +4,6 @@ use std::time::Instant;
 
 use async_nats::{Event, Message, ServerError};
 use glomers_runtime::guest::Level;
-use glomers_runtime::node::is_on_probation;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::{FLUSH, Server};
@@ -89,7 +88,7 @@ impl Server {
             status,
             problems,
             last_swap: self.last_swap.clone(),
-            on_probation: is_on_probation(&self.node),
+            on_probation: self.node.is_on_probation(),
             crashed_version: self.crashed_version(),
             failures,
             errors: self.metrics.errors().clone(),

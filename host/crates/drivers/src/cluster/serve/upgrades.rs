@@ -3,9 +3,7 @@
 use async_nats::Message;
 use glomers_protocol::ErrorCode;
 use glomers_runtime::guest::Level;
-use glomers_runtime::node::{
-    SwapEvent, SwapOptions, degradation, first_crash, rejected_version, running_version, take_swap_event,
-};
+use glomers_runtime::node::{SwapEvent, SwapOptions};
 
 use super::{FLUSH, Server};
 use crate::cluster::outcomes::Activity;
@@ -40,7 +38,7 @@ impl Server {
         self.order = Some(OpenOrder { reply, has_started: false });
         let (is_forced, is_check) = (upgrade == Action::Force, upgrade == Action::Check);
         // The operator has been told of a refusal, and does not expect a swap afterwards.
-        self.reload.request(SwapOptions { is_forced, is_check, is_single_attempt: true });
+        self.reload.request(SwapOptions::default().forced(is_forced).check(is_check).single_attempt(true));
     }
 
     /// Swaps to the version that has been compiled.
@@ -55,7 +53,7 @@ impl Server {
     /// Passes swaps, refusals and crashes on to the status, the metrics, the health check and an open order.
     pub(super) async fn report_swaps(&mut self) {
         let mut outcome: Option<LastSwap> = None;
-        while let Some(event) = take_swap_event(&mut self.node) {
+        while let Some(event) = self.node.take_swap_event() {
             let is_check = matches!(event, SwapEvent::Checked { .. });
             if matches!(event, SwapEvent::Swapped { .. }) {
                 // The previous version's replies say nothing about this one.
@@ -63,8 +61,8 @@ impl Server {
             }
             let swap = LastSwap::of(event);
             if !is_check {
-                self.plugin.set_version(running_version(&self.node));
-                self.health.lock().degradation = degradation(&self.node).map(str::to_owned);
+                self.plugin.set_version(self.node.running_version().into());
+                self.health.lock().degradation = self.node.degradation().map(str::to_owned);
                 self.metrics.set_version(&self.plugin.version, Some(&swap.outcome));
                 self.last_swap = Some(swap.clone());
             }
@@ -87,8 +85,8 @@ impl Server {
     }
 
     pub(super) fn crashed_version(&self) -> Option<String> {
-        let running = first_crash(&self.node).map(|_| running_version(&self.node));
-        running.or(rejected_version(&self.node)).map(version_of)
+        let running = self.node.first_crash().map(|_| self.node.running_version());
+        running.or(self.node.rejected_version()).map(|hash| version_of(hash.into()))
     }
 
     async fn send_outcome(&mut self, subject: String, swap: LastSwap) {

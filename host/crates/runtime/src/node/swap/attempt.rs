@@ -11,7 +11,7 @@ use super::lost_work::Finding;
 use super::obstacle::{LostWork, Obstacle, summarize};
 use super::outcome::{Otherwise, SwapEvent, Swapped};
 use super::saving::{Protection, Readiness};
-use super::{Pending, Request, refuse_swap};
+use super::{Pending, Request};
 use crate::guest::{Plugin, Trap};
 
 /// What a node is trying to run.
@@ -337,7 +337,7 @@ impl<E: Environment> Node<E> {
         if request.options.is_check {
             self.versions.report(SwapEvent::Checked { outcome: Err(reason) });
         } else {
-            refuse_swap(self, reason);
+            self.refuse_swap(reason);
         }
     }
 }

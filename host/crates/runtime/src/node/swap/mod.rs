@@ -2,12 +2,14 @@
 //!
 //! | step | files |
 //! |---|---|
+//! | request a swap, and observe it | `api`, `outcome` |
 //! | wait until no work would be lost | `attempt`, `drain`, `obstacle` |
 //! | find such work, by comparing copies that run ahead | `lost_work`, `forecast`, `traffic`, `copies` |
 //! | save, start the new instance, and verify its state | `saving`, `handover`, `startup`, `verification`, `start_checks`, `comparison` |
 //! | record the probation | `recording`, `standby` |
 //! | recover from a crash | `recovery`, `crashed`, `omission`, `rollback` |
 
+mod api;
 mod attempt;
 mod comparison;
 mod compat;
@@ -53,7 +55,7 @@ use glomers_protocol::{Body, Envelope, is_client};
 use super::environment::Environment;
 use super::inbox::{Inbox, Waiting};
 use super::{Node, Phase};
-use crate::guest::{Level, Plugin, Trap, TrapCause};
+use crate::guest::{Level, Plugin, Trap};
 
 /// The number of events that are kept for a driver that does not take them.
 const MAX_EVENTS: usize = 64;
@@ -128,7 +130,7 @@ impl Versions {
             protection,
             running: plugin.clone(),
             pending: None,
-            recording: matches!(protection, Protection::Replay)
+            recording: (matches!(protection, Protection::Replay) && plugin.can_migrate())
                 .then(|| Box::new(Recording::new(None, vec![Step::Init]))),
             baseline: None,
             probation: None,
@@ -152,94 +154,7 @@ impl Versions {
     }
 }
 
-// These are functions because a public method of `Node` would become part of the released API.
-
-/// Takes the oldest swap, refusal or rollback that the driver has not seen.
-#[inline]
-pub fn take_swap_event<E: Environment>(node: &mut Node<E>) -> Option<SwapEvent> {
-    node.versions.events.pop_front()
-}
-
-/// The hash of the file whose plugin is running.
-pub fn running_version<E: Environment>(node: &Node<E>) -> blake3::Hash {
-    node.versions.running.digest
-}
-
-/// The hash of the last version that crashed and was replaced.
-pub fn rejected_version<E: Environment>(node: &Node<E>) -> Option<blake3::Hash> {
-    node.versions.rejected
-}
-
-/// How often the running version has crashed without being replaced.
-pub fn crash_count<E: Environment>(node: &Node<E>) -> usize {
-    node.versions.rollback().map_or(0, |rollback| rollback.crashes)
-}
-
-/// The first of those crashes, and the limit that caused it.
-pub fn first_crash<E: Environment>(node: &Node<E>) -> Option<(&Trap, Option<TrapCause>)> {
-    node.versions.rollback().map(|rollback| (&rollback.trap, rollback.cause))
-}
-
-/// Why the node is degraded: its version has crashed during its probation, and it has not rolled back.
-pub fn degradation<E: Environment>(node: &Node<E>) -> Option<&str> {
-    node.versions.rollback()?.degradation.as_deref()
-}
-
-/// Whether the running version is on probation.
-pub fn is_on_probation<E: Environment>(node: &Node<E>) -> bool {
-    node.versions.probation.is_some()
-}
-
-/// The hashes of the running version, of one that waits to replace it, and of those to which the node can roll back.
-pub fn known_versions<E: Environment>(node: &Node<E>) -> Vec<blake3::Hash> {
-    let Versions { running, pending, probation, .. } = &node.versions;
-    let requested = pending.iter().flat_map(|pending| &pending.request).map(|request| &request.plugin);
-    let fallbacks = probation.iter().flat_map(|probation| &probation.fallbacks);
-    [running].into_iter().chain(requested).chain(fallbacks).map(|plugin| plugin.digest).collect()
-}
-
-/// [`Node::swap`] with options.
-pub fn swap_with<E: Environment>(
-    node: &mut Node<E>,
-    now_ns: u64,
-    plugin: &Plugin,
-    otherwise: Otherwise,
-    options: SwapOptions,
-) -> Result<(), Trap> {
-    node.set_now(now_ns);
-    if options.is_check && node.versions.pending.as_ref().is_some_and(|pending| pending.request.is_some()) {
-        let reason = "another swap is waiting for the plugin to become idle".to_owned();
-        node.versions.report(SwapEvent::Checked { outcome: Err(reason) });
-        return Ok(());
-    }
-    let accepts_loss = node.versions.named_loss.take() == Some(plugin.digest) && options.is_forced;
-    let otherwise = if options.is_check { Otherwise::Refuse } else { otherwise };
-    node.begin_swap(
-        now_ns,
-        Request { plugin: plugin.clone(), otherwise, options, accepts_loss, was_replayed: false },
-    );
-    node.continue_swap(now_ns)
-}
-
-/// Logs and reports that a new version cannot be used.
-pub fn refuse_swap<E: Environment>(node: &mut Node<E>, reason: String) {
-    node.log(Level::Error, &format!("hot swap failed, so the old plugin keeps running: {reason}"));
-    node.versions.report(SwapEvent::Refused(reason.clone()));
-    node.versions.outcome = Some(Err(reason));
-}
-
 impl<E: Environment> Node<E> {
-    /// Swaps the guest for an instance of another plugin, now or as soon as it is ready; [`Node::take_swap`] returns
-    /// the outcome. A swap asked for while another one waits takes its place.
-    pub fn swap(&mut self, now_ns: u64, plugin: &Plugin, otherwise: Otherwise) -> Result<(), Trap> {
-        swap_with(self, now_ns, plugin, otherwise, SwapOptions::default())
-    }
-
-    /// The outcome of the last swap, once: what was done, or why the guest was not swapped.
-    pub fn take_swap(&mut self) -> Option<Result<Swapped, String>> {
-        self.versions.outcome.take()
-    }
-
     fn pending_since(&mut self, began_ns: u64) -> &mut Pending {
         self.versions.pending.get_or_insert_with(|| {
             let names: Vec<String> = serde_json::from_str(&self.node_ids).unwrap_or_default();

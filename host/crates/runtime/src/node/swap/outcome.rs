@@ -16,11 +16,12 @@ pub enum Otherwise {
     StartCold,
 }
 
-/// What an operator asks of one swap.
+/// The options of one swap. By default, it loses nothing, and stays pending while the plugin has work.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct SwapOptions {
-    /// Abandon the work that does not end in time, and accept the loss of state for which this version was last refused. Another loss
-    /// of state still refuses the swap, so that the operator sees it before accepting it.
+    /// Abandon the work that does not end in time, and accept the loss of state for which this version was
+    /// last refused. Another loss of state still refuses the swap, so that the operator sees it first.
     pub is_forced: bool,
     /// Only report whether the swap would succeed.
     pub is_check: bool,
@@ -28,24 +29,46 @@ pub struct SwapOptions {
     pub is_single_attempt: bool,
 }
 
+impl SwapOptions {
+    /// Sets [`SwapOptions::is_forced`].
+    pub fn forced(self, is_forced: bool) -> SwapOptions {
+        SwapOptions { is_forced, ..self }
+    }
+
+    /// Sets [`SwapOptions::is_check`].
+    pub fn check(self, is_check: bool) -> SwapOptions {
+        SwapOptions { is_check, ..self }
+    }
+
+    /// Sets [`SwapOptions::is_single_attempt`].
+    pub fn single_attempt(self, is_single_attempt: bool) -> SwapOptions {
+        SwapOptions { is_single_attempt, ..self }
+    }
+}
+
 /// A step in the history of a node's versions.
 #[derive(Clone, Debug)]
+#[non_exhaustive]
 pub enum SwapEvent {
     /// The new version took over.
+    #[non_exhaustive]
     Swapped {
         /// The log's description of the swap.
         text: String,
-        /// The harm that the operator has accepted. In swap model 2, a doubt about the state.
+        /// The harm that the operator has accepted, or a doubt about the state.
         warning: Option<String>,
     },
-    /// The old version keeps running, for this reason.
+    /// The old version keeps running, for this reason. A swap that waits for work stays pending, and can
+    /// still succeed.
     Refused(String),
     /// A check has ended, and the old version keeps running.
+    #[non_exhaustive]
     Checked {
         /// What a swap would do, or why it would be refused.
         outcome: Result<String, String>,
     },
     /// A new version crashed during its probation, and the previous one has taken over again.
+    #[non_exhaustive]
     RolledBack {
         /// The crash.
         trap: Trap,
@@ -53,6 +76,7 @@ pub enum SwapEvent {
         cause: Option<TrapCause>,
     },
     /// A new version crashed during its probation, and keeps serving because there is no safe way back.
+    #[non_exhaustive]
     Degraded {
         /// The crash, with the reason why the node cannot roll back.
         trap: Trap,

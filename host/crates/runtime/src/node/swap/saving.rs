@@ -19,7 +19,7 @@ pub type Subprocess = fn(&mut dyn FnMut() -> Vec<u8>, Duration) -> Result<Vec<u8
 pub enum Protection {
     /// A trap in `save` ends the node, unless it is on probation.
     InProcess,
-    /// The node records all events from its start, and replays them if `save` traps.
+    /// The node records all events of a plugin that can save, and replays them if `save` traps.
     Replay,
     /// `save` runs in a copy of the process.
     Subprocess(Subprocess),

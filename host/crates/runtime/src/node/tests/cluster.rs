@@ -8,10 +8,7 @@ use glomers_protocol::Envelope;
 use glomers_test_support::unstable::version_of;
 use serde_json::{Value, json};
 
-use super::super::{
-    Node, Otherwise, Protection, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node, swap_with,
-    take_swap_event,
-};
+use super::super::{Node, Otherwise, Protection, SwapEvent, SwapModel, SwapOptions, Timeouts, new_node};
 use super::{NANOS_PER_MILLI, Plugin, World, load};
 use crate::guest::{Limits, Trap};
 
@@ -152,11 +149,11 @@ impl Cluster {
                 node.receive(now_ns, &Envelope::parse(line.to_string().as_bytes()).unwrap())
             }
             Some(Input::Swap { letter, options }) => {
-                swap_with(node, now_ns, version(letter), Otherwise::Refuse, options)
+                node.swap_with(now_ns, version(letter), Otherwise::Refuse, options)
             }
         };
         self.deaths.extend(outcome.err());
-        self.events.extend(std::iter::from_fn(|| take_swap_event(node)));
+        self.events.extend(std::iter::from_fn(|| node.take_swap_event()));
         let lines = String::from_utf8(node.outbox().bytes().to_vec()).unwrap();
         node.outbox().clear();
         lines.lines().for_each(|line| self.route(index, serde_json::from_str(line).unwrap()));

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::super::{SwapEvent, SwapModel, SwapOptions, degradation, running_version};
+use super::super::{SwapEvent, SwapModel, SwapOptions};
 use super::cluster::{Cluster, version};
 
 const FORCED: SwapOptions = SwapOptions { is_forced: true, is_check: false, is_single_attempt: false };
@@ -38,7 +38,7 @@ impl Cluster {
     #[track_caller]
     fn expect_version(&mut self, letter: char, is_degraded: bool) {
         let node = &self.nodes[0];
-        let state = (running_version(node) == version(letter).digest, degradation(node).is_some());
+        let state = (node.running_version() == version(letter).version(), node.degradation().is_some());
         assert_eq!(state, (true, is_degraded), "{}", self.nodes[0].environment().log);
     }
 
@@ -95,7 +95,7 @@ fn a_node_that_cannot_roll_back_keeps_serving_and_takes_a_corrected_file() {
         assert_eq!(cluster.read(), [1, 0]);
     }
     cluster.expect_version('D', true);
-    assert!(degradation(&cluster.nodes[0]).unwrap().contains("state would be lost: `reads` is dropped"));
+    assert!(cluster.nodes[0].degradation().unwrap().contains("state would be lost: `reads` is dropped"));
     cluster.expect_swap('C');
     cluster.expect_version('C', false);
     cluster.ask(json!({"type": "add"}));

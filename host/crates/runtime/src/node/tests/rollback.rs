@@ -2,9 +2,7 @@
 
 use std::collections::VecDeque;
 
-use super::super::{
-    Otherwise, Protection, SwapEvent, SwapModel, degradation, new_node, running_version, take_swap_event,
-};
+use super::super::{Otherwise, Protection, SwapEvent, SwapModel, new_node};
 use super::{Driven, INIT, Limits, Plugin, Timeouts, World, load, puppet, puppet_file, script};
 
 /// The puppet as another file. Its `fragile` deeds panic in this version only.
@@ -31,8 +29,8 @@ impl Driven {
     #[track_caller]
     fn expect_rolled_back(&mut self, state: &str) {
         self.expect_load(state);
-        assert_eq!(running_version(&self.node), puppet().digest);
-        let last = std::iter::from_fn(|| take_swap_event(&mut self.node)).last();
+        assert_eq!(self.node.running_version(), puppet().version());
+        let last = std::iter::from_fn(|| self.node.take_swap_event()).last();
         assert!(matches!(last, Some(SwapEvent::RolledBack { .. })), "{last:?}");
     }
 }
@@ -98,7 +96,7 @@ fn without_a_safe_way_back_the_node_is_degraded_and_says_why() {
         let mut node = Driven::on_probation();
         node.keep(kept);
         node.tell("c1", Some(7), CRASH);
-        let text = degradation(&node.node).expect("it is degraded");
+        let text = node.node.degradation().expect("it is degraded");
         assert!(text.contains("fragile; the node cannot roll back: ") && text.ends_with(reason), "{text}");
         node.expect_sent(
             "c1",

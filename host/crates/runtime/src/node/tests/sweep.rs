@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::super::{SwapEvent, SwapModel, degradation};
+use super::super::{SwapEvent, SwapModel};
 use super::cluster::Cluster;
 
 const NODES: usize = 2;
@@ -117,7 +117,7 @@ impl Tally {
         self.completed += count(|event| matches!(event, SwapEvent::Swapped { warning: None, .. }));
         self.refused += count(|event| matches!(event, SwapEvent::Refused(_)));
         self.rolled_back += count(|event| matches!(event, SwapEvent::RolledBack { .. }));
-        self.still_degraded += cluster.nodes.iter().filter(|node| degradation(node).is_some()).count();
+        self.still_degraded += cluster.nodes.iter().filter(|node| node.degradation().is_some()).count();
     }
 }
 

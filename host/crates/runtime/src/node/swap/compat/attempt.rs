@@ -4,9 +4,9 @@ use super::drain::{Drain, Occasion};
 use super::unfinished::Obstacle;
 use crate::guest::Trap;
 use crate::node::environment::Environment;
+use crate::node::swap::Request;
 use crate::node::swap::handover::{Harm, Refusal};
 use crate::node::swap::saving::Readiness;
-use crate::node::swap::{Request, refuse_swap};
 use crate::node::{Node, Phase};
 
 impl<E: Environment> Node<E> {
@@ -31,7 +31,7 @@ impl<E: Environment> Node<E> {
             }
             (Occasion::Deadline, Some(_)) => {
                 let reason = self.describe(&obstacle)?;
-                refuse_swap(self, format!("the running plugin {reason}. The node swaps when that has ended"));
+                self.refuse_swap(format!("the running plugin {reason}. The node swaps when that has ended"));
                 self.old_end_hold(Drain::retrying(now_ns))?;
             }
         }
@@ -72,7 +72,7 @@ impl<E: Environment> Node<E> {
                 self.wait_only_for_timers();
                 return Ok(Some(Obstacle::Timers));
             }
-            Err(refusal) => refuse_swap(self, refusal.reason),
+            Err(refusal) => self.refuse_swap(refusal.reason),
         }
         self.pending_since(now_ns).request = None;
         self.old_end_hold(Drain::retrying(now_ns)).map(|()| None)

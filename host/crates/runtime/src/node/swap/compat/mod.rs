@@ -19,7 +19,7 @@ pub(in crate::node) use self::backoffs::Backoffs;
 use self::drain::Drain;
 use self::unfinished::Findings;
 use super::handover::{Direction, Installation, Refusal};
-use super::saving::Readiness;
+use super::saving::{Protection, Readiness};
 use super::{Pending, Request};
 use crate::guest::{Failure, Guest, Plugin, Saved, Trap};
 use crate::node::Node;
@@ -42,6 +42,16 @@ pub enum SwapModel {
 }
 
 impl SwapModel {
+    /// How a simulated node survives a failure of `save`.
+    pub fn simulated_protection(self) -> Protection {
+        if self == SwapModel::Unverified { Protection::InProcess } else { Protection::Replay }
+    }
+
+    /// Whether a run reports a crash from which its node has not recovered.
+    pub fn reports_unrecovered_crashes(self) -> bool {
+        self.is_current()
+    }
+
     fn is_current(self) -> bool {
         self == SwapModel::Forecasting
     }

@@ -10,7 +10,6 @@ use crate::node::environment::Environment;
 use crate::node::event::Event;
 use crate::node::swap::comparison::Loss;
 use crate::node::swap::handover::Direction;
-use crate::node::swap::refuse_swap;
 use crate::node::swap::saving::Readiness;
 use crate::node::swap::verification::{
     Difference, change_message, difference, is_permutation, list, loss_message,
@@ -52,7 +51,7 @@ impl<E: Environment> Node<E> {
             self.hold_since(before);
             match installed {
                 Ok(installation) => self.report_swap(installation, waited_ns),
-                Err(reason) => refuse_swap(self, reason),
+                Err(reason) => self.refuse_swap(reason),
             }
         }
         let held = self.versions.pending.take().map(|pending| pending.held).unwrap_or_default();
