@@ -165,6 +165,29 @@ fn a_leak_does_not_block_a_swap_but_an_idle_worker_does() {
     });
 }
 
+/// The host postpones its comparisons while retries come and go. That must neither delay the swap nor lose a value.
+#[test]
+#[ignore = "suite: go"]
+fn a_swap_that_is_requested_repeatedly_completes_when_the_last_retry_ends() {
+    with_designs(|plugin| {
+        let mut node = Driven::used(plugin, "unsaved-retry");
+        let has_swapped =
+            |node: &mut Driven<'_>| node.node.take_swap().is_some_and(|outcome| outcome.is_ok());
+        for value in 1..=12 {
+            node.node.swap(node.now_ns, plugin, Otherwise::Refuse).unwrap();
+            node.sent.clear();
+            let call = (0..1000).find_map(|_| {
+                node.pass_ms(10);
+                assert!(!has_swapped(&mut node), "{value} is not delivered");
+                node.sent_to("n2").into_iter().find(|call| call["values"][0] == value)
+            });
+            node.receive("n2", &json!({"type": "gossip_ok", "in_reply_to": call.unwrap()["msg_id"]}));
+        }
+        node.pass_ms(1200);
+        assert!(has_swapped(&mut node));
+    });
+}
+
 #[test]
 #[ignore = "suite: go"]
 fn a_swap_waits_for_a_local_batch_and_for_a_lease() {

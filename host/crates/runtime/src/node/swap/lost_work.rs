@@ -11,7 +11,6 @@ use super::copies::{INIT_AHEAD_NS, Instance};
 use super::drain::Occasion;
 use super::forecast::{Changes, Counts, Forecast, STEPS, changes, count};
 use super::obstacle::{LostWork, Obstacle, summarize};
-use super::traffic::without_id;
 use crate::guest::{Plugin, Saved, Work};
 
 /// A reloaded copy may be in another phase of its loops, so it runs longer. Its control runs longer still, which shows counters.
@@ -29,8 +28,14 @@ pub(super) struct Finding {
     names: Option<String>,
     /// The tasks of which the running instance has more than a reloaded one, each with the number that comes back.
     suspects: Counts,
-    /// By how many it has more.
+    /// By how many it had more in the comparison, and when they were last listed.
     surplus: usize,
+    last_surplus: usize,
+    /// Whether there are suspects, and the running copy repeats the missing message.
+    pub is_retried: bool,
+    /// Whether the suspects also come and go, so that they are the tasks that retry. The list of tasks then
+    /// shows when the work has ended, which costs much less than a comparison.
+    has_retrying_tasks: bool,
     /// Whether the work may end while requests wait.
     may_end_soon: bool,
     /// Whether the guest has sent a message like the missing one, or that message is for an unreachable peer.
@@ -58,7 +63,8 @@ impl Finding {
 
     fn lifetime_ns<E>(&self, core: &Core<E>) -> u64 {
         // Tasks that retry are unlikely to end before their peer is back, and the list shows if they do.
-        if self.surplus > 0 && self.is_for_unreachable(core) { 8 * MAX_INTERVAL_NS } else { MAX_INTERVAL_NS }
+        let is_listed = self.has_retrying_tasks || self.surplus > 0 && self.is_for_unreachable(core);
+        if is_listed { 8 * MAX_INTERVAL_NS } else { MAX_INTERVAL_NS }
     }
 
     fn is_for_unreachable<E>(&self, core: &Core<E>) -> bool {
@@ -86,11 +92,15 @@ impl Finding {
         // Retries never end in a copy, which has no network. They show themselves by coming and going.
         self.may_end_soon |= surplus != self.surplus && matches!(self.work, LostWork::Message { .. });
         let is_reachable = !self.is_for_unreachable(core);
+        let has_changed = std::mem::replace(&mut self.last_surplus, surplus) != surplus;
         if !is_reachable {
             self.unreachable_ns = Some(core.now_ns);
         } else if self.unreachable_ns.take().is_some() {
             // The retries need a moment after their peer is back.
             (self.found_ns, self.doublings) = (core.now_ns, 0);
+        } else {
+            // During an outage, the callbacks of lost calls would change the number too.
+            self.has_retrying_tasks |= self.is_retried && has_changed;
         }
         // Some suspects may be harmless and last, such as the callbacks of lost calls.
         let has_one_ended = self.suspects.keys().any(|name| work.iter().all(|work| work.name != *name));
@@ -206,7 +216,7 @@ impl<E: Environment> Node<E> {
         }
         let (dest, body) =
             traffic.first_missing(&reloaded.traffic, Some((&control.traffic, reloaded.step)))?;
-        Some(LostWork::Message { dest: dest.to_owned(), body: without_id(body) })
+        Some(LostWork::Message { dest: dest.to_owned(), body: body.to_owned() })
     }
 
     /// The tasks whose loss does not show in messages or in the state.
@@ -296,9 +306,9 @@ impl Running<'_> {
     fn finding<E>(&self, work: LostWork, reloaded: &Forecast, core: &Core<E>) -> Finding {
         let [first, soon, _] = &self.forecast.tasks;
         // A loop of the start hook may spawn the tasks that retry.
-        let is_retry =
+        let is_unreachable =
             matches!(&work, LostWork::Message { dest, .. } if core.calls.is_unreachable(dest, core.now_ns));
-        let candidates = if is_retry { first.clone() } else { self.own_tasks() };
+        let candidates = if is_unreachable { first.clone() } else { self.own_tasks() };
         let restarted = candidates.into_keys().map(|name| (number(&reloaded.tasks[0], &name), name));
         let suspects: Counts = restarted
             .filter(|(count, name)| number(first, name) > *count)
@@ -308,13 +318,19 @@ impl Running<'_> {
         let is_brief = |(name, count): (&String, &usize)| {
             number(soon, name) <= *count || self.forecast.callers.contains(name)
         };
+        let surplus = surplus(&suspects, self.work);
+        let is_repeated =
+            matches!(&work, LostWork::Message { dest, body } if self.forecast.traffic.repeats(dest, body));
         Finding {
             names: summarize(names.filter(|name| suspects.is_empty() || suspects.contains_key(*name))),
-            surplus: surplus(&suspects, self.work),
+            surplus,
+            last_surplus: surplus,
+            is_retried: surplus > 0 && is_repeated,
+            has_retrying_tasks: false,
             may_end_soon: !matches!(work, LostWork::EndlessTasks) && suspects.iter().all(is_brief),
             work,
             suspects,
-            has_sent: is_retry,
+            has_sent: is_unreachable,
             doublings: 0,
             found_ns: core.now_ns,
             unreachable_ns: None,

@@ -102,13 +102,17 @@ pub(super) struct Pending {
 
 impl Pending {
     fn set_request(&mut self, now_ns: u64, request: Request) {
+        // Retries need no new comparison, unless another version may restart them or force abandons them.
+        let is_same = !request.options.is_forced
+            && self.request.as_ref().is_some_and(|earlier| earlier.plugin.digest == request.plugin.digest);
+        let finding = self.finding.take().filter(|finding| is_same && finding.is_retried);
         let is_repeated = self.request.replace(request).is_some() && self.drain.has_deadline();
-        self.finding = None;
         // Otherwise frequent requests would postpone every outcome.
         if !is_repeated && self.rollback.as_ref().is_none_or(|rollback| rollback.degradation.is_some()) {
             self.began_ns = now_ns;
             self.restart(now_ns);
         }
+        self.finding = finding;
     }
 }
 

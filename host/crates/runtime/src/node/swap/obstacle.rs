@@ -11,6 +11,7 @@ use super::copies::Instance;
 use super::drain::{Occasion, PATIENCE_NS};
 use super::forecast::{Forecast, STEPS, count};
 use super::saving::Readiness;
+use super::traffic::without_id;
 use crate::guest::{Guest, Trap, Work};
 
 /// The number of tasks that a message names.
@@ -83,7 +84,7 @@ impl fmt::Display for Obstacle {
         let lost = format!("has work that would not come back: {names}");
         match work {
             LostWork::Message { dest, body } => {
-                write!(f, "{lost}, which has yet to send {} to {}", quote(body), quote(dest))
+                write!(f, "{lost}, which has yet to send {} to {}", quote(&without_id(body)), quote(dest))
             }
             LostWork::Change(path) => write!(f, "{lost}, which has yet to change {}", place(path)),
             LostWork::Erasure(path) => write!(f, "would erase {} soon after a swap", place(path)),

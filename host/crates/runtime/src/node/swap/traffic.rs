@@ -90,6 +90,11 @@ impl Traffic {
         others.into_iter().find(is_missing).map(|(_, dest, body)| (dest, body))
     }
 
+    /// Whether this message was sent in more than one step.
+    pub fn repeats(&self, dest: &str, body: &str) -> bool {
+        self.messages.get(body).and_then(|dests| dests.get(dest)).is_some_and(|steps| steps.count_ones() > 1)
+    }
+
     fn iter(&self) -> impl Iterator<Item = (u64, &str, &str)> {
         self.messages
             .iter()
