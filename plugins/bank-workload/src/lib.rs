@@ -17,7 +17,7 @@ type Accounts = BTreeMap<String, i64>;
 
 struct Bank {
     accounts: Accounts,
-    most: i64,
+    max_transfer: i64,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -42,11 +42,11 @@ impl Workload for Bank {
 
     fn start(context: &Context) -> Result<Bank, String> {
         let (count, balance): (usize, i64) = (context.option("accounts")?, context.option("balance")?);
-        let most: i64 = context.option("max-transfer")?;
-        if count < 2 || most < 1 {
+        let max_transfer: i64 = context.option("max-transfer")?;
+        if count < 2 || max_transfer < 1 {
             return Err("accounts must be at least 2, and max-transfer at least 1".to_owned());
         }
-        Ok(Bank { accounts: (0..count).map(|name| (name.to_string(), balance)).collect(), most })
+        Ok(Bank { accounts: (0..count).map(|name| (name.to_string(), balance)).collect(), max_transfer })
     }
 
     fn setup(&self, _: &str) -> Option<Value> {
@@ -63,7 +63,7 @@ impl Workload for Bank {
         }
         let (count, from) = (self.accounts.len(), draws.random_range(0..self.accounts.len()));
         let to = (from + draws.random_range(1..count)) % count;
-        let amount = draws.random_range(1..=self.most);
+        let amount = draws.random_range(1..=self.max_transfer);
         Some(Operation::Transfer { from: from.to_string(), to: to.to_string(), amount })
     }
 
@@ -88,7 +88,7 @@ impl Judge for Bank {
     fn judge(&self, history: &[Entry]) -> Vec<Finding> {
         let reads = history.iter().filter(|entry| entry.f == "read" && entry.kind == Kind::Ok);
         let mut found: Vec<Finding> = Vec::new();
-        for finding in reads.filter_map(|read| self.wrong(read)) {
+        for finding in reads.filter_map(|read| self.check_read(read)) {
             // The first read that shows something says it all.
             if found.iter().all(|earlier| earlier.rule != finding.rule) {
                 found.push(finding);
@@ -100,15 +100,15 @@ impl Judge for Bank {
 
 impl Bank {
     /// What is wrong with a read, if anything.
-    fn wrong(&self, read: &Entry) -> Option<Finding> {
-        let shown: Accounts = read.read()?;
-        let (sum, expected) = (shown.values().sum::<i64>(), self.accounts.values().sum::<i64>());
-        let (rule, text) = if let Some((name, balance)) = shown.iter().find(|(_, balance)| **balance < 0) {
+    fn check_read(&self, read: &Entry) -> Option<Finding> {
+        let balances: Accounts = read.read()?;
+        let (sum, expected) = (balances.values().sum::<i64>(), self.accounts.values().sum::<i64>());
+        let (rule, text) = if let Some((name, balance)) = balances.iter().find(|(_, balance)| **balance < 0) {
             ("an account is overdrawn", format!("account {name} holds {balance}"))
-        } else if !shown.keys().eq(self.accounts.keys()) {
+        } else if !balances.keys().eq(self.accounts.keys()) {
             (
                 "there are other accounts",
-                format!("a read returned the wrong set of accounts: {:?}", shown.keys()),
+                format!("a read returned the wrong set of accounts: {:?}", balances.keys()),
             )
         } else if sum != expected {
             ("the sum is another one", format!("the balances add up to {sum} instead of {expected}"))

@@ -32,7 +32,7 @@ use serde::{Deserialize, Serialize};
 /// The key prefix of values on the disk. The keys and the format match those of `broadcast`, which a swap may install.
 const VALUES: &str = "part/";
 /// The disk keys of the unacknowledged sends and of the neighbours.
-const UNTOLD: &str = "untold/";
+const UNACKED: &str = "untold/";
 const NEIGHBOURS: &str = "neighbours";
 /// The key prefix of the neighbours that have yet to catch up.
 const BEHIND: &str = "behind/";
@@ -223,7 +223,7 @@ impl Migrate for Flood {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     values: usize,
     /// How many values each neighbour has not acknowledged.
     unconfirmed: BTreeMap<&'n str, usize>,
@@ -234,7 +234,7 @@ impl Inspect for Flood {
         let mut unconfirmed: BTreeMap<_, _> = self.neighbours.iter().map(|name| (name.as_str(), 0)).collect();
         self.untold.iter().for_each(|(name, _)| *unconfirmed.entry(name).or_default() += 1);
         unconfirmed.extend(self.behind.iter().map(|name| (name.as_str(), self.values.len())));
-        Picture { values: self.values.len(), unconfirmed }
+        Summary { values: self.values.len(), unconfirmed }
     }
 }
 
@@ -261,7 +261,7 @@ impl Flood {
 
     fn restore(&mut self, disk: &Disk) -> Result<(), DiskError> {
         self.values = disk.scan(VALUES)?.into_iter().map(|(_, value)| value).collect();
-        self.untold = disk.scan(UNTOLD)?.into_iter().map(|(_, untold)| untold).collect();
+        self.untold = disk.scan(UNACKED)?.into_iter().map(|(_, untold)| untold).collect();
         self.behind = disk.scan(BEHIND)?.into_iter().map(|(_, name)| name).collect();
         match disk.read(NEIGHBOURS)? {
             Some(neighbours) => self.neighbours = neighbours,
@@ -273,8 +273,8 @@ impl Flood {
     }
 }
 
-fn untold_key(neighbour: &str, message: &JsonKey) -> String {
-    format!("{UNTOLD}{neighbour}/{}", message.canonical())
+fn unacked_key(neighbour: &str, message: &JsonKey) -> String {
+    format!("{UNACKED}{neighbour}/{}", message.canonical())
 }
 
 fn value_bytes(value: &JsonKey) -> usize {
@@ -306,14 +306,14 @@ async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<(
     let others: Vec<String> = neighbours.into_iter().filter(|name| name != known_to).collect();
     let mut batch = node.disk().batch();
     batch.write(format!("{VALUES}{message}"), &message);
-    others.iter().for_each(|name| batch.write(untold_key(name, &message), &(name, &message)));
+    others.iter().for_each(|name| batch.write(unacked_key(name, &message), &(name, &message)));
     batch.write_all()?;
     node.disk().sync().await;
     // It may have come from another neighbour meanwhile.
     if node.state().insert(message.clone()) {
         for neighbour in others {
             node.state().untold.insert((neighbour.clone(), message.clone()));
-            node.spawn_resident(tell(node.clone(), neighbour, message.clone()));
+            node.spawn_resident(send_until_acked(node.clone(), neighbour, message.clone()));
         }
     }
     Ok(())
@@ -324,27 +324,27 @@ fn resume_work(node: &Node<Flood>) {
     let bytes = node.state().values.iter().map(value_bytes).sum();
     node.state().bytes = bytes;
     for (neighbour, message) in node.state().untold.clone() {
-        node.spawn_resident(tell(node.clone(), neighbour, message));
+        node.spawn_resident(send_until_acked(node.clone(), neighbour, message));
     }
     for neighbour in node.state().behind.clone() {
         node.spawn_resident(catch_up::catch_up(node.clone(), neighbour));
     }
     for neighbour in node.state().unasked.clone() {
-        node.spawn_resident(catch_up::ask(node.clone(), neighbour));
+        node.spawn_resident(catch_up::request_backlog(node.clone(), neighbour));
     }
 }
 
 /// Sends a value to a neighbour, and retries until it is acknowledged.
-async fn tell(node: Node<Flood>, neighbour: String, message: JsonKey) {
+async fn send_until_acked(node: Node<Flood>, neighbour: String, message: JsonKey) {
     let bytes = size::json_bytes(&message) + SEND_BYTES;
     node.state().bytes += bytes;
     node.writable().await;
-    let told = node.call::<IgnoredAny, _>(&neighbour, &Forward::Broadcast { message: message.clone() });
-    if let Err(error) = told.retry(Backoff::default()).await {
+    let call = node.call::<IgnoredAny, _>(&neighbour, &Forward::Broadcast { message: message.clone() });
+    if let Err(error) = call.retry(Backoff::default()).await {
         warn!(node, "{neighbour} does not take {message}: {error}");
     }
     // If a crash undoes this removal, the value is only sent once more.
-    node.disk().remove(untold_key(&neighbour, &message));
+    node.disk().remove(unacked_key(&neighbour, &message));
     node.state().untold.remove(&(neighbour, message));
     node.state().bytes -= bytes;
 }
@@ -362,7 +362,7 @@ mod catch_up {
     use guest_sdk::{Error, ErrorCode, JsonKey, Node, Result};
     use serde::Deserialize;
 
-    use super::{BEHIND, Flood, Forward, tell, untold_key};
+    use super::{BEHIND, Flood, Forward, send_until_acked, unacked_key};
 
     const RETRY_PAUSE: Duration = Duration::from_millis(500);
     const VALUES_PER_BUCKET: usize = 16;
@@ -377,7 +377,7 @@ mod catch_up {
     }
 
     /// Asks a neighbour to send the values that this node lacks. Older builds send none.
-    pub(super) async fn ask(node: Node<Flood>, neighbour: String) {
+    pub(super) async fn request_backlog(node: Node<Flood>, neighbour: String) {
         while compare(&node, &neighbour, true).await.is_err_and(|error| error.code != ErrorCode::NotSupported)
         {
             node.sleep(RETRY_PAUSE).await;
@@ -452,12 +452,12 @@ mod catch_up {
     fn send_each(node: &Node<Flood>, neighbour: &str) {
         let values = node.state().values.clone();
         let mut batch = node.disk().batch();
-        values.iter().for_each(|value| batch.write(untold_key(neighbour, value), &(neighbour, value)));
+        values.iter().for_each(|value| batch.write(unacked_key(neighbour, value), &(neighbour, value)));
         batch.remove(format!("{BEHIND}{neighbour}"));
         batch.write_all().unwrap_or_else(|error| panic!("the backlog cannot be stored: {error}"));
         for value in values {
             if node.state().untold.insert((neighbour.to_owned(), value.clone())) {
-                node.spawn_resident(tell(node.clone(), neighbour.to_owned(), value));
+                node.spawn_resident(send_until_acked(node.clone(), neighbour.to_owned(), value));
             }
         }
     }
@@ -553,7 +553,7 @@ mod tests {
     }
 
     #[test]
-    fn crashes_of_all_nodes_take_nothing_back() {
+    fn crashes_of_all_nodes_lose_no_value() {
         for seed in 0..10 {
             let mut cluster = line();
             cluster.set_sync_latency(Duration::from_millis(5));

@@ -146,7 +146,7 @@ impl Migrate for Broadcast {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     values: usize,
     #[serde(flatten)]
     exchange: Standing<'n>,
@@ -155,7 +155,7 @@ struct Picture<'n> {
 impl Inspect for Broadcast {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let exchange = self.replication.standing(&context.node_ids);
-        Picture { values: self.replication.parts().count(), exchange }
+        Summary { values: self.replication.parts().count(), exchange }
     }
 }
 

@@ -65,7 +65,7 @@ fn a_broadcast_and_a_read_are_answered_without_a_message() {
 }
 
 #[test]
-fn a_cluster_at_rest_only_makes_sure_that_the_hub_lives() {
+fn an_idle_cluster_sends_only_keepalives() {
     let mut cluster = cluster(25, 100);
     broadcast(&mut cluster, "n4", 7);
     cluster.advance(QUIESCENCE);
@@ -128,7 +128,7 @@ fn values_flow_while_the_hub_is_dead() {
 }
 
 #[test]
-fn a_link_that_works_one_way_only_keeps_nothing_from_anyone() {
+fn values_reach_all_nodes_despite_a_one_way_link() {
     for (from, to) in [("n4", "n1"), ("n1", "n4")] {
         let mut cluster = cluster(5, 100);
         cluster.cut(from, to);
@@ -189,7 +189,7 @@ fn loss_duplication_and_reordering_do_no_harm() {
 }
 
 #[test]
-fn crashes_under_loss_and_partition_take_nothing_back() {
+fn crashes_under_loss_and_partition_lose_no_value() {
     for seed in 0..20 {
         let mut cluster = with_interval(5, 50, None, seed);
         cluster.set_loss(0.2);
@@ -214,7 +214,7 @@ fn crashes_under_loss_and_partition_take_nothing_back() {
 }
 
 #[test]
-fn a_batch_from_a_stranger_is_refused() {
+fn a_batch_from_an_unknown_sender_is_refused() {
     let mut cluster = cluster(2, 0);
     let batch = json!({"type": "batch", "incarnation": 1, "from": 0, "upto": 1, "parts": [9], "ack": null,
         "child": false, "confirm": true, "at": 0, "echo": null, "next_flush_in": 0});
@@ -230,21 +230,21 @@ fn challenge(interval_ms: Option<u64>, late_ms: u64, seed: u64) -> (f64, u128, u
     let mut cluster = with_interval(25, 100, interval_ms, seed);
     cluster.set_scheduling_delay(Duration::from_millis(late_ms));
     let mut random = Random::new(7);
-    let mut born = Vec::new();
-    let mut spread = Vec::new();
+    let mut sent_at = Vec::new();
+    let mut latencies = Vec::new();
     for step in 0..OPERATIONS + 300 {
         if step < OPERATIONS && step % 2 == 0 {
             broadcast(&mut cluster, &format!("n{}", random.below(25) + 1), step / 2);
-            born.push(cluster.now());
+            sent_at.push(cluster.now());
         }
         cluster.advance(Duration::from_millis(10));
-        let everywhere = known_everywhere(&cluster, spread.len());
-        let arrived = born.iter().take(everywhere).skip(spread.len());
-        spread.extend(arrived.map(|born| (cluster.now() - *born).as_millis()));
+        let everywhere = known_everywhere(&cluster, latencies.len());
+        let arrived = sent_at.iter().take(everywhere).skip(latencies.len());
+        latencies.extend(arrived.map(|sent_at| (cluster.now() - *sent_at).as_millis()));
     }
-    assert_eq!(spread.len(), 1000);
-    spread.sort_unstable();
-    (cluster.messages_sent() as f64 / OPERATIONS as f64, spread[500], spread[999])
+    assert_eq!(latencies.len(), 1000);
+    latencies.sort_unstable();
+    (cluster.messages_sent() as f64 / OPERATIONS as f64, latencies[500], latencies[999])
 }
 
 /// How many of the values 0, 1, 2, … every node knows, given that it knows the first `known`.

@@ -129,7 +129,7 @@ impl Migrate for GCounter {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     value: u128,
     /// The additions of each node, over all its incarnations.
     parts: BTreeMap<&'n str, u128>,
@@ -146,7 +146,7 @@ impl Inspect for GCounter {
             }
         }
         let exchange = self.replication.standing(&context.node_ids);
-        Picture { value: parts.values().sum(), parts, exchange }
+        Summary { value: parts.values().sum(), parts, exchange }
     }
 }
 

@@ -78,8 +78,8 @@ impl Handler for GCounter {
     fn start(node: &Node<Self>) {
         // `host hunt` kills a node that does not use its disk only if the node declares that it survives a kill.
         node.send("operator", &ToOperator::Declare { faults: ["kill"] });
-        node.spawn(store::keep_committing(node.clone(), node.random_id()));
-        node.spawn(store::keep_viewing(node.clone()));
+        node.spawn(store::commit_loop(node.clone(), node.random_id()));
+        node.spawn(store::view_loop(node.clone()));
     }
 
     async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
@@ -109,7 +109,7 @@ impl Migrate for GCounter {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture {
+struct Summary {
     value: u128,
     /// The total of each node, as far as this one knows it.
     parts: BTreeMap<String, u64>,
@@ -121,7 +121,7 @@ impl Inspect for GCounter {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let mut parts = self.ledger.others().clone();
         parts.insert(context.node_id.clone(), self.ledger.own().sum);
-        Picture { value: self.ledger.value(), parts, pending: self.ledger.pending() }
+        Summary { value: self.ledger.value(), parts, pending: self.ledger.pending() }
     }
 }
 

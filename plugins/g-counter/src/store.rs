@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::ledger::{Ledger, Total};
 
 /// The longest that one attempt waits for its answer. It is longer than any client's timeout.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(16);
+const MAX_TIMEOUT: Duration = Duration::from_secs(16);
 
 /// The pause before a retry after an unexpected error.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -33,11 +33,11 @@ pub async fn view(node: &Node<GCounter>) {
     wait_until(node, |ledger| ledger.has_viewed(view)).await;
 }
 
-async fn wait_until(node: &Node<GCounter>, is_so: impl Fn(&Ledger) -> bool) {
+async fn wait_until(node: &Node<GCounter>, condition: impl Fn(&Ledger) -> bool) {
     let progress = node.state().ledger.progress.clone();
     loop {
         let changed = progress.changed();
-        if is_so(&node.state().ledger) {
+        if condition(&node.state().ledger) {
             return;
         }
         changed.await;
@@ -45,7 +45,7 @@ async fn wait_until(node: &Node<GCounter>, is_so: impl Fn(&Ledger) -> bool) {
 }
 
 /// Writes pending additions to the store, one write at a time, for as long as the node runs.
-pub async fn keep_committing(node: Node<GCounter>, life: u64) {
+pub async fn commit_loop(node: Node<GCounter>, life: u64) {
     let work = node.state().ledger.work.clone();
     let own = read_total(&node, node.id()).await;
     node.state().ledger.set_own(own);
@@ -61,7 +61,7 @@ pub async fn keep_committing(node: Node<GCounter>, life: u64) {
 }
 
 /// Reads the other nodes' totals whenever a view is requested, for as long as the node runs.
-pub async fn keep_viewing(node: Node<GCounter>) {
+pub async fn view_loop(node: Node<GCounter>) {
     let work = node.state().ledger.work.clone();
     let max_staleness = node.state().max_staleness;
     loop {
@@ -86,7 +86,7 @@ async fn add_to_total(node: &Node<GCounter>, sum: u64, life: u64, write: u64) {
     loop {
         let from = node.state().ledger.own().clone();
         let to = Total { sum: from.sum + sum, life, write };
-        let Err(error) = insist(|| kv.cas_or_create(node.id(), &from, &to)).await else {
+        let Err(error) = retry_on_timeout(|| kv.cas_or_create(node.id(), &from, &to)).await else {
             node.state().ledger.set_own(to);
             return;
         };
@@ -95,10 +95,10 @@ async fn add_to_total(node: &Node<GCounter>, sum: u64, life: u64, write: u64) {
             node.sleep(PAUSE).await;
         }
         let stored = read_total(node, node.id()).await;
-        let has_happened = (stored.life, stored.write) == (life, write);
+        let was_applied = (stored.life, stored.write) == (life, write);
         node.state().ledger.set_own(stored);
-        assert::sometimes!(has_happened, "a write has happened though its answer was lost");
-        if has_happened {
+        assert::sometimes!(was_applied, "a write has happened though its answer was lost");
+        if was_applied {
             return;
         }
     }
@@ -116,7 +116,7 @@ async fn read_others(node: &Node<GCounter>) {
 /// Reads a node's total from the store. Another node's total may be stale, but this node's own never is.
 async fn read_total(node: &Node<GCounter>, of: &str) -> Total {
     loop {
-        match insist(|| node.seq_kv().read_optional(of)).await {
+        match retry_on_timeout(|| node.seq_kv().read_optional(of)).await {
             Ok(total) => return total.unwrap_or_default(),
             Err(error) => warn!(node, "cannot read the total of {of}: {error}"),
         }
@@ -125,11 +125,11 @@ async fn read_total(node: &Node<GCounter>, of: &str) -> Total {
 }
 
 /// Retries after each timeout, with a longer timeout, until a reply arrives. The operation must be idempotent.
-async fn insist<T: 'static>(operation: impl Fn() -> Call<T>) -> Result<T> {
+async fn retry_on_timeout<T: 'static>(operation: impl Fn() -> Call<T>) -> Result<T> {
     let mut timeout = DEFAULT_TIMEOUT;
     loop {
         match operation().timeout(timeout).await {
-            Err(error) if error.code == ErrorCode::Timeout => timeout = LONGEST_TIMEOUT.min(2 * timeout),
+            Err(error) if error.code == ErrorCode::Timeout => timeout = MAX_TIMEOUT.min(2 * timeout),
             outcome => return outcome,
         }
     }

@@ -138,7 +138,7 @@ fn nodes_that_lose_their_memory_lose_no_acknowledged_addition() {
 }
 
 #[test]
-fn a_write_of_an_earlier_life_is_neither_lost_nor_counted_twice() {
+fn a_write_from_before_a_restart_is_neither_lost_nor_counted_twice() {
     for late_ms in 0..40 {
         let mut cluster = cluster(1, 0);
         cluster.advance(SECOND);

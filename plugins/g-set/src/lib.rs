@@ -89,7 +89,7 @@ impl Migrate for GSet {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     values: usize,
     #[serde(flatten)]
     exchange: Standing<'n>,
@@ -98,7 +98,7 @@ struct Picture<'n> {
 impl Inspect for GSet {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let exchange = self.replication.standing(&context.node_ids);
-        Picture { values: self.replication.parts().count(), exchange }
+        Summary { values: self.replication.parts().count(), exchange }
     }
 }
 

@@ -89,11 +89,11 @@ impl Handler for KafkaLinKv {
     }
 
     async fn handle(node: Node<Self>, request: Request, _: Origin) -> Result<Response> {
-        node.timeout(PATIENCE, carry_out(&node, request)).await?
+        node.timeout(PATIENCE, execute(&node, request)).await?
     }
 }
 
-async fn carry_out(node: &Node<KafkaLinKv>, request: Request) -> Result<Response> {
+async fn execute(node: &Node<KafkaLinKv>, request: Request) -> Result<Response> {
     match request {
         Request::Send { key, msg } => send(node, key, msg).await,
         Request::Poll { offsets } => poll(node, offsets).await,
@@ -107,13 +107,13 @@ impl Migrate for KafkaLinKv {
 }
 
 /// The most logs that are shown.
-const MOST_SHOWN: usize = 20;
+const MAX_SHOWN_LOGS: usize = 20;
 /// Logs with longer keys are only counted, since inspection is limited to 1 MiB.
 const MAX_SHOWN_KEY_BYTES: usize = 1024;
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'s> {
+struct Summary<'s> {
     keys: usize,
     /// How many entries of each log are known to be taken.
     taken: BTreeMap<&'s str, u64>,
@@ -122,9 +122,9 @@ struct Picture<'s> {
 impl Inspect for KafkaLinKv {
     fn inspect(&self, _: &Context) -> impl Serialize {
         let taken = self.taken.iter().map(|(key, upto)| (key.as_str(), *upto));
-        Picture {
+        Summary {
             keys: self.taken.len(),
-            taken: taken.filter(|(key, _)| key.len() <= MAX_SHOWN_KEY_BYTES).take(MOST_SHOWN).collect(),
+            taken: taken.filter(|(key, _)| key.len() <= MAX_SHOWN_KEY_BYTES).take(MAX_SHOWN_LOGS).collect(),
         }
     }
 }

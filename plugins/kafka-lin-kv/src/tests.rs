@@ -137,7 +137,7 @@ fn a_key_may_look_like_an_entry() {
 }
 
 #[test]
-fn a_send_that_nobody_disturbs_costs_two_messages() {
+fn an_uncontended_send_costs_two_messages() {
     let mut cluster = cluster(2);
     for message in 0..10 {
         assert_eq!(send(&mut cluster, "n1", "9", message), Ok(message as u64));

@@ -15,13 +15,13 @@ use thresholds::piece_size;
 use crate::usage::{self, Usage};
 
 /// The most messages that a poll returns from one log; the next poll returns more.
-const MOST_POLLED: usize = 1000;
+const MAX_POLL_MESSAGES: usize = 1000;
 
 thresholds::define! {
     /// The thresholds of a poll. Lower ones still let it return half of the messages and three quarters of their bytes.
     pub struct Limits {
         /// The most messages from one log.
-        poll_messages: "poll-messages" = MOST_POLLED, hunt [DEFAULT, DEFAULT, 1];
+        poll_messages: "poll-messages" = MAX_POLL_MESSAGES, hunt [DEFAULT, DEFAULT, 1];
         /// The most bytes from all logs.
         poll_bytes: "poll-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 16];
     }
@@ -34,7 +34,7 @@ const TICKETS: &str = "tickets";
 const CONFLICTS: &str = "conflict/";
 
 /// The maximum number of logs that inspection lists.
-const MOST_SHOWN: usize = 20;
+const MAX_SHOWN_LOGS: usize = 20;
 /// Logs with longer keys are only counted, since inspection is limited to 1 MiB.
 const MAX_SHOWN_KEY_BYTES: usize = 1024;
 
@@ -100,14 +100,14 @@ pub struct Broker {
 
 /// A summary of a node's logs, for inspection and invariants.
 #[derive(Serialize)]
-pub struct Standing<'b> {
+pub struct Status<'b> {
     keys: usize,
     /// The first logs, in key order.
-    logs: BTreeMap<&'b str, LogStanding>,
+    logs: BTreeMap<&'b str, LogStatus>,
 }
 
 #[derive(Serialize)]
-struct LogStanding {
+struct LogStatus {
     length: usize,
     committed: Option<u64>,
 }
@@ -131,8 +131,8 @@ impl Broker {
     }
 
     /// Summarizes the logs for inspection.
-    pub fn standing(&self) -> Standing<'_> {
-        let log = |(key, log): (&'_ Arc<str>, &Vec<Json>)| LogStanding {
+    pub fn status(&self) -> Status<'_> {
+        let log = |(key, log): (&'_ Arc<str>, &Vec<Json>)| LogStatus {
             length: log.len(),
             committed: self.committed.get(key).copied(),
         };
@@ -140,9 +140,9 @@ impl Broker {
             .logs
             .iter()
             .filter(|(key, _)| key.len() <= MAX_SHOWN_KEY_BYTES)
-            .take(MOST_SHOWN)
+            .take(MAX_SHOWN_LOGS)
             .map(|entry| (&**entry.0, log(entry)));
-        Standing { keys: self.logs.len(), logs: logs.collect() }
+        Status { keys: self.logs.len(), logs: logs.collect() }
     }
 
     /// Counts the memory of a state that was restored or migrated.
@@ -239,7 +239,7 @@ impl Broker {
         let log = self.logs.get(key).map_or(&[][..], Vec::as_slice);
         let skipped = usize::try_from(from).unwrap_or(usize::MAX);
         let remaining = log.len().saturating_sub(skipped);
-        let most = piece_size(self.limits.poll_messages, MOST_POLLED, || remaining.div_ceil(2));
+        let most = piece_size(self.limits.poll_messages, MAX_POLL_MESSAGES, || remaining.div_ceil(2));
         assert::sometimes!(remaining > most, "a poll leaves messages out for their number");
         (0..).zip(log).skip(skipped).take(most)
     }
@@ -352,7 +352,7 @@ impl Broker {
         let offset = log.len();
         self.usage.stored += usage::message_bytes(&key, &message);
         log.push(message.clone());
-        self.exchange.storage.write(place_of(&key, offset), &(&key, offset, message));
+        self.exchange.storage.write(message_key(&key, offset), &(&key, offset, message));
         self.exchange.push(Item::Message { key, offset }, Audience::All);
         offset as u64
     }
@@ -374,7 +374,7 @@ impl Broker {
         } else if log.len() == offset {
             self.usage.stored += usage::message_bytes(key, &message);
             log.push(message.clone());
-            self.exchange.storage.write(place_of(key, offset), &(key, offset, message));
+            self.exchange.storage.write(message_key(key, offset), &(key, offset, message));
         }
     }
 
@@ -450,7 +450,7 @@ impl Broker {
 }
 
 /// The disk key of a message. The keys of one log sort by offset.
-fn place_of(key: &str, offset: usize) -> String {
+fn message_key(key: &str, offset: usize) -> String {
     format!("{LOGS}{key}/{offset:016x}")
 }
 

@@ -33,7 +33,7 @@
 //! logs, counted from the first (default all); `max-store-mib` (default 64); the thresholds in `plugins/README.md`.
 
 mod broker;
-mod patience;
+mod timeout;
 mod usage;
 
 use std::collections::BTreeMap;
@@ -51,7 +51,7 @@ use serde::{Deserialize, Serialize};
 use thresholds::{Capacity, Table};
 
 use broker::{Broker, Change, Item, Limits, Placement, Ticket};
-use patience::Patience;
+use timeout::ForwardTimeout;
 
 /// A busy cluster of up to five nodes sends 400 batches per second, so a small one answers sooner.
 fn default_interval_ms(nodes: usize) -> NonZeroU32 {
@@ -66,7 +66,7 @@ struct Kafka {
     waiting: BTreeMap<Ticket, (usize, Deferred<Response>)>,
     /// Notified when `waiting` stops being empty.
     #[serde(skip)]
-    first_waits: Notify,
+    has_waiters: Notify,
     interval: Duration,
 }
 
@@ -109,7 +109,7 @@ impl Handler for Kafka {
         let interval = Duration::from_millis(interval_ms.get().into());
         let owners = context.settings.get_or("owners", NonZeroU32::MAX)?;
         let broker = Broker::new(context, owners, interval);
-        Ok(Kafka { broker, waiting: BTreeMap::new(), first_waits: Notify::default(), interval })
+        Ok(Kafka { broker, waiting: BTreeMap::new(), has_waiters: Notify::default(), interval })
     }
 
     fn start(node: &Node<Self>) {
@@ -118,7 +118,7 @@ impl Handler for Kafka {
         mesh::start(node, interval);
         node.state().broker.usage.capacity = Capacity::expect(node.settings(), usage::CAPACITY_MIB);
         node.state().broker.measure();
-        node.spawn(answer_in_time(node.clone()));
+        node.spawn(expire_forwarded_sends(node.clone()));
     }
 
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Option<Response>> {
@@ -168,9 +168,9 @@ impl Migrate for Kafka {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'b, 'n> {
+struct Summary<'b, 'n> {
     #[serde(flatten)]
-    logs: broker::Standing<'b>,
+    logs: broker::Status<'b>,
     /// How many forwarded messages are waiting for an offset.
     waiting: usize,
     unconfirmed: Unconfirmed<'n>,
@@ -179,7 +179,7 @@ struct Picture<'b, 'n> {
 impl Inspect for Kafka {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let unconfirmed = self.broker.exchange.unconfirmed(&context.node_ids);
-        Picture { logs: self.broker.standing(), waiting: self.waiting.len(), unconfirmed }
+        Summary { logs: self.broker.status(), waiting: self.waiting.len(), unconfirmed }
     }
 }
 
@@ -191,7 +191,7 @@ impl Kafka {
             Placement::Here { offset } => Some(Response::SendOk { offset }),
             Placement::Forwarded { owner, ticket } => {
                 if self.waiting.is_empty() {
-                    self.first_waits.notify();
+                    self.has_waiters.notify();
                 }
                 self.waiting.insert(ticket, (owner, origin.defer()));
                 None
@@ -245,24 +245,24 @@ impl Replicated for Kafka {
 }
 
 /// Replies with a timeout to clients that have waited too long for an offset. Runs for as long as the node does.
-async fn answer_in_time(node: Node<Kafka>) {
-    let first_waits = node.state().first_waits.clone();
-    let mut patience = Patience::default();
+async fn expire_forwarded_sends(node: Node<Kafka>) {
+    let has_waiters = node.state().has_waiters.clone();
+    let mut timeout = ForwardTimeout::default();
     loop {
-        let waits = first_waits.changed();
+        let waits = has_waiters.changed();
         if node.state().waiting.is_empty() {
-            patience = Patience::default();
+            timeout = ForwardTimeout::default();
             waits.await;
         }
-        node.sleep(Patience::step()).await;
+        node.sleep(ForwardTimeout::step()).await;
         let mut state = node.state();
-        let first_in_time = patience.first_in_time(state.broker.next_ticket());
-        let late = state.waiting.extract_if(..first_in_time, |_, _| true);
-        late.for_each(|(_, (_, client))| client.answer(Err(no_offset_in_time())));
+        let first_unexpired = timeout.first_unexpired(state.broker.next_ticket());
+        let late = state.waiting.extract_if(..first_unexpired, |_, _| true);
+        late.for_each(|(_, (_, client))| client.answer(Err(forward_timed_out())));
     }
 }
 
-fn no_offset_in_time() -> Error {
+fn forward_timed_out() -> Error {
     Error::new(
         ErrorCode::Timeout,
         "the key's owner did not return an offset in time; the message may still be appended",

@@ -1,6 +1,6 @@
 //! The algorithm's promises on the SDK's cluster in memory.
 
-mod price;
+mod cost;
 mod restores;
 
 use std::collections::BTreeMap;
@@ -93,7 +93,7 @@ fn a_long_log_is_polled_in_pieces() {
 }
 
 #[test]
-fn a_send_to_an_owner_that_rests_is_answered_at_once() {
+fn a_send_to_an_idle_owner_is_answered_at_once() {
     let mut cluster = cluster(2, 1);
     cluster.advance(SECOND);
     let (before, key) = (cluster.now(), key_of("n2", 2));
@@ -130,7 +130,7 @@ fn a_message_reaches_its_owner_when_the_partition_ends() {
 }
 
 #[test]
-fn whoever_sends_to_an_owner_out_of_reach_learns_in_time_that_the_outcome_is_not_known() {
+fn a_send_to_an_unreachable_owner_times_out_with_an_unknown_outcome() {
     let mut cluster = cluster(2, 1);
     let key = key_of("n2", 2);
     cluster.partition(&[&["n1"], &["n2"]]);
@@ -181,7 +181,7 @@ fn logs_agree_under(nodes: usize, seed: u64, fault: impl Fn(&mut Cluster<Kafka>,
         let (node, key) = (format!("n{}", message as usize % nodes + 1), (message * message % 7).to_string());
         sent.insert((key.clone(), message), submit(&mut cluster, &node, &key, message));
         cluster.advance(Duration::from_millis(20));
-        check_beginnings(&mut cluster, &key, logs.entry(key.clone()).or_default());
+        check_prefixes(&mut cluster, &key, logs.entry(key.clone()).or_default());
     }
     cluster.heal();
     cluster.set_loss(0.0);
@@ -197,7 +197,7 @@ fn logs_agree_under(nodes: usize, seed: u64, fault: impl Fn(&mut Cluster<Kafka>,
             acknowledged += 1;
         }
         assert!(places.len() <= 1, "seed {seed}: {message} is in the log twice: {places:?}");
-        check_beginnings(&mut cluster, &key, logs.entry(key.clone()).or_default());
+        check_prefixes(&mut cluster, &key, logs.entry(key.clone()).or_default());
     }
     acknowledged
 }
@@ -211,7 +211,7 @@ struct Log {
 }
 
 /// Checks that all nodes show beginnings of one log, and no node less than before.
-fn check_beginnings(cluster: &mut Cluster<Kafka>, key: &str, Log { longest, shown }: &mut Log) {
+fn check_prefixes(cluster: &mut Cluster<Kafka>, key: &str, Log { longest, shown }: &mut Log) {
     for node in cluster.names().to_vec() {
         let Value::Array(log) = poll(cluster, &node, key, 0) else { panic!("no log") };
         let before = shown.insert(node.clone(), log.len()).unwrap_or_default();
@@ -320,7 +320,7 @@ fn a_replicated_log_survives_the_disk_of_a_replica_or_of_its_owner() {
 }
 
 #[test]
-fn who_waits_for_an_owner_that_crashes_gets_the_offset_from_its_next_life() {
+fn a_pending_send_gets_its_offset_after_the_owner_restarts() {
     let mut cluster = cluster(2, 1);
     let key = key_of("n1", 2);
     cluster.cut("n1", "n2");
@@ -334,7 +334,7 @@ fn who_waits_for_an_owner_that_crashes_gets_the_offset_from_its_next_life() {
 }
 
 #[test]
-fn who_waits_for_an_owner_that_loses_its_disk_is_told() {
+fn a_pending_send_fails_when_the_owner_loses_its_disk() {
     let mut cluster = cluster(2, 1);
     cluster.advance(SECOND);
     let key = key_of("n1", 2);
@@ -369,7 +369,7 @@ fn with_one_owner_all_logs_are_on_the_first_node() {
 }
 
 #[test]
-fn a_batch_from_a_stranger_is_refused() {
+fn a_batch_from_an_unknown_sender_is_refused() {
     let mut cluster = cluster(2, 1);
     let header = json!({"incarnation": 1, "from": 0, "upto": 1, "ack": null, "confirm": true});
     let changes = json!([{"committed": {"key": "9", "offset": 5}}]);

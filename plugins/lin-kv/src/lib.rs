@@ -168,7 +168,7 @@ impl Migrate for LinKv {
 
 /// The summary that `inspect` returns: the Raft status and the number of keys.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     #[serde(flatten)]
     raft: Standing<'n>,
     keys: usize,
@@ -177,7 +177,7 @@ struct Picture<'n> {
 impl Inspect for LinKv {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let raft = self.server.raft();
-        Picture { raft: raft.standing(&context.node_ids), keys: raft.machine().len() }
+        Summary { raft: raft.standing(&context.node_ids), keys: raft.machine().len() }
     }
 }
 

@@ -80,7 +80,7 @@ fn a_node_without_a_majority_says_that_it_cannot_serve() {
 }
 
 #[test]
-fn a_leader_that_is_cut_off_does_not_answer_from_the_past() {
+fn a_partitioned_leader_serves_no_stale_read() {
     let mut cluster = cluster::<LinKv>(3, 0, 7);
     write(&mut cluster, "n1", json!(0), json!(1)).expect("write_ok");
     let leads = |name: &&String| cluster.node(name).state().server.raft().is_leader();
@@ -115,7 +115,7 @@ fn a_compare_and_set_happens_once_however_often_it_is_sent() {
 }
 
 #[test]
-fn a_node_that_lost_its_disk_is_replaced_by_its_next_life() {
+fn a_wiped_node_rejoins_as_a_new_incarnation() {
     let mut cluster = cluster::<LinKv>(3, 10, 7);
     for (value, node) in ["n1", "n2", "n3", "n1"].iter().enumerate() {
         write(&mut cluster, "n2", json!(value), json!(value)).expect("write_ok");
@@ -198,7 +198,7 @@ fn a_long_run_does_not_fill_the_memory() {
 }
 
 #[test]
-fn a_server_that_is_no_node_is_not_believed() {
+fn a_raft_message_from_an_unknown_sender_is_refused() {
     let mut cluster = cluster::<LinKv>(3, 0, 7);
     let forged = json!({"type": "raft", "incarnation": 1, "term": 99,
         "payload": {"vote": {"pre": false, "granted": true, "at": 0}}});

@@ -175,7 +175,7 @@ impl Migrate for Plugin {
 
 /// The summary that `inspect` returns: the Raft status and the objects.
 #[derive(Serialize)]
-struct Picture<'n, 'o> {
+struct Summary<'n, 'o> {
     #[serde(flatten)]
     raft: Standing<'n>,
     lock: lock::Lock,
@@ -188,7 +188,7 @@ impl Inspect for Plugin {
         let raft = self.server.raft();
         let Objects { lock, queue, bank } = raft.machine();
         let raft = raft.standing(&context.node_ids);
-        Picture { raft, lock: lock.summary(), queued: queue.len(), accounts: bank.accounts() }
+        Summary { raft, lock: lock.summary(), queued: queue.len(), accounts: bank.accounts() }
     }
 }
 

@@ -82,7 +82,7 @@ impl Workload for OrSet {
 
 /// Something that was done to an element, or may have been.
 struct Change<'h> {
-    begun: &'h Entry,
+    invocation: &'h Entry,
     /// Unless its outcome is open.
     done: Option<&'h Entry>,
 }
@@ -91,29 +91,30 @@ impl Judge for OrSet {
     fn judge(&self, history: &[Entry]) -> Vec<Finding> {
         let is_last = |entry: &&Entry| entry.f == "read" && entry.is_final && entry.kind == Kind::Ok;
         let reads: Vec<_> = history.iter().filter(is_last).collect();
-        let shown = |read: &Entry| read.read::<BTreeSet<usize>>().unwrap_or_default();
+        let elements_of = |read: &Entry| read.read::<BTreeSet<usize>>().unwrap_or_default();
         let Some(first) = reads.first() else { return Vec::new() };
         let mut found = Vec::new();
-        if let Some(other) = reads.iter().find(|other| shown(other) != shown(first)) {
-            let difference: Vec<_> = shown(first).symmetric_difference(&shown(other)).copied().collect();
+        if let Some(other) = reads.iter().find(|other| elements_of(other) != elements_of(first)) {
+            let difference: Vec<_> =
+                elements_of(first).symmetric_difference(&elements_of(other)).copied().collect();
             let text = format!("the final reads of two nodes differ in the elements {difference:?}");
             found.push(Finding::new("replicas disagree", text).with(first, "one").with(other, "the other"));
         }
-        let begun = history.iter().filter(|entry| entry.kind == Kind::Invoke);
-        let elements: BTreeSet<usize> = begun.filter_map(Entry::read).collect();
-        for element in elements.union(&shown(first)) {
-            found.extend(wrong(history, *element, first, shown(first).contains(element)));
+        let invocation = history.iter().filter(|entry| entry.kind == Kind::Invoke);
+        let elements: BTreeSet<usize> = invocation.filter_map(Entry::read).collect();
+        for element in elements.union(&elements_of(first)) {
+            found.extend(check_element(history, *element, first, elements_of(first).contains(element)));
         }
         found
     }
 }
 
 /// What is wrong with an element that is there in the end, or is not.
-fn wrong(history: &[Entry], element: usize, read: &Entry, is_there: bool) -> Option<Finding> {
+fn check_element(history: &[Entry], element: usize, read: &Entry, is_present: bool) -> Option<Finding> {
     let (added, removed) = (changes(history, "add", element), changes(history, "remove", element));
-    if !is_there {
+    if !is_present {
         let is_before =
-            |remove: &Change, add: &Change| remove.done.is_some_and(|done| done.index < add.begun.index);
+            |remove: &Change, add: &Change| remove.done.is_some_and(|done| done.index < add.invocation.index);
         let lost = added
             .iter()
             .find(|add| add.done.is_some() && removed.iter().all(|remove| is_before(remove, add)))?;
@@ -125,8 +126,8 @@ fn wrong(history: &[Entry], element: usize, read: &Entry, is_there: bool) -> Opt
         );
     }
     let undoes = |remove: &&Change, add: &Change| {
-        let is_after = add.done.is_some_and(|done| done.index < remove.begun.index);
-        is_after && remove.done.is_some() && remove.begun.process == add.begun.process
+        let is_after = add.done.is_some_and(|done| done.index < remove.invocation.index);
+        is_after && remove.done.is_some() && remove.invocation.process == add.invocation.process
     };
     let undone = added.iter().map(|add| removed.iter().find(|remove| undoes(remove, add)));
     let undone: Option<Vec<_>> = undone.collect();
@@ -143,18 +144,18 @@ fn wrong(history: &[Entry], element: usize, read: &Entry, is_there: bool) -> Opt
 
 /// What was done to an element, but for what has failed.
 fn changes<'h>(history: &'h [Entry], f: &str, element: usize) -> Vec<Change<'h>> {
-    let is_begun =
+    let is_invocation =
         |entry: &&Entry| entry.kind == Kind::Invoke && entry.f == f && entry.read() == Some(element);
-    let change = |begun: &'h Entry| {
-        let rest = history.iter().filter(|entry| entry.index > begun.index);
-        let end = rest.into_iter().find(|entry| entry.process == begun.process);
+    let change = |invocation: &'h Entry| {
+        let rest = history.iter().filter(|entry| entry.index > invocation.index);
+        let end = rest.into_iter().find(|entry| entry.process == invocation.process);
         match end.map(|end| end.kind) {
             Some(Kind::Fail) => None,
-            Some(Kind::Ok) => Some(Change { begun, done: end }),
-            _ => Some(Change { begun, done: None }),
+            Some(Kind::Ok) => Some(Change { invocation, done: end }),
+            _ => Some(Change { invocation, done: None }),
         }
     };
-    history.iter().filter(is_begun).filter_map(change).collect()
+    history.iter().filter(is_invocation).filter_map(change).collect()
 }
 
 guest_sdk::export_workload!(OrSet, judge);

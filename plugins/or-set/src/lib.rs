@@ -133,7 +133,7 @@ impl Migrate for OrSet {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     elements: BTreeSet<i64>,
     #[serde(flatten)]
     exchange: Standing<'n>,
@@ -142,7 +142,7 @@ struct Picture<'n> {
 impl Inspect for OrSet {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let elements = self.additions().map(|addition| addition.element).collect();
-        Picture { elements, exchange: self.replication.standing(&context.node_ids) }
+        Summary { elements, exchange: self.replication.standing(&context.node_ids) }
     }
 }
 

@@ -142,7 +142,7 @@ impl Migrate for PnCounter {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     value: i128,
     /// The net additions of each node, over all its incarnations.
     parts: BTreeMap<&'n str, i128>,
@@ -159,7 +159,7 @@ impl Inspect for PnCounter {
             }
         }
         let exchange = self.replication.standing(&context.node_ids);
-        Picture { value: parts.values().sum(), parts, exchange }
+        Summary { value: parts.values().sum(), parts, exchange }
     }
 }
 

@@ -121,11 +121,11 @@ impl StateMachine for Lists {
     }
 
     fn apply(&mut self, txn: &Vec<MicroOp>) -> Result<Response> {
-        let carry_out = |op: &MicroOp| match op.clone() {
+        let execute = |op: &MicroOp| match op.clone() {
             MicroOp::Read { key } => self.read(key),
             MicroOp::Append { key, element } => self.append(key, element),
         };
-        Ok(Response::TxnOk { txn: txn.iter().map(carry_out).collect() })
+        Ok(Response::TxnOk { txn: txn.iter().map(execute).collect() })
     }
 
     fn query(&self, keys: &Vec<JsonKey>) -> Result<Response> {
@@ -182,7 +182,7 @@ impl Migrate for TxnListAppend {
 
 /// The summary that `inspect` returns: the Raft status and the number of keys.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     #[serde(flatten)]
     raft: Standing<'n>,
     keys: usize,
@@ -191,7 +191,7 @@ struct Picture<'n> {
 impl Inspect for TxnListAppend {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let raft = self.server.raft();
-        Picture { raft: raft.standing(&context.node_ids), keys: raft.machine().len() }
+        Summary { raft: raft.standing(&context.node_ids), keys: raft.machine().len() }
     }
 }
 

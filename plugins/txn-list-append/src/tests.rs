@@ -91,7 +91,7 @@ fn transactions_are_there_after_all_nodes_were_killed_at_once() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused() {
+fn malformed_transactions_are_refused() {
     let mut cluster = cluster::<TxnListAppend>(1, 0, 7);
     let nonsense = json!([7, [["w", 1, 2]], [["r"]], [["append", 1, null]], [["r", 1, 2]]]);
     for ops in nonsense.as_array().expect("an array").clone() {

@@ -107,7 +107,7 @@ struct Batch {
 }
 
 impl TxnRwRegister {
-    fn take_batch(&mut self, peer: usize, batch: Batch) {
+    fn apply_batch(&mut self, peer: usize, batch: Batch) {
         let exchange = &mut self.registers.exchange;
         if !exchange.is_latest(peer, &batch.header) {
             return;
@@ -168,7 +168,7 @@ impl Handler for TxnRwRegister {
                     node.state().can_stage.insert(peer, batch.partial.is_some());
                 }
                 if let Some(peer) = mesh::receive(&node, &origin, &batch.header)? {
-                    node.state().take_batch(peer, batch);
+                    node.state().apply_batch(peer, batch);
                 }
                 mesh::settle(&node).await;
                 Ok(None)
@@ -183,7 +183,7 @@ impl Migrate for TxnRwRegister {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     keys: usize,
     /// The latest logical time seen.
     clock: u64,
@@ -194,7 +194,7 @@ impl Inspect for TxnRwRegister {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let registers = &self.registers;
         let unconfirmed = registers.exchange.unconfirmed(&context.node_ids);
-        Picture { keys: registers.len(), clock: registers.clock(), unconfirmed }
+        Summary { keys: registers.len(), clock: registers.clock(), unconfirmed }
     }
 }
 
@@ -216,7 +216,7 @@ impl Replicated for TxnRwRegister {
     fn batch(&mut self, peer: usize, header: Header) -> Batch {
         Batch {
             header,
-            registers: self.registers.news_for(peer),
+            registers: self.registers.changes_for(peer),
             partial: Some(self.registers.exchange.is_partial(peer)),
         }
     }

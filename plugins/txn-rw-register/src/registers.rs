@@ -150,7 +150,7 @@ impl Registers {
     }
 
     /// The registers that a batch to a peer must contain.
-    pub fn news_for(&self, peer: usize) -> Vec<(JsonKey, Versioned)> {
+    pub fn changes_for(&self, peer: usize) -> Vec<(JsonKey, Versioned)> {
         self.exchange.content(peer).map(|key| (key.clone(), self.by_key[key].clone())).collect()
     }
 }

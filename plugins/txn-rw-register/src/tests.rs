@@ -73,7 +73,7 @@ fn a_write_without_a_value_is_refused() {
 }
 
 #[test]
-fn a_batch_from_a_stranger_is_refused() {
+fn a_batch_from_an_unknown_sender_is_refused() {
     let mut cluster = cluster(2, 1);
     let header = json!({"incarnation": 1, "from": 0, "upto": 1, "ack": null, "confirm": true});
     let registers = json!([[1, {"value": 9, "version": {"time": 9, "incarnation": 1}}]]);
@@ -235,7 +235,7 @@ fn nodes_agree_through_others_where_a_link_is_cut_for_good() {
 }
 
 #[test]
-fn crashes_of_all_nodes_at_once_take_nothing_back_not_even_from_a_session() {
+fn writes_and_sessions_survive_a_crash_of_all_nodes() {
     for seed in 0..30 {
         let mut run = Run::new(3, seed);
         run.cluster.set_loss(0.2);

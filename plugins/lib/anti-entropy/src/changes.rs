@@ -146,8 +146,8 @@ impl<C: Change> Changes<C> {
     }
 
     /// Drops those of the changes at these positions that nobody needs any more, and returns them.
-    pub fn drop_if(&mut self, positions: Range<u64>, is_needless: impl Fn(&C) -> bool) -> Vec<C> {
-        let dropped = self.entries.extract_if(positions, |_, change| is_needless(change));
+    pub fn drop_if(&mut self, positions: Range<u64>, is_obsolete: impl Fn(&C) -> bool) -> Vec<C> {
+        let dropped = self.entries.extract_if(positions, |_, change| is_obsolete(change));
         let dropped: Vec<C> = dropped.map(|(_, change)| change).collect();
         for change in &dropped {
             self.position_of.remove(&change.key());

@@ -37,7 +37,7 @@ impl Progress {
     }
 
     /// Takes note that everything before `end` goes to the peer now.
-    pub fn note_sent(&mut self, end: u64, now: u64) {
+    pub fn record_sent(&mut self, end: u64, now: u64) {
         assert::always!(end >= self.sent, "the list of changes never gets shorter", {"end": end, "sent": self.sent});
         assert::sometimes!(self.settled < self.sent, "what was not confirmed is sent again");
         if self.settled < end {
@@ -48,7 +48,7 @@ impl Progress {
 
     /// Takes note of how far the peer has this node's changes. Its word counts even if it takes an earlier one back: then it
     /// has lost its memory, and what it lacks is to be sent again.
-    pub fn note_ack(&mut self, upto: u64, now: u64) {
+    pub fn record_ack(&mut self, upto: u64, now: u64) {
         if upto < self.acked {
             assert::reachable!("a peer takes back what it has confirmed");
             self.settled = upto;

@@ -23,7 +23,7 @@ pub struct Storage {
 }
 
 /// Where a node's state has its storage.
-pub(crate) type Place<S> = fn(&mut S) -> &mut Storage;
+pub(crate) type StorageAccessor<S> = fn(&mut S) -> &mut Storage;
 
 impl Storage {
     /// Sets the value of a key.
@@ -60,26 +60,26 @@ impl Storage {
 ///
 /// # Panics
 /// If the disk does not take them: a node that cannot keep its promises must not make any.
-pub(crate) fn save<S: Send + 'static>(node: &Node<S>, place: Place<S>) {
+pub(crate) fn save<S: Send + 'static>(node: &Node<S>, storage_of: StorageAccessor<S>) {
     let mut state = node.state();
-    let storage = place(&mut state);
+    let storage = storage_of(&mut state);
     if !storage.is_syncing && storage.save(&node.disk()) {
         storage.is_syncing = true;
-        node.spawn(sync(node.clone(), place));
+        node.spawn(sync(node.clone(), storage_of));
     }
 }
 
 /// Waits until all changes so far last.
-pub(crate) async fn settle<S: Send + 'static>(node: &Node<S>, place: Place<S>) {
-    save(node, place);
+pub(crate) async fn settle<S: Send + 'static>(node: &Node<S>, storage_of: StorageAccessor<S>) {
+    save(node, storage_of);
     let (goal, progress) = {
         let mut state = node.state();
-        let Storage { unsaved, is_syncing, synced, progress } = place(&mut state);
+        let Storage { unsaved, is_syncing, synced, progress } = storage_of(&mut state);
         (*synced + u64::from(*is_syncing) + u64::from(!unsaved.is_empty()), progress.clone())
     };
     loop {
         let changed = progress.changed();
-        if place(&mut node.state()).synced >= goal {
+        if storage_of(&mut node.state()).synced >= goal {
             break;
         }
         changed.await;
@@ -87,11 +87,11 @@ pub(crate) async fn settle<S: Send + 'static>(node: &Node<S>, place: Place<S>) {
 }
 
 /// Syncs as long as there is something new.
-async fn sync<S>(node: Node<S>, place: Place<S>) {
+async fn sync<S>(node: Node<S>, storage_of: StorageAccessor<S>) {
     loop {
         node.disk().sync().await;
         let mut state = node.state();
-        let storage = place(&mut state);
+        let storage = storage_of(&mut state);
         storage.synced += 1;
         storage.progress.notify();
         if !storage.save(&node.disk()) {
@@ -109,7 +109,7 @@ async fn sync<S>(node: Node<S>, place: Place<S>) {
 pub(crate) fn read_all<S, T: DeserializeOwned>(node: &Node<S>, prefix: &str) -> Vec<T> {
     let disk = node.disk();
     if is_unreadable(&disk, prefix.as_bytes()) {
-        let lost = give_up_unreadable(&disk, prefix.as_bytes());
+        let lost = remove_unreadable(&disk, prefix.as_bytes());
         warn!(node, "the disk cannot read some values ({lost}); they must be recovered from other nodes");
     }
     let found = disk.scan(prefix).unwrap_or_else(|error| panic!("the state cannot be read: {error}"));
@@ -117,7 +117,7 @@ pub(crate) fn read_all<S, T: DeserializeOwned>(node: &Node<S>, prefix: &str) -> 
 }
 
 /// Removes the keys that begin like this and cannot be read. A disk does not name them, so this looks for them.
-fn give_up_unreadable(disk: &Disk, prefix: &[u8]) -> usize {
+fn remove_unreadable(disk: &Disk, prefix: &[u8]) -> usize {
     if !is_unreadable(disk, prefix) {
         return 0;
     }
@@ -125,7 +125,7 @@ fn give_up_unreadable(disk: &Disk, prefix: &[u8]) -> usize {
     if is_lost {
         disk.remove(prefix);
     }
-    let longer = (0..=u8::MAX).map(|byte| give_up_unreadable(disk, &[prefix, &[byte]].concat()));
+    let longer = (0..=u8::MAX).map(|byte| remove_unreadable(disk, &[prefix, &[byte]].concat()));
     longer.sum::<usize>() + usize::from(is_lost)
 }
 

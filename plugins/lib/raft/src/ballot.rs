@@ -34,7 +34,7 @@ impl Ballot {
     }
 
     /// Those who have not answered.
-    pub(crate) fn silent(&self) -> Vec<Slot> {
+    pub(crate) fn pending_voters(&self) -> Vec<Slot> {
         (0..self.answered.len()).filter(|&slot| !self.answered[slot]).collect()
     }
 
@@ -42,16 +42,16 @@ impl Ballot {
     pub(crate) fn count(&mut self, voter: (Slot, Incarnation), granted: bool, rtt_ms: Millis) {
         self.answered[voter.0] = true;
         self.rtt_ms = Some(smoothed(self.rtt_ms, rtt_ms));
-        let is_entitled =
+        let is_eligible =
             self.electorate.as_ref().is_none_or(|electorate| electorate.get(&voter.0) == Some(&voter.1));
-        if granted && is_entitled {
+        if granted && is_eligible {
             self.votes.insert(voter.0, voter.1);
         }
     }
 
     /// Whether a majority has voted for the candidate: of the members, or of all who found the cluster.
-    pub(crate) fn is_won(&self, members: &Members, is_founding: bool) -> bool {
-        match is_founding {
+    pub(crate) fn is_won(&self, members: &Members, is_bootstrap: bool) -> bool {
+        match is_bootstrap {
             true => self.votes.len() >= members.quorum(),
             false => members.is_quorum(|slot| self.votes.get(&slot).copied()),
         }

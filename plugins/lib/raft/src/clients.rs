@@ -30,7 +30,7 @@ impl<M: StateMachine> Raft<M> {
     }
 
     /// Passes on what is due, if there is a leader. Before this server is a member nobody would take its commands.
-    pub(crate) fn pass_on_requests(&mut self) {
+    pub(crate) fn forward_requests(&mut self) {
         let leader = match &self.role {
             Role::Leader(_) => self.me,
             Role::Follower { leader: Some(leader) } => *leader,
@@ -40,16 +40,16 @@ impl<M: StateMachine> Raft<M> {
         if !is_own && self.now < self.requests.next_batch_at {
             return;
         }
-        let next_due_at = self.now + self.timing.resend();
+        let next_due_at = self.now + self.timing.forward_timeout();
         let budget = Budget::new(self.limits.batch_bytes);
         let forward = self.requests.due(self.now, next_due_at, self.is_member(), budget);
         if forward.commands.is_empty() && forward.reads.is_none() {
             return;
         }
         if is_own {
-            return self.take_forward((self.me, self.incarnation), forward);
+            return self.handle_forward((self.me, self.incarnation), forward);
         }
-        self.requests.next_batch_at = self.now + self.timing.pace();
+        self.requests.next_batch_at = self.now + self.timing.batch_interval();
         self.send(leader, Body::Forward(forward));
     }
 
@@ -83,7 +83,7 @@ impl<M: StateMachine> Raft<M> {
         let highest = self.state.highest_seq(self.me, self.incarnation);
         if let Some(used) = highest.filter(|&used| used > self.requests.last_seq()) {
             self.starts = self.requests.renumber_above(used);
-            self.give_up_settled();
+            self.fail_settled_commands();
         }
     }
 
@@ -95,7 +95,7 @@ impl<M: StateMachine> Raft<M> {
     }
 
     /// After a snapshot: what it includes has happened, but nobody can tell with what answer.
-    pub(crate) fn give_up_settled(&mut self) {
+    pub(crate) fn fail_settled_commands(&mut self) {
         let is_settled = |seq| self.state.is_settled(self.me, self.incarnation, seq);
         let settled = self.requests.take_settled(is_settled);
         self.outputs.extend(settled.map(|ticket| Output::Refuse(ticket, Refusal::Unknown)));
@@ -112,14 +112,14 @@ impl<M: StateMachine> Raft<M> {
 // The leader's side.
 impl<M: StateMachine> Raft<M> {
     /// Takes what a server passes on. A server that does not lead drops it, and it will be sent again.
-    pub(crate) fn take_forward(
+    pub(crate) fn handle_forward(
         &mut self,
         (slot, incarnation): (Slot, Incarnation),
         forward: Forward<M::Command>,
     ) {
         let low = forward.low;
         for (seq, command) in forward.commands {
-            self.take_command(Numbered { slot, incarnation, seq, low, command });
+            self.append_command(Numbered { slot, incarnation, seq, low, command });
         }
         let commit = self.commit;
         let Role::Leader(leadership) = &mut self.role else { return };
@@ -133,21 +133,21 @@ impl<M: StateMachine> Raft<M> {
 
     /// Appends a command, unless it is in the log already. Commands of lives that are not members are refused:
     /// that is what makes it safe to forget their sessions.
-    fn take_command(&mut self, command: Numbered<M::Command>) {
+    fn append_command(&mut self, command: Numbered<M::Command>) {
         let is_settled = self.state.is_settled(command.slot, command.incarnation, command.seq);
         let is_member = self.log.members().contains(command.slot, command.incarnation);
-        let is_under_way = self.is_under_way(&command);
+        let is_in_flight = self.is_in_flight(&command);
         let Role::Leader(leadership) = &mut self.role else { return };
         if is_settled && command.slot != self.me {
             leadership.followers[command.slot].wants_news = true;
         }
-        if is_member && !is_settled && !is_under_way {
+        if is_member && !is_settled && !is_in_flight {
             leadership.dirty = true;
             self.log.push(Entry { term: self.term, payload: Payload::Command(command) });
         }
     }
 
-    fn is_under_way(&self, command: &Numbered<M::Command>) -> bool {
+    fn is_in_flight(&self, command: &Numbered<M::Command>) -> bool {
         self.log.after(self.commit, usize::MAX).any(|entry| match &entry.payload {
             Payload::Command(other) => other.name() == command.name(),
             _ => false,

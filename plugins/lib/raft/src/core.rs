@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ballot::Ballot;
 use crate::interface::Output;
-use crate::leader::Leadership;
+use crate::leader::LeaderState;
 use crate::limits::Limits;
 use crate::log::{Index, Log, Position, Term};
 use crate::machine::StateMachine;
@@ -23,7 +23,7 @@ use crate::transfer::Download;
 pub(crate) enum Role {
     Follower { leader: Option<Slot> },
     Candidate(Ballot),
-    Leader(Leadership),
+    Leader(LeaderState),
 }
 
 /// How a leader's history conflicts with this server's.
@@ -125,7 +125,7 @@ impl<M: StateMachine> Raft<M> {
         self.incarnation = incarnation;
         self.timing = Timing::new(seed);
         // At a first start somebody should stand at once, but not everybody.
-        self.election_due = if self.me == 0 { 0 } else { self.timing.random_election() };
+        self.election_due = if self.me == 0 { 0 } else { self.timing.random_election_timeout() };
     }
 
     /// Begins the life of a node whose disk has lost what an earlier life had promised. It waits until a leader finds it.
@@ -167,27 +167,27 @@ impl<M: StateMachine> Raft<M> {
     pub(crate) fn enter_term(&mut self, term: Term) {
         self.term = term;
         self.voted_for = None;
-        self.follow(None);
+        self.become_follower(None);
     }
 
     /// Follows a leader, or nobody yet.
-    pub(crate) fn follow(&mut self, leader: Option<Slot>) {
+    pub(crate) fn become_follower(&mut self, leader: Option<Slot>) {
         assert::sometimes!(self.is_leader(), "a leader steps down", {"term": self.term});
         let previous = match self.role {
             Role::Follower { leader } => leader,
             _ => {
-                self.postpone_election();
+                self.reset_election_timer();
                 None
             }
         };
         if leader.is_some() && leader != previous {
-            self.requests.send_again(self.now);
+            self.requests.resend_all(self.now);
         }
         self.role = Role::Follower { leader };
     }
 
-    pub(crate) fn postpone_election(&mut self) {
-        self.election_due = self.now + self.timing.random_election();
+    pub(crate) fn reset_election_timer(&mut self) {
+        self.election_due = self.now + self.timing.random_election_timeout();
     }
 
     /// The position of the last applied entry.
@@ -197,7 +197,7 @@ impl<M: StateMachine> Raft<M> {
 
     /// The silence after which a leader holds nothing for a follower. It is never so short that heartbeats could exceed it.
     pub(crate) fn absent_ms(&self) -> Millis {
-        (self.limits.absent_ms as Millis).max(self.timing.election())
+        (self.limits.absent_ms as Millis).max(self.timing.election_timeout())
     }
 
     pub(crate) fn slots(&self) -> usize {
@@ -205,7 +205,7 @@ impl<M: StateMachine> Raft<M> {
     }
 
     /// Whether it can be one of those who found the cluster.
-    pub(crate) fn may_found(&self) -> bool {
+    pub(crate) fn may_bootstrap(&self) -> bool {
         self.log.is_empty() && !self.is_successor
     }
 

@@ -7,7 +7,7 @@ use guest_sdk::assert;
 
 use crate::ballot::Ballot;
 use crate::core::{Raft, Role};
-use crate::leader::Leadership;
+use crate::leader::LeaderState;
 use crate::log::{Entry, Payload, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::{Incarnation, Members, Slot};
@@ -16,32 +16,32 @@ use crate::timing::Millis;
 
 impl<M: StateMachine> Raft<M> {
     /// Asks who would vote. Servers that are not members do not stand, except to found the cluster.
-    pub(crate) fn stand_for_election(&mut self) {
-        self.postpone_election();
-        if self.is_member() || self.may_found() {
-            self.begin_ballot(true, None);
+    pub(crate) fn start_pre_vote(&mut self) {
+        self.reset_election_timer();
+        if self.is_member() || self.may_bootstrap() {
+            self.become_candidate(true, None);
         }
     }
 
-    fn begin_ballot(&mut self, pre: bool, electorate: Option<BTreeMap<Slot, Incarnation>>) {
+    fn become_candidate(&mut self, pre: bool, electorate: Option<BTreeMap<Slot, Incarnation>>) {
         let me = (self.me, self.incarnation);
         self.role = Role::Candidate(Ballot::new(pre, me, self.slots(), electorate));
-        self.ask_for_votes();
+        self.request_votes();
     }
 
     /// Asks those who have not answered.
-    fn ask_for_votes(&mut self) {
+    fn request_votes(&mut self) {
         let Role::Candidate(ballot) = &mut self.role else { return };
         ballot.asked_at = self.now;
         let pre = ballot.pre;
-        for slot in ballot.silent() {
+        for slot in ballot.pending_voters() {
             self.send(slot, Body::AskVote { pre, last: self.log.last(), at: self.now });
         }
     }
 
     /// A vote is given to one candidate a term whose log is as up to date as one's own. A pre-vote binds nobody, is
     /// refused as long as there is a leader, and holds nobody up: who asks may be deaf to the answer.
-    pub(crate) fn consider_vote(
+    pub(crate) fn handle_vote_request(
         &mut self,
         candidate: (Slot, Incarnation),
         term: Term,
@@ -50,9 +50,9 @@ impl<M: StateMachine> Raft<M> {
         at: Millis,
     ) {
         let up_to_date = term == self.term && last.is_at_least_as_up_to_date_as(self.log.last());
-        let is_founding = last.index == 0;
+        let is_bootstrap = last.index == 0;
         let granted = up_to_date
-            && (!is_founding || self.may_found())
+            && (!is_bootstrap || self.may_bootstrap())
             && match pre {
                 true => !self.has_leader(),
                 false => self.voted_for.is_none_or(|voted_for| voted_for == candidate),
@@ -60,8 +60,8 @@ impl<M: StateMachine> Raft<M> {
         assert::sometimes!(!up_to_date && term == self.term, "a vote is refused for an older log");
         if granted && !pre {
             self.voted_for = Some(candidate);
-            self.follow(None);
-            self.postpone_election();
+            self.become_follower(None);
+            self.reset_election_timer();
         }
         self.send(candidate.0, Body::Vote { pre, granted, at });
     }
@@ -69,11 +69,11 @@ impl<M: StateMachine> Raft<M> {
     /// Whether a leader was heard less than the shortest election timeout ago.
     fn has_leader(&self) -> bool {
         let heard_lately =
-            self.leader_heard_at.is_some_and(|heard_at| self.now - heard_at < self.timing.election());
+            self.leader_heard_at.is_some_and(|heard_at| self.now - heard_at < self.timing.election_timeout());
         self.is_leader() || heard_lately
     }
 
-    pub(crate) fn count_vote(
+    pub(crate) fn handle_vote_response(
         &mut self,
         voter: (Slot, Incarnation),
         term: Term,
@@ -90,63 +90,67 @@ impl<M: StateMachine> Raft<M> {
         ballot.count(voter, granted, sample_ms);
         if sample_ms > self.timing.rtt() {
             // On a slow network a ballot takes longer than was thought.
-            self.timing.learn(sample_ms);
-            self.postpone_election();
+            self.timing.set_rtt(sample_ms);
+            self.reset_election_timer();
         }
         // A founder waits for the next tick, so that it finds more founders than the bare majority.
         if !self.log.is_empty() {
-            self.conclude_ballot();
+            self.tally_votes();
         }
     }
 
     /// At each tick of a candidate.
-    pub(crate) fn continue_election(&mut self) {
-        self.conclude_ballot();
+    pub(crate) fn tick_candidate(&mut self) {
+        self.tally_votes();
         let Role::Candidate(ballot) = &self.role else { return };
         if self.now >= self.election_due {
-            self.stand_for_election();
-        } else if self.now - ballot.asked_at >= self.timing.overdue() {
-            self.ask_for_votes();
+            self.start_pre_vote();
+        } else if self.now - ballot.asked_at >= self.timing.retransmit_timeout() {
+            self.request_votes();
         }
     }
 
     /// Goes on to the real vote, or to govern, once there is a majority.
-    fn conclude_ballot(&mut self) {
-        let founding = self.log.is_empty();
+    fn tally_votes(&mut self) {
+        let is_bootstrap = self.log.is_empty();
         let Role::Candidate(ballot) = &self.role else { return };
-        if !ballot.is_won(self.log.members(), founding) {
+        if !ballot.is_won(self.log.members(), is_bootstrap) {
             return;
         }
         let (pre, votes, rtt_ms) = (ballot.pre, ballot.votes.clone(), ballot.rtt_ms);
         if pre {
             self.term += 1;
             self.voted_for = Some((self.me, self.incarnation));
-            self.begin_ballot(false, founding.then_some(votes));
+            self.become_candidate(false, is_bootstrap.then_some(votes));
         } else {
-            self.govern(founding.then_some(votes), rtt_ms);
+            self.become_leader(is_bootstrap.then_some(votes), rtt_ms);
         }
     }
 
     /// Becomes leader. Its first entry commits what predecessors left; that of the founder names the members.
-    fn govern(&mut self, founders: Option<BTreeMap<Slot, Incarnation>>, rtt_ms: Option<Millis>) {
-        let payload = match founders {
+    fn become_leader(
+        &mut self,
+        initial_members: Option<BTreeMap<Slot, Incarnation>>,
+        rtt_ms: Option<Millis>,
+    ) {
+        let payload = match initial_members {
             None => Payload::Noop,
-            Some(founders) => {
+            Some(initial_members) => {
                 let mut members = Members::nobody(self.slots());
-                founders.into_iter().for_each(|(slot, incarnation)| members.admit(slot, incarnation));
+                initial_members.into_iter().for_each(|(slot, incarnation)| members.admit(slot, incarnation));
                 Payload::Members(members)
             }
         };
         if let Some(rtt_ms) = rtt_ms {
-            self.timing.learn(rtt_ms);
+            self.timing.set_rtt(rtt_ms);
         }
         assert::reachable!("an election is won", {"term": self.term});
         // The incarnation is random for each new disk, and the request number for each restart.
         self.term_ids.insert(self.term, (self.incarnation ^ self.requests.last_seq()) as u32);
         self.divergence = None;
         let next = self.log.last().index + 1;
-        self.role = Role::Leader(Leadership::new(self.slots(), next, self.now));
+        self.role = Role::Leader(LeaderState::new(self.slots(), next, self.now));
         self.log.push(Entry { term: self.term, payload });
-        self.tell_everyone();
+        self.broadcast_append();
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::ballot::Ballot;
 use crate::core::{Raft, Role};
-use crate::leader::Leadership;
+use crate::leader::LeaderState;
 use crate::machine::StateMachine;
 use crate::timing::Millis;
 
@@ -15,7 +15,7 @@ impl<M: StateMachine> Raft<M> {
         let (due, forward_from) = match &self.role {
             Role::Follower { leader } => (self.election_due, leader.map(|_| self.requests.next_batch_at)),
             Role::Candidate(ballot) => (self.next_ballot_step(ballot), None),
-            Role::Leader(leadership) => (self.next_duty(leadership), Some(self.now)),
+            Role::Leader(leadership) => (self.next_leader_step(leadership), Some(self.now)),
         };
         due.min(self.requests.next_due(forward_from)).saturating_sub(self.now)
     }
@@ -36,11 +36,11 @@ impl<M: StateMachine> Raft<M> {
         if ballot.is_won(self.log.members(), self.log.is_empty()) {
             return self.now;
         }
-        self.election_due.min(ballot.asked_at + self.timing.overdue())
+        self.election_due.min(ballot.asked_at + self.timing.retransmit_timeout())
     }
 
     /// When a leader next has to send a batch or a heartbeat, repeat itself, or check its quorum.
-    fn next_duty(&self, leadership: &Leadership) -> Millis {
+    fn next_leader_step(&self, leadership: &LeaderState) -> Millis {
         let is_waiting = self.commit < self.log.last().index || !leadership.reads.is_empty();
         // A change of members alters the majority, so the next step may commit it without another message.
         let is_busy = self.commit < self.log.members_since()
@@ -50,13 +50,13 @@ impl<M: StateMachine> Raft<M> {
             return self.now;
         }
         let followers = leadership.followers.iter().enumerate().filter(|(slot, _)| *slot != self.me);
-        let duties = followers.map(|(_, follower)| {
-            let heartbeat_at = follower.asked_at + self.timing.heartbeat();
-            let missed_at = follower.heard_at + self.timing.resignation();
+        let deadlines = followers.map(|(_, follower)| {
+            let heartbeat_at = follower.asked_at + self.timing.heartbeat_interval();
+            let missed_at = follower.heard_at + self.timing.check_quorum_timeout();
             if missed_at >= self.now { heartbeat_at.min(missed_at) } else { heartbeat_at }
         });
         let batch_at = leadership.dirty.then_some(leadership.next_batch_at);
-        let repeat_at = is_waiting.then(|| leadership.progress_at + self.timing.overdue());
-        duties.chain(batch_at).chain(repeat_at).min().unwrap_or(self.now + self.timing.election())
+        let repeat_at = is_waiting.then(|| leadership.progress_at + self.timing.retransmit_timeout());
+        deadlines.chain(batch_at).chain(repeat_at).min().unwrap_or(self.now + self.timing.election_timeout())
     }
 }

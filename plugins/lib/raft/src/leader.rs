@@ -12,7 +12,7 @@ use crate::transfer::Upload;
 
 /// The state of a term of office.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Leadership {
+pub(crate) struct LeaderState {
     /// The index of the first entry of the term.
     pub(crate) first: Index,
     /// By slot; the leader's own is not used.
@@ -73,7 +73,7 @@ pub(crate) struct Reads {
     pub(crate) confirmed_by: u64,
 }
 
-impl Leadership {
+impl LeaderState {
     pub(crate) fn new(slots: usize, first: Index, now: Millis) -> Self {
         let follower = || Follower {
             incarnation: None,
@@ -91,7 +91,7 @@ impl Leadership {
             upload: None,
             next_snapshot_at: 0,
         };
-        Leadership {
+        LeaderState {
             first,
             followers: (0..slots).map(|_| follower()).collect(),
             round: 0,
@@ -106,7 +106,7 @@ impl Leadership {
 
 impl Follower {
     /// Starts from nothing with another life of the node.
-    pub(crate) fn meet(&mut self, incarnation: Incarnation, acked: u64) {
+    pub(crate) fn reset_for(&mut self, incarnation: Incarnation, acked: u64) {
         self.incarnation = Some(incarnation);
         self.matched = 0;
         self.acked = acked;

@@ -47,8 +47,8 @@ impl Members {
 
     /// Whether those who voted are a majority. `voted` names the life of each node that did.
     pub fn is_quorum(&self, voted: impl Fn(Slot) -> Option<Incarnation>) -> bool {
-        let votes =
-            (0..self.slots()).filter(|&slot| voted(slot).is_some_and(|life| self.contains(slot, life)));
+        let votes = (0..self.slots())
+            .filter(|&slot| voted(slot).is_some_and(|incarnation| self.contains(slot, incarnation)));
         votes.count() >= self.quorum()
     }
 
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn a_vote_of_another_life_does_not_count() {
+    fn a_vote_of_another_incarnation_does_not_count() {
         let members = Members(vec![Some(1), Some(2), Some(3)]);
         assert!(members.is_quorum(|slot| [Some(1), None, Some(3)][slot]));
         assert!(!members.is_quorum(|slot| [Some(1), None, Some(4)][slot]));

@@ -24,7 +24,7 @@ pub struct Message<M: StateMachine> {
 }
 
 /// No cluster lives long enough to count this far; above it, arithmetic might overflow.
-const MOST: u64 = 1 << 53;
+const MAX_TERM_OR_INDEX: u64 = 1 << 53;
 
 impl<M: StateMachine> Message<M> {
     /// Whether a server can have sent it. Anything else is to be dropped.
@@ -35,7 +35,7 @@ impl<M: StateMachine> Message<M> {
             Body::Chunk(chunk) => chunk.last.index,
             _ => 0,
         };
-        self.term <= MOST && index <= MOST
+        self.term <= MAX_TERM_OR_INDEX && index <= MAX_TERM_OR_INDEX
     }
 }
 

@@ -4,7 +4,7 @@
 use guest_sdk::assert;
 
 use crate::core::{Raft, Role};
-use crate::leader::{Follower, Leadership};
+use crate::leader::{Follower, LeaderState};
 use crate::log::{Entry, Index, Log, Payload, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::{Incarnation, Slot};
@@ -14,7 +14,7 @@ use crate::timing::smoothed;
 // The leader's side.
 impl<M: StateMachine> Raft<M> {
     /// What a leader does after every input: commits, confirms, and sends what is due.
-    pub(crate) fn lead(&mut self) {
+    pub(crate) fn step_leader(&mut self) {
         if !self.is_leader() {
             return;
         }
@@ -22,23 +22,23 @@ impl<M: StateMachine> Raft<M> {
         self.change_members();
         self.confirm_reads();
         self.send_batch();
-        self.send_news();
+        self.send_commit_updates();
     }
 
     /// What a leader does at every tick before that: resigns without a majority, repeats what is overdue, and lets
     /// nobody wait longer than a heartbeat.
-    pub(crate) fn check_on_followers(&mut self) {
-        let (now, me, election) = (self.now, self.me, self.timing.election());
-        let (last, commit, overdue) = (self.log.last().index, self.commit, self.timing.overdue());
+    pub(crate) fn tick_leader(&mut self) {
+        let (now, me, election) = (self.now, self.me, self.timing.election_timeout());
+        let (last, commit, overdue) = (self.log.last().index, self.commit, self.timing.retransmit_timeout());
         let (quorum, absent_ms) = (self.log.members().quorum(), self.absent_ms());
         let Role::Leader(leadership) = &mut self.role else { return };
         let is_heard = |(slot, follower): (Slot, &Follower)| {
-            slot == me || now - follower.heard_at < self.timing.resignation()
+            slot == me || now - follower.heard_at < self.timing.check_quorum_timeout()
         };
         let heard = leadership.followers.iter().enumerate().map(is_heard).filter(|heard| *heard).count();
         if heard < quorum {
             self.leader_heard_at = None;
-            self.follow(None);
+            self.become_follower(None);
             return;
         }
         for follower in leadership.followers.iter_mut().filter(|follower| follower.is_absent(now, absent_ms))
@@ -51,21 +51,21 @@ impl<M: StateMachine> Raft<M> {
         } else if now - leadership.progress_at >= overdue {
             leadership.progress_at = now;
             leadership.generous_until = now + election;
-            self.repeat_everything();
+            self.retransmit();
         }
-        self.learn_round_trip();
+        self.update_rtt();
         self.send_heartbeats();
     }
 
-    fn learn_round_trip(&mut self) {
+    fn update_rtt(&mut self) {
         let Role::Leader(leadership) = &self.role else { return };
         if let Some(rtt_ms) = self.quorum_rtt(leadership) {
-            self.timing.learn(rtt_ms);
+            self.timing.set_rtt(rtt_ms);
         }
     }
 
     /// The round trip to the nearest majority.
-    pub(crate) fn quorum_rtt(&self, leadership: &Leadership) -> Option<u64> {
+    pub(crate) fn quorum_rtt(&self, leadership: &LeaderState) -> Option<u64> {
         let mut measured: Vec<u64> =
             leadership.followers.iter().filter_map(|follower| follower.rtt_ms).collect();
         measured.sort_unstable();
@@ -73,12 +73,12 @@ impl<M: StateMachine> Raft<M> {
     }
 
     fn send_heartbeats(&mut self) {
-        let (now, heartbeat) = (self.now, self.timing.heartbeat());
+        let (now, heartbeat) = (self.now, self.timing.heartbeat_interval());
         self.send_to_all(|leadership, slot| now - leadership.followers[slot].asked_at >= heartbeat);
     }
 
     /// Sends from the first entry that is not known to have arrived.
-    fn repeat_everything(&mut self) {
+    fn retransmit(&mut self) {
         assert::reachable!("a leader sends again what was not confirmed");
         let Role::Leader(leadership) = &mut self.role else { return };
         for follower in &mut leadership.followers {
@@ -91,15 +91,15 @@ impl<M: StateMachine> Raft<M> {
             follower.next = follower.matched + 1;
             follower.rewound_in = leadership.round + 1;
         }
-        self.tell_everyone();
+        self.broadcast_append();
     }
 
     /// Sends to all followers what they lack, and wants their answers.
-    pub(crate) fn tell_everyone(&mut self) {
+    pub(crate) fn broadcast_append(&mut self) {
         self.send_to_all(|_, _| true);
     }
 
-    fn send_to_all(&mut self, wanted: impl Fn(&Leadership, Slot) -> bool) {
+    fn send_to_all(&mut self, wanted: impl Fn(&LeaderState, Slot) -> bool) {
         for slot in 0..self.slots() {
             let Role::Leader(leadership) = &self.role else { return };
             if slot != self.me && wanted(leadership, slot) {
@@ -115,9 +115,9 @@ impl<M: StateMachine> Raft<M> {
             return;
         }
         leadership.dirty = false;
-        leadership.next_batch_at = self.now + self.timing.pace();
+        leadership.next_batch_at = self.now + self.timing.batch_interval();
         if self.now < leadership.generous_until {
-            return self.tell_everyone();
+            return self.broadcast_append();
         }
         for slot in self.nearest_majority() {
             self.send_append(slot, true);
@@ -129,11 +129,13 @@ impl<M: StateMachine> Raft<M> {
         let Role::Leader(leadership) = &self.role else { return Vec::new() };
         let members = self.log.members();
         let is_member = |slot: Slot| {
-            leadership.followers[slot].incarnation.is_none_or(|life| members.contains(slot, life))
+            leadership.followers[slot]
+                .incarnation
+                .is_none_or(|incarnation| members.contains(slot, incarnation))
         };
         let mut slots: Vec<Slot> =
             (0..members.slots()).filter(|&slot| slot != self.me && is_member(slot)).collect();
-        let silent_after = 2 * self.timing.heartbeat();
+        let silent_after = 2 * self.timing.heartbeat_interval();
         slots.sort_by_key(|&slot| {
             let follower = &leadership.followers[slot];
             (self.now - follower.heard_at > silent_after, follower.rtt_ms.unwrap_or(u64::MAX))
@@ -143,7 +145,7 @@ impl<M: StateMachine> Raft<M> {
     }
 
     /// Tells those who wait for it how far the log is committed, and what they may read.
-    fn send_news(&mut self) {
+    fn send_commit_updates(&mut self) {
         for slot in 0..self.slots() {
             let Role::Leader(leadership) = &self.role else { return };
             if leadership.followers[slot].wants_news {
@@ -217,16 +219,21 @@ impl<M: StateMachine> Raft<M> {
 
     /// Takes a follower's answer. One of another life than before is of a node that has started anew, unless it answers
     /// an earlier round: then it is an old message.
-    pub(crate) fn acknowledge(&mut self, (slot, life): (Slot, Incarnation), term: Term, ack: Ack) {
+    pub(crate) fn handle_append_response(
+        &mut self,
+        (slot, incarnation): (Slot, Incarnation),
+        term: Term,
+        ack: Ack,
+    ) {
         let (now, last) = (self.now, self.log.last().index);
         let Role::Leader(leadership) = &mut self.role else { return };
         let follower = &mut leadership.followers[slot];
-        let is_new = follower.incarnation != Some(life);
+        let is_new = follower.incarnation != Some(incarnation);
         if term != self.term || ack.round > leadership.round || (is_new && ack.round < follower.acked) {
             return;
         }
         if is_new {
-            follower.meet(life, ack.round);
+            follower.reset_for(incarnation, ack.round);
         }
         follower.acked = follower.acked.max(ack.round);
         follower.heard_at = now;
@@ -276,23 +283,25 @@ impl<M: StateMachine> Raft<M> {
         let members = self.log.members();
         let matched = |slot: Slot| match &leadership.followers[slot] {
             _ if slot == self.me => self.log.last().index,
-            follower if follower.incarnation.is_some_and(|life| members.contains(slot, life)) => {
+            follower
+                if follower.incarnation.is_some_and(|incarnation| members.contains(slot, incarnation)) =>
+            {
                 follower.matched
             }
             _ => 0,
         };
-        let mut everywhere: Vec<Index> = (0..members.slots()).map(matched).collect();
-        everywhere.sort_unstable_by(|a, b| b.cmp(a));
-        let majority_has = everywhere[members.quorum() - 1];
-        let is_own = self.log.term(majority_has) == Some(self.term);
+        let mut match_indexes: Vec<Index> = (0..members.slots()).map(matched).collect();
+        match_indexes.sort_unstable_by(|a, b| b.cmp(a));
+        let quorum_index = match_indexes[members.quorum() - 1];
+        let is_current_term = self.log.term(quorum_index) == Some(self.term);
         assert::sometimes!(
-            majority_has > self.commit && !is_own,
+            quorum_index > self.commit && !is_current_term,
             "an entry of an earlier term is not committed by itself"
         );
-        if majority_has <= self.commit || !is_own {
+        if quorum_index <= self.commit || !is_current_term {
             return;
         }
-        let origins = self.commit_to(majority_has);
+        let origins = self.commit_to(quorum_index);
         let Role::Leader(leadership) = &mut self.role else { return };
         leadership.progress_at = self.now;
         for slot in origins.into_keys() {
@@ -334,7 +343,7 @@ impl<M: StateMachine> Raft<M> {
             leadership.progress_at = self.now;
             let Some(reads) = leadership.reads.pop_front() else { return };
             if reads.slot == self.me {
-                self.take_grant(Some(reads.grant));
+                self.handle_read_grant(Some(reads.grant));
             } else {
                 let follower = &mut leadership.followers[reads.slot];
                 follower.grant = Some(reads.grant);
@@ -347,24 +356,24 @@ impl<M: StateMachine> Raft<M> {
 // The follower's side.
 impl<M: StateMachine> Raft<M> {
     /// Takes the leader's entries.
-    pub(crate) fn append(&mut self, from: Slot, term: Term, append: Append<M::Command>) {
+    pub(crate) fn handle_append_entries(&mut self, from: Slot, term: Term, append: Append<M::Command>) {
         let Append { lead, prev, entries, ack } = append;
-        if !self.hear_leader(from, term, &lead) {
+        if !self.accept_leader(from, term, &lead) {
             return;
         }
-        let Some(outcome) = self.accept(prev, entries) else { return };
+        let Some(outcome) = self.try_append(prev, entries) else { return };
         if let Outcome::Matched(index) = outcome {
             self.commit_to(lead.commit.min(index));
         }
         if ack || matches!(outcome, Outcome::Conflict(_)) {
             self.send(from, Body::Ack(Ack::new(&lead, outcome)));
         }
-        self.take_grant(lead.grant);
+        self.handle_read_grant(lead.grant);
     }
 
     /// Appends entries after `prev`, if that is in the log. Entries already there stay: a message may be old. `None` for
     /// what no leader sends.
-    fn accept(&mut self, prev: Position, entries: Vec<Entry<M::Command>>) -> Option<Outcome> {
+    fn try_append(&mut self, prev: Position, entries: Vec<Entry<M::Command>>) -> Option<Outcome> {
         let base = self.log.base();
         if prev.index >= base.index && self.log.term(prev.index) != Some(prev.term) {
             assert::always!(prev.index > self.commit, "a leader has all that is committed", {"prev": prev});
@@ -375,14 +384,14 @@ impl<M: StateMachine> Raft<M> {
         for entry in entries {
             matched += 1;
             if matched > base.index {
-                self.accept_entry(matched, entry)?;
+                self.append_entry(matched, entry)?;
             }
         }
         Some(Outcome::Matched(matched))
     }
 
-    fn accept_entry(&mut self, index: Index, entry: Entry<M::Command>) -> Option<()> {
-        let is_sound = match &entry.payload {
+    fn append_entry(&mut self, index: Index, entry: Entry<M::Command>) -> Option<()> {
+        let is_valid = match &entry.payload {
             Payload::Members(members) => members.slots() == self.slots(),
             _ => true,
         };
@@ -402,13 +411,13 @@ impl<M: StateMachine> Raft<M> {
             }
             None => {}
         }
-        is_sound.then(|| self.log.push(entry))
+        is_valid.then(|| self.log.push(entry))
     }
 
     /// Takes the leader's state in place of a log that ends too early.
-    pub(crate) fn install(&mut self, from: Slot, term: Term, snapshot: Snapshot<M>) {
+    pub(crate) fn handle_install_snapshot(&mut self, from: Slot, term: Term, snapshot: Snapshot<M>) {
         let Snapshot { lead, last, state } = snapshot;
-        if !state.fits(self.slots()) || !self.hear_leader(from, term, &lead) {
+        if !state.fits(self.slots()) || !self.accept_leader(from, term, &lead) {
             return;
         }
         if self.log.term(last.index) == Some(last.term) {
@@ -420,15 +429,15 @@ impl<M: StateMachine> Raft<M> {
             self.commit = last.index;
             self.measure_state();
             self.skip_used_numbers();
-            self.give_up_settled();
+            self.fail_settled_commands();
         }
         let outcome = Outcome::Matched(last.index.max(self.commit));
         self.send(from, Body::Ack(Ack::new(&lead, outcome)));
-        self.take_grant(lead.grant);
+        self.handle_read_grant(lead.grant);
     }
 
     /// Whether the sender leads. One from an earlier term is told that its term is over.
-    pub(crate) fn hear_leader(&mut self, from: Slot, term: Term, lead: &Lead) -> bool {
+    pub(crate) fn accept_leader(&mut self, from: Slot, term: Term, lead: &Lead) -> bool {
         if term < self.term {
             let outcome = Outcome::Matched(0);
             self.send(from, Body::Ack(Ack::new(lead, outcome)));
@@ -443,14 +452,14 @@ impl<M: StateMachine> Raft<M> {
         if self.is_leader() {
             return false;
         }
-        self.follow(Some(from));
-        self.postpone_election();
+        self.become_follower(Some(from));
+        self.reset_election_timer();
         self.leader_heard_at = Some(self.now);
-        self.timing.learn(lead.rtt);
+        self.timing.set_rtt(lead.rtt);
         true
     }
 
-    fn take_grant(&mut self, grant: Option<Grant>) {
+    fn handle_read_grant(&mut self, grant: Option<Grant>) {
         let Some(grant) = grant else { return };
         if grant.incarnation == self.incarnation {
             self.requests.grant(grant.upto, grant.index);

@@ -14,14 +14,14 @@ use crate::message::Forward;
 use crate::timing::Millis;
 
 /// How long a request waits for a leader: a little less than a second, the shortest patience of Maelstrom's clients.
-const PATIENCE_MS: Millis = 800;
+const LEADER_WAIT_MS: Millis = 800;
 /// How long a request that was passed on waits for its outcome: as long as a client may be kept waiting.
-const GIVE_UP_MS: Millis = guest_sdk::PATIENCE.as_millis() as Millis;
+const OUTCOME_WAIT_MS: Millis = guest_sdk::PATIENCE.as_millis() as Millis;
 /// Resending is delayed by a millisecond for this many waiting bytes, since large commands take longer to commit.
 const BYTES_PER_MS: usize = 8 << 10;
 
 /// How many requests there can be between two starts: as many as a busy server gets in years.
-const MOST_IN_ONE_RUN: u64 = 1 << 40;
+const SEQS_PER_START: u64 = 1 << 40;
 
 /// Requests of own clients without an answer yet.
 #[derive(Serialize, Deserialize)]
@@ -70,7 +70,7 @@ impl<T> Waiting<T> {
     }
 
     /// Whether it has to be passed on now; if so, it is taken to be.
-    fn take_turn(&mut self, now: Millis, next_due_at: Millis) -> bool {
+    fn mark_sent_if_due(&mut self, now: Millis, next_due_at: Millis) -> bool {
         let due = now >= self.due_at;
         if due {
             self.sent = true;
@@ -84,7 +84,7 @@ impl<M: StateMachine> Requests<M> {
     /// Numbers requests above those of earlier starts. A restored disk repeats a `start`, so the numbers begin at a random
     /// point in the first half of its range.
     pub(crate) fn number_from(&mut self, start: u64, random: u64) {
-        self.next_seq = start * MOST_IN_ONE_RUN + random % (MOST_IN_ONE_RUN / 2);
+        self.next_seq = start * SEQS_PER_START + random % (SEQS_PER_START / 2);
     }
 
     /// The number of the latest request.
@@ -95,7 +95,7 @@ impl<M: StateMachine> Requests<M> {
     /// Moves to the start after the one that `used` belongs to, and returns it. A command that was forwarded keeps its
     /// number, because it could otherwise take effect twice.
     pub(crate) fn renumber_above(&mut self, used: u64) -> u64 {
-        let start = used / MOST_IN_ONE_RUN + 1;
+        let start = used / SEQS_PER_START + 1;
         self.number_from(start, self.next_seq);
         let unsent: Vec<_> = self.commands.extract_if(.., |_, waiting| !waiting.sent).collect();
         for (_, waiting) in unsent {
@@ -187,7 +187,7 @@ impl<M: StateMachine> Requests<M> {
     }
 
     /// Passes everything on again: there is another leader.
-    pub(crate) fn send_again(&mut self, now: Millis) {
+    pub(crate) fn resend_all(&mut self, now: Millis) {
         self.commands.values_mut().for_each(|waiting| waiting.due_at = now);
         self.reads.values_mut().for_each(|waiting| waiting.due_at = now);
     }
@@ -197,23 +197,24 @@ impl<M: StateMachine> Requests<M> {
         &mut self,
         now: Millis,
         next_due_at: Millis,
-        commands_too: bool,
+        include_commands: bool,
         mut budget: Budget,
     ) -> Forward<M::Command> {
         let low = self.commands.keys().next().copied().unwrap_or(self.next_seq + 1);
         let (mut commands, mut queued_bytes) = (Vec::new(), 0);
-        for (&seq, waiting) in self.commands.iter_mut().filter(|_| commands_too) {
+        for (&seq, waiting) in self.commands.iter_mut().filter(|_| include_commands) {
             queued_bytes += waiting.bytes;
             if now >= waiting.due_at && budget.admit(waiting.bytes) {
-                waiting.take_turn(now, next_due_at + (queued_bytes / BYTES_PER_MS) as Millis);
+                waiting.mark_sent_if_due(now, next_due_at + (queued_bytes / BYTES_PER_MS) as Millis);
                 commands.push((seq, waiting.what.clone()));
             } else if now >= waiting.due_at {
                 assert::reachable!("a command waits for the next batch");
             }
         }
         let ungranted = self.reads.iter_mut().filter(|(_, waiting)| waiting.what.index.is_none());
-        let reads =
-            ungranted.filter_map(|(&seq, waiting)| waiting.take_turn(now, next_due_at).then_some(seq)).last();
+        let reads = ungranted
+            .filter_map(|(&seq, waiting)| waiting.mark_sent_if_due(now, next_due_at).then_some(seq))
+            .last();
         Forward { low, commands, reads }
     }
 
@@ -222,12 +223,12 @@ impl<M: StateMachine> Requests<M> {
         let forward_at = |due_at: Millis| forward_from.map_or(Millis::MAX, |from| from.max(due_at));
         let commands = self.commands.values().map(|waiting| {
             forward_at(waiting.due_at)
-                .min(waiting.since + if waiting.sent { GIVE_UP_MS } else { PATIENCE_MS })
+                .min(waiting.since + if waiting.sent { OUTCOME_WAIT_MS } else { LEADER_WAIT_MS })
         });
-        let patience_ms = if forward_from.is_some() { GIVE_UP_MS } else { PATIENCE_MS };
+        let timeout_ms = if forward_from.is_some() { OUTCOME_WAIT_MS } else { LEADER_WAIT_MS };
         let reads = self.reads.values().map(|waiting| match waiting.what.index {
-            Some(_) => waiting.since + patience_ms,
-            None => forward_at(waiting.due_at).min(waiting.since + patience_ms),
+            Some(_) => waiting.since + timeout_ms,
+            None => forward_at(waiting.due_at).min(waiting.since + timeout_ms),
         });
         commands.chain(reads).min().unwrap_or(Millis::MAX)
     }
@@ -258,10 +259,10 @@ impl<M: StateMachine> Requests<M> {
         is_leaderless: bool,
     ) -> impl Iterator<Item = (Ticket, Refusal)> {
         let commands = self.commands.extract_if(.., move |_, waiting| {
-            now - waiting.since >= if waiting.sent { GIVE_UP_MS } else { PATIENCE_MS }
+            now - waiting.since >= if waiting.sent { OUTCOME_WAIT_MS } else { LEADER_WAIT_MS }
         });
         let reads = self.reads.extract_if(.., move |_, waiting| {
-            now - waiting.since >= if is_leaderless { PATIENCE_MS } else { GIVE_UP_MS }
+            now - waiting.since >= if is_leaderless { LEADER_WAIT_MS } else { OUTCOME_WAIT_MS }
         });
         let commands = commands.map(|(_, waiting)| {
             (waiting.ticket, if waiting.sent { Refusal::Unknown } else { Refusal::Unavailable })

@@ -150,7 +150,7 @@ where
     }
 
     /// Advances protocol time.
-    fn pass(&mut self, passed_ms: Millis) {
+    fn advance_time(&mut self, passed_ms: Millis) {
         self.now += passed_ms;
         if let Some(rtt_ms) = self.raft.timing.measured_rtt() {
             self.deadlines.observe_rtt(rtt_ms, passed_ms / TICK_MS);
@@ -161,7 +161,7 @@ where
     fn catch_up(&mut self, clock: Duration) {
         let passed_ms = self.ticker.catch_up(clock);
         if passed_ms > 0 {
-            self.pass(passed_ms);
+            self.advance_time(passed_ms);
             self.raft.idle_until(self.now);
         }
     }
@@ -252,7 +252,7 @@ async fn tick<H: HasServer>(node: Node<H>) {
             let mut state = node.state();
             let server = state.server();
             let passed_ms = server.ticker.finish(clock);
-            server.pass(passed_ms);
+            server.advance_time(passed_ms);
             if passed_ms > TICK_MS {
                 server.raft.idle_until(server.now - TICK_MS);
             }
@@ -287,8 +287,9 @@ fn clock_ms<H>(node: &Node<H>) -> Millis {
 
 /// Takes a message of another server.
 pub fn receive<H: HasServer>(node: &Node<H>, origin: &Origin, message: Message<H::Machine>) -> Result<()> {
-    let stranger = || Error::new(ErrorCode::MalformedRequest, "the sender is not a node of this cluster");
-    let from = node.index_of(origin.src()).ok_or_else(stranger)?;
+    let unknown_sender =
+        || Error::new(ErrorCode::MalformedRequest, "the sender is not a node of this cluster");
+    let from = node.index_of(origin.src()).ok_or_else(unknown_sender)?;
     let had_diverged = node.state().server().raft.has_diverged();
     step(node, Input::Receive(from, message));
     if !had_diverged && node.state().server().raft.has_diverged() {
@@ -348,7 +349,7 @@ fn step<H: HasServer>(node: &Node<H>, input: Input<H::Machine>) {
     if is_syncing {
         return;
     }
-    if must_wait(node) {
+    if persist_changes(node) {
         node.state().server().is_syncing = true;
         node.spawn(sync(node.clone()));
     } else {
@@ -357,7 +358,7 @@ fn step<H: HasServer>(node: &Node<H>, input: Input<H::Machine>) {
 }
 
 /// Saves what has to last, if anything has.
-fn must_wait<H: HasServer>(node: &Node<H>) -> bool {
+fn persist_changes<H: HasServer>(node: &Node<H>) -> bool {
     let storage = node.state().server().storage;
     storage == Storage::Disk && H::save(node)
 }
@@ -367,8 +368,8 @@ async fn sync<H: HasServer>(node: Node<H>) {
     loop {
         let outputs = std::mem::take(&mut node.state().server().outputs);
         node.disk().sync().await;
-        put_out(&node, outputs);
-        if !must_wait(&node) {
+        emit(&node, outputs);
+        if !persist_changes(&node) {
             break;
         }
     }
@@ -379,10 +380,10 @@ async fn sync<H: HasServer>(node: Node<H>) {
 /// Puts out what does not have to wait any more.
 fn release<H: HasServer>(node: &Node<H>) {
     let outputs = std::mem::take(&mut node.state().server().outputs);
-    put_out(node, outputs);
+    emit(node, outputs);
 }
 
-fn put_out<H: HasServer>(node: &Node<H>, outputs: Vec<Output<H::Machine>>) {
+fn emit<H: HasServer>(node: &Node<H>, outputs: Vec<Output<H::Machine>>) {
     if outputs.is_empty() {
         return;
     }

@@ -84,9 +84,9 @@ impl<M: StateMachine> Raft<M> {
     }
 
     /// Stores a chunk, and installs the snapshot when it is complete.
-    pub(crate) fn take_chunk(&mut self, from: Slot, term: Term, chunk: Chunk) {
+    pub(crate) fn handle_snapshot_chunk(&mut self, from: Slot, term: Term, chunk: Chunk) {
         let Chunk { lead, last, transfer, number, count, text } = chunk;
-        if number >= count || !self.hear_leader(from, term, &lead) || (term, transfer) < self.download.id {
+        if number >= count || !self.accept_leader(from, term, &lead) || (term, transfer) < self.download.id {
             return;
         }
         if !self.lacks(last) {
@@ -102,7 +102,7 @@ impl<M: StateMachine> Raft<M> {
         }
         assert::sometimes!(count > 1, "a snapshot arrives in several chunks");
         let state = self.finish_download();
-        self.install(from, term, Snapshot { lead, last, state });
+        self.handle_install_snapshot(from, term, Snapshot { lead, last, state });
     }
 
     fn lacks(&self, last: Position) -> bool {

@@ -10,7 +10,7 @@ use crate::timing::Millis;
 impl<M: StateMachine> Raft<M> {
     /// Handles an input. `now` is the server's own time; one that is earlier than the last is taken for the last.
     pub fn step(&mut self, now: Millis, input: Input<M>) -> Vec<Output<M>> {
-        let given = self.given();
+        let before = self.safety_state();
         self.now = self.now.max(now);
         if self.state_bytes.is_none() {
             // Sizes are not saved with the state.
@@ -23,18 +23,18 @@ impl<M: StateMachine> Raft<M> {
             Input::Propose(ticket, command) => self.propose(ticket, command),
             Input::Query(ticket, query) => self.query(ticket, query),
         }
-        self.pass_on_requests();
-        self.lead();
-        self.assert_kept(&given);
+        self.forward_requests();
+        self.step_leader();
+        self.assert_safety(&before);
         std::mem::take(&mut self.outputs)
     }
 
     fn tick(&mut self) {
         self.expire_requests();
         match &self.role {
-            Role::Leader(_) => self.check_on_followers(),
-            Role::Candidate(_) => self.continue_election(),
-            Role::Follower { .. } if self.now >= self.election_due => self.stand_for_election(),
+            Role::Leader(_) => self.tick_leader(),
+            Role::Candidate(_) => self.tick_candidate(),
+            Role::Follower { .. } if self.now >= self.election_due => self.start_pre_vote(),
             Role::Follower { .. } => {}
         }
     }
@@ -49,15 +49,19 @@ impl<M: StateMachine> Raft<M> {
         if message.term > self.term {
             self.enter_term(message.term);
         }
-        let (life, term) = (message.incarnation, message.term);
+        let (incarnation, term) = (message.incarnation, message.term);
         match message.payload {
-            Body::AskVote { pre, last, at } => self.consider_vote((from, life), term, pre, last, at),
-            Body::Vote { pre, granted, at } => self.count_vote((from, life), term, pre, granted, at),
-            Body::Append(append) => self.append(from, term, append),
-            Body::Snapshot(snapshot) => self.install(from, term, snapshot),
-            Body::Chunk(chunk) => self.take_chunk(from, term, chunk),
-            Body::Ack(ack) => self.acknowledge((from, life), term, ack),
-            Body::Forward(forward) => self.take_forward((from, life), forward),
+            Body::AskVote { pre, last, at } => {
+                self.handle_vote_request((from, incarnation), term, pre, last, at)
+            }
+            Body::Vote { pre, granted, at } => {
+                self.handle_vote_response((from, incarnation), term, pre, granted, at)
+            }
+            Body::Append(append) => self.handle_append_entries(from, term, append),
+            Body::Snapshot(snapshot) => self.handle_install_snapshot(from, term, snapshot),
+            Body::Chunk(chunk) => self.handle_snapshot_chunk(from, term, chunk),
+            Body::Ack(ack) => self.handle_append_response((from, incarnation), term, ack),
+            Body::Forward(forward) => self.handle_forward((from, incarnation), forward),
         }
     }
 }

@@ -13,7 +13,7 @@ const ELECTION_MARGIN_MS: Millis = 300;
 /// Longest election timeout: a bound against absurd measurements.
 const MAX_ELECTION_MS: Millis = 10_000;
 /// Longest pause between two batches: short against the patience of a client.
-const MAX_PACE_MS: Millis = 50;
+const MAX_BATCH_INTERVAL_MS: Millis = 50;
 
 /// The time allowed for writing a snapshot: a disk that manages 50 MiB/s causes no election.
 const SNAPSHOT_MS_PER_MIB: Millis = 20;
@@ -40,19 +40,19 @@ impl Timing {
     }
 
     /// Takes a round trip measured by the leader.
-    pub fn learn(&mut self, rtt_ms: Millis) {
+    pub fn set_rtt(&mut self, rtt_ms: Millis) {
         self.rtt_ms = Some(rtt_ms.min(MAX_ELECTION_MS));
     }
 
     /// The shortest time without a leader after which there may be an election. A ballot, which takes two round trips,
     /// is over by then too.
-    pub fn election(&self) -> Millis {
+    pub fn election_timeout(&self) -> Millis {
         (2 * self.rtt() + ELECTION_MARGIN_MS).min(MAX_ELECTION_MS)
     }
 
     /// The same plus up to as much again, so that seldom two servers stand at once.
-    pub fn random_election(&mut self) -> Millis {
-        let shortest = self.election();
+    pub fn random_election_timeout(&mut self) -> Millis {
+        let shortest = self.election_timeout();
         self.snapshot_ms + shortest + self.random.below(shortest)
     }
 
@@ -67,28 +67,28 @@ impl Timing {
     }
 
     /// How long a leader stays in office without hearing from a majority.
-    pub fn resignation(&self) -> Millis {
-        2 * self.election() + self.snapshot_ms
+    pub fn check_quorum_timeout(&self) -> Millis {
+        2 * self.election_timeout() + self.snapshot_ms
     }
 
     /// The time between heartbeats: three fit into an election timeout.
-    pub fn heartbeat(&self) -> Millis {
-        self.election() / 3
+    pub fn heartbeat_interval(&self) -> Millis {
+        self.election_timeout() / 3
     }
 
     /// After how long an answer is overdue.
-    pub fn overdue(&self) -> Millis {
+    pub fn retransmit_timeout(&self) -> Millis {
         self.rtt() * 3 / 2 + 20
     }
 
     /// After how long a forwarded request is sent again: when all is well it takes two round trips and waits for a batch.
-    pub fn resend(&self) -> Millis {
-        2 * self.rtt() + self.pace() + 30
+    pub fn forward_timeout(&self) -> Millis {
+        2 * self.rtt() + self.batch_interval() + 30
     }
 
     /// The least time between two batches in one direction.
-    pub fn pace(&self) -> Millis {
-        (self.rtt() / 4).min(MAX_PACE_MS)
+    pub fn batch_interval(&self) -> Millis {
+        (self.rtt() / 4).min(MAX_BATCH_INTERVAL_MS)
     }
 }
 

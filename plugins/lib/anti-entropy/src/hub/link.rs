@@ -7,20 +7,20 @@ use super::limits::Limits;
 use crate::progress::{Ack, Progress};
 
 /// How long a sender waits for an acknowledgement to come with the next batch before it asks for one.
-const PATIENCE_MS: u64 = 1000;
+const ACK_WAIT_MS: u64 = 1000;
 
 /// The pause before a question for confirmation is repeated grows up to this, or to one and a half round trips.
-const LONGEST_RETRY_MS: u64 = 800;
+const MAX_RETRY_MS: u64 = 800;
 
 /// The shortest such pause.
-const SHORTEST_RETRY_MS: u64 = 100;
+const MIN_RETRY_MS: u64 = 100;
 
 /// The round trip assumed as long as none has been measured.
 const UNKNOWN_RTT_MS: u64 = 250;
 
 /// The longest round trip that is believed. A clock that is set forward between a question and its answer would make it
 /// hours, and for hours nothing would be asked again.
-const LONGEST_RTT_MS: u64 = 2000;
+const MAX_RTT_MS: u64 = 2000;
 
 /// A part of the sender's log, and the sender's knowledge of the receiver's.
 ///
@@ -72,7 +72,7 @@ pub(crate) struct Link {
     /// Whether the peer has been told that this node relies on it.
     told_child: bool,
     /// The question for confirmation that is open.
-    pub question: Option<Question>,
+    pub question: Option<Probe>,
     /// The peer's clock in its last batch, and when that came.
     peer_clock: Option<(u64, u64)>,
     /// Eight times the smoothed round-trip time (Jacobson, 1988).
@@ -84,7 +84,7 @@ pub(crate) struct Link {
 
 /// A question for confirmation, repeated until it is answered.
 #[derive(Clone, Copy, Serialize, Deserialize)]
-pub(crate) struct Question {
+pub(crate) struct Probe {
     /// When it was asked first.
     since: u64,
     /// When it is to be asked again.
@@ -96,32 +96,32 @@ pub(crate) struct Question {
 impl Link {
     /// Whether the peer has left a question unanswered for too long to be relied on, as of the last time it was asked.
     pub fn is_suspect(&self, limits: &Limits) -> bool {
-        let patience = (limits.suspect_ms as u64).max(4 * self.rtt().unwrap_or(0));
-        self.question.is_some_and(|question| self.last_sent.saturating_sub(question.since) >= patience)
+        let timeout_ms = (limits.suspect_ms as u64).max(4 * self.rtt().unwrap_or(0));
+        self.question.is_some_and(|question| self.last_sent.saturating_sub(question.since) >= timeout_ms)
     }
 
     /// From when on to ask what has become of what was sent.
-    fn unconfirmed_from(&self, limits: &Limits) -> u64 {
+    fn ack_probe_at(&self, limits: &Limits) -> u64 {
         let since = self.progress.unacked_since;
         since.map_or(u64::MAX, |since| {
-            (since + limits.unconfirmed_ms as u64).min(self.last_sent + PATIENCE_MS)
+            (since + limits.unconfirmed_ms as u64).min(self.last_sent + ACK_WAIT_MS)
         })
     }
 
     /// From when on to ask a parent for a sign of life, or to tell it that it is one.
-    fn silent_from(&self, limits: &Limits) -> u64 {
+    fn keepalive_at(&self, limits: &Limits) -> u64 {
         if self.told_child { self.last_heard + limits.keepalive_ms as u64 } else { 0 }
     }
 
     /// From when on there is something to ask the peer, if no question is open.
-    pub fn curious_from(&self, is_upstream: bool, limits: &Limits) -> u64 {
-        let silent_from = if is_upstream { self.silent_from(limits) } else { u64::MAX };
-        self.unconfirmed_from(limits).min(silent_from)
+    pub fn next_probe_at(&self, is_upstream: bool, limits: &Limits) -> u64 {
+        let keepalive_at = if is_upstream { self.keepalive_at(limits) } else { u64::MAX };
+        self.ack_probe_at(limits).min(keepalive_at)
     }
 
     /// Takes note that the log up to a position goes to the peer now.
-    pub fn note_sent(&mut self, upto: u64, as_child: bool, now: u64) {
-        self.progress.note_sent(upto, now);
+    pub fn record_sent(&mut self, upto: u64, as_child: bool, now: u64) {
+        self.progress.record_sent(upto, now);
         self.last_sent = now;
         self.told_child = as_child;
     }
@@ -132,22 +132,22 @@ impl Link {
     }
 
     /// Opens a question for confirmation, or repeats the open one.
-    pub fn ask(&mut self, now: u64) {
-        let shortest = SHORTEST_RETRY_MS.max(self.rtt().unwrap_or(UNKNOWN_RTT_MS) * 3 / 2);
-        let longest = LONGEST_RETRY_MS.max(shortest);
+    pub fn start_probe(&mut self, now: u64) {
+        let shortest = MIN_RETRY_MS.max(self.rtt().unwrap_or(UNKNOWN_RTT_MS) * 3 / 2);
+        let longest = MAX_RETRY_MS.max(shortest);
         let (since, pause) = match self.question {
             Some(open) => (open.since, (2 * open.pause).min(longest)),
             None => (now, shortest),
         };
-        self.question = Some(Question { since, retry_at: now + pause, pause });
+        self.question = Some(Probe { since, retry_at: now + pause, pause });
     }
 
     /// Takes note of the clocks in a batch: the round trip, and whether the peer has heard this node's question.
-    pub fn note_clocks<P>(&mut self, batch: &Batch<P>, now: u64) {
+    pub fn record_timestamps<P>(&mut self, batch: &Batch<P>, now: u64) {
         self.last_heard = now;
         self.peer_clock = Some((batch.at, now));
         let Some(echo) = batch.echo else { return };
-        let sample = now.saturating_sub(echo.at).saturating_sub(echo.held).min(LONGEST_RTT_MS);
+        let sample = now.saturating_sub(echo.at).saturating_sub(echo.held).min(MAX_RTT_MS);
         self.rtt_times_8 =
             Some(self.rtt_times_8.map_or(8 * sample, |times_8| times_8 - times_8 / 8 + sample));
         self.question = self.question.filter(|question| echo.at < question.since);
@@ -164,7 +164,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_that_was_set_forward_does_not_put_off_the_next_question_for_long() {
+    fn a_forward_clock_jump_barely_delays_the_next_probe() {
         let mut link = Link::default();
         let batch = Batch::<i64> {
             incarnation: 1,
@@ -179,9 +179,9 @@ mod tests {
             next_flush_in: 0,
         };
         let an_hour_later = 3_601_000;
-        link.note_clocks(&batch, an_hour_later);
-        link.ask(an_hour_later);
+        link.record_timestamps(&batch, an_hour_later);
+        link.start_probe(an_hour_later);
         let retry_at = link.question.map(|question| question.retry_at);
-        assert_eq!(retry_at, Some(an_hour_later + LONGEST_RTT_MS * 3 / 2));
+        assert_eq!(retry_at, Some(an_hour_later + MAX_RTT_MS * 3 / 2));
     }
 }

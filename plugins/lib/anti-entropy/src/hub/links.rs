@@ -19,7 +19,7 @@ impl Links {
     }
 
     /// What is known of a peer, to be changed.
-    pub fn with(&mut self, peer: usize) -> &mut Link {
+    pub fn get_or_insert(&mut self, peer: usize) -> &mut Link {
         self.0.entry(peer).or_default()
     }
 

@@ -114,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_that_lost_its_memory_is_told_what_came_from_it() {
+    fn a_restarted_peer_gets_its_own_parts_back() {
         let mut log = Log::default();
         log.join(5, Some(7));
         log.forget_source(7);

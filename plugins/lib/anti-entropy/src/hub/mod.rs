@@ -47,7 +47,7 @@ pub use part::{Element, Part};
 pub use replica::Standing;
 
 /// So long goes by at most before the clock is read again: when it is set back, what has passed since the last reading is not known.
-const LONGEST_SLEEP_MS: u64 = 1000;
+const MAX_SLEEP_MS: u64 = 1000;
 
 /// What the keys of parts begin with on the disk.
 const PARTS: &str = "part/";
@@ -74,7 +74,7 @@ pub struct Replication<P: Part> {
     #[serde(skip)]
     storage: Storage,
     #[serde(skip)]
-    listed: Listed,
+    element_cache: ElementCache,
     #[serde(skip)]
     capacity: Capacity,
     /// The size of the parts that wait for the disk before they are joined.
@@ -84,7 +84,7 @@ pub struct Replication<P: Part> {
 
 /// The parts up to a mark, as they are told to clients. Only for parts that never change.
 #[derive(Default)]
-struct Listed {
+struct ElementCache {
     upto: u64,
     list: JsonList,
 }
@@ -110,7 +110,7 @@ impl<P: Part> Replication<P> {
             neighbours: None,
             replan: Notify::default(),
             storage: Storage::default(),
-            listed: Listed::default(),
+            element_cache: ElementCache::default(),
             capacity: Capacity::read(&context.settings, CAPACITY_MIB)?,
             joining_bytes: 0,
         })
@@ -179,7 +179,7 @@ impl<P: Element> Replication<P> {
 
     /// All elements of a grow-only set. Each is written once, however often the set is read.
     pub fn elements(&mut self) -> JsonList {
-        let Listed { upto, list } = &mut self.listed;
+        let ElementCache { upto, list } = &mut self.element_cache;
         self.replica.changed_since(*upto).for_each(|element| list.push(element));
         *upto = self.replica.end();
         list.clone()
@@ -279,7 +279,7 @@ fn send_due<S: Replicated>(node: &Node<S>) -> u64 {
     for (peer, batch) in replica.due(now) {
         peers::send(node, peer, batch);
     }
-    replica.plan().saturating_sub(now).clamp(1, LONGEST_SLEEP_MS)
+    replica.plan().saturating_sub(now).clamp(1, MAX_SLEEP_MS)
 }
 
 /// The time that has passed, by a clock that may be set back: such a step does not count. All plans are made in this time,

@@ -12,10 +12,10 @@ use crate::changes::Unconfirmed;
 use crate::progress::Ack;
 
 /// How long before its parent's flush a batch should arrive at least, so that the flush takes it along.
-const LEAST_MARGIN_MS: u64 = 10;
+const MIN_MARGIN_MS: u64 = 10;
 
 /// The most that is planned for this: enough for two nodes that are 50 ms late, the sender to send and the parent to look.
-const MOST_MARGIN_MS: u64 = 100;
+const MAX_MARGIN_MS: u64 = 100;
 
 /// A phase that seems later than before is followed by only one part in this many.
 const PHASE_SMOOTHING: u64 = 64;
@@ -118,13 +118,13 @@ impl<P: Part> Replica<P> {
     /// Joins a new part of this node's own.
     pub fn add(&mut self, part: P, now: u64) {
         self.join(part);
-        self.hasten(now);
+        self.resume_flushes(now);
     }
 
     /// Takes a batch. Returns the batch to send back at once, if one is.
     pub fn receive(&mut self, peer: usize, batch: &Batch<P>, now: u64) -> Option<Batch<P>> {
         let known = self.log.end();
-        let link = self.links.with(peer);
+        let link = self.links.get_or_insert(peer);
         let position = match link.heard {
             Some(heard) if heard.incarnation == batch.incarnation => heard.upto,
             _ => {
@@ -141,17 +141,17 @@ impl<P: Part> Replica<P> {
         link.heard = Some(Ack { incarnation: batch.incarnation, upto });
         link.is_child = batch.child;
         assert::sometimes!(batch.child && self.me > 0, "a silent peer is suspected");
-        link.note_clocks(batch, now);
+        link.record_timestamps(batch, now);
         let acked = batch.ack.filter(|ack| ack.incarnation == self.incarnation).map_or(0, |ack| ack.upto);
-        link.progress.note_ack(acked.min(self.log.end()), now);
+        link.progress.record_ack(acked.min(self.log.end()), now);
         let can_continue = link.partial_from.is_some_and(|from| link.progress.acked > from);
         if self.parent() == Some(peer) {
             self.align((peer, batch.incarnation), batch.next_flush_in, now);
         }
         let answer = (batch.confirm || gap || can_continue).then(|| self.batch(peer, now));
-        let is_for_others = || self.partners().any(|peer| self.wanted_from(peer) == 0);
-        if self.wanted_from(peer) <= now || self.log.end() > known && is_for_others() {
-            self.hasten(now);
+        let is_for_others = || self.partners().any(|peer| self.next_send_at(peer) == 0);
+        if self.next_send_at(peer) <= now || self.log.end() > known && is_for_others() {
+            self.resume_flushes(now);
         }
         answer
     }
@@ -166,7 +166,7 @@ impl<P: Part> Replica<P> {
         let mut next = 0;
         while let Some(peer) = self.partner_from(next) {
             if !self.is_active(peer, now) {
-                let link = self.links.with(peer);
+                let link = self.links.get_or_insert(peer);
                 assert::sometimes!(link.is_child, "a silent peer gets fewer batches");
                 link.question = None;
             } else if self.is_due(peer, flush, now) {
@@ -189,8 +189,8 @@ impl<P: Part> Replica<P> {
 
     /// Passes over the flushes that would have nothing to send. Returns when [`due`](Self::due) is to be called next.
     pub fn plan(&mut self) -> u64 {
-        let wanted_from = self.partners().map(|peer| self.wanted_from(peer)).min().unwrap_or(u64::MAX);
-        let idle = wanted_from.saturating_sub(self.next_flush).div_ceil(self.flush_every);
+        let next_send_at = self.partners().map(|peer| self.next_send_at(peer)).min().unwrap_or(u64::MAX);
+        let idle = next_send_at.saturating_sub(self.next_flush).div_ceil(self.flush_every);
         self.next_flush = self.next_flush.saturating_add(idle.saturating_mul(self.flush_every));
         self.next_due()
     }
@@ -208,14 +208,14 @@ impl<P: Part> Replica<P> {
     }
 
     /// There is news: no flush from now on is passed over.
-    fn hasten(&mut self, now: u64) {
+    fn resume_flushes(&mut self, now: u64) {
         if self.next_flush > now + self.flush_every {
             self.schedule_flush(now, 0);
         }
     }
 
     /// From when on a flush has something for a peer.
-    fn wanted_from(&self, peer: usize) -> u64 {
+    fn next_send_at(&self, peer: usize) -> u64 {
         let is_upstream = self.is_upstream(peer);
         match self.links.get(peer) {
             None => 0,
@@ -223,7 +223,7 @@ impl<P: Part> Replica<P> {
             Some(link) if self.log.next_for(peer, link.progress.sent) < self.log.end() => 0,
             Some(link) => match link.question {
                 Some(question) => question.retry_at,
-                None => link.curious_from(is_upstream, &self.limits),
+                None => link.next_probe_at(is_upstream, &self.limits),
             },
         }
     }
@@ -231,29 +231,29 @@ impl<P: Part> Replica<P> {
     /// Whether something must go to an active peer now. Opens or repeats a question where one is due.
     fn is_due(&mut self, peer: usize, flush: bool, now: u64) -> bool {
         let upstream = self.is_upstream(peer);
-        let link = self.links.with(peer);
+        let link = self.links.get_or_insert(peer);
         link.progress.skip(|position| self.log.next_for(peer, position));
         let fresh = flush && link.progress.sent < self.log.end();
-        let ask = match link.question {
+        let should_probe = match link.question {
             Some(question) => now >= question.retry_at,
-            None => flush && now >= link.curious_from(upstream, &self.limits),
+            None => flush && now >= link.next_probe_at(upstream, &self.limits),
         };
-        if ask {
-            link.ask(now);
+        if should_probe {
+            link.start_probe(now);
         }
-        fresh || ask
+        fresh || should_probe
     }
 
     /// One batch of the parts that a peer has not confirmed, and all that it should know besides.
     fn batch(&mut self, peer: usize, now: u64) -> Batch<P> {
         let child = self.is_upstream(peer);
         let upto = self.log.end();
-        let link = self.links.with(peer);
+        let link = self.links.get_or_insert(peer);
         let (parts, cut) = self.log.unknown_to(peer, link.progress.acked, self.limits.batch_bytes);
         // Only the first copy of a partial batch asks for a reply, or two nodes with backlogs would multiply their traffic.
         let is_new_partial = cut.is_some() && link.partial_from != Some(link.progress.acked);
         link.partial_from = cut.map(|_| link.progress.acked);
-        link.note_sent(upto, child, now);
+        link.record_sent(upto, child, now);
         Batch {
             incarnation: self.incarnation,
             from: link.progress.acked,
@@ -293,7 +293,7 @@ impl<P: Part> Replica<P> {
         let phase = (now + next_flush_in % self.flush_every + self.flush_every - late) % self.flush_every;
         let is_in_step = self.in_step_with.replace(parent) == Some(parent);
         match self.phase.filter(|_| is_in_step) {
-            Some(known) => self.phase = Some(self.earlier(known, phase)),
+            Some(known) => self.phase = Some(self.smooth_phase(known, phase)),
             None => {
                 self.phase = Some(phase);
                 self.schedule_flush(now, 0);
@@ -303,7 +303,7 @@ impl<P: Part> Replica<P> {
 
     /// Of two phases the one that comes first. A batch may have been looked at late, so a later one counts for little: as
     /// much as it takes to follow a parent whose rhythm shifts.
-    fn earlier(&self, known: u64, new: u64) -> u64 {
+    fn smooth_phase(&self, known: u64, new: u64) -> u64 {
         let period = self.flush_every;
         let later_by = (new + period - known) % period;
         if later_by > period / 2 { new } else { (known + later_by.div_ceil(PHASE_SMOOTHING)) % period }
@@ -321,7 +321,7 @@ impl<P: Part> Replica<P> {
 
 /// What misses the parent's flush waits for another interval: the longer that is, the more a margin is worth.
 fn margin_ms(interval_ms: u64) -> u64 {
-    (interval_ms / 10).clamp(LEAST_MARGIN_MS, MOST_MARGIN_MS)
+    (interval_ms / 10).clamp(MIN_MARGIN_MS, MAX_MARGIN_MS)
 }
 
 #[cfg(test)]
@@ -330,15 +330,15 @@ mod tests {
     use crate::hub::link::Echo;
 
     #[test]
-    fn a_batch_that_claims_nonsense_does_no_harm() {
-        const MOST: u64 = u64::MAX;
+    fn a_malformed_batch_does_no_harm() {
+        const MAX: u64 = u64::MAX;
         let mut replica = Replica::new(1, 320);
         replica.start(7, 1000);
         replica.join(1);
         replica.due(1000);
-        for (from, upto) in [(0, MOST), (MOST, 0), (MOST, MOST)] {
-            let ack = Some(Ack { incarnation: 7, upto: MOST });
-            let echo = Some(Echo { at: MOST, held: MOST });
+        for (from, upto) in [(0, MAX), (MAX, 0), (MAX, MAX)] {
+            let ack = Some(Ack { incarnation: 7, upto: MAX });
+            let echo = Some(Echo { at: MAX, held: MAX });
             let batch = Batch {
                 incarnation: 3,
                 from,
@@ -347,9 +347,9 @@ mod tests {
                 ack,
                 child: true,
                 confirm: true,
-                at: MOST,
+                at: MAX,
                 echo,
-                next_flush_in: MOST,
+                next_flush_in: MAX,
             };
             assert!(replica.receive(0, &batch, 1100).is_some());
             replica.due(replica.next_due());

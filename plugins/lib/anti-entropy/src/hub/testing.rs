@@ -29,7 +29,7 @@ pub fn read<S: Replicated>(cluster: &mut Cluster<S>, node: &str) -> Value {
 pub fn keeps_its_promises<S: Replicated>(request: impl Fn(i64) -> Value) {
     both_sides_of_a_partition_go_on_and_agree_when_it_ends::<S>(&request);
     loss_duplication_and_reordering_do_no_harm::<S>(&request);
-    crashes_take_nothing_back::<S>(&request);
+    crashes_lose_no_acknowledged_write::<S>(&request);
     one_survivor_is_enough::<S>(&request);
 }
 
@@ -37,24 +37,24 @@ fn both_sides_of_a_partition_go_on_and_agree_when_it_ends<S: Replicated>(request
     let mut cluster = five_nodes::<S>(1);
     cluster.partition(&[&["n1", "n2"], &["n3", "n4", "n5"]]);
     for number in 0..20 {
-        tell(&mut cluster, if number < 10 { "n2" } else { "n5" }, request(number));
+        submit(&mut cluster, if number < 10 { "n2" } else { "n5" }, request(number));
         cluster.advance(SECOND);
     }
-    assert_eq!(read(&mut cluster, "n1"), alone::<S>((0..10).map(request)));
-    assert_eq!(read(&mut cluster, "n3"), alone::<S>((10..20).map(request)));
+    assert_eq!(read(&mut cluster, "n1"), single_node_result::<S>((0..10).map(request)));
+    assert_eq!(read(&mut cluster, "n3"), single_node_result::<S>((10..20).map(request)));
     cluster.heal();
-    assert_agreement(&mut cluster, &alone::<S>((0..20).map(request)));
+    assert_agreement(&mut cluster, &single_node_result::<S>((0..20).map(request)));
 }
 
 fn loss_duplication_and_reordering_do_no_harm<S: Replicated>(request: &impl Fn(i64) -> Value) {
-    let expected = alone::<S>((0..100).map(request));
+    let expected = single_node_result::<S>((0..100).map(request));
     for seed in 0..20 {
         let mut cluster = five_nodes::<S>(seed);
         cluster.set_loss(0.3);
         cluster.set_duplication(0.2);
         cluster.set_jitter(Duration::from_millis(200));
         for number in 0..100 {
-            tell(&mut cluster, &format!("n{}", number % 5 + 1), request(number));
+            submit(&mut cluster, &format!("n{}", number % 5 + 1), request(number));
             cluster.advance(SECOND / 20);
         }
         assert_agreement(&mut cluster, &expected);
@@ -62,13 +62,13 @@ fn loss_duplication_and_reordering_do_no_harm<S: Replicated>(request: &impl Fn(i
 }
 
 /// All nodes are killed at once, right after an acknowledgement and while they cannot talk.
-fn crashes_take_nothing_back<S: Replicated>(request: &impl Fn(i64) -> Value) {
+fn crashes_lose_no_acknowledged_write<S: Replicated>(request: &impl Fn(i64) -> Value) {
     for seed in 0..20 {
         let mut cluster = five_nodes::<S>(seed);
         cluster.set_sync_latency(SECOND / 200);
         cluster.partition(&[&["n1", "n2"], &["n3", "n4"], &["n5"]]);
         for number in 0..30 {
-            tell(&mut cluster, &format!("n{}", number % 5 + 1), request(number));
+            submit(&mut cluster, &format!("n{}", number % 5 + 1), request(number));
             if number % 3 == 0 {
                 let names = cluster.names().to_vec();
                 names.iter().for_each(|name| cluster.kill(name));
@@ -76,14 +76,14 @@ fn crashes_take_nothing_back<S: Replicated>(request: &impl Fn(i64) -> Value) {
             }
         }
         cluster.heal();
-        assert_agreement(&mut cluster, &alone::<S>((0..30).map(request)));
+        assert_agreement(&mut cluster, &single_node_result::<S>((0..30).map(request)));
     }
 }
 
 fn one_survivor_is_enough<S: Replicated>(request: &impl Fn(i64) -> Value) {
     let mut cluster = five_nodes::<S>(1);
     for number in 0..20 {
-        tell(&mut cluster, &format!("n{}", number % 5 + 1), request(number));
+        submit(&mut cluster, &format!("n{}", number % 5 + 1), request(number));
     }
     cluster.advance(QUIESCENCE);
     for node in ["n1", "n2", "n4", "n5"] {
@@ -93,17 +93,17 @@ fn one_survivor_is_enough<S: Replicated>(request: &impl Fn(i64) -> Value) {
     for node in cluster.names().to_vec() {
         cluster.restart(&node);
     }
-    assert_agreement(&mut cluster, &alone::<S>((0..20).map(request)));
+    assert_agreement(&mut cluster, &single_node_result::<S>((0..20).map(request)));
 }
 
-fn tell<S: Replicated>(cluster: &mut Cluster<S>, node: &str, request: Value) {
+fn submit<S: Replicated>(cluster: &mut Cluster<S>, node: &str, request: Value) {
     cluster.request(node, request).expect("an acknowledgement");
 }
 
 /// What a single node answers that was told all this.
-fn alone<S: Replicated>(requests: impl Iterator<Item = Value>) -> Value {
+fn single_node_result<S: Replicated>(requests: impl Iterator<Item = Value>) -> Value {
     let mut cluster = Cluster::<S>::new(1);
-    requests.for_each(|request| tell(&mut cluster, "n1", request));
+    requests.for_each(|request| submit(&mut cluster, "n1", request));
     read(&mut cluster, "n1")
 }
 

@@ -6,9 +6,9 @@ use guest_sdk::{Context, Notify};
 use serde::{Deserialize, Serialize};
 
 use super::handshake::{Phase, Recovery};
+use super::items::{Audience, Item, ItemLog};
 use super::limits::Limits;
-use super::link::{Header, Link, Patience};
-use super::news::{Audience, Item, News};
+use super::link::{Header, Link, Timeouts};
 use super::saved;
 use crate::changes::Unconfirmed;
 use crate::progress::Ack;
@@ -19,10 +19,10 @@ use crate::storage::Storage;
 pub struct Exchange<T: Ord + Clone> {
     pub(super) me: usize,
     pub(super) incarnation: u64,
-    pub(super) changes: News<T>,
+    pub(super) changes: ItemLog<T>,
     /// One for each node, this one included.
     pub(super) links: Vec<Link>,
-    pub(super) patience: Patience,
+    pub(super) patience: Timeouts,
     #[serde(skip)]
     limits: Limits,
     /// How many intervals have passed; the rests do not count.
@@ -31,7 +31,7 @@ pub struct Exchange<T: Ord + Clone> {
     #[serde(rename = "~recovery", default)]
     pub(super) recovery: Recovery,
     #[serde(skip)]
-    pub(crate) news: Notify,
+    pub(crate) wakeup: Notify,
     /// Where the plugin writes what has to last, too.
     #[serde(skip)]
     pub storage: Storage,
@@ -41,7 +41,7 @@ pub struct Exchange<T: Ord + Clone> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Receipt {
     /// The peer has lost its memory since it was heard last.
-    pub is_reborn: bool,
+    pub is_new_incarnation: bool,
     /// This life of the node has everything that the batch relies on. Only then may its content be taken.
     pub is_next: bool,
 }
@@ -56,19 +56,19 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         Exchange {
             me,
             incarnation: 0,
-            changes: News::default(),
+            changes: ItemLog::default(),
             links: (0..nodes).map(|_| Link::default()).collect(),
-            patience: Patience::of(interval, &Limits::default()),
+            patience: Timeouts::of(interval, &Limits::default()),
             limits: Limits::default(),
             now: 0,
             recovery: Recovery::default(),
-            news: Notify::default(),
+            wakeup: Notify::default(),
             storage: Storage::default(),
         }
     }
 
     pub(super) fn set_limits(&mut self, limits: Limits, interval: Duration) {
-        (self.patience, self.limits) = (Patience::of(interval, &limits), limits);
+        (self.patience, self.limits) = (Timeouts::of(interval, &limits), limits);
     }
 
     /// Begins a new life of the node.
@@ -108,7 +108,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             self.changes.push(change);
         }
         self.save();
-        self.news.notify();
+        self.wakeup.notify();
     }
 
     /// An interval has passed, or a rest has ended: the peers to whom a batch must go now.
@@ -127,7 +127,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
     }
 
     /// Whether [`due`](Self::due) will find nothing before something changes or comes.
-    pub(crate) fn is_at_rest(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.peers().all(|peer| self.has_nothing_for(peer))
     }
 
@@ -176,7 +176,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             link.cut = Some(link.progress.acked);
         }
         let confirm = link.progress.settled < end || link.needs_reply();
-        link.note_sent(end, self.now);
+        link.record_sent(end, self.now);
         Header {
             incarnation: self.incarnation,
             from: link.progress.acked,
@@ -190,21 +190,21 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
     /// Takes note of the header of a batch from a peer.
     pub(crate) fn receive(&mut self, peer: usize, header: &Header) -> Receipt {
         if !self.admit(peer, header) {
-            return Receipt { is_reborn: false, is_next: false };
+            return Receipt { is_new_incarnation: false, is_next: false };
         }
         let link = &mut self.links[peer];
         let known = link.heard.filter(|heard| heard.incarnation == header.incarnation);
-        let is_reborn = known.is_none() && link.heard.is_some();
-        if is_reborn {
+        let is_new_incarnation = known.is_none() && link.heard.is_some();
+        if is_new_incarnation {
             link.reset();
             self.forget(peer);
         }
         let link = &mut self.links[peer];
         let own = header.ack.filter(|ack| ack.incarnation == self.incarnation);
         // A batch for a former life of this node leaves out what that one knew.
-        let is_for_this_life = own.is_some() || header.ack.is_none();
+        let is_for_this_incarnation = own.is_some() || header.ack.is_none();
         let position = known.map_or(0, |heard| heard.upto);
-        let is_next = is_for_this_life && header.from <= position;
+        let is_next = is_for_this_incarnation && header.from <= position;
         let upto = if is_next { position.max(header.upto) } else { position };
         link.heard = Some(Ack { incarnation: header.incarnation, upto });
         let confirmed = own.map_or(0, |ack| ack.upto.min(self.changes.end()));
@@ -213,7 +213,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
                 self.storage.remove(saved::key_of(&change));
             }
         }
-        link.progress.note_ack(confirmed, self.now);
+        link.progress.record_ack(confirmed, self.now);
         if link.cut.take_if(|cut| confirmed >= *cut).is_some() {
             // The rest of the backlog is due in the next interval.
             link.progress.sent = link.progress.settled;
@@ -222,13 +222,13 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             link.owes_ack = true;
         }
         if is_next {
-            self.note_backlog(peer, header);
+            self.record_backlog(peer, header);
         }
         self.save();
         if !self.has_nothing_for(peer) {
-            self.news.notify();
+            self.wakeup.notify();
         }
-        Receipt { is_reborn, is_next }
+        Receipt { is_new_incarnation, is_next }
     }
 }
 
@@ -274,7 +274,7 @@ mod tests {
             }
         }
 
-        fn tell(&mut self, from: usize, items: &str) {
+        fn submit(&mut self, from: usize, items: &str) {
             items.chars().for_each(|item| self.nodes[from].push(item, Audience::All));
         }
 
@@ -293,47 +293,47 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_is_heard_in_order_within_an_interval() {
+    fn changes_arrive_in_order_within_an_interval() {
         let mut pair = Pair::new();
         pair.run(3, |_| true);
-        pair.tell(0, "abc");
-        pair.tell(1, "xy");
+        pair.submit(0, "abc");
+        pair.submit(1, "xy");
         pair.run(1, |_| true);
         assert_eq!(pair.heard, ["xy", "abc"]);
     }
 
     #[test]
-    fn nodes_with_nothing_to_say_are_silent() {
+    fn idle_nodes_send_nothing() {
         let mut pair = Pair::new();
-        pair.tell(0, "abc");
+        pair.submit(0, "abc");
         pair.run(10, |_| true);
-        assert!(pair.nodes.iter().all(Exchange::is_at_rest));
+        assert!(pair.nodes.iter().all(Exchange::is_idle));
         assert_eq!(pair.batches_in(60 * SECOND, |_| true), 0);
-        pair.tell(0, "d");
-        assert!(!pair.nodes[0].is_at_rest());
+        pair.submit(0, "d");
+        assert!(!pair.nodes[0].is_idle());
         assert_eq!(pair.batches_in(60 * SECOND, |_| true), 2, "one batch and its acknowledgement");
     }
 
     #[test]
-    fn while_both_talk_acknowledgements_cost_nothing() {
+    fn acknowledgements_are_piggybacked_on_batches() {
         let mut pair = Pair::new();
         pair.run(3, |_| true);
         let before = pair.batches;
         for item in 'a'..='z' {
-            pair.tell(0, &item.to_string());
-            pair.tell(1, &item.to_string());
+            pair.submit(0, &item.to_string());
+            pair.submit(1, &item.to_string());
             pair.run(1, |_| true);
         }
         assert_eq!(pair.batches - before, 2 * 26);
     }
 
     #[test]
-    fn a_lost_batch_is_made_good_by_the_next() {
+    fn the_next_batch_covers_a_lost_one() {
         let mut pair = Pair::new();
         pair.run(3, |_| true);
-        pair.tell(0, "abc");
+        pair.submit(0, "abc");
         pair.run(1, |_| false);
-        pair.tell(0, "d");
+        pair.submit(0, "d");
         pair.run(1, |_| true);
         assert_eq!(pair.heard[1], "abcd");
     }
@@ -342,11 +342,11 @@ mod tests {
     fn a_peer_that_confirms_nothing_gets_one_batch_a_second() {
         for deaf in [0, 1] {
             let mut pair = Pair::new();
-            pair.tell(0, "a");
-            pair.tell(1, "b");
+            pair.submit(0, "a");
+            pair.submit(1, "b");
             pair.run(5 * SECOND, |from| from == deaf);
-            pair.tell(0, "c");
-            pair.tell(1, "d");
+            pair.submit(0, "c");
+            pair.submit(1, "d");
             let batches = pair.batches_in(60 * SECOND, |from| from == deaf);
             assert!(batches <= 3 * 60, "{batches}: one each, and answers from the one that hears");
             pair.run(2 * SECOND, |_| true);
@@ -355,23 +355,23 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_taken_past_a_gap() {
+    fn a_batch_after_a_gap_is_rejected() {
         let mut pair = Pair::new();
-        pair.tell(0, "ab");
+        pair.submit(0, "ab");
         pair.run(5, |_| true);
         pair.nodes[1] = node(1, 102);
         pair.heard[1].clear();
-        pair.tell(0, "c");
+        pair.submit(0, "c");
         let header = pair.nodes[0].header(1);
-        assert_eq!(pair.nodes[1].receive(0, &header), Receipt { is_reborn: false, is_next: false });
+        assert_eq!(pair.nodes[1].receive(0, &header), Receipt { is_new_incarnation: false, is_next: false });
         pair.run(5, |_| true);
         assert_eq!(pair.heard[1], "abc");
     }
 
     #[test]
-    fn a_peer_that_lost_its_memory_is_recognised_and_told_everything() {
+    fn a_wiped_peer_is_detected_and_sent_everything() {
         let mut pair = Pair::new();
-        pair.tell(0, "ab");
+        pair.submit(0, "ab");
         pair.nodes[0].push('x', Audience::Only(1));
         pair.nodes[0].push('y', Audience::AllBut(1));
         pair.run(5, |_| true);
@@ -380,13 +380,13 @@ mod tests {
         pair.heard[1].clear();
         pair.nodes[1].due();
         let hello = pair.nodes[1].header(0);
-        assert_eq!(pair.nodes[0].receive(1, &hello), Receipt { is_reborn: true, is_next: true });
+        assert_eq!(pair.nodes[0].receive(1, &hello), Receipt { is_new_incarnation: true, is_next: true });
         pair.run(5, |_| true);
         assert_eq!(pair.heard[1], "aby");
     }
 
     #[test]
-    fn a_batch_for_a_former_life_is_not_taken() {
+    fn a_batch_for_an_earlier_incarnation_is_rejected() {
         let mut pair = Pair::new();
         pair.run(1, |from| from == 1);
         pair.nodes[0].push('y', Audience::AllBut(1));
@@ -400,16 +400,16 @@ mod tests {
     }
 
     #[test]
-    fn a_header_that_claims_nonsense_does_no_harm() {
-        const MOST: u64 = u64::MAX;
-        for (from, upto) in [(0, MOST), (MOST, 0), (MOST, MOST)] {
+    fn a_malformed_header_does_no_harm() {
+        const MAX: u64 = u64::MAX;
+        for (from, upto) in [(0, MAX), (MAX, 0), (MAX, MAX)] {
             let mut pair = Pair::new();
-            pair.tell(0, "ab");
-            let ack = Some(Ack { incarnation: 100, upto: MOST });
+            pair.submit(0, "ab");
+            let ack = Some(Ack { incarnation: 100, upto: MAX });
             let nonsense = Header { incarnation: 7, from, upto, ack, confirm: true, handshake: None };
             pair.nodes[0].receive(1, &nonsense);
             pair.run(5 * SECOND, |_| true);
-            pair.tell(0, "c");
+            pair.submit(0, "c");
             pair.run(1, |_| true);
             assert!(pair.heard[1].ends_with('c'), "{:?}", pair.heard);
         }

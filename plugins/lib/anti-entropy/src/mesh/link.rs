@@ -29,7 +29,7 @@ pub struct Header {
 
 /// How many intervals to wait for what.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct Patience {
+pub(crate) struct Timeouts {
     /// Before the same is sent again, when there is nothing new.
     pub repeat: u64,
     /// Before a peer that confirms nothing is taken to be cut off.
@@ -38,7 +38,7 @@ pub(crate) struct Patience {
     pub probe: u64,
 }
 
-impl Patience {
+impl Timeouts {
     /// Whether a node that started at time 0 still waits for silent peers. This lasts for two seconds.
     pub fn is_grace_period(self, now: u64) -> bool {
         now <= 2 * self.probe
@@ -47,7 +47,7 @@ impl Patience {
     pub fn of(interval: Duration, limits: &Limits) -> Self {
         let interval_ms = u64::try_from(interval.as_millis()).unwrap_or(u64::MAX).max(1);
         let at_least = |ms: u64, intervals: u64| ms.div_ceil(interval_ms).max(intervals);
-        Patience {
+        Timeouts {
             repeat: at_least(200, 2),
             suspect: at_least(limits.suspect_ms as u64, 4),
             probe: at_least(1000, 1),
@@ -90,7 +90,7 @@ impl Link {
     }
 
     /// Whether a batch must go now, given where this node's changes end.
-    pub fn is_due(&self, end: u64, now: u64, patience: Patience) -> bool {
+    pub fn is_due(&self, end: u64, now: u64, patience: Timeouts) -> bool {
         let Progress { settled, sent, unacked_since, .. } = self.progress;
         let paused = |intervals| self.last_sent.is_none_or(|last| now - last >= intervals);
         let retry = if patience.is_grace_period(now) { patience.repeat } else { patience.probe };
@@ -114,9 +114,9 @@ impl Link {
     }
 
     /// Takes note that everything up to `end` goes to the peer now.
-    pub fn note_sent(&mut self, end: u64, now: u64) {
+    pub fn record_sent(&mut self, end: u64, now: u64) {
         if !self.is_unverified() {
-            self.progress.note_sent(end, now);
+            self.progress.record_sent(end, now);
         }
         self.last_sent = Some(now);
         self.owes_ack = false;

@@ -15,9 +15,9 @@
 
 mod exchange;
 mod handshake;
+mod items;
 mod limits;
 mod link;
-mod news;
 mod recovery;
 mod saved;
 
@@ -34,8 +34,8 @@ use crate::storage;
 use limits::Limits;
 
 pub use exchange::Exchange;
+pub use items::Audience;
 pub use link::Header;
-pub use news::Audience;
 
 /// The longest wait in [`wait_for_peers`], however long an interval is.
 const MAX_WAIT: Duration = Duration::from_secs(3);
@@ -164,7 +164,7 @@ pub fn receive<S: Replicated>(node: &Node<S>, origin: &Origin, header: &Header) 
         state.exchange().peers().for_each(|peer| state.forget(peer));
     }
     let receipt = state.exchange().receive(peer, header);
-    if receipt.is_reborn {
+    if receipt.is_new_incarnation {
         state.forget(peer);
     }
     Ok(receipt.is_next.then_some(peer))
@@ -175,7 +175,7 @@ pub fn receive<S: Replicated>(node: &Node<S>, origin: &Origin, header: &Header) 
 /// Nodes that wake each other would go on sending at the same moments, and an answer would always just miss the batch that
 /// it could have gone with. So they send for the second time not all at once, but spread over an interval.
 async fn replicate<S: Replicated>(node: Node<S>, interval: Duration) {
-    let news = node.state().exchange().news.clone();
+    let wakeup = node.state().exchange().wakeup.clone();
     let spread = interval.mul_f64(node.index() as f64 / node.nodes().len() as f64);
     let mut pause = interval + spread;
     loop {
@@ -183,8 +183,8 @@ async fn replicate<S: Replicated>(node: Node<S>, interval: Duration) {
         send_due(&node).await;
         paused.await;
         pause = interval;
-        let changed = news.changed();
-        if node.state().exchange().is_at_rest() {
+        let changed = wakeup.changed();
+        if node.state().exchange().is_idle() {
             changed.await;
             pause = interval + spread;
         }

@@ -95,13 +95,13 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
         if !is_trusted {
             link.owes_ack = true;
-            self.news.notify();
+            self.wakeup.notify();
         }
         is_trusted
     }
 
     /// Advances the phase of a peer whose batch was accepted.
-    pub(super) fn note_backlog(&mut self, peer: usize, header: &Header) {
+    pub(super) fn record_backlog(&mut self, peer: usize, header: &Header) {
         let is_current = header.ack.is_none() || self.is_fresh(header);
         let phase = &mut self.links[peer].recovery.phase;
         if *phase == Phase::CaughtUp || !is_current {
@@ -135,6 +135,6 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             self.forget(peer);
         }
         self.save();
-        self.news.notify();
+        self.wakeup.notify();
     }
 }

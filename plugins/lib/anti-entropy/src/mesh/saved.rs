@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::exchange::Exchange;
 use super::handshake::Phase;
-use super::news::{Audience, Item, News};
+use super::items::{Audience, Item, ItemLog};
 use crate::progress::{Ack, Progress};
 
 const RECORD: &str = "exchange";
@@ -91,7 +91,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.recovery.has_lost_data = record.has_lost_data;
         self.recovery.retired = record.retired;
         self.incarnation = record.incarnation;
-        self.changes = News::restore(changes.into_iter().map(|(_, change)| change).collect(), record.end);
+        self.changes = ItemLog::restore(changes.into_iter().map(|(_, change)| change).collect(), record.end);
         for (link, Peer { acked, heard, unverified_end }) in self.links.iter_mut().zip(record.peers) {
             link.progress = Progress { acked, settled: acked, sent: acked, unacked_since: None };
             link.heard = heard;

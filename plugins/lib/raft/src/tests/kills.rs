@@ -1,7 +1,7 @@
 //! Servers that are killed and go on with what they have saved, as many at once as one likes.
 
 use super::simulation::Simulation;
-use super::{BAD, FAST, Faults, SLOW, assert_works_everywhere, founded, torment};
+use super::{BAD, FAST, Faults, SLOW, assert_works_everywhere, bootstrapped, run_with_faults};
 use crate::KEPT_ENTRIES;
 
 #[test]
@@ -9,7 +9,7 @@ fn raft_is_safe_whoever_is_killed_and_whenever() {
     let faults = Faults { cuts: true, pauses: true, wipes: false, kills: true };
     for seed in 0..60 {
         let network = [FAST, SLOW, BAD][seed as usize / 3 % 3];
-        torment([3, 5, 7][seed as usize % 3], network, faults, seed);
+        run_with_faults([3, 5, 7][seed as usize % 3], network, faults, seed);
     }
 }
 
@@ -18,7 +18,7 @@ fn raft_is_safe_when_some_are_killed_and_a_minority_forgets_everything() {
     let faults = Faults { cuts: true, pauses: true, wipes: true, kills: true };
     for seed in 0..60 {
         let network = [FAST, SLOW, BAD][seed as usize / 3 % 3];
-        torment([3, 5, 7][seed as usize % 3], network, faults, seed);
+        run_with_faults([3, 5, 7][seed as usize % 3], network, faults, seed);
     }
 }
 
@@ -29,7 +29,7 @@ fn kill_all(cluster: &mut Simulation) {
 #[test]
 fn a_cluster_that_is_killed_as_a_whole_comes_back_with_all_that_was_acknowledged() {
     for commands in [1, 10, KEPT_ENTRIES * 5 / 2] {
-        let mut cluster = founded(3, FAST);
+        let mut cluster = bootstrapped(3, FAST);
         for command in 0..commands {
             cluster.propose(command as usize % 3, command);
             cluster.advance(10);
@@ -44,7 +44,7 @@ fn a_cluster_that_is_killed_as_a_whole_comes_back_with_all_that_was_acknowledged
 }
 
 #[test]
-fn a_cluster_is_founded_although_all_are_killed_meanwhile() {
+fn a_cluster_bootstraps_despite_repeated_crashes() {
     for seed in 0..50 {
         let mut cluster = Simulation::new(3, SLOW, seed);
         for _ in 0..5 {
@@ -58,8 +58,8 @@ fn a_cluster_is_founded_although_all_are_killed_meanwhile() {
 }
 
 #[test]
-fn what_a_disk_has_lost_comes_back_from_the_others() {
-    let mut cluster = founded(3, FAST);
+fn a_corrupt_disk_recovers_from_the_other_servers() {
+    let mut cluster = bootstrapped(3, FAST);
     for slot in 0..3 {
         cluster.propose(slot, slot as u64);
         cluster.advance(2000);
@@ -71,8 +71,8 @@ fn what_a_disk_has_lost_comes_back_from_the_others() {
 }
 
 #[test]
-fn a_cluster_that_has_lost_its_disks_does_not_start_anew_as_if_nothing_had_been() {
-    let mut cluster = founded(3, FAST);
+fn a_cluster_with_corrupt_disks_does_not_bootstrap_again() {
+    let mut cluster = bootstrapped(3, FAST);
     cluster.propose(0, 7);
     cluster.advance(1000);
     (0..3).for_each(|slot| cluster.corrupt(slot));

@@ -2,7 +2,7 @@
 
 mod disk;
 mod kills;
-mod nonsense;
+mod malformed;
 mod restores;
 mod rules;
 pub(crate) mod simulation;
@@ -27,7 +27,7 @@ struct Faults {
 
 /// Clients ask random servers, faults come and go, and everything is checked all the time. In the end all faults are
 /// gone and the cluster has to work.
-fn torment(slots: usize, network: Network, faults: Faults, seed: u64) -> Simulation {
+fn run_with_faults(slots: usize, network: Network, faults: Faults, seed: u64) -> Simulation {
     let mut cluster = Simulation::new(slots, network, seed);
     cluster.killed_permille = if faults.kills { 10 } else { 0 };
     for command in 0..400 {
@@ -37,7 +37,7 @@ fn torment(slots: usize, network: Network, faults: Faults, seed: u64) -> Simulat
         let pause = cluster.below(100) as Millis;
         cluster.advance(pause);
         if command % 10 == 0 {
-            disturb(&mut cluster, faults);
+            inject_fault(&mut cluster, faults);
             cluster.check_logs_match();
         }
     }
@@ -52,7 +52,7 @@ fn torment(slots: usize, network: Network, faults: Faults, seed: u64) -> Simulat
     cluster
 }
 
-fn disturb(cluster: &mut Simulation, faults: Faults) {
+fn inject_fault(cluster: &mut Simulation, faults: Faults) {
     let slots = cluster.servers.len();
     cluster.cut.clear();
     cluster.paused.clear();
@@ -99,7 +99,7 @@ fn assert_works_everywhere(cluster: &mut Simulation) {
 fn raft_is_safe_on_a_network_that_loses_duplicates_and_reorders() {
     let faults = Faults { cuts: false, pauses: false, wipes: false, kills: false };
     for seed in 0..60 {
-        let cluster = torment([3, 5, 7][seed as usize % 3], BAD, faults, seed);
+        let cluster = run_with_faults([3, 5, 7][seed as usize % 3], BAD, faults, seed);
         assert!(cluster.acknowledged.len() > 300, "{}", cluster.acknowledged.len());
     }
 }
@@ -110,7 +110,7 @@ fn raft_is_safe_under_partitions_one_way_cuts_and_pauses() {
     let mut leaders = 0;
     for seed in 0..120 {
         let network = [FAST, SLOW, BAD][seed as usize / 3 % 3];
-        let cluster = torment([3, 5, 7][seed as usize % 3], network, faults, seed);
+        let cluster = run_with_faults([3, 5, 7][seed as usize % 3], network, faults, seed);
         assert!(cluster.acknowledged.len() > 50, "{}", cluster.acknowledged.len());
         leaders += cluster.terms_led();
     }
@@ -122,12 +122,12 @@ fn raft_is_safe_when_a_minority_forgets_everything() {
     let faults = Faults { cuts: true, pauses: true, wipes: true, kills: false };
     for seed in 0..120 {
         let network = [FAST, SLOW, BAD][seed as usize / 3 % 3];
-        torment([3, 5, 7][seed as usize % 3], network, faults, seed);
+        run_with_faults([3, 5, 7][seed as usize % 3], network, faults, seed);
     }
 }
 
 /// Lets a cluster elect its first leader.
-fn founded(slots: usize, network: Network) -> Simulation {
+fn bootstrapped(slots: usize, network: Network) -> Simulation {
     let mut cluster = Simulation::new(slots, network, 7);
     cluster.advance(3000);
     assert!(cluster.leader().is_some());
@@ -136,7 +136,7 @@ fn founded(slots: usize, network: Network) -> Simulation {
 
 #[test]
 fn one_server_is_a_cluster() {
-    let mut cluster = founded(1, FAST);
+    let mut cluster = bootstrapped(1, FAST);
     assert_works_everywhere(&mut cluster);
     assert_eq!(cluster.messages_sent, 0);
 }
@@ -156,7 +156,7 @@ fn a_cluster_starts_with_the_majority_that_can_talk() {
 }
 
 #[test]
-fn a_server_that_is_deaf_from_the_start_holds_up_nobody() {
+fn a_server_that_receives_nothing_does_not_delay_the_first_election() {
     for deaf in 0..5 {
         let mut cluster = Simulation::new(5, SLOW, 7);
         cluster.cut = cluster.links().into_iter().filter(|(_, to)| *to == deaf).collect();
@@ -178,7 +178,7 @@ fn a_leader_is_found_on_a_very_slow_network() {
 #[test]
 fn a_leader_that_is_cut_off_is_replaced_and_resigns() {
     for network in [FAST, SLOW] {
-        let mut cluster = founded(5, network);
+        let mut cluster = bootstrapped(5, network);
         let old = cluster.leader().expect("a leader");
         cluster.partition(&[old]);
         cluster.advance(4000);
@@ -193,7 +193,7 @@ fn a_leader_that_is_cut_off_is_replaced_and_resigns() {
 
 #[test]
 fn a_server_that_comes_back_disturbs_nobody() {
-    let mut cluster = founded(5, FAST);
+    let mut cluster = bootstrapped(5, FAST);
     let terms = cluster.terms_led();
     let follower = (cluster.leader().expect("a leader") + 1) % 5;
     cluster.partition(&[follower]);
@@ -205,7 +205,7 @@ fn a_server_that_comes_back_disturbs_nobody() {
 
 #[test]
 fn a_server_that_hears_nobody_disturbs_nobody() {
-    let mut cluster = founded(5, FAST);
+    let mut cluster = bootstrapped(5, FAST);
     let terms = cluster.terms_led();
     let follower = (cluster.leader().expect("a leader") + 1) % 5;
     cluster.cut = cluster.links().into_iter().filter(|(_, to)| *to == follower).collect();
@@ -214,8 +214,8 @@ fn a_server_that_hears_nobody_disturbs_nobody() {
 }
 
 #[test]
-fn lives_that_end_one_after_the_other_lose_nothing() {
-    let mut cluster = founded(3, SLOW);
+fn wiping_one_disk_at_a_time_loses_nothing() {
+    let mut cluster = bootstrapped(3, SLOW);
     for round in 0..12 {
         cluster.propose(round % 3, round as u64);
         cluster.advance(2000);
@@ -229,7 +229,7 @@ fn lives_that_end_one_after_the_other_lose_nothing() {
 
 #[test]
 fn a_majority_without_memory_stops_the_cluster_as_long_as_a_survivor_is_heard() {
-    let mut cluster = founded(3, FAST);
+    let mut cluster = bootstrapped(3, FAST);
     cluster.propose(0, 7);
     cluster.advance(1000);
     let survivor = cluster.leader().expect("a leader");
@@ -244,7 +244,7 @@ fn a_majority_without_memory_stops_the_cluster_as_long_as_a_survivor_is_heard() 
 
 #[test]
 fn memory_is_bounded_and_laggards_catch_up() {
-    let mut cluster = founded(3, FAST);
+    let mut cluster = bootstrapped(3, FAST);
     let laggard = (cluster.leader().expect("a leader") + 1) % 3;
     cluster.partition(&[laggard]);
     for command in 0..5000 {
@@ -264,7 +264,7 @@ fn memory_is_bounded_and_laggards_catch_up() {
 
 #[test]
 fn a_backlog_of_small_batches_does_not_wait_for_heartbeats() {
-    let mut cluster = founded(3, FAST);
+    let mut cluster = bootstrapped(3, FAST);
     cluster.servers.iter_mut().for_each(|server| server.limits.batch_entries = 1);
     let leader = cluster.leader().expect("a leader");
     let laggard = (leader + 1) % 3;
@@ -274,17 +274,17 @@ fn a_backlog_of_small_batches_does_not_wait_for_heartbeats() {
         cluster.advance(2);
     }
     cluster.cut.clear();
-    cluster.advance(3 * cluster.servers[leader].timing.heartbeat());
+    cluster.advance(3 * cluster.servers[leader].timing.heartbeat_interval());
     assert_eq!(cluster.servers[laggard].machine().0.len(), 100);
 }
 
 #[test]
-fn a_log_that_went_astray_is_corrected_in_one_step() {
-    let mut cluster = founded(5, FAST);
-    let astray = cluster.leader().expect("a leader");
-    cluster.partition(&[astray]);
+fn a_conflicting_log_is_repaired_in_one_step() {
+    let mut cluster = bootstrapped(5, FAST);
+    let old_leader = cluster.leader().expect("a leader");
+    cluster.partition(&[old_leader]);
     for command in 0..50 {
-        cluster.propose(astray, command);
+        cluster.propose(old_leader, command);
     }
     cluster.advance(3000);
     let leader = cluster.leader().expect("another leader");
@@ -292,15 +292,15 @@ fn a_log_that_went_astray_is_corrected_in_one_step() {
         cluster.propose(leader, command);
         cluster.advance(5);
     }
-    let heartbeat = cluster.servers[leader].timing.heartbeat();
+    let heartbeat = cluster.servers[leader].timing.heartbeat_interval();
     cluster.cut.clear();
     cluster.advance(heartbeat + 20);
-    assert_eq!(cluster.servers[astray].log.last(), cluster.servers[leader].log.last());
+    assert_eq!(cluster.servers[old_leader].log.last(), cluster.servers[leader].log.last());
 }
 
 /// How many messages `act` costs on a cluster that had come to rest, and that was given no time for a heartbeat.
 fn cost(slots: usize, act: impl Fn(&mut Simulation, Slot)) -> u64 {
-    let mut cluster = founded(slots, Network { max_delay_ms: 0, ..FAST });
+    let mut cluster = bootstrapped(slots, Network { max_delay_ms: 0, ..FAST });
     let leader = cluster.leader().expect("a leader");
     let sent = cluster.messages_sent;
     cluster.advance(1000);
@@ -334,7 +334,7 @@ fn requests_that_come_together_share_their_messages() {
         (0..100).for_each(|_| cluster.read(leader));
         cluster.advance(600);
     };
-    let mut cluster = founded(5, SLOW);
+    let mut cluster = bootstrapped(5, SLOW);
     let leader = cluster.leader().expect("a leader");
     let sent = cluster.messages_sent;
     at_once(&mut cluster, leader);

@@ -1,7 +1,7 @@
 //! Servers that restart on an older copy of their disks.
 
 use super::simulation::Simulation;
-use super::{FAST, SLOW, assert_works_everywhere, founded};
+use super::{FAST, SLOW, assert_works_everywhere, bootstrapped};
 use crate::{KEPT_ENTRIES, Slot};
 
 fn propose_all(cluster: &mut Simulation, slot: Slot, commands: std::ops::Range<u64>) {
@@ -15,7 +15,7 @@ fn propose_all(cluster: &mut Simulation, slot: Slot, commands: std::ops::Range<u
 #[test]
 fn a_restored_follower_catches_up_under_the_same_leader() {
     for commands in [0, 20, 3 * KEPT_ENTRIES] {
-        let mut cluster = founded(3, FAST);
+        let mut cluster = bootstrapped(3, FAST);
         let follower = (cluster.leader().expect("a leader") + 1) % 3;
         let (backup, terms) = (cluster.disks[follower].clone(), cluster.terms_led());
         propose_all(&mut cluster, follower, 0..commands);

@@ -69,7 +69,7 @@ pub struct Simulation {
     pub paused: BTreeSet<Slot>,
     pub messages_sent: u64,
     random: Random,
-    agenda: BTreeMap<(Millis, u64), Event>,
+    events: BTreeMap<(Millis, u64), Event>,
     next_event: u64,
     next_ticket: Ticket,
     requests: BTreeMap<Ticket, Request>,
@@ -99,7 +99,7 @@ impl Simulation {
             paused: BTreeSet::new(),
             messages_sent: 0,
             random: Random::new(seed),
-            agenda: BTreeMap::new(),
+            events: BTreeMap::new(),
             next_event: 0,
             next_ticket: 0,
             requests: BTreeMap::new(),
@@ -113,14 +113,14 @@ impl Simulation {
             most_kept: 0,
         };
         for slot in 0..slots {
-            let server = simulation.newborn(slot, slots);
+            let server = simulation.new_server(slot, slots);
             simulation.servers.push(server);
             simulation.schedule(TICK_MS, Event::Tick(slot));
         }
         simulation
     }
 
-    fn newborn(&mut self, slot: Slot, slots: usize) -> Raft<Journal> {
+    fn new_server(&mut self, slot: Slot, slots: usize) -> Raft<Journal> {
         let mut server = Raft::new(slot, slots);
         let (incarnation, seed) = (self.random(), self.random());
         server.begin(incarnation, seed);
@@ -140,14 +140,14 @@ impl Simulation {
     }
 
     fn schedule(&mut self, after: Millis, event: Event) {
-        self.agenda.insert((self.now + after, self.next_event), event);
+        self.events.insert((self.now + after, self.next_event), event);
         self.next_event += 1;
     }
 
     /// Lets time pass.
     pub fn advance(&mut self, duration: Millis) {
         let until = self.now + duration;
-        while let Some(next) = self.agenda.first_entry().filter(|next| next.key().0 <= until) {
+        while let Some(next) = self.events.first_entry().filter(|next| next.key().0 <= until) {
             self.now = next.key().0;
             match next.remove() {
                 Event::Tick(slot) => {
@@ -258,7 +258,7 @@ impl Simulation {
 
     /// Kills a server and starts it again with what is on its disk.
     pub fn kill(&mut self, slot: Slot) {
-        let mut server = self.newborn(slot, self.servers.len());
+        let mut server = self.new_server(slot, self.servers.len());
         if let Some(saved) = self.disks[slot].read() {
             server = Raft::new(slot, self.servers.len());
             server.resume(saved, self.random());
@@ -269,7 +269,7 @@ impl Simulation {
     /// Kills a server and starts it anew with an empty disk.
     pub fn wipe(&mut self, slot: Slot) {
         self.disks[slot] = Disk::default();
-        let server = self.newborn(slot, self.servers.len());
+        let server = self.new_server(slot, self.servers.len());
         self.replace(slot, server);
     }
 
@@ -290,8 +290,8 @@ impl Simulation {
 
     /// Whether one more server may lose its memory, by what the crate promises.
     pub fn may_wipe(&self) -> bool {
-        let knows_most = self.servers.iter().max_by_key(|server| server.commit).expect("a server");
-        let members = &knows_most.state.members;
+        let most_advanced = self.servers.iter().max_by_key(|server| server.commit).expect("a server");
+        let members = &most_advanced.state.members;
         let is_in = |server: &&Raft<Journal>| {
             members.contains(server.me, server.incarnation) && !server.log.is_empty()
         };

@@ -14,9 +14,9 @@ const STEPS: u32 = 20;
 
 /// The next unassigned ticket at each of the recent steps. Time is counted in steps, because the clock may be wrong.
 #[derive(Default)]
-pub struct Patience(VecDeque<Ticket>);
+pub struct ForwardTimeout(VecDeque<Ticket>);
 
-impl Patience {
+impl ForwardTimeout {
     /// How long a step takes.
     pub fn step() -> Duration {
         PATIENCE / (STEPS + STEPS / 10)
@@ -24,7 +24,7 @@ impl Patience {
 
     /// Records that a step has passed, and returns the lowest ticket that has not timed out. Tickets increase, so a
     /// client that was already waiting at some step has a lower ticket than the one recorded for that step.
-    pub fn first_in_time(&mut self, next_ticket: Ticket) -> Ticket {
+    pub fn first_unexpired(&mut self, next_ticket: Ticket) -> Ticket {
         self.0.push_back(next_ticket);
         if self.0.len() < STEPS as usize {
             return 0;

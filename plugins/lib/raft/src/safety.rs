@@ -9,7 +9,7 @@ use crate::machine::StateMachine;
 use crate::members::{Incarnation, Slot};
 
 /// What a server must not take back.
-pub(crate) struct Given {
+pub(crate) struct SafetyState {
     term: Term,
     vote: Option<(Slot, Incarnation)>,
     commit: Index,
@@ -19,8 +19,8 @@ pub(crate) struct Given {
 
 impl<M: StateMachine> Raft<M> {
     /// What it must not take back from now on.
-    pub(crate) fn given(&self) -> Given {
-        Given {
+    pub(crate) fn safety_state(&self) -> SafetyState {
+        SafetyState {
             term: self.term,
             vote: self.voted_for,
             commit: self.commit,
@@ -30,30 +30,30 @@ impl<M: StateMachine> Raft<M> {
     }
 
     /// Asserts that it has taken back nothing.
-    pub(crate) fn assert_kept(&self, given: &Given) {
+    pub(crate) fn assert_safety(&self, before: &SafetyState) {
         let (term, commit, last) = (self.term, self.commit, self.log.last());
-        assert::always!(term >= given.term, "the term never goes back", {"term": term, "before": given.term});
-        assert::always!(commit >= given.commit, "the commit index never goes back", {
+        assert::always!(term >= before.term, "the term never goes back", {"term": term, "before": before.term});
+        assert::always!(commit >= before.commit, "the commit index never goes back", {
             "commit": commit,
-            "before": given.commit,
+            "before": before.commit,
         });
         assert::always!(commit <= last.index, "only what is in the log is committed", {
             "commit": commit,
             "last_index": last.index,
         });
-        if term != given.term {
+        if term != before.term {
             return;
         }
-        assert::always!(given.vote.is_none_or(|vote| self.voted_for == Some(vote)), "a server votes once a term", {
+        assert::always!(before.vote.is_none_or(|vote| self.voted_for == Some(vote)), "a server votes once a term", {
             "term": term,
             "vote": self.voted_for,
-            "before": given.vote,
+            "before": before.vote,
         });
-        if given.is_leader && self.is_leader() {
-            let is_kept = self.log.term(given.last.index).is_none_or(|term| term == given.last.term);
-            assert::always!(is_kept && last.index >= given.last.index, "a leader only appends to its log", {
+        if before.is_leader && self.is_leader() {
+            let is_kept = self.log.term(before.last.index).is_none_or(|term| term == before.last.term);
+            assert::always!(is_kept && last.index >= before.last.index, "a leader only appends to its log", {
                 "last": last,
-                "before": given.last,
+                "before": before.last,
             });
         }
     }

@@ -17,7 +17,7 @@ pub enum Audience {
     Only(usize),
 }
 
-pub(crate) type News<T> = Changes<Item<T>>;
+pub(crate) type ItemLog<T> = Changes<Item<T>>;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Item<T>(pub T, pub Audience);
@@ -38,7 +38,7 @@ impl<T: Ord + Clone> Change for Item<T> {
     }
 }
 
-impl<T: Ord + Clone> News<T> {
+impl<T: Ord + Clone> ItemLog<T> {
     /// A peer has confirmed these positions: what was meant for it alone need not be kept. Returns that.
     pub fn drop_confirmed(&mut self, peer: usize, positions: Range<u64>) -> Vec<Item<T>> {
         self.drop_if(positions, |Item(_, audience)| *audience == Audience::Only(peer))
@@ -61,41 +61,41 @@ mod tests {
     use super::Audience::{All, AllBut, Only};
     use super::*;
 
-    fn news(items: &[(char, Audience)]) -> News<char> {
-        let mut news = News::default();
-        items.iter().for_each(|&(item, audience)| news.push(Item(item, audience)));
-        news
+    fn log(items: &[(char, Audience)]) -> ItemLog<char> {
+        let mut log = ItemLog::default();
+        items.iter().for_each(|&(item, audience)| log.push(Item(item, audience)));
+        log
     }
 
-    fn since(news: &News<char>, position: u64, peer: usize) -> String {
-        news.since(position, peer).map(|Item(item, _)| item).collect()
+    fn since(log: &ItemLog<char>, position: u64, peer: usize) -> String {
+        log.since(position, peer).map(|Item(item, _)| item).collect()
     }
 
     #[test]
     fn an_item_that_changes_again_moves_to_the_end() {
-        let news = news(&['a', 'b', 'c', 'a'].map(|item| (item, All)));
-        assert_eq!((since(&news, 0, 1), since(&news, 3, 1), news.end()), ("bca".into(), "a".into(), 4));
+        let log = log(&['a', 'b', 'c', 'a'].map(|item| (item, All)));
+        assert_eq!((since(&log, 0, 1), since(&log, 3, 1), log.end()), ("bca".into(), "a".into(), 4));
     }
 
     #[test]
     fn a_peer_sees_only_what_concerns_it() {
-        let news = news(&[('a', AllBut(1)), ('b', Only(2)), ('c', All)]);
-        assert_eq!((since(&news, 0, 1), news.next_for(1, 0)), ("c".into(), 2));
-        assert_eq!((since(&news, 0, 2), news.next_for(2, 1)), ("abc".into(), 1));
-        assert_eq!(news.next_for(1, 3), 3);
+        let log = log(&[('a', AllBut(1)), ('b', Only(2)), ('c', All)]);
+        assert_eq!((since(&log, 0, 1), log.next_for(1, 0)), ("c".into(), 2));
+        assert_eq!((since(&log, 0, 2), log.next_for(2, 1)), ("abc".into(), 1));
+        assert_eq!(log.next_for(1, 3), 3);
     }
 
     #[test]
     fn what_was_meant_for_one_peer_is_kept_until_it_is_confirmed() {
-        let mut news = news(&[('a', Only(1)), ('b', Only(2)), ('c', All), ('d', Only(1))]);
-        news.drop_confirmed(1, 0..3);
-        assert_eq!((since(&news, 0, 1), since(&news, 0, 2)), ("cd".into(), "bc".into()));
+        let mut log = log(&[('a', Only(1)), ('b', Only(2)), ('c', All), ('d', Only(1))]);
+        log.drop_confirmed(1, 0..3);
+        assert_eq!((since(&log, 0, 1), since(&log, 0, 2)), ("cd".into(), "bc".into()));
     }
 
     #[test]
-    fn a_peer_without_memory_learns_what_came_from_it_but_not_what_was_meant_for_its_former_life() {
-        let mut news = news(&[('a', AllBut(1)), ('b', Only(1))]);
-        news.forget(1);
-        assert_eq!((since(&news, 0, 1), since(&news, 0, 2)), ("a".into(), "a".into()));
+    fn a_wiped_peer_gets_its_own_changes_but_not_those_for_its_old_incarnation() {
+        let mut log = log(&[('a', AllBut(1)), ('b', Only(1))]);
+        log.forget(1);
+        assert_eq!((since(&log, 0, 1), since(&log, 0, 2)), ("a".into(), "a".into()));
     }
 }

@@ -11,7 +11,7 @@ use crate::{Input, Raft};
 
 /// The largest number that is let in.
 const LARGE: u64 = 1 << 53;
-const MOST: u64 = u64::MAX;
+const MAX: u64 = u64::MAX;
 
 fn leader() -> Raft<Journal> {
     let mut server = Raft::new(0, 1);
@@ -32,11 +32,11 @@ fn lead(round: u64) -> Lead {
     Lead { round, at: round, commit: round, rtt: round, grant }
 }
 
-fn nonsense() -> Vec<Body<Journal>> {
+fn malformed_bodies() -> Vec<Body<Journal>> {
     let mut bodies = Vec::new();
-    let numbered = Numbered { slot: 99, incarnation: MOST, seq: MOST, low: MOST, command: 7 };
+    let numbered = Numbered { slot: 99, incarnation: MAX, seq: MAX, low: MAX, command: 7 };
     let payloads = [Payload::Command(numbered), Payload::Members(Members::nobody(9)), Payload::Noop];
-    for extreme in [0, 1, LARGE, MOST] {
+    for extreme in [0, 1, LARGE, MAX] {
         let position = Position { term: extreme, index: extreme };
         bodies.push(Body::AskVote { pre: true, last: position, at: extreme });
         bodies.push(Body::AskVote { pre: false, last: position, at: extreme });
@@ -72,11 +72,11 @@ fn step(server: &mut Raft<Journal>, now: u64, input: Input<Journal>) {
 }
 
 #[test]
-fn nonsense_never_panics() {
+fn malformed_messages_never_panic() {
     for make in [leader, follower] {
-        for term in [0, 1, 2, LARGE, MOST] {
+        for term in [0, 1, 2, LARGE, MAX] {
             let mut server = make();
-            for (number, payload) in nonsense().into_iter().enumerate() {
+            for (number, payload) in malformed_bodies().into_iter().enumerate() {
                 let message = Message { incarnation: 9, term, payload, term_ids: Default::default() };
                 let now = 100 * number as u64;
                 step(&mut server, now, Input::Receive(1 + number % 3, message));
