@@ -85,11 +85,11 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         if let Some(answer) = answer? {
             return Ok(answer);
         }
-        let there = status::ask(&client, &names).await?;
-        let mut there: Vec<_> = there.into_iter().map(|status| status.node).collect();
-        there.dedup();
-        let there = if there.is_empty() { "none".to_owned() } else { there.join(", ") };
-        bail!("node {node} of the cluster {} is not running; running nodes: {there}", names.cluster())
+        let running = status::ask(&client, &names).await?;
+        let mut running: Vec<_> = running.into_iter().map(|status| status.node).collect();
+        running.dedup();
+        let running = if running.is_empty() { "none".to_owned() } else { running.join(", ") };
+        bail!("node {node} of the cluster {} is not running; running nodes: {running}", names.cluster())
     })?;
     say(&answer)?;
     let is_error = Body::scan(&answer).is_ok_and(|answer| answer.is("error"));

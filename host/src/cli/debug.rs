@@ -13,7 +13,7 @@ use glomers_protocol::HOST;
 use signal_hook::consts::SIGINT;
 
 use super::host_test::scenarios::{Ready, Stored};
-use super::limit::heed;
+use super::limit::flag_on_signal;
 use super::report;
 use super::status::INTERRUPTED;
 use super::terminal::{say, while_saying};
@@ -49,7 +49,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         return serve(&mut session, !arguments.no_open);
     }
     // The first one stops what is being done; another that nothing is left to stop for ends the session.
-    heed(SIGINT, INTERRUPTED, session.work.stop())?;
+    flag_on_signal(SIGINT, INTERRUPTED, session.work.stop())?;
     let obey =
         |session: &mut Session, line: &str| while_saying("press Ctrl-C to cancel", || session.obey(line));
     match terminal::talk(&mut session, obey) {

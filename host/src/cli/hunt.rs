@@ -24,7 +24,7 @@ use indicatif::ProgressBar;
 
 use super::code_coverage::CodeCoverage;
 use super::host_test;
-use super::host_test::smaller::ShrinkPrinter;
+use super::host_test::shrinking::ShrinkPrinter;
 use super::junit::{self, Case, Report};
 use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
@@ -118,7 +118,7 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<
         ("--test-count", test.test_count != 1),
         ("--check-determinism", test.check_determinism),
     ];
-    if let Some((flag, _)) = others.into_iter().find(|(_, is_said)| *is_said) {
+    if let Some((flag, _)) = others.into_iter().find(|(_, is_set)| *is_set) {
         bail!(
             "{flag} applies only to `{HOST} test`: a hunt generates its own runs; limit their number with --runs"
         );
@@ -312,12 +312,12 @@ fn json(hunt: &HuntSummary) -> serde_json::Value {
 
 /// A JUnit test case for each problem, or one for the hunt if it has found none.
 fn cases(arguments: &Arguments, hunt: &HuntSummary, mut details: BTreeMap<String, String>) -> Vec<Case> {
-    let (tally, seconds, futility) = (&hunt.tally, hunt.search_time.as_secs_f64(), why_inconclusive(hunt));
+    let (tally, seconds, reasons) = (&hunt.tally, hunt.search_time.as_secs_f64(), why_inconclusive(hunt));
     let shard =
         if arguments.shard == Shard::WHOLE { String::new() } else { format!(" shard {}", arguments.shard) };
     let name = format!("{}{shard}", arguments.test.spec.workload);
     if tally.known.is_empty() {
-        let problem = futility.split_first().map(|(reason, causes)| junit::Problem {
+        let problem = reasons.split_first().map(|(reason, causes)| junit::Problem {
             details: causes.join("\n"),
             ..junit::Problem::error("unknown", reason.clone())
         });
@@ -371,7 +371,7 @@ fn branches(test: &Test) -> Vec<(u64, u64)> {
 fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let tried = &trial.test.faults;
     let (tally, runs, wall) = (&hunt.tally, hunt.runs, hunt.search_time.as_secs_f64());
-    let runs_told = |count: u64| counted(count as usize, "run");
+    let format_runs = |count: u64| counted(count as usize, "run");
     let wrong = match hunt.verdict() {
         verdict if verdict.is_pass() => "no violations found".to_owned(),
         verdict if !verdict.is_failure() => "inconclusive".to_owned(),
@@ -381,16 +381,16 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let events = tally.events as f64 / 1e6;
     let before = match tally.runs == runs {
         true => String::new(),
-        false => format!(" ({} including earlier hunts)", runs_told(tally.runs)),
+        false => format!(" ({} including earlier hunts)", format_runs(tally.runs)),
     };
     let mut lines =
-        vec![format!("{} in {wall:.1} s{before}, {events:.1} million events: {wrong}", runs_told(runs))];
+        vec![format!("{} in {wall:.1} s{before}, {events:.1} million events: {wrong}", format_runs(runs))];
     if hunt.has_hardly_searched() {
         lines.push("  this hunt has hardly searched, because many bugs take hundreds of runs; raise --for, --runs or --events".to_owned());
     }
     lines.extend(tally.known.iter().map(|(problem, runs)| match runs {
         0 => format!("  {problem}: in a corpus scenario"),
-        runs => format!("  {problem}: in {}", runs_told(*runs)),
+        runs => format!("  {problem}: in {}", format_runs(*runs)),
     }));
     lines.extend(why_inconclusive(hunt).iter().map(|line| format!("  {line}")));
     let doubt = hunt.doubt.iter().filter(|_| hunt.verdict() == Verdict::Unproven);
@@ -425,13 +425,13 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
         let example = tally.example_undecided.as_ref().filter(|_| hunt.inconclusive.is_none());
         let example =
             example.map_or_else(String::new, |(seed, reason)| format!("; with --seed {seed}: {reason}"));
-        lines.push(format!("  {} could not be checked{example}", runs_told(tally.undecided)));
+        lines.push(format!("  {} could not be checked{example}", format_runs(tally.undecided)));
     }
     if tally.endless > 0 {
         let seed = tally.example_endless.map_or_else(String::new, |seed| format!(", such as --seed {seed}"));
         lines.push(format!(
             "  {} hit the event limit{seed}: nodes never stop sending messages",
-            runs_told(tally.endless)
+            format_runs(tally.endless)
         ));
     }
     let lines: String = lines.iter().map(|line| findings::line("", line)).collect();

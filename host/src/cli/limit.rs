@@ -24,7 +24,7 @@ impl Limit {
     /// Begins now.
     pub fn new(budget: Duration) -> Result<Limit> {
         let is_interrupted = Arc::new(AtomicBool::new(false));
-        let signals = heed(SIGINT, INTERRUPTED, &is_interrupted)?;
+        let signals = flag_on_signal(SIGINT, INTERRUPTED, &is_interrupted)?;
         Ok(Limit { began: Instant::now(), budget, is_interrupted, signals })
     }
 
@@ -50,7 +50,7 @@ impl Limit {
 }
 
 /// From now on a signal sets the flag; one that finds it set ends the process with this status.
-pub(super) fn heed(signal: i32, status: u8, flag: &Arc<AtomicBool>) -> io::Result<[SigId; 2]> {
+pub(super) fn flag_on_signal(signal: i32, status: u8, flag: &Arc<AtomicBool>) -> io::Result<[SigId; 2]> {
     // In this order, or the first one would find what it has set itself.
     let end = signal_hook::flag::register_conditional_shutdown(signal, status.into(), Arc::clone(flag))?;
     Ok([end, signal_hook::flag::register(signal, Arc::clone(flag))?])

@@ -110,7 +110,7 @@ impl TraceArguments {
         };
         let mut out = BufWriter::new(anstream::AutoStream::auto(io::stdout().lock()));
         match trace::write(recording, &shown, &mut out).and_then(|lines| out.flush().map(|()| lines)) {
-            Ok(0) => tell_mismatch(recording, &shown),
+            Ok(0) => explain_empty_trace(recording, &shown),
             Ok(_) => {}
             // The reader has seen enough, like `head`.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {}
@@ -121,7 +121,7 @@ impl TraceArguments {
 }
 
 /// Says why nothing is shown: what was asked for and is not there, and what there is instead.
-fn tell_mismatch(recording: &Recording, shown: &Shown) {
+fn explain_empty_trace(recording: &Recording, shown: &Shown) {
     let messages = &recording.messages;
     let is_unknown =
         |name: &&String| !recording.about.nodes.contains(name) && !messages.names().contains(name);
@@ -169,9 +169,9 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
 /// Fails unless the arguments make sense for a path that is not a run of `host test`.
 fn ensure_history(arguments: &Arguments) -> Result<()> {
     let path = &arguments.path;
-    let is_there = path.exists() || path == Path::new("-");
+    let exists = path.exists() || path == Path::new("-");
     ensure!(
-        is_there,
+        exists,
         "{} is neither a run directory nor a file; `{HOST} runs` lists the stored runs",
         path.display()
     );

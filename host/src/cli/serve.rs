@@ -74,7 +74,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     // Nobody here minds a message to a node that is not there yet.
     let Loaded { path, wasm, plugin, mut options } = guest.load(Duration::ZERO, None)?;
     if let Some(data) = &mut options.data.directory {
-        *data = of_cluster(data, nats.names().cluster(), &node)?;
+        *data = cluster_directory(data, nats.names().cluster(), &node)?;
     }
     let member = Member { cluster: nats.names().cluster().to_owned(), node, nodes };
     let cluster = Options { access: nats.access(), http, plugin: Plugin::new(path, &wasm) };
@@ -83,7 +83,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
 }
 
 /// Where a cluster's nodes have their disks, below `--data`: nodes of others may be called the same.
-fn of_cluster(data: &Path, cluster: &str, node: &str) -> Result<PathBuf> {
+fn cluster_directory(data: &Path, cluster: &str, node: &str) -> Result<PathBuf> {
     let own = data.join(file_name(cluster));
     if has_disk(data, node) && !has_disk(&own, node) {
         // Earlier versions put it there, and so does a node on standard input and output.

@@ -13,7 +13,7 @@ use glomers_search::shrink::Candidate;
 
 use super::divergence;
 use super::host_test::scenarios::Stored;
-use super::host_test::smaller::shrink;
+use super::host_test::shrinking::shrink;
 use super::status::{self, INTERNAL_ERROR};
 use super::terminal::while_saying;
 use super::units::duration;

@@ -13,7 +13,7 @@ use glomers_protocol::{HOST, printable};
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 
 /// How long nothing is said of something that may take long.
-const PATIENCE: Duration = Duration::from_millis(400);
+const SPINNER_DELAY: Duration = Duration::from_millis(400);
 
 /// The least estimated CPU time of a compilation that is logged.
 const LONG_COMPILATION: Duration = Duration::from_secs(2);
@@ -94,7 +94,7 @@ pub(super) fn while_saying<T>(what: &str, work: impl FnOnce() -> T) -> T {
     let (done, is_done) = std::sync::mpsc::channel::<()>();
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            if is_done.recv_timeout(PATIENCE) != Err(std::sync::mpsc::RecvTimeoutError::Timeout) {
+            if is_done.recv_timeout(SPINNER_DELAY) != Err(std::sync::mpsc::RecvTimeoutError::Timeout) {
                 return;
             }
             let bar = bar(false, 0, "{spinner} {msg} {elapsed}");

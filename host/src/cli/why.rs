@@ -40,7 +40,7 @@ const MAX_EVENTS: usize = 5;
 const MAX_JUMPS: usize = 5;
 
 /// From this share on a run is bound to go wrong.
-const BOUND: f64 = 0.9;
+const LIKELY: f64 = 0.9;
 
 /// Find the events that made a failure likely.
 ///
@@ -106,7 +106,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
         |finding| findings::violation("", finding, Some(&outcome.run.history)),
     );
     say(violation.trim_end())?;
-    tell_faults(trial, &outcome)?;
+    print_faults(trial, &outcome)?;
 
     let is_small = ready.scenario.header.expect.is_some() || why_large(&problem).is_some();
     let began = Instant::now();
@@ -124,7 +124,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     ))?;
     curve(&why).iter().try_for_each(say)?;
 
-    let folder = keep(arguments, &ready, &test, &why, is_stored_run)?;
+    let folder = store_curve(arguments, &ready, &test, &why, is_stored_run)?;
     let run = quoted(&arguments.stored.run.to_string_lossy());
     let command = format!("{HOST} why {run}");
     let about = ready.plan.keeping.about(&test, test.seed, command, &outcome.run);
@@ -132,7 +132,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     verdict(&why, &run, is_small).iter().try_for_each(say)?;
     for jump in highest(&why.jumps) {
         say("")?;
-        told(&track, jump).iter().try_for_each(|line| say(&excerpt(line, usize::MAX)))?;
+        describe_jump(&track, jump).iter().try_for_each(|line| say(&excerpt(line, usize::MAX)))?;
     }
     let page = page::write(&Recording::read(&folder)?, &folder)
         .with_context(|| format!("cannot write the report into {}", folder.display()))?;
@@ -140,7 +140,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
 }
 
 /// Says which faults the futures have, if the flags of the run do not.
-fn tell_faults(trial: &Trial, outcome: &Outcome) -> Result<()> {
+fn print_faults(trial: &Trial, outcome: &Outcome) -> Result<()> {
     let faults: Vec<Entry> =
         outcome.run.decided.iter().filter(|entry| matches!(entry, Entry::Fault(_))).cloned().collect();
     match faults_of(&trial.test, &faults) {
@@ -167,7 +167,7 @@ fn search(arguments: &Arguments, trial: &Trial, outcome: &Outcome, problem: Prob
 }
 
 /// Writes the curve beside the files of the run: those it was read from, if they are of this run.
-fn keep(
+fn store_curve(
     arguments: &Arguments,
     ready: &Ready,
     test: &Test,
@@ -217,7 +217,7 @@ fn verdict(why: &Why, run: &str, is_small: bool) -> Vec<String> {
     let (Some(first), Some(last)) = (why.points.first(), why.points.last()) else {
         return vec!["the time limit expired before any continuation finished".to_owned()];
     };
-    if first.share >= BOUND {
+    if first.share >= LIKELY {
         let mut lines = vec![format!(
             "likely from the start: {} of {} runs with other seeds hit this anomaly",
             first.wrong, first.futures
@@ -227,11 +227,11 @@ fn verdict(why: &Why, run: &str, is_small: bool) -> Vec<String> {
         }
         return lines;
     }
-    let open = why.points.iter().rposition(|point| point.share < BOUND);
+    let open = why.points.iter().rposition(|point| point.share < LIKELY);
     let bound = open.and_then(|open| why.points.get(open + 1));
     let beginning = format!("{} of continuations from the start hit this anomaly", percent(first.share));
     let bound = bound.map(|bound| {
-        format!("from {}, at least {} of continuations hit it", seconds(bound.time_ns), percent(BOUND))
+        format!("from {}, at least {} of continuations hit it", seconds(bound.time_ns), percent(LIKELY))
     });
     if !why.jumps.is_empty() {
         return vec![bound.map_or(beginning.clone(), |bound| format!("{beginning}; {bound}"))];
@@ -266,7 +266,7 @@ fn highest(jumps: &[Jump]) -> Vec<&Jump> {
 }
 
 /// A moment at which the probability jumped, and what happened there.
-fn told(track: &Track, jump: &Jump) -> Vec<String> {
+fn describe_jump(track: &Track, jump: &Jump) -> Vec<String> {
     let [before, after] = jump.shares.map(percent);
     let events = jump.turns[0]..jump.turns[1];
     let mut lines =
@@ -302,7 +302,7 @@ mod tests {
     use super::*;
 
     /// What is said of a curve that goes through these shares, a second apart.
-    fn said(shares: &[f64], complete: bool, jumps: Vec<Jump>) -> String {
+    fn summary_of(shares: &[f64], complete: bool, jumps: Vec<Jump>) -> String {
         let point = |(nth, share): (u64, &f64)| Point {
             time_ns: nth * 1_000_000_000,
             futures: 100,
@@ -347,7 +347,7 @@ mod tests {
                 "\nno single event was decisive: the anomaly stayed equally likely; the probability is 20% at 1.000 s",
             ),
         ] {
-            assert_eq!(said(shares, complete, jumps), format!("{beginning}{expected}"));
+            assert_eq!(summary_of(shares, complete, jumps), format!("{beginning}{expected}"));
         }
     }
 }

@@ -10,7 +10,7 @@ use glomers_grading::list::{self, Challenge};
 use glomers_protocol::HOST;
 use glomers_toolchains::program::Variant;
 
-use super::project::Wanted;
+use super::project::TestEntry;
 use super::{Arguments, Round, clear, watch};
 use crate::cli::challenges::{self, grade_own};
 use crate::cli::terminal::{note, say, while_saying};
@@ -45,8 +45,8 @@ pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> R
 
 fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()> {
     program::forget_builds();
-    let summary = grade_own(challenges, round.arguments.program.as_deref(), round.interrupt.ends_runs());
-    if round.interrupt.is_there() {
+    let summary = grade_own(challenges, round.arguments.program.as_deref(), round.interrupt.cancel_flag());
+    if round.interrupt.is_pending() {
         return Ok(());
     }
     clear();
@@ -55,8 +55,8 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     if let Some(inputs) = shown.as_ref().and_then(|(test, _)| test.build_inputs()) {
         round.changes.follow(inputs);
     }
-    let shown =
-        shown.filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.desk.is_some()));
+    let shown = shown
+        .filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.live_report.is_some()));
     // The shrunk run follows, and the original one would show the same failure with other numbers.
     let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
     challenges::print_with(
@@ -65,11 +65,11 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     )?;
     summary.notes().iter().for_each(note);
     if let Some((flags, _)) = shown {
-        let wanted = [Wanted { words: flags.replay_flags(), flags }];
-        let tested = while_saying("replaying the run", || round.rounds.test(&wanted, round.interrupt))?;
+        let entry = [TestEntry { words: flags.replay_flags(), flags }];
+        let tested = while_saying("replaying the run", || round.rounds.test(&entry, round.interrupt))?;
         tested.map_or(Ok(()), |(_, shown)| round.explain(shown))?;
     }
-    if round.interrupt.is_there() {
+    if round.interrupt.is_pending() {
         return Ok(());
     }
     say("waiting for the next save")

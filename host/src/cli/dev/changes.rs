@@ -17,17 +17,17 @@ use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use signal_hook::consts::{SIGINT, SIGTERM};
 
 use super::anchors::Anchors;
-use crate::cli::limit::heed;
+use crate::cli::limit::flag_on_signal;
 use crate::cli::plugin::engine;
 
 /// For how long nothing more must be saved. Editors write several files, and tools save many at once.
-const SETTLED: Duration = Duration::from_millis(30);
+const DEBOUNCE: Duration = Duration::from_millis(30);
 
 /// How long it may take until a signal is noticed.
-const SIGNAL_NOTICED: Duration = Duration::from_millis(100);
+const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How often is looked whether a call of the plugin is to be ended.
-const CALLS_ENDED: Duration = Duration::from_millis(50);
+const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The sources of a plugin and its tests, watched.
 pub(super) struct Changes {
@@ -36,7 +36,7 @@ pub(super) struct Changes {
     here: PathBuf,
     anchors: Anchors,
     watcher: RecommendedWatcher,
-    news: Receiver<()>,
+    saves: Receiver<()>,
     interrupt: Interrupt,
     filter: Arc<Mutex<Filter>>,
     /// When the current round began.
@@ -60,27 +60,27 @@ pub(super) struct Interrupt {
     /// When something was saved that has not been looked at yet.
     saved: Arc<Mutex<Option<Instant>>>,
     /// Whether something was saved, or it is over. Runs end then.
-    is_there: Arc<AtomicBool>,
+    is_pending: Arc<AtomicBool>,
     /// Whether the user wants to end.
-    is_over: Arc<AtomicBool>,
+    is_exiting: Arc<AtomicBool>,
 }
 
 impl Interrupt {
     /// Whether there is no use in going on with what was saved before.
-    pub fn is_there(&self) -> bool {
-        self.is_over.load(SeqCst) || self.is_there.load(SeqCst)
+    pub fn is_pending(&self) -> bool {
+        self.is_exiting.load(SeqCst) || self.is_pending.load(SeqCst)
     }
 
     /// What runs look at, to end when there is no use in them.
-    pub fn ends_runs(&self) -> Arc<AtomicBool> {
-        self.is_there.clone()
+    pub fn cancel_flag(&self) -> Arc<AtomicBool> {
+        self.is_pending.clone()
     }
 
     /// Ends calls of a plugin that does not return, whenever there is no use in waiting for it.
     fn end_calls(self, engine: &'static Sandbox) {
         loop {
-            thread::sleep(CALLS_ENDED);
-            if self.is_there() {
+            thread::sleep(CANCEL_POLL_INTERVAL);
+            if self.is_pending() {
                 engine.end_calls();
                 glomers_runtime::guest::draft::end_calls();
                 glomers_runtime::program::end_calls();
@@ -90,7 +90,7 @@ impl Interrupt {
 
     fn note_save(&self) {
         self.saved().get_or_insert_with(Instant::now);
-        self.is_there.store(true, SeqCst);
+        self.is_pending.store(true, SeqCst);
     }
 
     fn saved(&self) -> MutexGuard<'_, Option<Instant>> {
@@ -101,20 +101,20 @@ impl Interrupt {
 impl Changes {
     /// Begins to listen to signals: the first ends the work in hand, the second everything.
     pub fn new() -> Result<Changes> {
-        let (tell, news) = channel();
+        let (sender, saves) = channel();
         let (interrupt, filter) = (Interrupt::default(), Arc::<Mutex<Filter>>::default());
         for signal in [SIGINT, SIGTERM] {
-            heed(signal, 1, &interrupt.is_over)?;
-            signal_hook::flag::register(signal, interrupt.is_there.clone())?;
+            flag_on_signal(signal, 1, &interrupt.is_exiting)?;
+            signal_hook::flag::register(signal, interrupt.is_pending.clone())?;
         }
         let (engine, ending) = (engine(1)?, interrupt.clone());
         thread::spawn(move || ending.end_calls(engine));
-        let (noted, shared) = (interrupt.clone(), filter.clone());
+        let (on_save, shared) = (interrupt.clone(), filter.clone());
         let watcher = notify::recommended_watcher(move |event: notify::Result<Event>| {
             let filter = shared.lock().unwrap_or_else(PoisonError::into_inner);
             if event.is_ok_and(|event| filter.is_save(&event)) {
-                noted.note_save();
-                let _ = tell.send(()); // Nobody listens any more when the program ends.
+                on_save.note_save();
+                let _ = sender.send(()); // Nobody listens any more when the program ends.
             }
         });
         let watcher = watcher.context("cannot watch files")?;
@@ -124,7 +124,7 @@ impl Changes {
             here,
             anchors: Anchors::default(),
             watcher,
-            news,
+            saves,
             interrupt,
             filter,
             began: SystemTime::now(),
@@ -166,9 +166,9 @@ impl Changes {
         filter.is_complete = false;
         drop(filter);
         self.began = SystemTime::now();
-        while self.news.try_recv().is_ok() {}
+        while self.saves.try_recv().is_ok() {}
         // In this order: what is saved meanwhile is looked at once more, and not forgotten.
-        self.interrupt.is_there.store(false, SeqCst);
+        self.interrupt.is_pending.store(false, SeqCst);
         Ok(self.interrupt.saved().take())
     }
 
@@ -218,15 +218,15 @@ impl Changes {
 
     /// Waits until something is saved. False if it is time to end.
     pub fn wait(&self) -> bool {
-        let is_over = || self.interrupt.is_over.load(SeqCst);
-        while !self.interrupt.is_there() {
-            let _ = self.news.recv_timeout(SIGNAL_NOTICED); // Not every system can wait for files and signals at once.
+        let is_exiting = || self.interrupt.is_exiting.load(SeqCst);
+        while !self.interrupt.is_pending() {
+            let _ = self.saves.recv_timeout(SIGNAL_POLL_INTERVAL); // Not every system can wait for files and signals at once.
             if self.anchors.moved().next().is_some() {
                 self.interrupt.note_save();
             }
         }
-        while !is_over() && self.news.recv_timeout(SETTLED).is_ok() {}
-        !is_over()
+        while !is_exiting() && self.saves.recv_timeout(DEBOUNCE).is_ok() {}
+        !is_exiting()
     }
 
     /// For those who do the work in the meantime.

@@ -28,9 +28,9 @@ pub(super) fn compile(dir: &Path) -> Result<Result<(), String>> {
 }
 
 /// The first error in what a compiler said: to the next empty line, or to the next error.
-pub(super) fn first_error(said: &str) -> String {
+pub(super) fn first_error(output: &str) -> String {
     let prefix = format!("{HOST}: ");
-    let mut lines: Vec<&str> = said.trim_end().trim_start_matches('\n').lines().collect();
+    let mut lines: Vec<&str> = output.trim_end().trim_start_matches('\n').lines().collect();
     if lines.len() > 1 {
         // That it does not compile is known.
         lines.pop_if(|line| line.starts_with(&prefix));
@@ -67,14 +67,14 @@ mod tests {
             first_error(c),
             "plugin.c:9:5: error: use of undeclared identifier 'x'\n    x = 1;\n    ^"
         );
-        let go =
+        let run_round =
             "# parrot\n./plugin.go:12:3: undefined: x\nhost: parrot does not compile; fix the errors above\n";
-        assert_eq!(first_error(go), "./plugin.go:12:3: undefined: x");
+        assert_eq!(first_error(run_round), "./plugin.go:12:3: undefined: x");
         let missing = "host: C plugins need zig, which is not installed; run `host toolchains --install c`\n";
         assert!(first_error(missing).starts_with("C plugins need zig"));
         let python = "Traceback (most recent call last):\n  File \"plugin.py\", line 3\n    def f()\n           ^\nSyntaxError: expected ':'";
-        let told = format!("{python}\nhost: parrot does not compile; fix the errors above\n");
-        assert_eq!(first_error(&told), python);
+        let output = format!("{python}\nhost: parrot does not compile; fix the errors above\n");
+        assert_eq!(first_error(&output), python);
         let (_, without_frames) = python.split_once('\n').unwrap();
         assert_eq!(first_error(&format!("{without_frames}\nhost: parrot does not compile")), without_frames);
         assert_eq!(first_error(""), "");

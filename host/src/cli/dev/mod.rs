@@ -5,7 +5,7 @@ mod anchors;
 mod challenge;
 mod changes;
 mod compile;
-mod desk;
+mod live_report;
 mod project;
 mod round;
 mod server;
@@ -24,8 +24,8 @@ use glomers_protocol::HOST;
 use glomers_toolchains::is_module;
 
 use self::changes::{Changes, Interrupt};
-use self::desk::Desk;
-use self::round::{Explained, Rounds, Shown, Tested};
+use self::live_report::LiveReport;
+use self::round::{Explanation, Rounds, SelectedRun, TestSummary};
 use self::subject::Subject;
 use super::report;
 use super::terminal::{fitted, say, while_saying};
@@ -104,19 +104,19 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     };
     watch(arguments, locate, |round| {
         let (dir, subject) = &*found.borrow();
-        round.go(dir, subject)
+        round.run_round(dir, subject)
     })
 }
 
-/// Calls `go` now, and whenever a file is saved. `locate` returns the directory of the sources, and further files.
+/// Calls `run_round` now, and whenever a file is saved. `locate` returns the directory of the sources, and further files.
 fn watch(
     arguments: &Arguments,
     locate: impl Fn() -> (PathBuf, Vec<PathBuf>),
-    go: impl Fn(&mut Round<'_>) -> Result<()>,
+    run_round: impl Fn(&mut Round<'_>) -> Result<()>,
 ) -> Result<ExitCode> {
     let mut changes = Changes::new()?;
     let typed: Vec<&Path> = arguments.program.as_deref().into_iter().chain([&*arguments.path]).collect();
-    let desk = (arguments.open || arguments.serve).then(Desk::open).transpose()?;
+    let live_report = (arguments.open || arguments.serve).then(LiveReport::open).transpose()?;
     let mut rounds = Rounds::default();
     loop {
         changes.reattach(&typed);
@@ -130,13 +130,13 @@ fn watch(
             rounds: &mut rounds,
             interrupt: &interrupt,
             changes: &mut changes,
-            desk: desk.as_ref(),
+            live_report: live_report.as_ref(),
         };
-        if let Err(error) = go(&mut round) {
+        if let Err(error) = run_round(&mut round) {
             // It can be mended, and then it is saved.
             say(&format!("{error:#}"))?;
         }
-        if !changes.interrupt().is_there() {
+        if !changes.interrupt().is_pending() {
             say("")?;
         }
         if !changes.wait() {
@@ -153,11 +153,11 @@ struct Round<'a> {
     rounds: &'a mut Rounds,
     interrupt: &'a Interrupt,
     changes: &'a mut Changes,
-    desk: Option<&'a Desk>,
+    live_report: Option<&'a LiveReport>,
 }
 
 impl Round<'_> {
-    fn go(&mut self, dir: &Path, subject: &Subject) -> Result<()> {
+    fn run_round(&mut self, dir: &Path, subject: &Subject) -> Result<()> {
         let (name, saved) = (subject.name(), self.saved);
         let began = Instant::now();
         let with_all = if saved.is_none() { " and its dependencies" } else { "" };
@@ -167,7 +167,7 @@ impl Round<'_> {
             Ok(()) => self.changes.follow_only(subject.inputs()),
             Err(error) => self.changes.follow_error(error),
         }
-        if self.interrupt.is_there() {
+        if self.interrupt.is_pending() {
             return Ok(());
         }
         if let Err(error) = compiled {
@@ -189,21 +189,21 @@ impl Round<'_> {
     }
 
     /// Shrinks and prints a failure, and updates the report in the browser.
-    fn explain(&mut self, shown: Shown) -> Result<()> {
-        let explain = || self.rounds.explain(shown, self.desk.is_some(), self.interrupt);
+    fn explain(&mut self, shown: SelectedRun) -> Result<()> {
+        let explain = || self.rounds.explain(shown, self.live_report.is_some(), self.interrupt);
         let explained = while_saying("shrinking the failure", explain);
-        if self.interrupt.is_there() {
+        if self.interrupt.is_pending() {
             return Ok(());
         }
-        let Explained { text, recording } = explained?;
+        let Explanation { text, recording } = explained?;
         if !text.is_empty() {
             say(&format!("\n{}", text.trim_end()))?;
         }
-        if let (Some(desk), Some(recording)) = (self.desk, recording) {
-            let is_first = desk.show(&recording);
-            say(&format!("  latest report: {}", desk.url()))?;
+        if let (Some(live_report), Some(recording)) = (self.live_report, recording) {
+            let is_first = live_report.show(&recording);
+            say(&format!("  latest report: {}", live_report.url()))?;
             if is_first && self.arguments.open {
-                report::open(desk.url());
+                report::open(live_report.url());
             }
         }
         Ok(())
@@ -217,7 +217,7 @@ fn clear() {
     }
 }
 
-fn heading(name: &str, tested: &[Tested], since: Duration, compiling: Duration) -> String {
+fn heading(name: &str, tested: &[TestSummary], since: Duration, compiling: Duration) -> String {
     let passed = tested.iter().filter(|tested| tested.has_passed).count();
     let count =
         if passed == tested.len() { "all".to_owned() } else { format!("{passed} of {}", tested.len()) };
@@ -225,12 +225,12 @@ fn heading(name: &str, tested: &[Tested], since: Duration, compiling: Duration) 
     format!("{name}: {count} pass, after {since:.1} s ({compiling:.1} s compiling)\n")
 }
 
-fn table(tested: &[Tested]) -> Table {
+fn table(tested: &[TestSummary]) -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
-    for Tested { words, has_passed, told } in tested {
+    for TestSummary { words, has_passed, details } in tested {
         let (word, color) = if *has_passed { ("pass", Color::Green) } else { ("FAIL", Color::Red) };
-        table.add_row([Cell::new(word).fg(color), Cell::new(words), Cell::new(told)]);
+        table.add_row([Cell::new(word).fg(color), Cell::new(words), Cell::new(details)]);
     }
     table
 }

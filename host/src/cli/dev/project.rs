@@ -11,7 +11,7 @@ use glomers_simulator::rejection::ProtocolViolations;
 use crate::cli::{host_test, plugin};
 
 /// A test of the list.
-pub(super) struct Wanted {
+pub(super) struct TestEntry {
     /// As it was said.
     pub words: String,
     /// What it means, for the plugin.
@@ -31,25 +31,25 @@ pub(super) fn tests(
     workloads: &[String],
     more: &[String],
     is_server: bool,
-) -> Result<Vec<Wanted>> {
+) -> Result<Vec<TestEntry>> {
     let more: String = more.iter().map(|word| format!(" {}", quoted(word))).collect();
-    let mut said: Vec<_> = workloads.iter().map(|name| format!("-w {}", quoted(name))).collect();
+    let mut lines: Vec<_> = workloads.iter().map(|name| format!("-w {}", quoted(name))).collect();
     let file = dir.join(project_file::NAME);
-    if said.is_empty() && is_server && ProjectFile::read(&file)?.tests.is_none() {
-        let test = Wanted::new(dir, more.clone())?;
-        return Ok(vec![Wanted { words: format!("[server]{more}"), ..test }]);
+    if lines.is_empty() && is_server && ProjectFile::read(&file)?.tests.is_none() {
+        let test = TestEntry::new(dir, more.clone())?;
+        return Ok(vec![TestEntry { words: format!("[server]{more}"), ..test }]);
     }
-    if said.is_empty() {
+    if lines.is_empty() {
         ensure!(
             file.is_file(),
             "there are no tests to run; pass -w WORKLOAD, or list them in {}, for example: tests = [\"-w echo\", \"-w broadcast --nemesis \
              partition --seeds 10\"]",
             file.display()
         );
-        said = ProjectFile::read(&file)?.tests.unwrap_or_default();
-        ensure!(!said.is_empty(), "{}: `tests` is empty; add one, such as \"-w echo\"", file.display());
+        lines = ProjectFile::read(&file)?.tests.unwrap_or_default();
+        ensure!(!lines.is_empty(), "{}: `tests` is empty; add one, such as \"-w echo\"", file.display());
     }
-    said.into_iter().map(|words| Wanted::new(dir, words + &more)).collect()
+    lines.into_iter().map(|words| TestEntry::new(dir, words + &more)).collect()
 }
 
 /// The files that the tests need, or patterns for them: scenarios and invariants. None as long as the list cannot be read.
@@ -61,8 +61,8 @@ pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<Pa
     files.filter_map(|file| std::path::absolute(file).ok()).collect()
 }
 
-impl Wanted {
-    fn new(dir: &Path, words: String) -> Result<Wanted> {
+impl TestEntry {
+    fn new(dir: &Path, words: String) -> Result<TestEntry> {
         let mut flags: host_test::Arguments = shell::parse(&words).with_context(|| words.clone())?;
         ensure!(
             !flags.is_real_time(),
@@ -75,6 +75,6 @@ impl Wanted {
         for pattern in &mut flags.schedule {
             *pattern = plugin::from_here(&dir.join(&*pattern));
         }
-        Ok(Wanted { words, flags })
+        Ok(TestEntry { words, flags })
     }
 }

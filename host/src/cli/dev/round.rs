@@ -26,33 +26,33 @@ use glomers_simulator::results::Results;
 use rayon::iter::{IntoParallelIterator, ParallelIterator};
 
 use super::changes::Interrupt;
-use super::project::Wanted;
+use super::project::TestEntry;
 use crate::cli::host_test;
 use crate::cli::host_test::replay::replay;
 use crate::cli::host_test::scenarios::{self, Ready};
 
 /// How long a failure is made smaller. The next change ends it too.
-const SHRINKING: Duration = Duration::from_secs(10);
+const SHRINK_BUDGET: Duration = Duration::from_secs(10);
 
 /// Seeds that are named.
-const NAMED: usize = 5;
+const MAX_LISTED_SEEDS: usize = 5;
 
 /// What is compared from one round to the next.
-const FIGURES: [Figure; 4] =
+const METRICS: [Figure; 4] =
     [Figure::MsgsPerOp, Figure::StableMedianMs, Figure::StableMaxMs, Figure::SlowestMs];
 
 /// What a test has shown.
-pub(super) struct Tested {
+pub(super) struct TestSummary {
     /// The test, as it was said.
     pub words: String,
     /// Whether all is well.
     pub has_passed: bool,
     /// The figures, or what is wrong.
-    pub told: String,
+    pub details: String,
 }
 
 /// What there is to say and to see of a run.
-pub(super) struct Explained {
+pub(super) struct Explanation {
     /// What went wrong; empty if nothing did.
     pub text: String,
     /// The run, for its report.
@@ -63,7 +63,7 @@ pub(super) struct Explained {
 #[derive(Default)]
 pub(super) struct Rounds {
     /// The figures of each test when it passed last.
-    figures: BTreeMap<String, [Option<f64>; FIGURES.len()]>,
+    metrics: BTreeMap<String, [Option<f64>; METRICS.len()]>,
     /// The files of the last failure. There need not be as many as there were changes.
     kept: Option<PathBuf>,
 }
@@ -79,7 +79,7 @@ struct Job {
 }
 
 /// What came of a seed.
-struct Ran {
+struct SeedResult {
     seed: Seed,
     verdict: Verdict,
     results: Results,
@@ -89,7 +89,7 @@ struct Ran {
     is_hanging: bool,
 }
 
-impl Ran {
+impl SeedResult {
     /// Whether it passed, and not only because too little happened.
     fn is_proven(&self) -> bool {
         self.verdict < Verdict::Unproven
@@ -97,35 +97,39 @@ impl Ran {
 }
 
 /// The run that is worth a look: the first that fails, or else the first.
-pub(super) struct Shown {
+pub(super) struct SelectedRun {
     job: Job,
-    ran: Ran,
+    result: SeedResult,
     has_passed: bool,
 }
 
 impl Rounds {
     /// Runs all tests, up to one in which the plugin does not return; none if they are not worth an end.
-    pub fn test(&mut self, wanted: &[Wanted], interrupt: &Interrupt) -> Result<Option<(Vec<Tested>, Shown)>> {
-        let (mut all, mut shown) = (Vec::new(), None::<Shown>);
-        for wanted in wanted {
-            for job in Job::of(wanted, interrupt)? {
+    pub fn test(
+        &mut self,
+        entries: &[TestEntry],
+        interrupt: &Interrupt,
+    ) -> Result<Option<(Vec<TestSummary>, SelectedRun)>> {
+        let (mut all, mut shown) = (Vec::new(), None::<SelectedRun>);
+        for entry in entries {
+            for job in Job::of(entry, interrupt)? {
                 let mut runs = job.run(interrupt);
-                if interrupt.is_there() {
+                if interrupt.is_pending() {
                     return Ok(None);
                 }
-                let wrong: Vec<&Ran> = runs.iter().filter(|ran| !ran.is_proven()).collect();
-                let has_passed = wrong.is_empty();
-                let told = if has_passed {
-                    self.figures(&job.words, &runs)
+                let failures: Vec<&SeedResult> = runs.iter().filter(|result| !result.is_proven()).collect();
+                let has_passed = failures.is_empty();
+                let details = if has_passed {
+                    self.metrics(&job.words, &runs)
                 } else {
-                    job.failure(&wrong, runs.len())
+                    job.failure(&failures, runs.len())
                 };
-                all.push(Tested { words: job.words.clone(), has_passed, told });
-                let is_hanging = wrong.iter().any(|ran| ran.is_hanging);
-                let worth_a_look = runs.iter().position(|ran| has_passed || !ran.is_proven());
+                all.push(TestSummary { words: job.words.clone(), has_passed, details });
+                let is_hanging = failures.iter().any(|result| result.is_hanging);
+                let selected = runs.iter().position(|result| has_passed || !result.is_proven());
                 if shown.as_ref().is_none_or(|shown| shown.has_passed && !has_passed) {
-                    let ran = runs.swap_remove(worth_a_look.unwrap_or_default());
-                    shown = Some(Shown { job, ran, has_passed });
+                    let result = runs.swap_remove(selected.unwrap_or_default());
+                    shown = Some(SelectedRun { job, result, has_passed });
                 }
                 if is_hanging {
                     return Ok(shown.map(|shown| (all, shown)));
@@ -136,61 +140,68 @@ impl Rounds {
     }
 
     /// The worst figures over all seeds, and what they were when they were others.
-    fn figures(&mut self, words: &str, runs: &[Ran]) -> String {
-        let worst = FIGURES.map(|figure| {
-            let worst = runs.iter().map(|ran| figure.of(&ran.results)).fold(0.0, f64::max);
+    fn metrics(&mut self, words: &str, runs: &[SeedResult]) -> String {
+        let worst = METRICS.map(|figure| {
+            let worst = runs.iter().map(|result| figure.of(&result.results)).fold(0.0, f64::max);
             Some(worst).filter(|worst| worst.is_finite())
         });
-        let before = self.figures.insert(words.to_owned(), worst).unwrap_or_default();
-        let tell = |place: usize| {
-            let (figure, now) = (FIGURES[place], worst[place]?);
+        let before = self.metrics.insert(words.to_owned(), worst).unwrap_or_default();
+        let describe = |place: usize| {
+            let (figure, now) = (METRICS[place], worst[place]?);
             let was = before[place].map(|before| figure.number(before));
             let was = was.filter(|was| *was != figure.number(now)).map(|was| format!(" (was {was})"));
             Some(figure.tell(now) + &was.unwrap_or_default())
         };
-        (0..FIGURES.len()).filter_map(tell).collect::<Vec<_>>().join(", ")
+        (0..METRICS.len()).filter_map(describe).collect::<Vec<_>>().join(", ")
     }
 
     /// Makes a failure small and keeps it. `is_watched`: somebody looks at reports, also of what passes.
-    pub fn explain(&mut self, shown: Shown, is_watched: bool, interrupt: &Interrupt) -> Result<Explained> {
-        let Shown { job, ran, has_passed } = shown;
+    pub fn explain(
+        &mut self,
+        shown: SelectedRun,
+        is_watched: bool,
+        interrupt: &Interrupt,
+    ) -> Result<Explanation> {
+        let SelectedRun { job, result, has_passed } = shown;
         let Plan { trial, keeping, .. } = &job.plan;
-        if let Some(time_ns) = ran.endless_ns {
-            return Ok(Explained { text: job.endless(&ran, time_ns), recording: None });
+        if let Some(time_ns) = result.endless_ns {
+            return Ok(Explanation { text: job.endless(&result, time_ns), recording: None });
         }
         if has_passed && !is_watched {
-            return Ok(Explained { text: String::new(), recording: None });
+            return Ok(Explanation { text: String::new(), recording: None });
         }
-        if ran.is_hanging && !has_passed {
-            let reason =
-                ran.results.gravest().map_or_else(|| ran.results.reason(), |finding| finding.text.clone());
+        if result.is_hanging && !has_passed {
+            let reason = result
+                .results
+                .gravest()
+                .map_or_else(|| result.results.reason(), |finding| finding.text.clone());
             let text = format!(
                 "{reason}\n  The remaining tests were skipped, because the node does not return.\n  replay: {}\n",
-                job.replay(ran.seed)
+                job.replay(result.seed)
             );
-            return Ok(Explained { text, recording: None });
+            return Ok(Explanation { text, recording: None });
         }
-        let test = trial.test_of(ran.seed);
+        let test = trial.test_of(result.seed);
         let mut outcome = trial.run_as(&test, &mut |_| {});
         let is_shown = |problem: &Problem| {
-            ran.verdict > Verdict::Missed
+            result.verdict > Verdict::Missed
                 && outcome.results.valid == Valid::False
                 && why_large(problem).is_none()
         };
         let problem = what_is_wrong(&outcome).filter(is_shown);
         let Some(problem) = problem else {
             trial.look_inside(&test, &mut outcome);
-            let text = if has_passed { String::new() } else { job.reason(&test, ran.verdict, &outcome) };
-            let about = keeping.about(&test, ran.seed, job.replay(ran.seed), &outcome.run);
+            let text = if has_passed { String::new() } else { job.reason(&test, result.verdict, &outcome) };
+            let about = keeping.about(&test, result.seed, job.replay(result.seed), &outcome.run);
             let results = glomers_report::targets::results_json(
                 &outcome.results,
-                ran.verdict,
+                result.verdict,
                 &targets::measure(&job.plan.criteria.targets, &outcome.results),
             )?;
-            return Ok(Explained { text, recording: Some(Recording::of(about, outcome.run, results)) });
+            return Ok(Explanation { text, recording: Some(Recording::of(about, outcome.run, results)) });
         };
-        let campaign = Campaign::new(&job.plan).interrupted_by(interrupt.ends_runs());
-        let small = campaign.shrink(Candidate::of(&test, &outcome), &problem, SHRINKING)?;
+        let campaign = Campaign::new(&job.plan).interrupted_by(interrupt.cancel_flag());
+        let small = campaign.shrink(Candidate::of(&test, &outcome), &problem, SHRINK_BUDGET)?;
         let folder = &small.kept.folder;
         if let Some(old) = self.kept.replace(folder.clone()).filter(|old| old.parent() == folder.parent()) {
             // Somebody may have deleted it already.
@@ -200,19 +211,19 @@ impl Rounds {
         if let Some(page) = &small.kept.page {
             text += &format!("  report: {}\n", page.display());
         }
-        Ok(Explained { text, recording: small.kept.recording })
+        Ok(Explanation { text, recording: small.kept.recording })
     }
 }
 
 impl Job {
     /// What a line of the list means: one test, or scenarios.
-    fn of(wanted: &Wanted, interrupt: &Interrupt) -> Result<Vec<Job>> {
-        let Wanted { words, flags } = wanted;
+    fn of(entry: &TestEntry, interrupt: &Interrupt) -> Result<Vec<Job>> {
+        let TestEntry { words, flags } = entry;
         if flags.schedule.is_empty() {
             let first = flags.seed.map_or(1, |seed| seed.0);
             let seeds = (0..flags.seeds.unwrap_or(1)).map(|offset| Seed(first.wrapping_add(offset)));
             let (words, seeds, mut plan) = (words.clone(), seeds.collect(), flags.plan(Goal::Test)?);
-            plan.trial.test.given_up = interrupt.ends_runs();
+            plan.trial.test.given_up = interrupt.cancel_flag();
             return Ok(vec![Job {
                 words,
                 flags: flags.clone(),
@@ -223,7 +234,7 @@ impl Job {
         }
         let scenario = |path: &PathBuf| -> Result<Job> {
             let Ready { arguments, mut plan, .. } = scenarios::prepare(flags, path)?;
-            plan.trial.test.given_up = interrupt.ends_runs();
+            plan.trial.test.given_up = interrupt.cancel_flag();
             let (words, seeds) = (path.display().to_string(), vec![plan.trial.test.seed]);
             let mut single = flags.clone();
             single.schedule = vec![words.clone()];
@@ -233,7 +244,7 @@ impl Job {
     }
 
     /// Runs all seeds. Some may be missing when something new was saved.
-    fn run(&self, interrupt: &Interrupt) -> Vec<Ran> {
+    fn run(&self, interrupt: &Interrupt) -> Vec<SeedResult> {
         let trial = &self.plan.trial;
         let run = |seed: Seed| {
             let ends_at_crash = self.plan.criteria.expected_anomaly().is_none();
@@ -243,15 +254,15 @@ impl Job {
             let is_endless = run.events >= MAX_EVENTS;
             let is_hanging = run.crash_by(TrapCause::EventTimeout).is_some();
             let endless_ns = is_endless.then(|| run.ended_ns.saturating_sub(run.load_began_ns));
-            Ran { seed, verdict, results, endless_ns, is_hanging }
+            SeedResult { seed, verdict, results, endless_ns, is_hanging }
         };
         let seeds = self.seeds.clone().into_par_iter();
-        seeds.filter_map(|seed| (!interrupt.is_there()).then(|| run(seed))).collect()
+        seeds.filter_map(|seed| (!interrupt.is_pending()).then(|| run(seed))).collect()
     }
 
     /// What is wrong, in a few words, and with which seeds.
-    fn failure(&self, wrong: &[&Ran], count: usize) -> String {
-        let Ran { verdict, results, endless_ns, .. } = wrong[0];
+    fn failure(&self, failures: &[&SeedResult], count: usize) -> String {
+        let SeedResult { verdict, results, endless_ns, .. } = failures[0];
         let missed = format!("Missed {}", targets::named(&self.plan.criteria.missed(results)));
         let what = match (verdict, results.gravest()) {
             _ if endless_ns.is_some() => "Message storm",
@@ -263,18 +274,19 @@ impl Job {
         if count == 1 {
             return what.to_owned();
         }
-        let seeds: Vec<_> = wrong.iter().take(NAMED).map(|ran| ran.seed.to_string()).collect();
-        let more = if wrong.len() > NAMED { ", …" } else { "" };
-        format!("{what}: {} of {count} seeds ({}{more})", wrong.len(), seeds.join(", "))
+        let seeds: Vec<_> =
+            failures.iter().take(MAX_LISTED_SEEDS).map(|result| result.seed.to_string()).collect();
+        let more = if failures.len() > MAX_LISTED_SEEDS { ", …" } else { "" };
+        format!("{what}: {} of {count} seeds ({}{more})", failures.len(), seeds.join(", "))
     }
 
-    fn endless(&self, ran: &Ran, time_ns: u64) -> String {
+    fn endless(&self, result: &SeedResult, time_ns: u64) -> String {
         let nodes = counted(self.plan.trial.test.options.nodes.len(), "node");
         format!(
             "Message storm: {nodes} sent more than {MAX_EVENTS} messages by {} (seed {}). Look for messages that trigger each \
              other in a loop.",
             seconds(time_ns),
-            ran.seed
+            result.seed
         )
     }
 

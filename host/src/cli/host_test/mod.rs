@@ -9,7 +9,7 @@ mod plan;
 mod programs;
 pub(super) mod replay;
 pub(super) mod scenarios;
-pub(super) mod smaller;
+pub(super) mod shrinking;
 mod sweep;
 
 use std::process::ExitCode;
@@ -52,14 +52,14 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     let code = code.as_ref();
     let done = match arguments.seeds {
         Some(seeds) => sweep::run(arguments, &plan, seeds, code, report),
-        None => one_after_the_other(arguments, &plan, code, report),
+        None => run_sequentially(arguments, &plan, code, report),
     };
     let done = done.and_then(|status| code.map_or(Ok(()), |code| code.report(arguments)).map(|()| status));
     done.unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
 }
 
 /// Runs `--test-count` seeds in order, until one fails or cannot start.
-fn one_after_the_other(
+fn run_sequentially(
     arguments: &Arguments,
     plan: &Plan,
     code: Option<&CodeCoverage>,
@@ -91,7 +91,7 @@ fn one_after_the_other(
     }
     report.finish(&cases, &|| arguments.inputs())?;
     if arguments.shrink && worst == Verdict::Invalid {
-        smaller::shrink_seed(plan, test.seed)?;
+        shrinking::shrink_seed(plan, test.seed)?;
     }
     Ok(status::of_verdict(worst))
 }

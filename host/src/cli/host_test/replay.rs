@@ -16,7 +16,7 @@ impl Arguments {
         let mut run = self.run.clone();
         (run.seed, run.seeds, run.no_shrink, run.junit) = (None, None, false, None);
         run.nats = self.nats.iter().map(|url| without_secrets(url).to_string()).collect();
-        run.schedule = self.schedule.iter().map(|file| lasting(file).into_owned()).collect();
+        run.schedule = self.schedule.iter().map(|file| resolve_latest(file).into_owned()).collect();
         let mut subject = Arguments::default().run;
         (subject.plugin, subject.program, subject.bin) =
             (run.plugin.take(), run.program.take(), run.bin.take());
@@ -41,14 +41,14 @@ impl Arguments {
 
 /// The command that runs a schedule again.
 pub(in crate::cli) fn replay(schedule: &Path) -> String {
-    format!("{HOST} test --schedule {}", quoted(&lasting(&schedule.to_string_lossy())))
+    format!("{HOST} test --schedule {}", quoted(&resolve_latest(&schedule.to_string_lossy())))
 }
 
 /// What is typed, but for `store/latest`, which is another run soon.
-fn lasting(word: &str) -> Cow<'_, str> {
+fn resolve_latest(word: &str) -> Cow<'_, str> {
     let path = Path::new(word);
-    let is_passing = path.components().any(|part| part.as_os_str() == "latest");
-    match dunce::canonicalize(path).ok().filter(|_| is_passing) {
+    let uses_latest = path.components().any(|part| part.as_os_str() == "latest");
+    match dunce::canonicalize(path).ok().filter(|_| uses_latest) {
         Some(path) => from_here(&path).into(),
         None => word.into(),
     }

@@ -28,7 +28,7 @@ use crate::cli::terminal::{note, say};
 use crate::cli::{divergence, status};
 
 /// Entries named that decided nothing.
-const MAX_IDLE: usize = 5;
+const MAX_UNUSED_ENTRIES: usize = 5;
 
 /// A scenario that is ready to run.
 pub(in crate::cli) struct Ready {
@@ -98,7 +98,7 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
     single.schedule = vec![path.display().to_string()];
     let command = single.replay(test.seed);
     let run = output::run_with_progress(arguments, plan, test);
-    tell_idle(scenario, test, &run.outcome);
+    warn_unused_entries(scenario, test, &run.outcome);
     if plan.trial.subject.is_deterministic() {
         divergence::warn(scenario, &run.outcome.run);
     }
@@ -129,7 +129,7 @@ fn print_pass(expected: &str, path: &Path, outcome: &Outcome, with_violation: bo
         [first, ..] => format!("; {} swaps were refused, the first: {first}", refused.len()),
     };
     say(&format!("{}: {expected}, as expected{}{unswapped}", path.display(), undone.unwrap_or_default()))?;
-    if with_violation { tell_expected(expected, path, outcome) } else { Ok(()) }
+    if with_violation { print_expected(expected, path, outcome) } else { Ok(()) }
 }
 
 /// Stores the run of a scenario that has not met its expectation, and prints why.
@@ -161,7 +161,7 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
 }
 
 /// Prints the violation that a scenario expects, if it expects one.
-fn tell_expected(expected: &str, path: &Path, outcome: &Outcome) -> Result<()> {
+fn print_expected(expected: &str, path: &Path, outcome: &Outcome) -> Result<()> {
     let Some(finding) = outcome.results.violations.iter().find(|finding| finding.problem().is(expected))
     else {
         return Ok(());
@@ -256,10 +256,10 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
 }
 
 /// Entries that found nothing to decide: a message that was never sent, for instance.
-fn tell_idle(scenario: &Scenario, test: &Test, outcome: &Outcome) {
+fn warn_unused_entries(scenario: &Scenario, test: &Test, outcome: &Outcome) {
     let idle = scenario.lines(&outcome.run.idle);
     let entries = test.script.iter().flat_map(|script| &script.schedule.entries).collect::<Vec<_>>();
-    for (line, place) in idle.iter().zip(&outcome.run.idle).take(MAX_IDLE) {
+    for (line, place) in idle.iter().zip(&outcome.run.idle).take(MAX_UNUSED_ENTRIES) {
         let is_late = |at_ns| at_ns >= test.time_limit_ns;
         let why = match entries[*place] {
             Entry::Operation(Operation { at_ns, .. }) if !is_late(*at_ns) => {
@@ -281,7 +281,7 @@ fn tell_idle(scenario: &Scenario, test: &Test, outcome: &Outcome) {
         };
         note(format_args!("{}, {line} had no effect{why}", scenario.path.display()));
     }
-    if idle.len() > MAX_IDLE {
-        note(format_args!("and {} more", idle.len() - MAX_IDLE));
+    if idle.len() > MAX_UNUSED_ENTRIES {
+        note(format_args!("and {} more", idle.len() - MAX_UNUSED_ENTRIES));
     }
 }

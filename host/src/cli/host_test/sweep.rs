@@ -16,7 +16,7 @@ use glomers_report::verdict::last_words;
 use glomers_report::{abort, findings};
 use glomers_simulator::Test;
 
-use super::{Arguments, output, smaller};
+use super::{Arguments, output, shrinking};
 use crate::cli::code_coverage::CodeCoverage;
 use crate::cli::junit::{self, Case, Report};
 use crate::cli::limit::Limit;
@@ -24,7 +24,7 @@ use crate::cli::status::{self, INTERRUPTED};
 use crate::cli::terminal::{bar, note, say};
 
 /// Seeds that are named before the rest is counted.
-const NAMED: usize = 10;
+const MAX_LISTED_SEEDS: usize = 10;
 
 /// What the summary needs from the runs.
 #[derive(Default)]
@@ -78,9 +78,9 @@ pub(super) fn run(
     let (sweep, wall) = (sweep?, began.elapsed().as_secs_f64());
     let failures = &sweep.failures;
     let Collected { coverage, cases } = collected.into_inner().unwrap_or_else(PoisonError::into_inner);
-    let is_futile = coverage.runs > 0 && !sweep.is_conclusive && failures.is_empty();
+    let is_inconclusive = coverage.runs > 0 && !sweep.is_conclusive && failures.is_empty();
     let mut cases: Vec<Case> = cases.into_values().collect();
-    let problem = match (limit.is_interrupted(), is_futile) {
+    let problem = match (limit.is_interrupted(), is_inconclusive) {
         (true, _) => {
             Some(junit::Problem::error("interrupted", format!("interrupted after {} runs", coverage.runs)))
         }
@@ -95,7 +95,7 @@ pub(super) fn run(
     }
     report.finish(&cases, &|| arguments.inputs())?;
     if !arguments.quiet {
-        let fine = match (is_futile, &trial.swarm) {
+        let fine = match (is_inconclusive, &trial.swarm) {
             (true, _) => "every run was inconclusive",
             (false, Some(_)) => "no violations found",
             (false, None) if sweep.verdict() == Verdict::Unproven => {
@@ -103,11 +103,11 @@ pub(super) fn run(
             }
             (false, None) => "all valid",
         };
-        let told = summary(seeds, coverage.runs as u64, first, failures, wall, fine)
+        let text = summary(seeds, coverage.runs as u64, first, failures, wall, fine)
             + "\n"
             + &kinds(arguments, failures);
-        let told = told + &coverage.told();
-        say(told.trim_end())?;
+        let text = text + &coverage.told();
+        say(text.trim_end())?;
     }
     let verdict = sweep.verdict();
     if limit.is_interrupted() && verdict < Verdict::NotRun {
@@ -128,7 +128,7 @@ pub(super) fn run(
             Some(reason) => say(&format!("\n{reason}"))?,
             None => {
                 say(&format!("\nshrinking seed {}:", failure.seed))?;
-                smaller::shrink_seed(plan, failure.seed)?;
+                shrinking::shrink_seed(plan, failure.seed)?;
             }
         }
         say("")?;
@@ -188,23 +188,24 @@ fn kinds(arguments: &Arguments, failures: &[FailedSeed]) -> String {
     }
     let mut kinds: Vec<_> = kinds.into_iter().collect();
     kinds.sort_by_key(|(_, failures)| std::cmp::Reverse(failures.len()));
-    let tell = |(kind, failures): (&str, Vec<&FailedSeed>)| {
-        let mut told = format!("  {kind}: {}\n", named(failures.iter().copied()));
+    let describe_kind = |(kind, failures): (&str, Vec<&FailedSeed>)| {
+        let mut text = format!("  {kind}: {}\n", named(failures.iter().copied()));
         let shown = failures.iter().find(|failure| failure.folder.is_some()).unwrap_or(&failures[0]);
-        told += &format!("    replay: {}\n", arguments.replay(shown.seed));
+        text += &format!("    replay: {}\n", arguments.replay(shown.seed));
         if let Some(folder) = &shown.folder {
-            told += &format!("    files: {}\n", folder.display());
+            text += &format!("    files: {}\n", folder.display());
         }
-        told
+        text
     };
-    kinds.into_iter().map(tell).collect()
+    kinds.into_iter().map(describe_kind).collect()
 }
 
 /// Seeds by their numbers.
 fn named<'f>(failures: impl ExactSizeIterator<Item = &'f FailedSeed>) -> String {
     let noun = if failures.len() == 1 { "seed" } else { "seeds" };
-    let others = failures.len().saturating_sub(NAMED);
-    let named: Vec<String> = failures.take(NAMED).map(|failure| failure.seed.to_string()).collect();
+    let others = failures.len().saturating_sub(MAX_LISTED_SEEDS);
+    let named: Vec<String> =
+        failures.take(MAX_LISTED_SEEDS).map(|failure| failure.seed.to_string()).collect();
     match others {
         0 => format!("{noun} {}", named.join(", ")),
         _ => format!("{noun} {} and {others} more", named.join(", ")),

@@ -90,7 +90,7 @@ impl Cache {
             return Ok(wasm);
         }
         let wasm = make()?;
-        self.keep(&entry, &wasm);
+        self.store_and_trim(&entry, &wasm);
         Ok(wasm)
     }
 
@@ -126,15 +126,16 @@ impl Cache {
             if wasm.len() < RUNTIME_BYTES || engine.get_strategy() == Some(Strategy::Winch) {
                 return A::precompile(engine, wasm);
             }
-            template::fill(self, engine, wasm).map_or_else(|| self.compile_news::<A>(dir, engine, wasm), Ok)
+            template::fill(self, engine, wasm)
+                .map_or_else(|| self.compile_incrementally::<A>(dir, engine, wasm), Ok)
         })?;
-        self.keep(&entry, &artefact);
+        self.store_and_trim(&entry, &artefact);
         // SAFETY: the artefact comes from this very engine. In a template, only the guest's initial memory was replaced.
         unsafe { A::from_bytes(engine, &artefact) }
     }
 
     /// Compiles what no component before had.
-    fn compile_news<A: Artefact>(
+    fn compile_incrementally<A: Artefact>(
         &self,
         dir: &Path,
         engine: &Engine,
@@ -156,7 +157,7 @@ impl Cache {
         Entry { dir }
     }
 
-    fn keep(&self, entry: &Entry, artefact: &[u8]) {
+    fn store_and_trim(&self, entry: &Entry, artefact: &[u8]) {
         if entry.store(artefact).is_ok() {
             trim(self, &entry.dir);
         }
@@ -327,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_entry_is_compiled_anew() {
+    fn a_damaged_entry_is_recompiled() {
         let (dir, sandbox) = (tempfile::tempdir().unwrap(), Sandbox::new().unwrap());
         let cache = Cache::at(dir.path(), u64::MAX);
         for damage in [&b""[..], b"garbage", &[0x7f; 4096]] {

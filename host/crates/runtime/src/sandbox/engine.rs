@@ -41,7 +41,7 @@ impl Sandbox {
     pub fn for_crowd() -> wasmtime::Result<Sandbox> {
         let config = config();
         #[cfg(target_os = "linux")]
-        let config = super::crowd::share(config);
+        let config = super::dedup::share(config);
         Sandbox::with(&config)
     }
 

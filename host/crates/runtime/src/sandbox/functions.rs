@@ -30,7 +30,7 @@ pub(super) struct Functions {
     path: PathBuf,
     file: Option<Mutex<File>>,
     /// The position of each key's checksum and code. A later record replaces an earlier one.
-    places: FxHashMap<Hash, Range<u64>>,
+    index: FxHashMap<Hash, Range<u64>>,
     added: Mutex<FxHashMap<Hash, Vec<u8>>>,
 }
 
@@ -39,8 +39,8 @@ impl Functions {
     pub(super) fn open(cache: &Path) -> Functions {
         let path = cache.join(FILE);
         let file = File::open(&path).ok();
-        let places = file.iter().flat_map(Records::of).collect();
-        Functions { path, file: file.map(Mutex::new), places, added: Mutex::default() }
+        let index = file.iter().flat_map(Records::of).collect();
+        Functions { path, file: file.map(Mutex::new), index, added: Mutex::default() }
     }
 
     /// Appends the new functions. A file that would exceed `max_bytes` is emptied first.
@@ -59,7 +59,7 @@ impl Functions {
         let mut records = Records::of(&file);
         for (key, _) in &mut records {
             // A function that was indexed and still had to be compiled has a damaged record, which the new one replaces.
-            if !self.places.contains_key(&key) {
+            if !self.index.contains_key(&key) {
                 added.remove(&key);
             }
         }
@@ -73,16 +73,16 @@ impl Functions {
 
 impl CacheStore for Functions {
     fn get(&self, key: &[u8]) -> Option<Cow<'_, [u8]>> {
-        let place = self.places.get(key)?;
-        let mut record = vec![0; usize::try_from(place.end - place.start).ok()?];
+        let range = self.index.get(key)?;
+        let mut record = vec![0; usize::try_from(range.end - range.start).ok()?];
         read_at(
             &self.file.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner),
-            place.start,
+            range.start,
             &mut record,
         )?;
         let code = record.split_off(HASH);
-        let is_whole = checksum_of(key.try_into().ok()?, &code).as_bytes()[..] == record;
-        is_whole.then_some(Cow::Owned(code))
+        let is_intact = checksum_of(key.try_into().ok()?, &code).as_bytes()[..] == record;
+        is_intact.then_some(Cow::Owned(code))
     }
 
     fn insert(&self, key: &[u8], code: Vec<u8>) -> bool {
@@ -94,7 +94,7 @@ impl CacheStore for Functions {
 
 impl fmt::Debug for Functions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} functions of {}", self.places.len(), self.path.display())
+        write!(f, "{} functions of {}", self.index.len(), self.path.display())
     }
 }
 
@@ -168,19 +168,19 @@ mod tests {
     }
 
     #[test]
-    fn a_component_compiled_from_what_is_known_is_the_same() {
+    fn cached_functions_give_the_same_artefact() {
         let (cache, sandbox) = (tempfile::tempdir().unwrap(), Sandbox::new().unwrap());
         let wasm = wat::parse_bytes(SUM).unwrap();
         let plain = sandbox.engine().precompile_component(&wasm).unwrap();
         // Keys can depend on what the same thread has compiled before: side by side, some functions are not found again.
-        let alone = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
+        let single_thread = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
         for is_known in [false, true] {
             let functions = Arc::new(Functions::open(cache.path()));
-            assert_eq!(functions.places.is_empty(), !is_known);
+            assert_eq!(functions.index.is_empty(), !is_known);
             let compiled = || {
                 compiler(sandbox.engine(), functions.clone()).unwrap().precompile_component(&wasm).unwrap()
             };
-            assert!(alone.install(compiled) == plain);
+            assert!(single_thread.install(compiled) == plain);
             let functions = Arc::into_inner(functions).expect("the engine is gone");
             assert_eq!(functions.added.lock().unwrap().is_empty(), is_known);
             functions.save(u64::MAX).unwrap();
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_grows_too_long_begins_anew() {
+    fn a_file_that_exceeds_its_limit_is_emptied() {
         let cache = tempfile::tempdir().unwrap();
         keep(cache.path(), &KEYS[..2]);
         let functions = Functions::open(cache.path());

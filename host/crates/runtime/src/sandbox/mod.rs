@@ -5,9 +5,9 @@ mod async_abi;
 pub mod cache;
 mod compat;
 pub mod contract;
-#[cfg(target_os = "linux")]
-mod crowd;
 pub(crate) mod deadline;
+#[cfg(target_os = "linux")]
+mod dedup;
 mod engine;
 pub(crate) mod exception;
 mod functions;

@@ -5,9 +5,9 @@ use std::time::Duration;
 use wasmtime::component::{ComponentNamedList, Instance, InstancePre, Lift, Lower, TypedFunc};
 use wasmtime::{Result, Store, WasmBacktrace};
 
-#[cfg(target_os = "linux")]
-use super::crowd;
 use super::deadline::Deadline;
+#[cfg(target_os = "linux")]
+use super::dedup;
 use super::engine;
 use super::limits::Limits;
 use super::state::State;
@@ -22,7 +22,7 @@ pub struct Running<H: Surroundings + ?Sized> {
     calls_until_heap_check: usize,
     /// Its memories, if it is one of a crowd.
     #[cfg(target_os = "linux")]
-    memories: Vec<std::sync::Arc<crowd::Memory>>,
+    memories: Vec<std::sync::Arc<dedup::Memory>>,
 }
 
 impl<H: Surroundings + ?Sized> Running<H> {
@@ -41,10 +41,10 @@ impl<H: Surroundings + ?Sized> Running<H> {
         store.set_epoch_deadline(1);
         // Memories created earlier on this thread belong to other stores.
         #[cfg(target_os = "linux")]
-        drop(crowd::made());
+        drop(dedup::take_created());
         let instance = pre.instantiate(&mut store);
         #[cfg(target_os = "linux")]
-        let memories = crowd::made();
+        let memories = dedup::take_created();
         match instance.and_then(|instance| find(&instance, &mut store)) {
             Ok(found) => {
                 let running = Running {

@@ -20,7 +20,7 @@ pub struct State<H: ?Sized> {
     pub(super) deadline: Deadline,
     streams: Streams,
     /// It has been told that it cannot sleep.
-    is_told_of_sleep: bool,
+    has_warned_of_sleep: bool,
     pub(super) toolchain: Toolchain,
     /// What WASI's monotonic clock last returned. A wait for an instant is measured from it, because another reading would be an
     /// event in a recording.
@@ -28,7 +28,7 @@ pub struct State<H: ?Sized> {
 }
 
 /// The longest sleep that is a runtime's own: to let others run, or, in Go, to have them stop before a panic is told.
-const OWN_SLEEP: Duration = Duration::from_millis(1);
+const MAX_RUNTIME_SLEEP: Duration = Duration::from_millis(1);
 
 impl<H: Surroundings + ?Sized> State<H> {
     pub(super) fn new(host: Box<H>, limits: &Limits, deadline: Deadline) -> State<H> {
@@ -37,7 +37,7 @@ impl<H: Surroundings + ?Sized> State<H> {
             meter: Meter::new(limits),
             deadline,
             streams: Streams::default(),
-            is_told_of_sleep: false,
+            has_warned_of_sleep: false,
             toolchain: Toolchain::Other,
             last_monotonic_ns: 0,
         }
@@ -91,7 +91,7 @@ impl<H: Surroundings + ?Sized> State<H> {
 
     /// Takes note that the component wants to sleep, which does nothing: within an event no time passes.
     pub(super) fn sleep(&mut self, duration: Duration) {
-        if duration <= OWN_SLEEP || mem::replace(&mut self.is_told_of_sleep, true) {
+        if duration <= MAX_RUNTIME_SLEEP || mem::replace(&mut self.has_warned_of_sleep, true) {
             return;
         }
         let text = format!(

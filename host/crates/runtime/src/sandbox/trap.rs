@@ -51,7 +51,7 @@ pub(super) fn refusal(reason: impl Into<String>, words: &LastWords) -> Trap {
 /// How a guest ended whose event failed with this error, after it had said this.
 pub(super) fn of_error(
     error: &wasmtime::Error,
-    said: &LastWords,
+    output: &LastWords,
     event_timeout: Duration,
     toolchain: Toolchain,
     mut store: impl AsContextMut,
@@ -59,9 +59,9 @@ pub(super) fn of_error(
     if let Some(reason) = shortage::explain(error) {
         return Trap::new(reason);
     }
-    let Told { reason, frames } = said.tell();
-    let seen = Seen::of(error, &mut store);
-    let is_failure = matches!(seen, Seen::Exit { is_success: false });
+    let Told { reason, frames } = output.tell();
+    let termination = Termination::of(error, &mut store);
+    let is_failure = matches!(termination, Termination::Exit { is_success: false });
     let reason = match reason {
         _ if is_in_async_stub(error) => format!("the plugin called an async built-in; {NO_ASYNC}"),
         words if exception::is_uncaught(error) => {
@@ -73,20 +73,20 @@ pub(super) fn of_error(
             }
         }
         // With frames it is how the runtime of a language ends its program.
-        Some(words) if matches!(seen, Seen::Abort) || is_failure && !frames.is_empty() => words,
-        words if is_failure => match words.or_else(|| said.last_remark()) {
+        Some(words) if matches!(termination, Termination::Abort) || is_failure && !frames.is_empty() => words,
+        words if is_failure => match words.or_else(|| output.last_remark()) {
             Some(words) => format!("{words}; then the plugin called exit"),
-            None => seen.sentence(error, event_timeout, toolchain),
+            None => termination.describe(error, event_timeout, toolchain),
         },
-        _ => seen.sentence(error, event_timeout, toolchain),
+        _ => termination.describe(error, event_timeout, toolchain),
     };
-    let frames = if frames.is_empty() { own_frames(error) } else { frames };
+    let frames = if frames.is_empty() { plugin_frames(error) } else { frames };
     Trap { reason, frames }
 }
 
 /// What the host saw of a guest's end.
 #[derive(Clone, Copy)]
-enum Seen {
+enum Termination {
     /// A trap instruction, which is how panics and aborts end.
     Abort,
     Exit {
@@ -99,26 +99,28 @@ enum Seen {
     Refusal,
 }
 
-impl Seen {
-    fn of(error: &wasmtime::Error, mut store: impl AsContextMut) -> Seen {
+impl Termination {
+    fn of(error: &wasmtime::Error, mut store: impl AsContextMut) -> Termination {
         if let Some(Exited { is_success }) = error.downcast_ref() {
-            return Seen::Exit { is_success: *is_success };
+            return Termination::Exit { is_success: *is_success };
         }
         match error.downcast_ref::<TrapCode>() {
-            Some(TrapCode::UnreachableCodeReached) => Seen::Abort,
-            Some(TrapCode::Interrupt) => Seen::Timeout,
-            Some(TrapCode::StackOverflow) => Seen::StackOverflow,
-            Some(TrapCode::MemoryOutOfBounds) if is_stack_exhausted(error, &mut store) => Seen::StackOverflow,
-            Some(trap) => Seen::OtherTrap(*trap),
+            Some(TrapCode::UnreachableCodeReached) => Termination::Abort,
+            Some(TrapCode::Interrupt) => Termination::Timeout,
+            Some(TrapCode::StackOverflow) => Termination::StackOverflow,
+            Some(TrapCode::MemoryOutOfBounds) if is_stack_exhausted(error, &mut store) => {
+                Termination::StackOverflow
+            }
+            Some(trap) => Termination::OtherTrap(*trap),
             // It handed over a pointer to its stack.
-            None if is_stack_exhausted(error, &mut store) => Seen::StackOverflow,
-            None => Seen::Refusal,
+            None if is_stack_exhausted(error, &mut store) => Termination::StackOverflow,
+            None => Termination::Refusal,
         }
     }
 
-    fn sentence(self, error: &wasmtime::Error, event_timeout: Duration, toolchain: Toolchain) -> String {
+    fn describe(self, error: &wasmtime::Error, event_timeout: Duration, toolchain: Toolchain) -> String {
         match self {
-            Seen::Abort => match toolchain {
+            Termination::Abort => match toolchain {
                 Toolchain::C => {
                     "the plugin aborted without a message (abort(), a null pointer in C or C++, or another \
                      trap); add logging to find the place"
@@ -129,21 +131,21 @@ impl Seen {
                     "the plugin aborted without a message; add logging to find the place".to_owned()
                 }
             },
-            Seen::StackOverflow => {
+            Termination::StackOverflow => {
                 "stack overflow: infinite recursion, or too much data on the stack".to_owned()
             }
-            Seen::Timeout => format!(
+            Termination::Timeout => format!(
                 "one event took longer than {event_timeout:?}; look for an infinite loop, or raise \
                  --event-timeout"
             ),
-            Seen::OtherTrap(trap) => format!("the plugin trapped: {}", explained(trap)),
-            Seen::Exit { .. } | Seen::Refusal => root_cause(error),
+            Termination::OtherTrap(trap) => format!("the plugin trapped: {}", with_hint(trap)),
+            Termination::Exit { .. } | Termination::Refusal => root_cause(error),
         }
     }
 }
 
 /// A trap with what usually leads to it.
-fn explained(trap: TrapCode) -> String {
+fn with_hint(trap: TrapCode) -> String {
     let hint = match trap {
         TrapCode::MemoryOutOfBounds => " (an invalid pointer or index)",
         TrapCode::IndirectCallToNull | TrapCode::BadSignature | TrapCode::TableOutOfBounds => {
@@ -162,13 +164,13 @@ fn explained(trap: TrapCode) -> String {
 /// bottom of its memory, below all data, so that an overflow does no harm: the pointer falls below zero. It is a
 /// mutable global, and nothing else in a guest is a multiple of sixteen so little below zero.
 fn is_stack_exhausted(error: &wasmtime::Error, mut store: impl AsContextMut) -> bool {
-    const LARGEST_FRAME: i32 = 64 << 20;
+    const MAX_FRAME_BYTES: i32 = 64 << 20;
     let Some(dump) = error.downcast_ref::<WasmCoreDump>() else { return false };
     dump.globals().iter().any(|global| {
         let is_mutable = global.ty(store.as_context_mut()).mutability() == Mutability::Var;
         let value = global.get(store.as_context_mut());
         is_mutable
-            && matches!(value, Val::I32(value) if (-LARGEST_FRAME..0).contains(&value) && value % 16 == 0)
+            && matches!(value, Val::I32(value) if (-MAX_FRAME_BYTES..0).contains(&value) && value % 16 == 0)
     })
 }
 
@@ -190,7 +192,7 @@ fn is_in_async_stub(error: &wasmtime::Error) -> bool {
     innermost.is_some_and(|frame| frame.func_name() == Some(async_abi::STUB))
 }
 
-fn own_frames(error: &wasmtime::Error) -> Vec<String> {
+fn plugin_frames(error: &wasmtime::Error) -> Vec<String> {
     let backtrace = error.downcast_ref::<WasmBacktrace>();
     let frames = backtrace.map(WasmBacktrace::frames).unwrap_or_default();
     backtrace::own(frames.iter().map(wasmtime::FrameInfo::func_name))

@@ -17,7 +17,7 @@ pub fn store(cache: &Cache, key: &blake3::Hash, bytes: Option<&[u8]>) {
     let Some(entry) = entry(cache, key) else { return };
     entry.clear();
     match bytes {
-        Some(bytes) if fs::create_dir_all(&entry.dir).is_ok() => cache.keep(&entry, bytes),
+        Some(bytes) if fs::create_dir_all(&entry.dir).is_ok() => cache.store_and_trim(&entry, bytes),
         _ => _ = fs::remove_dir(&entry.dir),
     }
 }

@@ -33,8 +33,8 @@ pub(super) fn fill(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Vec<u8
     let mut artefact = match entry.undamaged() {
         Some(path) => fs::read(path).ok()?,
         None => {
-            let artefact = cache.compile_news::<Component>(dir, engine, &template).ok()?;
-            cache.keep(&entry, &artefact);
+            let artefact = cache.compile_incrementally::<Component>(dir, engine, &template).ok()?;
+            cache.store_and_trim(&entry, &artefact);
             artefact
         }
     };

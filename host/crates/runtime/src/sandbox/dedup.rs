@@ -24,32 +24,32 @@ const PAGE: usize = 1 << 12;
 const STRIDE: usize = 8;
 
 /// So many patterns are kept: enough for nodes whose names differ in length, each as it grows.
-const MOST_PATTERNS: usize = 32;
+const MAX_SNAPSHOTS: usize = 32;
 
 thread_local! {
     /// The memories that were made on this thread, until their instance takes them.
-    static MADE: RefCell<Vec<Arc<Memory>>> = const { RefCell::new(Vec::new()) };
+    static CREATED: RefCell<Vec<Arc<Memory>>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Settings for an engine whose instances share what is the same in their memories. Sharing needs full reservations and saves no
 /// address space, so it is off where that is short.
 pub(super) fn share(mut config: Config) -> Config {
     if !reservation::is_short() {
-        config.memory_init_cow(false).with_host_memory(Arc::new(Crowd::default()));
+        config.memory_init_cow(false).with_host_memory(Arc::new(Creator::default()));
     }
     config
 }
 
 /// Makes the memories of an engine.
 #[derive(Default)]
-struct Crowd {
-    patterns: Arc<Mutex<VecDeque<Arc<Pattern>>>>,
+struct Creator {
+    snapshots: Arc<Mutex<VecDeque<Arc<Snapshot>>>>,
 }
 
 // SAFETY: each memory is a fresh anonymous mapping, so it is zeroed and unaliased. It spans the requested reservation
 // plus the guard, and everything beyond its current length is inaccessible, which compiled code relies on instead of
 // bounds checks.
-unsafe impl MemoryCreator for Crowd {
+unsafe impl MemoryCreator for Creator {
     fn new_memory(
         &self,
         _: MemoryType,
@@ -59,33 +59,33 @@ unsafe impl MemoryCreator for Crowd {
         guard: usize,
     ) -> std::result::Result<Box<dyn LinearMemory>, String> {
         let capacity = reserved.or(maximum).unwrap_or(minimum).max(minimum);
-        let told = |_| NO_MEMORY.to_owned();
-        let place = Mapping::reserve(capacity.saturating_add(guard)).map_err(told)?;
+        let to_error = |_| NO_MEMORY.to_owned();
+        let mapping = Mapping::reserve(capacity.saturating_add(guard)).map_err(to_error)?;
         let memory = Memory {
-            place,
+            mapping,
             capacity,
             len: AtomicUsize::new(0),
-            compared: AtomicUsize::new(0),
-            patterns: self.patterns.clone(),
+            deduplicated_len: AtomicUsize::new(0),
+            snapshots: self.snapshots.clone(),
         };
-        memory.grow_to(minimum).map_err(told)?;
+        memory.grow_to(minimum).map_err(to_error)?;
         let memory = Arc::new(memory);
-        MADE.with_borrow_mut(|made| made.push(memory.clone()));
-        Ok(Box::new(Lent(memory)))
+        CREATED.with_borrow_mut(|created| created.push(memory.clone()));
+        Ok(Box::new(MemoryHandle(memory)))
     }
 }
 
 /// Takes the memories that were made on this thread since the last call.
-pub(super) fn made() -> Vec<Arc<Memory>> {
-    MADE.with_borrow_mut(mem::take)
+pub(super) fn take_created() -> Vec<Arc<Memory>> {
+    CREATED.with_borrow_mut(mem::take)
 }
 
 /// A linear memory as wasmtime has it.
-struct Lent(Arc<Memory>);
+struct MemoryHandle(Arc<Memory>);
 
 // SAFETY: the `Arc` keeps the mapping alive and its base address never changes. `len` is raised only after the pages
 // have become accessible, and never beyond `capacity`.
-unsafe impl LinearMemory for Lent {
+unsafe impl LinearMemory for MemoryHandle {
     fn byte_size(&self) -> usize {
         self.0.len.load(Ordering::Relaxed)
     }
@@ -99,18 +99,18 @@ unsafe impl LinearMemory for Lent {
     }
 
     fn as_ptr(&self) -> *mut u8 {
-        self.0.place.start()
+        self.0.mapping.start()
     }
 }
 
 /// A linear memory.
 pub(super) struct Memory {
-    place: Mapping,
+    mapping: Mapping,
     capacity: usize,
     len: AtomicUsize,
     /// How long it was when it was compared last.
-    compared: AtomicUsize,
-    patterns: Arc<Mutex<VecDeque<Arc<Pattern>>>>,
+    deduplicated_len: AtomicUsize,
+    snapshots: Arc<Mutex<VecDeque<Arc<Snapshot>>>>,
 }
 
 impl Memory {
@@ -123,7 +123,7 @@ impl Memory {
             // SAFETY: `from < len <= capacity`, so the range lies inside the reservation and before the guard. It was
             // inaccessible until now, so no reference points into it.
             unsafe {
-                let start = self.place.start().add(from).cast();
+                let start = self.mapping.start().add(from).cast();
                 mm::mprotect(start, len - from, MprotectFlags::READ | MprotectFlags::WRITE)?;
             }
             self.len.store(len, Ordering::Relaxed);
@@ -137,82 +137,83 @@ impl Memory {
     ///
     /// Nothing may access or grow the memory during the call, and no reference into it may exist.
     pub unsafe fn share(&self) {
-        let (len, compared) = (self.len.load(Ordering::Relaxed), self.compared.load(Ordering::Relaxed));
-        if len <= compared + compared / 4 {
+        let (len, deduplicated_len) =
+            (self.len.load(Ordering::Relaxed), self.deduplicated_len.load(Ordering::Relaxed));
+        if len <= deduplicated_len + deduplicated_len / 4 {
             return;
         }
-        self.compared.store(len, Ordering::Relaxed);
+        self.deduplicated_len.store(len, Ordering::Relaxed);
         // SAFETY: `grow_to` made the first `len` bytes readable, and the caller guarantees that nothing writes to them.
-        let held = || unsafe { slice::from_raw_parts(self.place.start(), len) };
+        let bytes = || unsafe { slice::from_raw_parts(self.mapping.start(), len) };
         // Where the system has no room for that, the memory stays as it is.
-        let same = self.pattern_of(held()).and_then(|pattern| pattern.with_differences(held()).ok());
-        if let Some(same) = same {
-            // SAFETY: `same` is a writable copy of the first `len` bytes. The slices above are no longer in use, and the
+        let copy = self.snapshot_for(bytes()).and_then(|snapshot| snapshot.with_differences(bytes()).ok());
+        if let Some(copy) = copy {
+            // SAFETY: `copy` is a writable copy of the first `len` bytes. The slices above are no longer in use, and the
             // caller excludes all other access.
-            unsafe { self.place.begin_with(same) };
+            unsafe { self.mapping.replace_prefix(copy) };
         }
     }
 
     /// What others held that is much like this, or this for others to come.
-    fn pattern_of(&self, held: &[u8]) -> Option<Arc<Pattern>> {
-        let mut patterns = self.patterns.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = patterns.iter().rev().find(|pattern| pattern.is_like(held));
+    fn snapshot_for(&self, bytes: &[u8]) -> Option<Arc<Snapshot>> {
+        let mut snapshots = self.snapshots.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = snapshots.iter().rev().find(|snapshot| snapshot.is_similar(bytes));
         if known.is_some() {
             return known.cloned();
         }
-        let pattern = Arc::new(Pattern::new(held).ok()?);
-        patterns.push_back(pattern.clone());
-        if patterns.len() > MOST_PATTERNS {
-            patterns.pop_front();
+        let snapshot = Arc::new(Snapshot::new(bytes).ok()?);
+        snapshots.push_back(snapshot.clone());
+        if snapshots.len() > MAX_SNAPSHOTS {
+            snapshots.pop_front();
         }
-        Some(pattern)
+        Some(snapshot)
     }
 }
 
 /// What a memory held once.
-struct Pattern {
+struct Snapshot {
     file: rustix::fd::OwnedFd,
-    shown: Mapping,
+    mapping: Mapping,
 }
 
-impl Pattern {
-    fn new(held: &[u8]) -> Result<Pattern> {
+impl Snapshot {
+    fn new(bytes: &[u8]) -> Result<Snapshot> {
         let file = memfd_create("linear memory", MemfdFlags::CLOEXEC)?;
-        let mut rest = held;
+        let mut rest = bytes;
         while !rest.is_empty() {
             rest = &rest[write(&file, rest)?..];
         }
-        let shown = Mapping::of(&file, held.len(), ProtFlags::READ)?;
-        Ok(Pattern { file, shown })
+        let mapping = Mapping::of(&file, bytes.len(), ProtFlags::READ)?;
+        Ok(Snapshot { file, mapping })
     }
 
-    fn held(&self) -> &[u8] {
-        // SAFETY: `shown` is a readable mapping that lives as long as `self`. `new` wrote `shown.len` bytes to the
+    fn bytes(&self) -> &[u8] {
+        // SAFETY: `mapping` is a readable mapping that lives as long as `self`. `new` wrote `mapping.len` bytes to the
         // file, which is never written or truncated again; all mappings of it are private.
-        unsafe { slice::from_raw_parts(self.shown.start(), self.shown.len) }
+        unsafe { slice::from_raw_parts(self.mapping.start(), self.mapping.len) }
     }
 
     /// Whether at least half of what a memory holds is here, by a look at some of it.
-    fn is_like(&self, held: &[u8]) -> bool {
-        let looked_at = || (0..held.len()).step_by(PAGE * STRIDE);
-        let is_same = |at: &usize| self.held()[*at..][..PAGE] == held[*at..][..PAGE];
-        self.held().len() == held.len() && looked_at().filter(is_same).count() * 2 >= looked_at().count()
+    fn is_similar(&self, bytes: &[u8]) -> bool {
+        let samples = || (0..bytes.len()).step_by(PAGE * STRIDE);
+        let is_same = |at: &usize| self.bytes()[*at..][..PAGE] == bytes[*at..][..PAGE];
+        self.bytes().len() == bytes.len() && samples().filter(is_same).count() * 2 >= samples().count()
     }
 
     /// The same as what a memory holds, of which only what is different takes room.
-    fn with_differences(&self, held: &[u8]) -> Result<Mapping> {
-        let same = Mapping::of(&self.file, held.len(), ProtFlags::READ | ProtFlags::WRITE)?;
-        for (number, (page, shared)) in held.chunks(PAGE).zip(self.held().chunks(PAGE)).enumerate() {
+    fn with_differences(&self, bytes: &[u8]) -> Result<Mapping> {
+        let copy = Mapping::of(&self.file, bytes.len(), ProtFlags::READ | ProtFlags::WRITE)?;
+        for (number, (page, shared)) in bytes.chunks(PAGE).zip(self.bytes().chunks(PAGE)).enumerate() {
             if page != shared {
-                // SAFETY: `same` is a fresh writable mapping of `held.len()` bytes and `page` lies at this offset in
-                // `held`, so the destination is in bounds and cannot overlap the source.
+                // SAFETY: `copy` is a fresh writable mapping of `bytes.len()` bytes and `page` lies at this offset in
+                // `bytes`, so the destination is in bounds and cannot overlap the source.
                 unsafe {
-                    let to = same.start().add(number * PAGE);
+                    let to = copy.start().add(number * PAGE);
                     ptr::copy_nonoverlapping(page.as_ptr(), to, page.len());
                 }
             }
         }
-        Ok(same)
+        Ok(copy)
     }
 }
 
@@ -243,10 +244,10 @@ impl Mapping {
     }
 
     /// What is in a file; what is written here does not come into it.
-    fn of(file: &rustix::fd::OwnedFd, len: usize, rights: ProtFlags) -> Result<Mapping> {
+    fn of(file: &rustix::fd::OwnedFd, len: usize, protection: ProtFlags) -> Result<Mapping> {
         // SAFETY: without `MAP_FIXED` the kernel picks an unused range, so no existing memory is affected.
         let start = unsafe {
-            mm::mmap(ptr::null_mut(), len, rights, MapFlags::PRIVATE | MapFlags::NORESERVE, file, 0)?
+            mm::mmap(ptr::null_mut(), len, protection, MapFlags::PRIVATE | MapFlags::NORESERVE, file, 0)?
         };
         Ok(Mapping::at(start, len))
     }
@@ -259,30 +260,30 @@ impl Mapping {
         self.start.as_ptr()
     }
 
-    /// Replaces the start of this mapping with `same`.
+    /// Replaces the start of this mapping with `copy`.
     ///
     /// # Safety
     ///
-    /// `same` must be a writable copy of a prefix of this mapping, and nothing may access that prefix during the call.
-    unsafe fn begin_with(&self, same: Mapping) {
-        let (from, to) = (same.start().cast(), self.start().cast());
-        // SAFETY: `same` is owned here and is not unmapped again after it has moved. The caller guarantees that the
+    /// `copy` must be a writable copy of a prefix of this mapping, and nothing may access that prefix during the call.
+    unsafe fn replace_prefix(&self, copy: Mapping) {
+        let (from, to) = (copy.start().cast(), self.start().cast());
+        // SAFETY: `copy` is owned here and is not unmapped again after it has moved. The caller guarantees that the
         // target range lies inside `self` and is not in use.
-        let moved = unsafe { mm::mremap_fixed(from, same.len, same.len, MremapFlags::MAYMOVE, to) };
+        let moved = unsafe { mm::mremap_fixed(from, copy.len, copy.len, MremapFlags::MAYMOVE, to) };
         if moved.is_ok() {
-            return mem::forget(same);
+            return mem::forget(copy);
         }
         // What was here may be gone, but there is a copy.
-        let rights = ProtFlags::READ | ProtFlags::WRITE;
+        let protection = ProtFlags::READ | ProtFlags::WRITE;
         let flags = MapFlags::PRIVATE | MapFlags::NORESERVE | MapFlags::FIXED;
-        // SAFETY: the target is the same range, and `same` is still mapped and disjoint from it. This assumes that no
+        // SAFETY: the target is the same range, and `copy` is still mapped and disjoint from it. This assumes that no
         // other thread was given the range in between, if the failed `mremap` unmapped it; see `SECURITY.md`.
         unsafe {
-            if mm::mmap_anonymous(to, same.len, rights, flags).is_err() {
+            if mm::mmap_anonymous(to, copy.len, protection, flags).is_err() {
                 // The instance has no memory any more, and no way to be told.
                 process::abort();
             }
-            ptr::copy_nonoverlapping(same.start(), self.start(), same.len);
+            ptr::copy_nonoverlapping(copy.start(), self.start(), copy.len);
         }
     }
 }

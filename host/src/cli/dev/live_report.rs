@@ -9,23 +9,23 @@ use glomers_report::port::{self, Port};
 use glomers_report::recording::Recording;
 
 /// A page that always shows the latest report.
-pub(super) struct Desk {
+pub(super) struct LiveReport {
     url: String,
-    shown: Arc<Mutex<Shown>>,
+    latest: Arc<Mutex<LatestPage>>,
 }
 
 #[derive(Default)]
-struct Shown {
+struct LatestPage {
     /// How many there have been.
     number: u64,
     page: Vec<u8>,
 }
 
-impl Desk {
+impl LiveReport {
     /// Serves the page to this machine alone.
-    pub fn open() -> Result<Desk> {
-        let (port, shown) = (Port::open()?, Arc::<Mutex<Shown>>::default());
-        let (url, served) = (port.url(), shown.clone());
+    pub fn open() -> Result<LiveReport> {
+        let (port, latest) = (Port::open()?, Arc::<Mutex<LatestPage>>::default());
+        let (url, served) = (port.url(), latest.clone());
         thread::spawn(move || {
             for request in port.requests() {
                 let answer = port.path(&request).map(|path| answer(&served, &path));
@@ -33,7 +33,7 @@ impl Desk {
                 let _ = request.respond(answer.unwrap_or_else(|refusal| refusal));
             }
         });
-        Ok(Desk { url, shown })
+        Ok(LiveReport { url, latest })
     }
 
     /// Where the page is.
@@ -43,19 +43,19 @@ impl Desk {
 
     /// Shows a run. Returns whether it is the first.
     pub fn show(&self, recording: &Recording) -> bool {
-        let mut shown = self.shown.lock().unwrap_or_else(PoisonError::into_inner);
-        let (number, mut page) = (shown.number + 1, Vec::new());
+        let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let (number, mut page) = (latest.number + 1, Vec::new());
         live::write_passing(recording, number, &mut page).expect("memory takes everything");
-        *shown = Shown { number, page };
+        *latest = LatestPage { number, page };
         number == 1
     }
 }
 
-fn answer(shown: &Mutex<Shown>, path: &str) -> port::Response {
-    let shown = shown.lock().unwrap_or_else(PoisonError::into_inner);
+fn answer(latest: &Mutex<LatestPage>, path: &str) -> port::Response {
+    let latest = latest.lock().unwrap_or_else(PoisonError::into_inner);
     match path {
-        "" => port::page(shown.page.clone()),
-        "number" => port::plain(shown.number.to_string().into_bytes()),
+        "" => port::page(latest.page.clone()),
+        "number" => port::plain(latest.number.to_string().into_bytes()),
         _ => port::refused(404, "Not found.\n"),
     }
 }

@@ -55,26 +55,28 @@ impl ShrinkPrinter {
             let style =
                 || ProgressStyle::with_template("{spinner} shrinking: {msg}").expect("it is well formed");
             let spinner = spinner.get_or_insert_with(|| ProgressBar::new_spinner().with_style(style()));
-            spinner.set_message(told(size));
+            spinner.set_message(describe_size(size));
             spinner.tick();
             return Ok(());
         }
         *spinner = None;
         match event {
-            Event::Shrunk { counterexample, from, wall, .. } => tell(trial, counterexample, from, wall),
+            Event::Shrunk { counterexample, from, wall, .. } => {
+                print_result(trial, counterexample, from, wall)
+            }
             _ => Ok(()),
         }
     }
 }
 
-fn tell(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Result<()> {
+fn print_result(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Result<()> {
     let Counterexample { kept, shrunk, .. } = small;
     let file = small.schedule();
     let scenario = store::file::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let scenario = String::from_utf8_lossy(&scenario);
     say(&small.narrative())?;
-    say(&format!("  shrunk from {}", told(from)))?;
-    say(&format!("           to {}", told(shrunk.candidate.size())))?;
+    say(&format!("  shrunk from {}", describe_size(from)))?;
+    say(&format!("           to {}", describe_size(shrunk.candidate.size())))?;
     let end = match shrunk.is_minimal {
         true => "no single schedule entry can be removed".to_owned(),
         false => {
@@ -103,7 +105,7 @@ fn tell(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Re
     Ok(())
 }
 
-fn told(size: Size) -> String {
+fn describe_size(size: Size) -> String {
     let Size { operations, faults, disturbances, nodes, load_ns } = size;
     format!(
         "{}, {}, {}, {}, {:.1} s of load",
