@@ -1,7 +1,8 @@
-//! A bank: money goes from account to account, and some clients look at all of them. Jepsen's `bank` test.
+//! Jepsen's `bank` workload: clients transfer money between accounts, and read all balances.
 //!
-//! **Wrong** is a read that shows another sum than there was at first, an account that is overdrawn, or one that nobody opened.
-//! A system with snapshot isolation passes; one that does the two halves of a transfer one after the other does not.
+//! A read is **invalid** if its total differs from the initial one, a balance is negative, or the set of
+//! accounts has changed. A system with snapshot isolation passes. One that debits and credits in separate
+//! steps fails.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -89,7 +90,7 @@ impl Judge for Bank {
         let reads = history.iter().filter(|entry| entry.f == "read" && entry.kind == Kind::Ok);
         let mut found: Vec<Finding> = Vec::new();
         for finding in reads.filter_map(|read| self.check_read(read)) {
-            // The first read that shows something says it all.
+            // Report only the first violation of each rule, since later reads usually repeat it.
             if found.iter().all(|earlier| earlier.rule != finding.rule) {
                 found.push(finding);
             }
@@ -99,7 +100,7 @@ impl Judge for Bank {
 }
 
 impl Bank {
-    /// What is wrong with a read, if anything.
+    /// Returns the first rule that a read violates, if any.
     fn check_read(&self, read: &Entry) -> Option<Finding> {
         let balances: Accounts = read.read()?;
         let (sum, expected) = (balances.values().sum::<i64>(), self.accounts.values().sum::<i64>());

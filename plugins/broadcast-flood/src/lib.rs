@@ -1,21 +1,22 @@
-//! `broadcast-flood`: the textbook broadcast, for comparison with `broadcast`: a node that receives a new value
-//! forwards it to all its neighbours.
+//! `broadcast-flood`: the textbook broadcast, for comparison with `broadcast`: a node that receives a new
+//! value forwards it to all its neighbours.
 //!
-//! **Promises** that an acknowledged value reaches all nodes, once the links are up, despite partitions, message loss,
-//! duplication, reordering, pauses, and crashes of any number of nodes. Links may be down at times, but the topology
-//! must connect all nodes. It does not survive `wipe`: a node that has lost its disk receives only new values. A node
-//! that restarts with data compares it with its neighbours', so it catches up if its disk is an older copy.
+//! **Promises** that an acknowledged value reaches all nodes, once the links are up, despite partitions,
+//! message loss, duplication, reordering, pauses, and crashes of any number of nodes. Links may be down at
+//! times, but the topology must connect all nodes. It does not survive `wipe`: a node that has lost its disk
+//! receives only new values. A node that restarts with data compares it with its neighbours', so it catches
+//! up if its disk is an older copy.
 //!
-//! **How**: reliable broadcast by eager flooding (Cachin, Guerraoui, Rodrigues: "Introduction to reliable and secure
-//! distributed programming", 2011, chapter 3) over stubborn links: a value is sent to every neighbour except the one it
-//! came from, and resent until the neighbour acknowledges it. The `topology` message sets the neighbours; until it
-//! arrives, all other nodes are neighbours. A node acknowledges a value once the value and the list of its pending
-//! recipients are durable.
+//! **How**: reliable broadcast by eager flooding (Cachin, Guerraoui, Rodrigues: "Introduction to reliable and
+//! secure distributed programming", 2011, chapter 3) over stubborn links: a value is sent to every neighbour
+//! except the one it came from, and resent until the neighbour acknowledges it. The `topology` message sets
+//! the neighbours; until it arrives, all other nodes are neighbours. A node acknowledges a value once the
+//! value and the list of its pending recipients are durable.
 //!
-//! **Costs**, for a topology with n nodes and e links, 2e−n+1 messages and as many acknowledgements for each broadcast.
-//! That is 2(n−1) in total on a tree, the minimum for flooding, and 112 on a grid of 25 nodes. If half of the
-//! operations are reads, 25 nodes send 24 and 56 messages per operation respectively. Nothing is batched, so a value
-//! reaches all nodes after as many latencies as the topology's diameter.
+//! **Costs**, for a topology with n nodes and e links, 2e−n+1 messages and as many acknowledgements for each
+//! broadcast. That is 2(n−1) in total on a tree, the minimum for flooding, and 112 on a grid of 25 nodes. If
+//! half of the operations are reads, 25 nodes send 24 and 56 messages per operation respectively. Nothing is
+//! batched, so a value reaches all nodes after as many latencies as the topology's diameter.
 //!
 //! Setting: `max-store-mib` (default 24).
 
@@ -29,7 +30,8 @@ use guest_sdk::{
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-/// The key prefix of values on the disk. The keys and the format match those of `broadcast`, which a swap may install.
+/// The key prefix of values on the disk. The keys and the format match those of `broadcast`, which a swap may
+/// install.
 const VALUES: &str = "part/";
 /// The disk keys of the unacknowledged sends and of the neighbours.
 const UNACKED: &str = "untold/";
@@ -41,7 +43,7 @@ const BEHIND: &str = "behind/";
 const CAPACITY: &str = "max-store-mib";
 const CAPACITY_MIB: u64 = 24;
 const VALUE_BYTES: usize = 64;
-/// What an unacknowledged send counts besides its value, for its task and its call.
+/// The memory that an unacknowledged send needs for its task and its RPC, in addition to its value.
 const SEND_BYTES: usize = 512;
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +55,8 @@ struct Flood {
     /// The neighbours that may lack any value, after their restart or a swap from `broadcast`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     behind: BTreeSet<String>,
-    /// The neighbours that have not checked this node's values since it restarted. The `~` lets an older build drop it.
+    /// The neighbours that have not checked this node's values since it restarted. The `~` lets an older
+    /// build drop it.
     #[serde(rename = "~unasked", default, skip_serializing_if = "BTreeSet::is_empty")]
     unasked: BTreeSet<String>,
     /// The size of the values and the unacknowledged sends.
@@ -171,7 +174,8 @@ impl Handler for Flood {
 impl Migrate for Flood {
     const VERSION: u32 = 1;
 
-    /// `broadcast` has no topology after a restart, nor in its older builds. All other nodes are then neighbours.
+    /// `broadcast` has no topology after a restart, nor in its older builds. All other nodes are then
+    /// neighbours.
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
@@ -291,7 +295,7 @@ fn check_capacity(node: &Node<Flood>, value: &JsonKey) -> Result<()> {
     Err(Error::new(ErrorCode::Abort, text))
 }
 
-/// Floods a value, and counts it while it waits for the disk.
+/// Floods a value. Its size counts towards the capacity while it waits for the disk.
 async fn add(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()> {
     let bytes = value_bytes(&message) * node.state().neighbours.len().max(1);
     node.state().bytes += bytes;
@@ -300,7 +304,8 @@ async fn add(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()>
     outcome
 }
 
-/// Stores a value durably, then adds it to the state and starts sending it to every neighbour except `known_to`.
+/// Stores a value durably, then adds it to the state and starts sending it to every neighbour except
+/// `known_to`.
 async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()> {
     let neighbours = node.state().neighbours.clone();
     let others: Vec<String> = neighbours.into_iter().filter(|name| name != known_to).collect();
@@ -309,7 +314,7 @@ async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<(
     others.iter().for_each(|name| batch.write(unacked_key(name, &message), &(name, &message)));
     batch.write_all()?;
     node.disk().sync().await;
-    // It may have come from another neighbour meanwhile.
+    // Another neighbour may have delivered the same value during the sync.
     if node.state().insert(message.clone()) {
         for neighbour in others {
             node.state().untold.insert((neighbour.clone(), message.clone()));
@@ -349,10 +354,11 @@ async fn send_until_acked(node: Node<Flood>, neighbour: String, message: JsonKey
     node.state().bytes -= bytes;
 }
 
-/// Brings a neighbour up to date when its values are unknown: after its restart, or after a swap from `broadcast`.
+/// Brings a neighbour up to date when its values are unknown: after its restart, or after a swap from
+/// `broadcast`.
 ///
-/// The values are split into buckets by their hashes. A node sends the checksum of each bucket, and then only the buckets
-/// whose checksums differ at the neighbour.
+/// The values are split into buckets by their hashes. A node sends the checksum of each bucket, and then only
+/// the buckets whose checksums differ at the neighbour.
 mod catch_up {
     use std::collections::BTreeSet;
     use std::hash::{DefaultHasher, Hasher};
@@ -368,7 +374,7 @@ mod catch_up {
     const VALUES_PER_BUCKET: usize = 16;
     const MAX_BUCKETS: usize = 4096;
 
-    /// The receiver syncs each new value of a message separately, and all of them at once.
+    /// Bounds the receiver's concurrent syncs, since it starts one for each new value in a message.
     const MAX_VALUES_PER_MESSAGE: usize = 256;
 
     #[derive(Deserialize)]
@@ -399,7 +405,8 @@ mod catch_up {
 
     /// Makes sure that a neighbour has every value that this node has now. Later values reach it by flooding.
     pub(super) async fn catch_up(node: Node<Flood>, neighbour: String) {
-        // Each attempt starts again from the state, as a successor would, so a swap need not wait for this task.
+        // Each attempt starts again from the state, as a successor would, so a swap need not wait for this
+        // task.
         loop {
             match send_differences(&node, &neighbour).await {
                 // If a crash undoes this removal, the nodes only compare once more.
@@ -473,7 +480,7 @@ mod catch_up {
         (hash % buckets as u64) as usize
     }
 
-    /// If two builds disagree on this function, they only send more.
+    /// The hash that selects a value's bucket. If two builds hash differently, they only resend more values.
     fn hash(value: &JsonKey) -> u64 {
         let mut hasher = DefaultHasher::new();
         hasher.write(value.canonical().text().as_bytes());
@@ -489,7 +496,7 @@ mod tests {
     use guest_sdk::testing::{Cluster, Config, QUIESCENCE};
     use serde_json::{Value, json};
 
-    /// Five nodes in a line, 100 ms from each other.
+    /// Starts five nodes in a line topology, with 100 ms of latency.
     fn line() -> Cluster<Flood> {
         let latency = Duration::from_millis(100);
         let mut cluster = Cluster::start(Config { nodes: 5, latency, ..Config::default() }).expect("a start");

@@ -1,19 +1,23 @@
 //! `broadcast`: a value that a client sends to one node soon reaches all nodes.
 //!
-//! **Promises** that an acknowledged value survives as long as one disk that stores it is intact, despite partitions,
-//! message loss, duplication, reordering, and crashes of any number of nodes. A node acknowledges a `broadcast` as soon
-//! as the value is durable on its own disk, and answers a `read` at once, whatever the state of the network.
+//! **Promises** that an acknowledged value survives as long as one disk that stores it is intact, despite
+//! partitions, message loss, duplication, reordering, and crashes of any number of nodes. A node acknowledges
+//! a `broadcast` as soon as the value is durable on its own disk, and answers a `read` at once, whatever the
+//! state of the network.
 //!
-//! **How**: the nodes form a star. The hub and its leaves exchange new values every `interval-ms`; the details are in
-//! `anti_entropy::hub`. The `topology` message is only advisory, and is kept only for a swap to `broadcast-flood`.
+//! **How**: the nodes form a star. The hub and its leaves exchange new values every `interval-ms`; the
+//! details are in `anti_entropy::hub`. The `topology` message is only advisory, and is kept only for a swap
+//! to `broadcast-flood`.
 //!
-//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with new
-//! values sends one. For 25 nodes, 100 ms latency and 100 operations a second, half of them reads, this is 2.9 messages
-//! per operation at the default T = 100 ms. A value reaches all nodes within T + 2 latencies, plus a margin of T / 10
-//! (at most 100 ms). With T = 1000 ms, the figures are 0.55 messages and 1300 ms. Scheduling delays of up to 50 ms add
-//! at most 200 ms if the margin absorbs them, and T if it does not. The tests measure these figures.
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf
+//! with new values sends one. For 25 nodes, 100 ms latency and 100 operations a second, half of them reads,
+//! this is 2.9 messages per operation at the default T = 100 ms. A value reaches all nodes within T + 2
+//! latencies, plus a margin of T / 10 (at most 100 ms). With T = 1000 ms, the figures are 0.55 messages and
+//! 1300 ms. Scheduling delays of up to 50 ms add at most 200 ms if the margin absorbs them, and T if it does
+//! not. The tests measure these figures.
 //!
-//! Settings: `interval-ms`, the T above (default 100); `max-store-mib` (default 24); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the T above (default 100); `max-store-mib` (default 24); the thresholds in
+//! `plugins/README.md`.
 
 use std::num::NonZeroU32;
 
@@ -23,10 +27,10 @@ use guest_sdk::{
 };
 use serde::{Deserialize, Serialize};
 
-/// Keeps the maximum latency under 600 ms on a network with 100 ms latency (Gossip Glomers 3d), even if the leaf and
-/// the hub are each scheduled 50 ms late twice. In the worst case, a value just misses the leaf's flush and therefore
-/// the hub's. It then takes two intervals, two latencies and the four delays, 600 ms in total, and no value hits the
-/// worst case at every step.
+/// Keeps the maximum latency under 600 ms on a network with 100 ms latency (Gossip Glomers 3d), even if the
+/// leaf and the hub are each scheduled 50 ms late twice. In the worst case, a value just misses the leaf's
+/// flush and therefore the hub's. It then takes two intervals, two latencies and the four delays, 600 ms in
+/// total, and no value hits the worst case at every step.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(100).unwrap();
 
 #[derive(Serialize, Deserialize)]
@@ -97,7 +101,8 @@ impl Handler for Broadcast {
     }
 }
 
-/// Finds one node's entry in a `topology` message. In a large cluster, parsing all entries on every node would be slow.
+/// Finds one node's entry in a `topology` message. In a large cluster, parsing all entries on every node
+/// would be slow.
 fn neighbours_in(body: &str, id: &str) -> Option<Vec<String>> {
     body.split(&format!("\"{id}\"")).skip(1).find_map(|rest| {
         let list = rest.trim_start().strip_prefix(':')?;
@@ -113,14 +118,15 @@ impl Replicated for Broadcast {
     }
 }
 
-/// A hot swap can replace `broadcast-flood` with this plugin, so the two share one sequence of state versions: version
-/// 1 is the state of `broadcast-flood`, and version 2 is this plugin's.
+/// A hot swap can replace `broadcast-flood` with this plugin, so the two share one sequence of state
+/// versions: version 1 is the state of `broadcast-flood`, and version 2 is this plugin's.
 impl Migrate for Broadcast {
     const VERSION: u32 = 2;
 
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
-        /// The state of `broadcast-flood`. Its unacknowledged sends are ignored, because this plugin sends every value
-        /// to the hub. All fields are listed, so that another plugin's state with the same version is refused.
+        /// The state of `broadcast-flood`. Its unacknowledged sends are ignored, because this plugin sends
+        /// every value to the hub. All fields are listed, so that another plugin's state with the same
+        /// version is refused.
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
         struct Flood {

@@ -1,4 +1,4 @@
-//! The algorithm's promises, and its price, on the SDK's cluster in memory.
+//! Tests the guarantees and costs of `broadcast` on the SDK's in-memory cluster.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ fn broadcast(cluster: &mut Cluster<Broadcast>, node: &str, message: i64) {
     assert_eq!(answer, Ok(json!({"type": "broadcast_ok"})));
 }
 
-/// What a `read` of a node returns, sorted.
+/// Reads a node's values, and sorts them.
 fn read(cluster: &mut Cluster<Broadcast>, node: &str) -> Vec<i64> {
     let mut answer = cluster.request(node, json!({"type": "read"})).expect("an answer");
     let Value::Array(messages) = answer["messages"].take() else { panic!("no messages in {answer}") };
@@ -222,9 +222,9 @@ fn a_batch_from_an_unknown_sender_is_refused() {
     assert_eq!(read(&mut cluster, "n1"), [0; 0]);
 }
 
-/// Gossip Glomers 3d and 3e: 25 nodes, 100 ms latency, 100 operations a second for 20 s, every other one a read; nodes are
-/// late by up to `late_ms`, at every message and every timer. Returns messages per operation, and the median and the
-/// longest time in which a value reached all nodes, in milliseconds.
+/// Runs Gossip Glomers 3d or 3e: 25 nodes, 100 ms latency, and 100 operations per second for 20 s, half of
+/// them reads. Each message and timer is delayed by up to `late_ms`. Returns the messages per operation, and
+/// the median and maximum propagation times in milliseconds.
 fn challenge(interval_ms: Option<u64>, late_ms: u64, seed: u64) -> (f64, u128, u128) {
     const OPERATIONS: i64 = 2000;
     let mut cluster = with_interval(25, 100, interval_ms, seed);

@@ -1,7 +1,7 @@
 //! `echo`: sends back what each `echo` carries.
 //!
-//! **Promises** to return the same JSON, byte for byte. That preserves the spelling of numbers, integers of any length,
-//! the order of keys, duplicate keys and escapes.
+//! **Promises** to return the same JSON, byte for byte. That preserves the spelling of numbers, integers of
+//! any length, the order of keys, duplicate keys and escapes.
 //!
 //! **How**: the value is never parsed. [`RawValue`] carries its text from the request to the answer.
 //!

@@ -1,17 +1,18 @@
-//! `g-counter-crdt`: the textbook grow-only counter, which needs no service. Its counterpart is `g-counter`, which keeps the
-//! same promise with `seq-kv`.
+//! `g-counter-crdt`: the textbook grow-only counter, which needs no service. Its counterpart is `g-counter`,
+//! which keeps the same promise with `seq-kv`.
 //!
-//! **Promises** the same as `pn-counter`, for additions that are not negative: every node counts each acknowledged
-//! addition once, despite partitions, message loss, duplication, reordering, pauses, wrong clocks and crashes. A lost
-//! disk loses the additions that only it stored, whereas `g-counter` loses nothing.
+//! **Promises** the same as `pn-counter`, for additions that are not negative: every node counts each
+//! acknowledged addition once, despite partitions, message loss, duplication, reordering, pauses, wrong
+//! clocks and crashes. A lost disk loses the additions that only it stored, whereas `g-counter` loses
+//! nothing.
 //!
-//! **How**: the G-Counter of Shapiro et al. ("A comprehensive study of convergent and commutative replicated data
-//! types", 2011): each incarnation of each node has its own count. A merge takes the maximum of each count, and the
-//! value is their sum.
+//! **How**: the G-Counter of Shapiro et al. ("A comprehensive study of convergent and commutative replicated
+//! data types", 2011): each incarnation of each node has its own count. A merge takes the maximum of each
+//! count, and the value is their sum.
 //!
-//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with changes
-//! sends one. An addition is counted everywhere after T + 2 latencies. In Gossip Glomers 4 this is 0.09 messages per
-//! operation, where `g-counter` needs 0.72.
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf
+//! with changes sends one. An addition is counted everywhere after T + 2 latencies. In Gossip Glomers 4 this
+//! is 0.09 messages per operation, where `g-counter` needs 0.72.
 //!
 //! Settings: `interval-ms`, the T above (default 500); the thresholds in `plugins/README.md`.
 
@@ -22,7 +23,7 @@ use anti_entropy::hub::{self, Batch, Part, Replicated, Replication, Standing};
 use guest_sdk::{Context, Error, ErrorCode, Handler, Inspect, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// As in `pn-counter`, so that the two are comparable.
+/// The default flush interval. It matches that of `pn-counter`, so that the two are comparable.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(500).unwrap();
 
 #[derive(Serialize, Deserialize)]

@@ -1,6 +1,6 @@
-//! A node's local state: the totals that it knows, and the writes and views that its clients wait for. This module does
-//! no I/O. A view is one round of reading the other nodes' totals. Writes and views are numbered, and a caller that
-//! requests one waits for the next one that has not started yet.
+//! A node's local state: the totals that it knows, and the writes and views that its clients wait for. This
+//! module does no I/O. A view is one round of reading the other nodes' totals. Writes and views are numbered,
+//! and a caller that requests one waits for the next one that has not started yet.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ pub struct Total {
     pub sum: u64,
     /// A random ID of the incarnation that wrote this total. A node draws a new one each time it starts.
     pub life: u64,
-    /// The number of the write within that incarnation.
+    /// The sequence number of this write within the writer's incarnation.
     pub write: u64,
 }
 
@@ -28,8 +28,8 @@ pub struct Ledger {
     pending: u64,
     writes: Progress,
     views: Progress,
-    /// Whether the last view is recent enough to answer from. It is saved as false, because the timer that would
-    /// expire the view ends with the plugin.
+    /// Whether the last view is recent enough to answer from. It is saved as false, because the timer that
+    /// would expire the view ends with the plugin.
     #[serde(serialize_with = "serialize_false")]
     is_fresh: bool,
     /// Notified when a write or a view is requested.
@@ -53,13 +53,13 @@ struct Progress {
 }
 
 impl Progress {
-    /// Asks for an action that has not begun. Returns its number.
+    /// Requests the next write or view that has not started yet, and returns its number.
     fn want(&mut self) -> u64 {
         self.wanted = self.begun + 1;
         self.wanted
     }
 
-    /// Begins the next action, if it is wanted. Returns its number.
+    /// Starts the next write or view if one was requested, and returns its number.
     fn begin(&mut self) -> Option<u64> {
         let is_wanted = self.wanted > self.begun;
         self.begun = self.wanted;
@@ -73,14 +73,14 @@ impl Ledger {
         self.others.values().chain([&self.own.sum]).map(|&sum| u128::from(sum)).sum()
     }
 
-    /// Adds to the next write, even if it is 0. Returns the number of that write.
+    /// Adds `delta` to the next write, and returns that write's number. A delta of 0 still requests a write.
     pub fn add(&mut self, delta: u32) -> u64 {
         self.pending += u64::from(delta);
         self.work.notify();
         self.writes.want()
     }
 
-    /// Begins a write, if one is wanted. Returns its number and what it is to add.
+    /// Starts a write if one was requested. Returns its number and the amount to add.
     pub fn begin_write(&mut self) -> Option<(u64, u64)> {
         let write = self.writes.begin()?;
         Some((write, std::mem::take(&mut self.pending)))
@@ -96,7 +96,7 @@ impl Ledger {
         &self.others
     }
 
-    /// What was added since the last write began.
+    /// The sum of the additions since the last write started.
     pub fn pending(&self) -> u64 {
         self.pending
     }
@@ -118,7 +118,8 @@ impl Ledger {
         self.writes.done >= write
     }
 
-    /// Asks for a view that is fresh. Returns the number of that view.
+    /// Requests a view of the other nodes' totals, unless the last one is still fresh. Returns the number of
+    /// the view to wait for.
     pub fn want_view(&mut self) -> u64 {
         if self.is_fresh {
             return self.views.done;
@@ -127,7 +128,7 @@ impl Ledger {
         self.views.want()
     }
 
-    /// Begins a view, if one is wanted.
+    /// Starts a view of the other nodes' totals if one was requested, and returns whether it did.
     pub fn begin_view(&mut self) -> bool {
         self.views.begin().is_some()
     }

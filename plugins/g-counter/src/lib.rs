@@ -1,28 +1,30 @@
 //! `g-counter`: a counter that only grows, kept in `seq-kv`, whose reads can be stale (spec §8.3).
 //!
-//! **Promises** that an acknowledged addition is in the store and is counted exactly once. A read includes every
-//! addition that its own node acknowledged, and every addition that any node acknowledged more than `max-staleness-ms`
-//! earlier. This holds despite partitions, message loss, pauses, wrong clocks, and restarts in which any or all nodes
-//! lose their memory. Nodes send each other nothing; only `seq-kv` has to be up. If it does not reply, the client gets
-//! error 0 (outcome unknown) after 4.4 s, and its addition is applied as soon as possible.
+//! **Promises** that an acknowledged addition is in the store and is counted exactly once. A read includes
+//! every addition that its own node acknowledged, and every addition that any node acknowledged more than
+//! `max-staleness-ms` earlier. This holds despite partitions, message loss, pauses, wrong clocks, and
+//! restarts in which any or all nodes lose their memory. Nodes send each other nothing; only `seq-kv` has to
+//! be up. If it does not reply, the client gets error 0 (outcome unknown) after 4.4 s, and its addition is
+//! applied as soon as possible.
 //!
-//! **How**: each node keeps its own total under its own name, and the counter is the sum of these. So there is one
-//! writer for each key, and never a conflict with another node. Two problems remain:
+//! **How**: each node keeps its own total under its own name, and the counter is the sum of these. So there
+//! is one writer for each key, and never a conflict with another node. Two problems remain:
 //!
-//! * *A write that gets no reply* may have been applied, or may be applied later. So each total includes the ID of the
-//!   write that produced it, and replaces the previous total by compare-and-set. The node retries the write until it
-//!   succeeds or the stored total has its ID, so the write is applied exactly once. A write that the node sent before
-//!   it lost its memory fails if it arrives after a newer write. If it arrives first, the newer write adds to it.
-//! * *Stale reads.* A compare-and-set that changes the value brings its sender up to date; one that leaves the value
-//!   unchanged may be served from an old state. Every write here changes the value, because it has a new ID. So a node
-//!   first writes, adding 0 if necessary, and then reads the other totals. These reads see everything that was in the
-//!   store when the write began.
+//! * *A write that gets no reply* may have been applied, or may be applied later. So each total includes the
+//!   ID of the write that produced it, and replaces the previous total by compare-and-set. The node retries
+//!   the write until it succeeds or the stored total has its ID, so the write is applied exactly once. A
+//!   write that the node sent before it lost its memory fails if it arrives after a newer write. If it
+//!   arrives first, the newer write adds to it.
+//! * *Stale reads.* A compare-and-set that changes the value brings its sender up to date; one that leaves
+//!   the value unchanged may be served from an old state. Every write here changes the value, because it has
+//!   a new ID. So a node first writes, adding 0 if necessary, and then reads the other totals. These reads
+//!   see everything that was in the store when the write began.
 //!
-//! **Costs**: additions are not delayed for batching, but those that arrive while a write is in flight share the next
-//! write. A single addition takes one round trip to the store, 2 messages. For n nodes, 2n messages and two round trips
-//! bring a node's view up to date, at most once each `max-staleness-ms`, and only if a client reads. An idle cluster is
-//! silent. In Gossip Glomers 4, three nodes at 100 operations a second, this is 0.72 messages per operation; with 25
-//! nodes, which each read 24 other totals, it is 11.
+//! **Costs**: additions are not delayed for batching, but those that arrive while a write is in flight share
+//! the next write. A single addition takes one round trip to the store, 2 messages. For n nodes, 2n messages
+//! and two round trips bring a node's view up to date, at most once each `max-staleness-ms`, and only if a
+//! client reads. An idle cluster is silent. In Gossip Glomers 4, three nodes at 100 operations a second, this
+//! is 0.72 messages per operation; with 25 nodes, which each read 24 other totals, it is 11.
 //!
 //! Setting: `max-staleness-ms` (default 1000); 0 makes every read see all that was acknowledged before it.
 
@@ -38,7 +40,8 @@ use serde::{Deserialize, Serialize};
 use ledger::Ledger;
 use store::GCounter;
 
-/// Far shorter than Maelstrom's pause before its final reads.
+/// The default staleness bound. It is far shorter than Maelstrom's pause before its final reads, so those are
+/// exact.
 const DEFAULT_MAX_STALENESS_MS: u32 = 1000;
 
 #[derive(Deserialize)]
@@ -76,7 +79,8 @@ impl Handler for GCounter {
     }
 
     fn start(node: &Node<Self>) {
-        // `host hunt` kills a node that does not use its disk only if the node declares that it survives a kill.
+        // `host hunt` kills a node that does not use its disk only if the node declares that it survives a
+        // kill.
         node.send("operator", &ToOperator::Declare { faults: ["kill"] });
         node.spawn(store::commit_loop(node.clone(), node.random_id()));
         node.spawn(store::view_loop(node.clone()));

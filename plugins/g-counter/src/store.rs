@@ -1,4 +1,5 @@
-//! How totals get into `seq-kv` and out of it: two tasks, one that writes this node's total, one that reads the others'.
+//! The two background tasks that access `seq-kv`. One writes this node's total, and the other reads the other
+//! nodes' totals.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -124,7 +125,8 @@ async fn read_total(node: &Node<GCounter>, of: &str) -> Total {
     }
 }
 
-/// Retries after each timeout, with a longer timeout, until a reply arrives. The operation must be idempotent.
+/// Retries after each timeout, with a longer timeout, until a reply arrives. The operation must be
+/// idempotent.
 async fn retry_on_timeout<T: 'static>(operation: impl Fn() -> Call<T>) -> Result<T> {
     let mut timeout = DEFAULT_TIMEOUT;
     loop {

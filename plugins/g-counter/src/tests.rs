@@ -1,4 +1,5 @@
-//! What the counter promises, on the SDK's cluster in memory. Its `seq-kv` is never stale; stale reads are for `host test`.
+//! Tests the counter's guarantees on the SDK's in-memory cluster. Its `seq-kv` is never stale, so `host test`
+//! covers stale reads.
 
 use std::time::Duration;
 
@@ -81,7 +82,8 @@ fn an_idle_cluster_is_silent() {
     assert_eq!(cluster.messages_sent(), sent);
 }
 
-/// One addition at n1 whose first write reaches the store after `there_ms` and whose answer takes `back_ms`.
+/// Runs one addition on n1. Its first write takes `there_ms` to reach the store, and the reply takes
+/// `back_ms`.
 fn with_a_slow_write(there_ms: u64, back_ms: u64) -> Cluster<GCounter> {
     let usual = Duration::from_millis(50);
     let mut cluster = cluster(2, 0);
@@ -147,7 +149,7 @@ fn a_write_from_before_a_restart_is_neither_lost_nor_counted_twice() {
         cluster.advance(Duration::from_millis(1));
         cluster.kill("n1");
         cluster.advance(Duration::from_millis(late_ms));
-        // The new life's messages are faster, and overtake the old one's.
+        // Lower the latency, so that the restarted node's messages overtake the write from before the crash.
         cluster.set_latency(Duration::from_millis(20));
         cluster.restart("n1");
         assert_added(&mut cluster, "n1", 1);

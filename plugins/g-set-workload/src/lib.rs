@@ -1,5 +1,5 @@
-//! `g-set` once more: the workload that is compiled into the host, as a component. It draws the same operations from the same
-//! seed, and leaves the verdict to the bench's own checker of sets.
+//! The host's built-in `g-set` workload, reimplemented as a component. It generates the same operations from
+//! the same seed, and uses the host's set checker.
 
 use std::time::Duration;
 
@@ -51,7 +51,8 @@ impl Workload for GSet {
     fn begin(&mut self, _: usize, operation: &Operation) -> Step {
         Step::request(&match operation {
             Operation::Add(element) => {
-                // Here, and not in `next`: a record has elements of its own, which are not to come again.
+                // Advance the counter here instead of in `next`, so that elements from a replayed schedule
+                // are not generated again.
                 self.next_element = self.next_element.max(element + 1);
                 json!({"type": "add", "element": element})
             }

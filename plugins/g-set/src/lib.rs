@@ -1,19 +1,20 @@
 //! `g-set`: a set that only grows; an element that one node acknowledged is soon in the set of every node.
 //!
-//! **Promises** that an acknowledged element survives as long as one disk that stores it is intact, despite partitions,
-//! message loss, duplication, reordering, pauses, wrong clocks, and crashes of any number of nodes. A node acknowledges
-//! an `add` as soon as the element is durable on its own disk, and answers a `read` at once, whatever the state of the
-//! network. So an element is lost only if that disk is lost before the next flush, which comes within `interval-ms`, or
-//! if all disks that store it are lost.
+//! **Promises** that an acknowledged element survives as long as one disk that stores it is intact, despite
+//! partitions, message loss, duplication, reordering, pauses, wrong clocks, and crashes of any number of
+//! nodes. A node acknowledges an `add` as soon as the element is durable on its own disk, and answers a
+//! `read` at once, whatever the state of the network. So an element is lost only if that disk is lost before
+//! the next flush, which comes within `interval-ms`, or if all disks that store it are lost.
 //!
-//! **How**: a state-based CRDT whose join is the union (Shapiro et al.: "A comprehensive study of convergent and
-//! commutative replicated data types", 2011), sent in deltas by `anti_entropy::hub`, as in `broadcast`.
+//! **How**: a state-based CRDT whose join is the union (Shapiro et al.: "A comprehensive study of convergent
+//! and commutative replicated data types", 2011), sent in deltas by `anti_entropy::hub`, as in `broadcast`.
 //!
-//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with new
-//! elements sends one. An element reaches all nodes within T + 2 latencies. For five nodes this is 1.9 messages per
-//! operation at 5 operations a second, 0.26 at 100.
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf
+//! with new elements sends one. An element reaches all nodes within T + 2 latencies. For five nodes this is
+//! 1.9 messages per operation at 5 operations a second, 0.26 at 100.
 //!
-//! Settings: `interval-ms`, the T above (default 320); `max-store-mib` (default 24); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the T above (default 320); `max-store-mib` (default 24); the thresholds in
+//! `plugins/README.md`.
 
 use std::num::NonZeroU32;
 

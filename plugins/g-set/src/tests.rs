@@ -1,4 +1,4 @@
-//! What the set promises, on the SDK's cluster in memory.
+//! Tests the set's guarantees on the SDK's in-memory cluster.
 
 use std::time::Duration;
 

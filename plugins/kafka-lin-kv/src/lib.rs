@@ -1,23 +1,24 @@
-//! `kafka-lin-kv`: append-only logs, one for each key, kept in the linearizable store. The textbook version of `kafka`.
+//! `kafka-lin-kv`: append-only logs, one for each key, kept in the linearizable store. The textbook version
+//! of `kafka`.
 //!
-//! **Promises** the same as `kafka`, and more. A poll on any node sees every message that was acknowledged before it.
-//! Nodes keep only hints, so acknowledged messages and offsets survive even if all nodes lose their memory. A node
-//! needs the store, and no other node. If the store does not reply, the client gets error 0 (outcome unknown) after 4.4
-//! s, and the node stops trying.
+//! **Promises** the same as `kafka`, and more. A poll on any node sees every message that was acknowledged
+//! before it. Nodes keep only hints, so acknowledged messages and offsets survive even if all nodes lose
+//! their memory. A node needs the store, and no other node. If the store does not reply, the client gets
+//! error 0 (outcome unknown) after 4.4 s, and the node stops trying.
 //!
 //! **How**: each message has an entry of its own in `lin-kv`, at its key and offset, that is written once.
 //!
-//! * `send` puts the message into the first entry that is free, by compare-and-set: it takes the next offset until one
-//!   succeeds. So there are no gaps and no two messages at one offset. An entry holds a random id of its `send`, so
-//!   that a retry after a lost reply recognises its own entry.
+//! * `send` puts the message into the first entry that is free, by compare-and-set: it takes the next offset
+//!   until one succeeds. So there are no gaps and no two messages at one offset. An entry holds a random id
+//!   of its `send`, so that a retry after a lost reply recognises its own entry.
 //! * `poll` reads entries from the offset asked for until one is missing.
 //! * `commit_offsets` raises an entry for the key, by compare-and-set.
 //!
-//! **Costs** two messages for each entry tried or read: 2 for a `send` where nobody else appends, 2 for each key that
-//! is polled and 2 for each message returned, 2 to 4 for each key committed. In challenge 5b, with 2 nodes, that is
-//! about 12 messages per operation, where `kafka` needs 0.1. Keys are handled concurrently, but each log's entries are
-//! read sequentially, so a poll takes two network latencies for each message of the longest log. A node that restarts
-//! tries a log's entries from the first.
+//! **Costs** two messages for each entry tried or read: 2 for a `send` without contention, 2 for each key
+//! that is polled and 2 for each message returned, 2 to 4 for each key committed. In challenge 5b, with 2
+//! nodes, that is about 12 messages per operation, where `kafka` needs 0.1. Keys are handled concurrently,
+//! but each log's entries are read sequentially, so a poll takes two network latencies for each message of
+//! the longest log. A node that restarts tries a log's entries from the first.
 //!
 //! Setting: the threshold `poll-bytes`, see `plugins/README.md`.
 
@@ -33,17 +34,19 @@ use thresholds::{Table, piece_size};
 
 thresholds::define! {
     struct Limits {
-        /// The most bytes in the reply to a poll. A lower limit still lets it return seven eighths of what it has read.
+        /// The maximum size of a poll's reply, in bytes. Even with a lower setting, a poll returns seven
+        /// eighths of the data that it read.
         poll_bytes: "poll-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 16];
     }
 }
 
-/// A node drops its hints at this size, so that any number of keys fits its memory.
+/// A node clears its cached offsets when they reach this size, so that its memory stays bounded for any
+/// number of keys.
 const MAX_HINT_BYTES: usize = 32 << 20;
 
 #[derive(Default, Serialize, Deserialize)]
 struct KafkaLinKv {
-    /// For each key an offset below which no entry is free.
+    /// For each log, a hint for the next `send`: all lower offsets are known to be in use.
     taken: BTreeMap<String, u64>,
     #[serde(skip)]
     limits: Limits,
@@ -106,7 +109,7 @@ impl Migrate for KafkaLinKv {
     const VERSION: u32 = 1;
 }
 
-/// The most logs that are shown.
+/// The maximum number of logs that inspection lists.
 const MAX_SHOWN_LOGS: usize = 20;
 /// Logs with longer keys are only counted, since inspection is limited to 1 MiB.
 const MAX_SHOWN_KEY_BYTES: usize = 1024;
@@ -137,7 +140,7 @@ async fn send(node: &Node<KafkaLinKv>, key: String, message: Json) -> Result<Res
     let entry: &Entry = &(message, node.random_id());
     let mut offset = node.state().taken.get(&key).copied().unwrap_or(0);
     loop {
-        // It may hold the entry already, from an attempt whose answer was late: then this succeeds too.
+        // Comparing with the entry itself makes a retry succeed if an earlier attempt has already stored it.
         let put = kv.cas_or_create(entry_key(&key, offset), entry, entry);
         match put.retry(Backoff::default()).await {
             Ok(()) => break,
@@ -162,7 +165,7 @@ async fn poll(node: &Node<KafkaLinKv>, offsets: BTreeMap<String, u64>) -> Result
     Ok(Response::PollOk { msgs })
 }
 
-/// A log from an offset on, up to the size of one batch.
+/// Reads a log from offset `from`, up to the size of one batch.
 async fn read_log(node: &Node<KafkaLinKv>, key: String, from: u64) -> Result<(String, Vec<(u64, Json)>)> {
     let kv = node.lin_kv();
     let mut messages = Vec::new();
@@ -186,14 +189,14 @@ async fn commit_offsets(kv: &Kv, offsets: BTreeMap<String, u64>) -> Result<Respo
     Ok(Response::CommitOffsetsOk)
 }
 
-/// Makes sure that an entry holds no less than `least`.
+/// Raises a stored number to at least `least`, by compare-and-set.
 async fn raise(kv: &Kv, entry: String, least: u64) -> Result<()> {
     loop {
         let current: Option<u64> = kv.read_optional(&entry).retry(Backoff::default()).await?;
         if current.is_some_and(|current| current >= least) {
             return Ok(());
         }
-        // An entry that does not exist is created, whatever it is compared with.
+        // A missing key is created regardless of the expected value, so 0 is only a placeholder.
         let put = kv.cas_or_create(&entry, current.unwrap_or(0), least);
         match put.retry(Backoff::default()).await {
             Err(error) if error.code == ErrorCode::PreconditionFailed => {}
@@ -213,7 +216,8 @@ async fn read_committed(kv: &Kv, key: String) -> Result<(String, Option<u64>)> {
     Ok((key, offset))
 }
 
-/// Entries are never removed, so what is taken stays taken.
+/// Records that a log's offsets below `upto` are in use. The hint stays valid, because entries are never
+/// removed.
 fn note_taken(node: &Node<KafkaLinKv>, key: String, upto: u64) {
     let mut state = node.state();
     if state.hint_bytes > MAX_HINT_BYTES {
@@ -227,7 +231,7 @@ fn note_taken(node: &Node<KafkaLinKv>, key: String, upto: u64) {
     *taken = upto.max(*taken);
 }
 
-/// A key, and its share of the map.
+/// The estimated memory of one hint: its key plus the map's overhead.
 fn hint_bytes(key: &str) -> usize {
     key.len() + 64
 }

@@ -1,4 +1,4 @@
-//! The algorithm's promises, and its price, on the SDK's cluster in memory.
+//! Tests the guarantees and costs of `kafka-lin-kv` on the SDK's in-memory cluster.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! One node's logs: clients' requests and peers' changes go in, answers and changes come out.
+//! One node's logs, as a state machine. It handles client requests and peers' changes, and produces replies
+//! and changes to replicate.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
@@ -18,11 +19,12 @@ use crate::usage::{self, Usage};
 const MAX_POLL_MESSAGES: usize = 1000;
 
 thresholds::define! {
-    /// The thresholds of a poll. Lower ones still let it return half of the messages and three quarters of their bytes.
+    /// The limits of a poll. Even with lower settings, a poll returns half of the available messages and
+    /// three quarters of their bytes.
     pub struct Limits {
-        /// The most messages from one log.
+        /// The maximum number of messages that a poll returns from one log.
         poll_messages: "poll-messages" = MAX_POLL_MESSAGES, hunt [DEFAULT, DEFAULT, 1];
-        /// The most bytes from all logs.
+        /// The maximum number of bytes that a poll returns from all logs together.
         poll_bytes: "poll-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 16];
     }
 }
@@ -55,7 +57,7 @@ pub enum Placement {
 pub enum Item {
     /// A message in a log that this node owns, or that it returns to an owner that has lost data.
     Message { key: Arc<str>, offset: usize },
-    /// How far a log has been processed.
+    /// A log's committed offset has increased.
     Committed { key: Arc<str> },
     /// A message for a log that a peer owns.
     Send { ticket: Ticket, key: Arc<str>, message: JsonKey },
@@ -77,15 +79,17 @@ pub enum Change {
 #[derive(Serialize, Deserialize)]
 pub struct Broker {
     me: usize,
-    /// How many nodes own logs, counted from the first.
+    /// The number of nodes that own logs. They are the first ones in the node list.
     owners: NonZeroU32,
-    /// A message's offset is its index. For a log that another node owns, this is a prefix of the owner's copy.
+    /// A message's offset is its index. For a log that another node owns, this is a prefix of the owner's
+    /// copy.
     logs: BTreeMap<Arc<str>, Vec<Json>>,
     committed: BTreeMap<Arc<str>, u64>,
     next_ticket: Ticket,
-    /// For each node the lowest ticket that it has not used.
+    /// The next ticket expected from each node. A lower one marks a duplicate message.
     unused_tickets: Vec<Ticket>,
-    /// Forwarded messages that wait until this node may append, by sender and ticket. A crash drops them unacknowledged.
+    /// Forwarded messages that wait until this node may append, by sender and ticket. A crash drops them
+    /// unacknowledged.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     held: BTreeMap<usize, BTreeMap<Ticket, (String, Json)>>,
     /// For each key, the peers whose copies have another message at some offset.
@@ -102,7 +106,7 @@ pub struct Broker {
 #[derive(Serialize)]
 pub struct Status<'b> {
     keys: usize,
-    /// The first logs, in key order.
+    /// The status of up to `MAX_SHOWN_LOGS` logs, in key order.
     logs: BTreeMap<&'b str, LogStatus>,
 }
 
@@ -168,7 +172,8 @@ impl Broker {
         self.owner(key) == self.me
     }
 
-    /// A peer that may have messages that this node's own logs lack. An append could then assign an offset twice.
+    /// A peer that may have messages that this node's own logs lack. An append could then assign an offset
+    /// twice.
     pub fn awaited_peer(&self) -> Option<usize> {
         let exchange = &self.exchange;
         if exchange.is_starting() || exchange.has_lost_data() {
@@ -195,7 +200,7 @@ impl Broker {
         self.usage.check(offsets.keys().map(String::as_str).filter(is_unknown).map(usage::entry_bytes).sum())
     }
 
-    /// Takes a message from a client.
+    /// Appends a client's message, or forwards it to the owner of its log.
     pub fn send(&mut self, key: &str, message: JsonKey) -> Placement {
         let owner = self.owner(key);
         if owner == self.me {
@@ -209,13 +214,13 @@ impl Broker {
         Placement::Forwarded { owner, ticket }
     }
 
-    /// The ticket of the next message that goes to a foreign owner.
+    /// The ticket that the next forwarded message will get.
     pub fn next_ticket(&self) -> Ticket {
         self.next_ticket
     }
 
-    /// For each key the messages from an offset on, as far as this node has them. Keys without any are left out.
-    /// The reply holds at most one batch; the next poll returns more.
+    /// For each key the messages from an offset on, as far as this node has them. Keys without any are left
+    /// out. The reply holds at most one batch; the next poll returns more.
     pub fn poll(&self, offsets: BTreeMap<String, u64>) -> BTreeMap<String, Vec<(u64, Json)>> {
         let mut budget = Budget::new(piece_size(self.limits.poll_bytes, MAX_BATCH_BYTES, || {
             let entries = offsets.iter().flat_map(|(key, from)| self.pollable(key, *from));
@@ -269,8 +274,8 @@ impl Broker {
         self.exchange.content(peer).map(|item| self.change(item)).collect()
     }
 
-    /// Applies a peer's change, if it is new. If it reports the offset of a message that this node forwarded, returns
-    /// the ticket and the offset.
+    /// Applies a peer's change, if it is new. If it reports the offset of a message that this node forwarded,
+    /// returns the ticket and the offset.
     pub fn apply(&mut self, peer: usize, change: Change) -> Option<(Ticket, u64)> {
         match change {
             Change::Message { key, offset, message } => self.copy(peer, &key, offset, message),
@@ -294,7 +299,8 @@ impl Broker {
         }
     }
 
-    /// Returns its logs and the committed offsets to a peer that may have lost them, and resets its tickets.
+    /// Handles a peer that may have lost data: sends it the logs that it owns and all committed offsets, and
+    /// resets its tickets.
     pub fn forget(&mut self, peer: usize) {
         let owners = self.owners();
         for (key, log) in self.logs.iter().filter(|(key, _)| owner(key, owners) == peer) {
@@ -357,7 +363,8 @@ impl Broker {
         offset as u64
     }
 
-    /// Copies a message of a peer's log, or recovers one of this node's own, unless its offset shows that it is already here.
+    /// Copies a message of a peer's log, or recovers one of this node's own, unless its offset shows that it
+    /// is already here.
     fn copy(&mut self, peer: usize, key: &str, offset: usize, message: Json) {
         let owner = self.owner(key);
         let is_conflicting = self.conflicts.get(key).is_some_and(|peers| peers.contains(&peer));
@@ -393,7 +400,7 @@ impl Broker {
         }
     }
 
-    /// Places a forwarded message, or holds it while this node may not append.
+    /// Appends a forwarded message, or holds it until this node has caught up with its peers.
     fn accept(&mut self, peer: usize, ticket: Ticket, key: String, message: Json) {
         if self.held.is_empty() && self.awaited_peer().is_none() {
             return self.place(peer, ticket, &key, message);
@@ -454,8 +461,8 @@ fn message_key(key: &str, offset: usize) -> String {
     format!("{LOGS}{key}/{offset:016x}")
 }
 
-/// The index of the node that owns a key's log. The hash is FNV-1a followed by MurmurHash3's finalizer, because FNV-1a
-/// alone gives similar hashes for short, similar keys.
+/// The index of the node that owns a key's log. The hash is FNV-1a followed by MurmurHash3's finalizer,
+/// because FNV-1a alone gives similar hashes for short, similar keys.
 pub fn owner(key: &str, owners: usize) -> usize {
     let hash = key.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)

@@ -1,36 +1,38 @@
 //! `kafka`: append-only logs, one for each key, with offsets 0, 1, 2, … and no gaps.
 //!
-//! **Promises** one order of messages for each key, the same on all nodes. A node's copy of a log is always a prefix of
-//! that order, so a poll never skips or retracts a message. A message gets one offset, however often the network loses
-//! or duplicates it. Committed offsets only grow. This holds under partitions (one-way ones too), message loss,
-//! duplication, slow links, pauses, clock jumps, and crashes of any number of nodes. A node replies to polls and
-//! commits as soon as the data behind the reply is durable on its own disk, whatever the state of the network. A `send`
-//! needs the owner of its key. If the owner is unreachable, the client waits for at most 4 s and then gets error 0
-//! (outcome unknown); its message may still appear.
+//! **Promises** one order of messages for each key, the same on all nodes. A node's copy of a log is always a
+//! prefix of that order, so a poll never skips or retracts a message. A message gets one offset, however
+//! often the network loses or duplicates it. Committed offsets only grow. This holds under partitions
+//! (one-way ones too), message loss, duplication, slow links, pauses, clock jumps, and crashes of any number
+//! of nodes. A node replies to polls and commits as soon as the data behind the reply is durable on its own
+//! disk, whatever the state of the network. A `send` needs the owner of its key. If the owner is unreachable,
+//! the client waits for at most 4 s and then gets error 0 (outcome unknown); its message may still appear.
 //!
-//! **After the loss or restore of its disk**, an owner takes its logs back from its peers. So a node that starts appends
-//! nothing until all peers have replied, or two seconds have passed with no sign of lost data. Messages that no peer had
-//! are lost, and their offsets are assigned a second time. Where that matters, use `kafka-lin-kv`, which costs far more.
-//! A node whose disk is damaged stops with an error.
+//! **After the loss or restore of its disk**, an owner takes its logs back from its peers. So a node that
+//! starts appends nothing until all peers have replied, or two seconds have passed with no sign of lost data.
+//! Messages that no peer had are lost, and their offsets are assigned a second time. Where that matters, use
+//! `kafka-lin-kv`, which costs far more. A node whose disk is damaged stops with an error.
 //!
-//! **How**: each key has an owner, chosen by a hash of its name, which alone appends to its log. `broker.rs` is the
-//! whole algorithm.
+//! **How**: each key has an owner, chosen by a hash of its name, which alone appends to its log. `broker.rs`
+//! is the whole algorithm.
 //!
-//! * A node forwards a `send` for a foreign log (one that another node owns) to the owner, with a sequence number
-//!   called a ticket. It replies to the client when the owner has reported the offset. An owner accepts each node's
-//!   tickets in order, and each only once.
-//! * An owner replicates its appends to all nodes, in order. Every node keeps a copy of every log, and answers polls
-//!   from these copies.
+//! * A node forwards a `send` for a foreign log (one that another node owns) to the owner, with a sequence
+//!   number called a ticket. It replies to the client when the owner has reported the offset. An owner
+//!   accepts each node's tickets in order, and each only once.
+//! * An owner replicates its appends to all nodes, in order. Every node keeps a copy of every log, and
+//!   answers polls from these copies.
 //! * A commit is acknowledged at once and replicated to all nodes. The highest offset wins.
-//! * All of this travels in batches. A node sends each peer at most one batch per interval; see `anti_entropy::mesh`.
+//! * All of this travels in batches. A node sends each peer at most one batch per interval; see
+//!   `anti_entropy::mesh`.
 //!
-//! **Costs**, with n nodes and an interval T, at most n·(n−1) messages per interval, and none when there is nothing
-//! new. A `send` to a foreign log takes up to two network latencies if its owner is idle. If both nodes are busy, it
-//! takes up to 2 T more, T on average. Other operations do not wait for the network. A longer T saves messages, but Maelstrom's
-//! clients then wait longer and send fewer operations.
+//! **Costs**, with n nodes and an interval T, at most n·(n−1) messages per interval, and none when there is
+//! nothing new. A `send` to a foreign log takes up to two network latencies if its owner is idle. If both
+//! nodes are busy, it takes up to 2 T more, T on average. Other operations do not wait for the network. A
+//! longer T saves messages, but Maelstrom's clients then wait longer and send fewer operations.
 //!
-//! Settings: `interval-ms`, the T above (default 5 for each pair of nodes, and at most 50); `owners`, how many nodes own
-//! logs, counted from the first (default all); `max-store-mib` (default 64); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the T above (default 5 for each pair of nodes, and at most 50); `owners`, how
+//! many nodes own logs, counted from the first (default all); `max-store-mib` (default 64); the thresholds in
+//! `plugins/README.md`.
 
 mod broker;
 mod timeout;
@@ -53,7 +55,8 @@ use thresholds::{Capacity, Table};
 use broker::{Broker, Change, Item, Limits, Placement, Ticket};
 use timeout::ForwardTimeout;
 
-/// A busy cluster of up to five nodes sends 400 batches per second, so a small one answers sooner.
+/// The default batch interval. It keeps a busy cluster of up to five nodes at 400 batches per second, so
+/// smaller clusters get lower latency.
 fn default_interval_ms(nodes: usize) -> NonZeroU32 {
     let pairs = (nodes * nodes.saturating_sub(1) / 2).clamp(1, 10);
     NonZeroU32::new(5 * pairs as u32).expect("there is at least one pair")
@@ -156,7 +159,8 @@ impl Handler for Kafka {
         Ok(response)
     }
 
-    /// A request stays open this long only if the plugin was swapped meanwhile.
+    /// Forgets a client whose request the host has expired. That happens only if a hot swap restarted the
+    /// forwarding timeout.
     fn expired(node: &Node<Self>, request: RequestId) {
         node.state().waiting.retain(|_, (_, client)| client.request() != Some(request));
     }
@@ -244,7 +248,8 @@ impl Replicated for Kafka {
     }
 }
 
-/// Replies with a timeout to clients that have waited too long for an offset. Runs for as long as the node does.
+/// Replies with a timeout to clients that have waited too long for an offset. Runs for as long as the node
+/// does.
 async fn expire_forwarded_sends(node: Node<Kafka>) {
     let has_waiters = node.state().has_waiters.clone();
     let mut timeout = ForwardTimeout::default();

@@ -1,4 +1,4 @@
-//! The algorithm's promises on the SDK's cluster in memory.
+//! Tests the guarantees of `kafka` on the SDK's in-memory cluster.
 
 mod cost;
 mod restores;
@@ -33,7 +33,7 @@ fn send(cluster: &mut Cluster<Kafka>, node: &str, key: &str, message: i64) -> u6
     answer.expect("an answer")["offset"].as_u64().expect("an offset")
 }
 
-/// What a node shows of a log from an offset on: `[[offset, message], …]`.
+/// Polls a log on one node from offset `from`. Returns `[[offset, message], …]`.
 fn poll(cluster: &mut Cluster<Kafka>, node: &str, key: &str, from: u64) -> Value {
     let answer = cluster.request(node, json!({"type": "poll", "offsets": {key: from}}));
     let mut msgs = answer.expect("an answer")["msgs"].take();
@@ -134,7 +134,7 @@ fn a_send_to_an_unreachable_owner_times_out_with_an_unknown_outcome() {
     let mut cluster = cluster(2, 1);
     let key = key_of("n2", 2);
     cluster.partition(&[&["n1"], &["n2"]]);
-    // From waiting for nobody, and while others wait; in every part of a step.
+    // Cover sends with and without other waiting clients, at varying times within a timeout step.
     let (least, most) = (Duration::from_millis(3800), Duration::from_secs(4));
     for message in 0..30 {
         let sent = submit(&mut cluster, "n1", &key, message);
@@ -169,9 +169,9 @@ fn committed_offsets_reach_all_nodes_and_never_fall() {
     assert_eq!(["n1", "n2", "n3"].map(|node| committed(&mut cluster, node, "9")), [Some(5); 3]);
 }
 
-/// Sends messages from all nodes to a few keys under faults, and checks all along that every node shows a beginning of
-/// one log, no shorter than before. At the end everything that was acknowledged must be there once, at its offset, and nothing
-/// else twice. Returns how many of the 200 messages were acknowledged.
+/// Sends 200 messages from all nodes under faults, and checks throughout that every node has a growing prefix
+/// of the same log. Finally, each acknowledged message must be at its offset, and no message may appear
+/// twice. Returns the number of acknowledged messages.
 fn logs_agree_under(nodes: usize, seed: u64, fault: impl Fn(&mut Cluster<Kafka>, i64)) -> usize {
     let mut cluster = cluster(nodes, seed);
     let mut sent: BTreeMap<(String, i64), Ticket> = BTreeMap::new();
@@ -202,15 +202,15 @@ fn logs_agree_under(nodes: usize, seed: u64, fault: impl Fn(&mut Cluster<Kafka>,
     acknowledged
 }
 
-/// What has been seen of a log.
+/// The results of all polls of one log so far.
 #[derive(Default)]
 struct Log {
     longest: Vec<Value>,
-    /// How much of it each node has shown.
+    /// The length of the prefix that each node last returned.
     shown: BTreeMap<String, usize>,
 }
 
-/// Checks that all nodes show beginnings of one log, and no node less than before.
+/// Checks that all nodes return prefixes of the same log, and that no node's prefix has shrunk.
 fn check_prefixes(cluster: &mut Cluster<Kafka>, key: &str, Log { longest, shown }: &mut Log) {
     for node in cluster.names().to_vec() {
         let Value::Array(log) = poll(cluster, &node, key, 0) else { panic!("no log") };
@@ -253,7 +253,8 @@ fn logs_agree_when_nodes_are_killed_alone_and_all_at_once() {
                 }
                 7 => cluster.restart(&names[message as usize / 20 % nodes]),
                 19 => {
-                    // A restarted owner appends only after its handshakes. Every other round is long enough for them.
+                    // A restarted owner appends only after its handshakes. Every other round is long enough
+                    // for them.
                     if message % 40 == 19 {
                         cluster.advance(3 * SECOND);
                     }

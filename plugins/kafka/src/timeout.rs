@@ -1,5 +1,6 @@
-//! The timeout for messages that were forwarded to their log's owner. Before the client itself times out, it gets an
-//! error that says the outcome is unknown. The message cannot be recalled, since the owner may already have it.
+//! The timeout for messages that were forwarded to their log's owner. Before the client itself times out, it
+//! gets an error that says the outcome is unknown. The message cannot be recalled, since the owner may
+//! already have it.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -8,22 +9,24 @@ use guest_sdk::PATIENCE;
 
 use crate::broker::Ticket;
 
-/// A client times out after this many steps, and waits for at least `STEPS - 1` full ones. [`PATIENCE`] is a tenth
-/// longer than these steps, which leaves a margin for scheduling delays.
+/// A client times out after this many steps, and waits for at least `STEPS - 1` full ones. [`PATIENCE`] is a
+/// tenth longer than these steps, which leaves a margin for scheduling delays.
 const STEPS: u32 = 20;
 
-/// The next unassigned ticket at each of the recent steps. Time is counted in steps, because the clock may be wrong.
+/// The next unassigned ticket at each of the recent steps. Time is counted in steps, because the clock may be
+/// wrong.
 #[derive(Default)]
 pub struct ForwardTimeout(VecDeque<Ticket>);
 
 impl ForwardTimeout {
-    /// How long a step takes.
+    /// The interval between two checks for timed-out messages.
     pub fn step() -> Duration {
         PATIENCE / (STEPS + STEPS / 10)
     }
 
-    /// Records that a step has passed, and returns the lowest ticket that has not timed out. Tickets increase, so a
-    /// client that was already waiting at some step has a lower ticket than the one recorded for that step.
+    /// Records that a step has passed, and returns the lowest ticket that has not timed out. Tickets
+    /// increase, so a client that was already waiting at some step has a lower ticket than the one recorded
+    /// for that step.
     pub fn first_unexpired(&mut self, next_ticket: Ticket) -> Ticket {
         self.0.push_back(next_ticket);
         if self.0.len() < STEPS as usize {

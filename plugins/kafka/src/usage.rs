@@ -1,4 +1,5 @@
-//! An estimate of a node's memory, for the limit `max-store-mib`. Every node has every log, so all fill up together.
+//! An estimate of a node's memory, for the limit `max-store-mib`. Every node has every log, so all fill up
+//! together.
 
 use std::collections::BTreeMap;
 
@@ -6,19 +7,20 @@ use guest_sdk::size::json_bytes;
 use guest_sdk::{Json, JsonKey, Result};
 use thresholds::Capacity;
 
-/// A restart and a swap each need a second copy in 256 MiB, and a large message needs several while it is replicated.
+/// The default limit on stored data. A restart or a swap needs a second copy within the guest's 256 MiB, and
+/// replicating a large message needs several.
 pub const CAPACITY_MIB: u64 = 64;
 
-/// The memory of a message or a committed offset besides its text, mostly in the list of changes.
+/// The memory overhead of a message or a committed offset, most of which is in the change log.
 const ENTRY_BYTES: usize = 320;
 
 /// The bytes in use, and their limit.
 #[derive(Default)]
 pub struct Usage {
     pub capacity: Capacity,
-    /// Logs, committed offsets and held messages.
+    /// The bytes used by logs, committed offsets and held messages.
     pub stored: usize,
-    /// The forwarded messages that each owner has not confirmed.
+    /// The bytes of the forwarded messages that each owner has not acknowledged.
     pub forwarded: BTreeMap<usize, usize>,
 }
 
@@ -29,7 +31,8 @@ impl Usage {
     }
 }
 
-/// The key is repeated in the list of changes, and in the name and content of a disk record.
+/// The estimated memory of an entry. Its key counts three times: in the change log, and in the name and
+/// content of its disk record.
 pub fn entry_bytes(key: &str) -> usize {
     3 * json_bytes(key) + ENTRY_BYTES
 }
@@ -38,7 +41,7 @@ pub fn message_bytes(key: &str, message: &Json) -> usize {
     entry_bytes(key) + json_bytes(message)
 }
 
-/// A forwarded message is also part of the name of its disk record.
+/// The estimated memory of a forwarded message. It counts twice, because it is also part of its disk key.
 pub fn forwarded_bytes(key: &str, message: &JsonKey) -> usize {
     entry_bytes(key) + 2 * json_bytes(message)
 }

@@ -1,8 +1,9 @@
-//! `lin-kv` once more: the workload that is compiled into the host, as a component. It draws the same operations from the same
-//! seed, and comes to the same verdicts by a model of a register.
+//! The host's built-in `lin-kv` workload, reimplemented as a component. It generates the same operations from
+//! the same seed, and reaches the same verdicts with a register model.
 //!
-//! Groups of workers work on one key each. One half of a group reads, the other writes and compares-and-sets. A key that has
-//! seen too many clients whose fate is unknown is left for another, because it gets too hard to judge.
+//! Each group of workers uses one key. Half of a group reads, and the other half issues writes and
+//! compare-and-sets. A group moves to a new key after too many indeterminate operations, because they make
+//! the linearizability check expensive.
 
 use std::time::Duration;
 
@@ -19,7 +20,7 @@ struct LinKv {
     timeout: Duration,
     values: i64,
     readers: usize,
-    /// For each group its key, and how many clients have been there.
+    /// For each group of workers, its current key and the number of client processes that have used that key.
     groups: Vec<(i64, usize)>,
     next_key: i64,
 }
@@ -110,7 +111,7 @@ impl Workload for LinKv {
     }
 }
 
-/// A register for each key. What nobody has written is `null`; a read of that is always right, as in Maelstrom.
+/// Models one register per key, initially `null`. A read of `null` is always accepted, as in Maelstrom.
 impl Model for LinKv {
     type State = Value;
 

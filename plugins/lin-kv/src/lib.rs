@@ -1,23 +1,23 @@
 //! `lin-kv`: a linearizable key-value store with `read`, `write` and `cas`; keys and values are any JSON.
 //!
-//! **Promises** linearizability under partitions, one-way cuts, message loss, duplication, reordering, pauses, wrong
-//! clocks and crashes of any number of nodes. It is available wherever a majority of nodes can communicate, and
-//! recovers from the loss of a leader within a few election timeouts (0.3 to 0.6 s on a fast network). It survives the
-//! loss of disks as long as fewer than a majority of nodes have lost theirs at once; the crate `raft` has the details.
-//! Without a majority, a request gets an error before its client times out: 11 if it certainly was not executed and
-//! never will be, 0 otherwise.
+//! **Promises** linearizability under partitions, one-way cuts, message loss, duplication, reordering,
+//! pauses, wrong clocks and crashes of any number of nodes. It is available wherever a majority of nodes can
+//! communicate, and recovers from the loss of a leader within a few election timeouts (0.3 to 0.6 s on a fast
+//! network). It survives the loss of disks as long as fewer than a majority of nodes have lost theirs at
+//! once; the crate `raft` has the details. Without a majority, a request gets an error before its client
+//! times out: 11 if it certainly was not executed and never will be, 0 otherwise.
 //!
-//! **How**: the Raft of the crate `raft`. A write or a compare-and-set is an entry of the log, a read is not. A
-//! compare-and-set on a missing key fails with error 20, on another value with error 22; a read of a missing key with
-//! error 20.
+//! **How**: the `raft` crate replicates the map. Writes and compare-and-sets are log entries, and reads use
+//! the read index. A compare-and-set on a missing key fails with error 20, on another value with error 22; a
+//! read of a missing key with error 20.
 //!
-//! **Costs**, with n nodes: 2⌊n/2⌋ + 2 messages an operation, two fewer at the leader; fewer under load, when messages
-//! are shared. An idle follower gets a heartbeat every 100 ms, and replies to it. A write waits for two or three disk
-//! syncs. `--set storage=memory` avoids them, but a killed node then loses all its state.
+//! **Costs**, with n nodes: 2⌊n/2⌋ + 2 messages an operation, two fewer at the leader; fewer under load, when
+//! messages are shared. An idle follower gets a heartbeat every 100 ms, and replies to it. A write waits for
+//! two or three disk syncs. `--set storage=memory` avoids them, but a killed node then loses all its state.
 //!
-//! Settings: `storage`; `deadline-ms`, after which a waiting client gets an error (default 850, at most 4400); `max-store-mib`,
-//! beyond which writes that add data are refused with error 14 (default 64; raise `--max-memory` to four times as much);
-//! the thresholds in `plugins/README.md`.
+//! Settings: `storage`; `deadline-ms`, after which a waiting client gets an error (default 850, at most
+//! 4400); `max-store-mib`, beyond which writes that add data are refused with error 14 (default 64; raise
+//! `--max-memory` to four times as much); the thresholds in `plugins/README.md`.
 
 mod store;
 
@@ -38,12 +38,13 @@ struct LinKv {
 #[derive(Serialize, Deserialize)]
 struct Limits {
     deadline_ms: u64,
-    /// The server enforces this limit. Older versions read it from here after a swap.
+    /// The value of `max-store-mib`. The Raft server enforces it, but older versions read it from here after
+    /// a swap.
     store_mib: u64,
 }
 
 impl Default for Limits {
-    /// Maelstrom's clients wait for one second.
+    /// The default deadline is just under the one-second timeout of Maelstrom's clients.
     fn default() -> Self {
         Limits { deadline_ms: 850, store_mib: Store::CAPACITY_MIB }
     }

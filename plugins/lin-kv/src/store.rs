@@ -6,10 +6,11 @@ use guest_sdk::Json;
 use guest_sdk::size::json_bytes;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The memory of an entry besides its text: its share of the map, and two allocations.
+/// The memory overhead of an entry: its map slot and two allocations.
 const ENTRY_BYTES: usize = 96;
 
-/// A key counts as it is written in a snapshot, where escaping can double its length.
+/// The estimated memory of a key. It is measured as JSON, because escaping in a snapshot can double its
+/// length.
 fn key_bytes(key: &str) -> usize {
     json_bytes(key) + ENTRY_BYTES
 }
@@ -32,7 +33,7 @@ impl Store {
         self.bytes
     }
 
-    /// How much [`set`](Self::set) would add to that estimate.
+    /// How much [`set`](Self::set) would add to [`bytes`](Self::bytes).
     pub fn growth(&self, key: &Json, value: &Json) -> usize {
         match self.get(key) {
             Some(old) => json_bytes(value).saturating_sub(json_bytes(old)),

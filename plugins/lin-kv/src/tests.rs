@@ -1,4 +1,5 @@
-//! The plugin on the SDK's test cluster. Raft itself is tested where it is, linearizability by `host test`.
+//! Tests the plugin on the SDK's in-memory cluster. The `raft` crate has its own tests, and `host test`
+//! checks linearizability.
 
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
-//! A lock with fencing tokens: `acquire` by an owner returns a token that is greater than every one before, `release` gives it
-//! back. Whoever acquires what it has already gets a new token, so that a client that got no answer can ask again.
+//! A workload for a lock with fencing tokens, modelled on Jepsen's fenced-lock tests. `acquire` returns a
+//! token greater than all earlier ones, and `release` frees the lock. The holder may acquire again and gets a
+//! new token, so a client can retry after a lost reply.
 //!
-//! **Wrong** is a lock that two have at a time, one that is released by a token that is no longer good, and a token that does not
-//! grow. Jepsen's tests of fenced locks are the model.
+//! A history is **invalid** if two clients hold the lock at once, a stale token releases it, or the tokens do
+//! not increase.
 
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use guest_sdk::workload::{Check, Context, Description, Draws, Entry, Kind, Model
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// What each worker holds, and since when.
+/// The workload's state: each worker's token, if any, and when it was acquired.
 struct Lock {
     held: Vec<Option<(u64, Duration)>>,
     hold: Duration,
@@ -19,9 +20,9 @@ struct Lock {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Operation {
-    /// By this owner.
+    /// Acquires the lock for the given owner.
     Acquire(usize),
-    /// With this token.
+    /// Releases the lock with the given token.
     Release(u64),
 }
 
@@ -49,7 +50,8 @@ impl Workload for Lock {
     fn begin(&mut self, worker: usize, operation: &Operation) -> Step {
         Step::request(&match operation {
             Operation::Acquire(owner) => json!({"type": "acquire", "owner": owner}),
-            // Shrinking may have removed the matching acquire.
+            // Do not release a token that this client never got. Shrinking may have removed the matching
+            // acquire.
             Operation::Release(token) if self.held[worker].is_none_or(|(held, _)| held != *token) => {
                 return Step::Fail("this client was never given the token".to_owned());
             }
@@ -70,13 +72,13 @@ impl Workload for Lock {
     }
 }
 
-/// A lock that is used by one client after the other.
+/// The sequential model of the lock.
 #[derive(Default, Serialize, Deserialize)]
 struct State {
     owner: Option<usize>,
-    /// The owner's token, if anybody has seen it.
+    /// The owner's token, or `None` if the reply that carried it was lost.
     token: Option<u64>,
-    /// The greatest that anybody has seen.
+    /// The greatest token that any client has received.
     last: u64,
 }
 

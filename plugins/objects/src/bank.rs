@@ -1,4 +1,4 @@
-//! Accounts, between which money goes. None is ever overdrawn.
+//! Bank accounts with transfers that never overdraw an account.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use crate::refused;
 
-/// The memory of an account besides its name.
+/// The memory overhead of an account, in addition to its name.
 const ACCOUNT_BYTES: usize = 80;
 
 #[derive(Clone, Default, Deserialize)]
@@ -19,7 +19,7 @@ pub struct Bank {
 }
 
 impl Bank {
-    /// Opens accounts with these balances. Those that are there already stay as they are.
+    /// Opens accounts with the given balances. Existing accounts are unchanged.
     pub fn open(&mut self, accounts: &BTreeMap<String, i64>) {
         self.bytes += self.growth(accounts);
         for (name, balance) in accounts {
@@ -48,7 +48,7 @@ impl Bank {
         self.bytes
     }
 
-    /// How much [`open`](Self::open) would add to that estimate.
+    /// How much [`open`](Self::open) would add to [`bytes`](Self::bytes).
     pub fn growth(&self, accounts: &BTreeMap<String, i64>) -> usize {
         accounts
             .keys()

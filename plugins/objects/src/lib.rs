@@ -1,12 +1,12 @@
 //! `objects`: a replicated lock, queue and set of accounts, each of which behaves like a single copy.
 //!
-//! **Promises** linearizability under partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and
-//! crashes of any number of nodes, and answers wherever a majority of nodes can talk to each other.
-//! `host test -w lock`, `-w queue` and `-w bank` check this.
+//! **Promises** linearizability under partitions, one-way cuts, loss, duplication, reordering, pauses, wrong
+//! clocks and crashes of any number of nodes, and answers wherever a majority of nodes can talk to each
+//! other. `host test -w lock`, `-w queue` and `-w bank` check this.
 //!
-//! **How**: the Raft of the crate `raft`. The three are one replicated state; what each does is in a file of its own.
+//! **How**: the `raft` crate replicates all three as one state machine. Each object has its own module.
 //!
-//! **Costs** what `lin-kv` costs.
+//! **Costs** the same as `lin-kv`.
 //!
 //! Settings: `storage`; `max-store-mib` (default 32); the thresholds in `plugins/README.md`.
 
@@ -75,7 +75,7 @@ impl StateMachine for Objects {
     type Query = ();
     type Answer = Result<Response>;
 
-    /// One reply holds all accounts, and the lock's owner is not counted.
+    /// Lower than the default, because one reply holds all accounts and the lock's owner is not counted.
     const CAPACITY_MIB: u64 = 32;
 
     fn stored_bytes(&self) -> usize {
@@ -115,7 +115,7 @@ impl StateMachine for Objects {
     }
 }
 
-/// The object is not in a state in which this can be done.
+/// The error for an operation that the object's current state does not allow.
 fn refused(reason: &str) -> Error {
     Error::new(ErrorCode::PreconditionFailed, reason)
 }

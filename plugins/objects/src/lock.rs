@@ -1,5 +1,5 @@
-//! A lock with fencing tokens. There is no lease: an owner that is gone keeps the lock until it comes back. A resource that
-//! remembers the greatest token it has seen is safe from owners that only think that they still have the lock.
+//! A lock with fencing tokens. It has no lease, so a crashed owner keeps it until that owner returns. A
+//! resource can reject stale owners by remembering the greatest token that it has seen.
 
 use guest_sdk::{Json, Result};
 use serde::{Deserialize, Serialize};
@@ -9,7 +9,7 @@ use crate::refused;
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Lock {
     owner: Option<Json>,
-    /// The last one that was given out.
+    /// The most recently issued fencing token.
     token: u64,
 }
 
@@ -27,8 +27,8 @@ impl Lock {
         Lock { owner: self.owner.as_ref().and_then(shorten), token: self.token }
     }
 
-    /// Gives the lock to an owner, with a token greater than every one before. Who has it already gets a new token, and the old
-    /// one is no longer good.
+    /// Grants the lock with a token greater than all earlier ones. If the owner already holds it, the new
+    /// token replaces the old one.
     pub fn acquire(&mut self, owner: &Json) -> Result<u64> {
         if self.owner.as_ref().is_some_and(|other| other != owner) {
             return Err(refused("another client holds the lock"));
@@ -38,7 +38,7 @@ impl Lock {
         Ok(self.token)
     }
 
-    /// Takes the lock back from whoever has this token.
+    /// Releases the lock if `token` is the current one.
     pub fn release(&mut self, token: u64) -> Result<()> {
         if self.owner.is_none() || self.token != token {
             return Err(refused("this token has expired"));

@@ -1,4 +1,4 @@
-//! A queue: first in, first out, each value once.
+//! A FIFO queue that delivers each value once.
 
 use std::collections::VecDeque;
 
@@ -6,7 +6,7 @@ use guest_sdk::size::json_bytes;
 use guest_sdk::{Error, ErrorCode, Json, Result};
 use serde::{Deserialize, Serialize, Serializer};
 
-/// The memory of a value besides its text, in a buffer that may be half empty.
+/// The memory overhead of a queued value. It allows for the buffer being half empty.
 const VALUE_BYTES: usize = 48;
 
 #[derive(Clone, Default, Deserialize)]

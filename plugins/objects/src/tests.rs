@@ -1,4 +1,4 @@
-//! Values at the limits. `host test` checks linearizability.
+//! Tests edge-case values. `host test` checks linearizability.
 
 use std::time::Duration;
 

@@ -1,9 +1,10 @@
-//! A set to which elements are added and from which they are removed: what Maelstrom's g-set cannot ask. Each worker has elements
-//! of its own, and now and then takes another's.
+//! A workload for a set with both `add` and `remove`, which Maelstrom's `g-set` lacks. Each worker mostly
+//! uses its own elements, and sometimes another worker's.
 //!
-//! **Wrong** is, once everything has been healed and it has been quiet for a while: that replicas disagree, that an element is
-//! missing though nobody removed it after it was added, and that one is there whose every addition was removed by who had made
-//! it. Where a removal and an addition overlap, both outcomes are right.
+//! The final reads follow a quiet period without faults. They are **invalid** if replicas disagree, if an
+//! element is missing although no removal followed its addition, or if an element is present although every
+//! client that added it also removed it. If an addition and a removal are concurrent, either outcome is
+//! valid.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 struct OrSet {
-    /// Elements of each worker.
+    /// The number of elements per worker.
     elements: usize,
     has_read: Vec<bool>,
 }
@@ -80,10 +81,10 @@ impl Workload for OrSet {
     }
 }
 
-/// Something that was done to an element, or may have been.
+/// An `add` or `remove` that took effect, or may have.
 struct Change<'h> {
     invocation: &'h Entry,
-    /// Unless its outcome is open.
+    /// The successful completion, or `None` if the outcome is unknown.
     done: Option<&'h Entry>,
 }
 
@@ -109,7 +110,7 @@ impl Judge for OrSet {
     }
 }
 
-/// What is wrong with an element that is there in the end, or is not.
+/// Checks an element's presence or absence in the final read against the history.
 fn check_element(history: &[Entry], element: usize, read: &Entry, is_present: bool) -> Option<Finding> {
     let (added, removed) = (changes(history, "add", element), changes(history, "remove", element));
     if !is_present {
@@ -142,7 +143,7 @@ fn check_element(history: &[Entry], element: usize, read: &Entry, is_present: bo
     })
 }
 
-/// What was done to an element, but for what has failed.
+/// The operations of type `f` on `element`, except those that definitely failed.
 fn changes<'h>(history: &'h [Entry], f: &str, element: usize) -> Vec<Change<'h>> {
     let is_invocation =
         |entry: &&Entry| entry.kind == Kind::Invoke && entry.f == f && entry.read() == Some(element);

@@ -1,18 +1,20 @@
-//! `or-set`: a set that supports adding and removing elements on any node, without waiting for other nodes. If an `add`
-//! and a `remove` of an element are concurrent, the `add` wins.
+//! `or-set`: a set that supports adding and removing elements on any node, without waiting for other nodes.
+//! If an `add` and a `remove` of an element are concurrent, the `add` wins.
 //!
-//! **Promises** that in the end all nodes have the same elements: those that were added and whose addition no `remove`
-//! had seen. This holds despite partitions, message loss, duplication, reordering, pauses, wrong clocks, and crashes of
-//! any number of nodes.
+//! **Promises** that in the end all nodes have the same elements: those that were added and whose addition no
+//! `remove` had seen. This holds despite partitions, message loss, duplication, reordering, pauses, wrong
+//! clocks, and crashes of any number of nodes.
 //!
-//! **How**: an observed-remove set (Shapiro et al.: "A comprehensive study of convergent and commutative replicated data types",
-//! 2011). Each `add` is an entry of its own, and `remove` marks those that its node knows; once marked an entry stays so. That is
-//! a state-based CRDT, sent in deltas by `anti_entropy::hub`, as in `g-set`.
+//! **How**: an observed-remove set (Shapiro et al.: "A comprehensive study of convergent and commutative
+//! replicated data types", 2011). Each `add` creates a uniquely tagged entry, and `remove` turns the entries
+//! that its node has seen into tombstones. That is a state-based CRDT, sent in deltas by `anti_entropy::hub`,
+//! as in `g-set`.
 //!
-//! **Costs** what `g-set` costs. Marked entries are kept for good, because a late copy of one could bring its element back.
+//! **Costs** the same as `g-set`. Tombstones are never deleted, because a delayed copy of an entry could
+//! bring its element back.
 //!
-//! Settings: `interval-ms`, how often nodes tell each other what is new (default 320); `max-store-mib` (default 24);
-//! the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the time between flushes (default 320); `max-store-mib` (default 24); the
+//! thresholds in `plugins/README.md`.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
@@ -23,7 +25,7 @@ use serde::{Deserialize, Serialize};
 
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(320).unwrap();
 
-/// The most bytes of an [`Addition`] as JSON.
+/// The maximum size of an [`Addition`] as JSON, in bytes.
 const ADDITION_BYTES: usize = 73;
 
 #[derive(Serialize, Deserialize)]
@@ -31,7 +33,7 @@ struct OrSet {
     replication: Replication<Addition>,
 }
 
-/// An element that was added once.
+/// One `add` of an element. A `remove` turns it into a tombstone.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 struct Addition {
     /// The unique ID of this addition.

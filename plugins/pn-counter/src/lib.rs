@@ -1,20 +1,21 @@
 //! `pn-counter`: a counter that goes up and down; every node soon counts the additions made on all nodes.
 //!
-//! **Promises** that every node counts each acknowledged addition once, a few seconds after the network has healed,
-//! despite partitions, message loss, duplication, reordering, pauses, wrong clocks, and crashes of any number of nodes.
-//! A node acknowledges an `add` as soon as it is durable on its own disk, and answers a `read` at once, whatever the
-//! state of the network. A lost disk loses the additions that only it stored: those that its node acknowledged since
-//! its last flush, or while it was partitioned.
+//! **Promises** that every node counts each acknowledged addition once, a few seconds after the network has
+//! healed, despite partitions, message loss, duplication, reordering, pauses, wrong clocks, and crashes of
+//! any number of nodes. A node acknowledges an `add` as soon as it is durable on its own disk, and answers a
+//! `read` at once, whatever the state of the network. A lost disk loses the additions that only it stored:
+//! those that its node acknowledged since its last flush, or while it was partitioned.
 //!
-//! **How**: the PN-Counter of Shapiro et al. ("A comprehensive study of convergent and commutative replicated data
-//! types", 2011): each node sums up its own increments and decrements, two numbers that only grow; a merge takes the
-//! maximum of each. The value is the sum of all increments minus the sum of all decrements. A node that restarts begins
-//! a new pair, because if it has lost its disk, its peers have a newer copy of the old pair than it does.
-//! `anti_entropy::hub` sends the pairs that changed.
+//! **How**: the PN-Counter of Shapiro et al. ("A comprehensive study of convergent and commutative replicated
+//! data types", 2011): each node sums up its own increments and decrements, two numbers that only grow; a
+//! merge takes the maximum of each. The value is the sum of all increments minus the sum of all decrements. A
+//! node that restarts begins a new pair, because if it has lost its disk, its peers have a newer copy of the
+//! old pair than it does. `anti_entropy::hub` sends the pairs that changed.
 //!
-//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf with changes
-//! sends one. An addition is counted everywhere after T + 2 latencies. For five nodes this is 1.8 messages per
-//! operation at 5 operations a second, 0.17 at 100. Each restart of a node leaves one pair behind for good.
+//! **Costs**, with n nodes and an interval T: in each interval the hub sends n−1 messages, and every leaf
+//! with changes sends one. An addition is counted everywhere after T + 2 latencies. For five nodes this is
+//! 1.8 messages per operation at 5 operations a second, 0.17 at 100. Each restart of a node leaves one pair
+//! behind for good.
 //!
 //! Settings: `interval-ms`, the T above (default 500); the thresholds in `plugins/README.md`.
 
@@ -25,7 +26,8 @@ use anti_entropy::hub::{self, Batch, Part, Replicated, Replication, Standing};
 use guest_sdk::{Context, Error, ErrorCode, Handler, Inspect, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// Keeps reads fresh enough for interactive use, and limits the loss from a lost disk to half a second of additions.
+/// Keeps reads fresh enough for interactive use, and limits the loss from a lost disk to half a second of
+/// additions.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(500).unwrap();
 
 #[derive(Serialize, Deserialize)]
@@ -59,7 +61,7 @@ impl Part for Sums {
 }
 
 impl Sums {
-    /// These sums after one more addition. An error if they cannot hold it.
+    /// Returns the sums after adding `delta`. Fails on overflow.
     fn with(&self, delta: i64) -> Result<Sums> {
         let mut sums = self.clone();
         let sum = if delta < 0 { &mut sums.decrements } else { &mut sums.increments };

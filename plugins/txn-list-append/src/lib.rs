@@ -1,17 +1,18 @@
 //! `txn-list-append`: strict-serializable transactions that read lists and append to them.
 //!
-//! **Promises** that transactions take effect one after the other, each between its request and its answer, under
-//! partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and crashes of any number of nodes;
-//! and answers wherever a majority of nodes can talk to each other. It survives the loss of disks as long as fewer than
-//! a majority of nodes have lost theirs at once; for that, and for what happens without a majority, see the crate
-//! `raft`.
+//! **Promises** that transactions take effect one after the other, each between its request and its answer,
+//! under partitions, one-way cuts, loss, duplication, reordering, pauses, wrong clocks and crashes of any
+//! number of nodes; and answers wherever a majority of nodes can talk to each other. It survives the loss of
+//! disks as long as fewer than a majority of nodes have lost theirs at once; for that, and for what happens
+//! without a majority, see the crate `raft`.
 //!
-//! **How**: a whole transaction is one command of the Raft in the crate `raft`, so there is nothing to abort. One that
-//! only reads is a query: it costs no log entry, and is answered from the node's own copy of the state.
+//! **How**: a whole transaction is one Raft command, so transactions never conflict. A read-only transaction
+//! is a query: it costs no log entry, and is answered from the node's own copy of the state.
 //!
-//! **Costs**, with n nodes: 2⌊n/2⌋ + 2 messages a transaction, two fewer at the leader; fewer under load, when messages
-//! are shared. An idle follower gets a heartbeat every 100 ms, and replies to it. A transaction that appends waits for
-//! two or three disk syncs. `--set storage=memory` avoids them, but a killed node then loses all its state.
+//! **Costs**, with n nodes: 2⌊n/2⌋ + 2 messages a transaction, two fewer at the leader; fewer under load,
+//! when messages are shared. An idle follower gets a heartbeat every 100 ms, and replies to it. A transaction
+//! that appends waits for two or three disk syncs. `--set storage=memory` avoids them, but a killed node then
+//! loses all its state.
 //!
 //! Settings: `storage`; `max-store-mib` (default 32); the thresholds in `plugins/README.md`.
 
@@ -105,7 +106,7 @@ impl StateMachine for Lists {
     type Query = Vec<JsonKey>;
     type Answer = Result<Response>;
 
-    /// One reply can hold the whole state.
+    /// Lower than the default, because one reply can contain a copy of the whole state.
     const CAPACITY_MIB: u64 = 32;
 
     fn stored_bytes(&self) -> usize {

@@ -6,9 +6,9 @@ use guest_sdk::size::json_bytes;
 use guest_sdk::{Json, JsonKey, json_map};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The memory of an empty list: its share of the map, and its first allocation.
+/// The memory of an empty list: its map slot and its first allocation.
 const LIST_BYTES: usize = 160;
-/// The memory of an element besides its text, in a vector that may be half empty.
+/// The memory overhead of a list element. It allows for the vector being half empty.
 const ELEMENT_BYTES: usize = 48;
 
 /// Lists by key.
@@ -42,7 +42,7 @@ impl Lists {
     }
 }
 
-/// A key holds its original and its canonical spelling.
+/// The estimated memory of a key, which stores both its original and its canonical JSON text.
 fn key_bytes(key: &JsonKey) -> usize {
     2 * json_bytes(key) + LIST_BYTES
 }

@@ -1,4 +1,5 @@
-//! The plugin on the SDK's test cluster. Raft itself is tested where it is, strict serializability by `host test`.
+//! Tests the plugin on the SDK's in-memory cluster. The `raft` crate has its own tests, and `host test`
+//! checks strict serializability.
 
 use std::time::Duration;
 

@@ -1,37 +1,41 @@
-//! `txn-rw-register`: transactions that read and write registers, executed at once by whichever node is asked.
+//! `txn-rw-register`: transactions that read and write registers, executed at once by whichever node is
+//! asked.
 //!
-//! **Promises** transactional causal consistency, the strongest of the usual models that needs no coordination (Bailis
-//! et al., "Highly Available Transactions: Virtues and Limitations", 2013; Akkoorath et al., "Cure", 2016): each
-//! transaction executes on a snapshot that includes each other transaction entirely or not at all (read atomic, so read
-//! committed too). If the snapshot includes a transaction, it also includes that transaction's dependencies. A client
-//! that stays with its node reads its own writes and never goes back in time. Every transaction succeeds, under any
-//! partition, and nodes that can talk, directly or through others, soon agree. **Does not promise** what no system that
-//! is always available can: of two concurrent writes to a register one is lost (so no snapshot isolation), and reads
-//! may be stale.
+//! **Promises** transactional causal consistency, the strongest of the usual models that needs no
+//! coordination (Bailis et al., "Highly Available Transactions: Virtues and Limitations", 2013; Akkoorath et
+//! al., "Cure", 2016): each transaction executes on a snapshot that includes each other transaction entirely
+//! or not at all (read atomic, so read committed too). If the snapshot includes a transaction, it also
+//! includes that transaction's dependencies. A client that stays with its node reads its own writes and never
+//! goes back in time. Every transaction succeeds, under any partition, and nodes that can talk, directly or
+//! through others, soon agree. **Does not promise** snapshot isolation, which no always-available system can
+//! provide. One of two concurrent writes to a register is lost, and reads may be stale.
 //!
 //! **How**: `registers.rs` is the whole algorithm.
 //!
-//! * A node executes one transaction at a time on its own registers. All writes of a transaction share one version,
-//!   which consists of a Lamport time, later than every time that the node has seen, and a random ID of the node's
-//!   start. So versions put all transactions in one order that respects causality, and in each register the last write
-//!   wins.
-//! * A node's registers always reflect a causally closed set of transactions: with each transaction, the set includes
-//!   all those that its node had seen. Executing a transaction adds it to the set. Applying a batch forms the union of
-//!   the sender's and the receiver's sets, because a batch holds the current value of every register that changed since
-//!   the receiver was last up to date. A batch is applied atomically, or not at all if the receiver lacks earlier
-//!   changes. A backlog larger than one batch is staged until all of it has arrived.
-//! * So snapshots are atomic: where a register shows one write of a transaction, no register shows an older version
-//!   than what that transaction, or one that it depends on, wrote there.
+//! * A node executes one transaction at a time on its own registers. All writes of a transaction share one
+//!   version, which consists of a Lamport time, later than every time that the node has seen, and a random ID
+//!   of the node's start. So versions put all transactions in one order that respects causality, and in each
+//!   register the last write wins.
+//! * A node's registers always reflect a causally closed set of transactions: with each transaction, the set
+//!   includes all those that its node had seen. Executing a transaction adds it to the set. Applying a batch
+//!   forms the union of the sender's and the receiver's sets, because a batch holds the current value of
+//!   every register that changed since the receiver was last up to date. A batch is applied atomically, or
+//!   not at all if the receiver lacks earlier changes. A backlog larger than one batch is staged until all of
+//!   it has arrived.
+//! * So snapshots are atomic: where a register shows one write of a transaction, no register shows an older
+//!   version than what that transaction, or one that it depends on, wrote there.
 //!
-//! All this holds through crashes of any number of nodes: a node replies when the transaction and everything that it
-//! read are durable. A node that loses its disk loses the transactions that it had not yet passed on (those of an
-//! interval, or of a partition) and its clients' sessions; it gets the rest back from its peers. Even then snapshots
-//! stay atomic and causal. A node whose disk is damaged stops with an error.
+//! All this holds through crashes of any number of nodes: a node replies when the transaction and everything
+//! that it read are durable. A node that loses its disk loses the transactions that it had not yet passed on
+//! (those of an interval, or of a partition) and its clients' sessions; it gets the rest back from its peers.
+//! Even then snapshots stay atomic and causal. A node whose disk is damaged stops with an error.
 //!
-//! A restarted node may have an older copy of its disk, and its writes would then lose against earlier ones. So it delays
-//! transactions until its peers have replied, for up to two seconds, and refuses them while it receives data that it lost.
+//! A restarted node may have an older copy of its disk, and its writes would then lose against earlier ones.
+//! So it delays transactions until its peers have replied, for up to two seconds, and refuses them while it
+//! receives data that it lost.
 //!
-//! **Costs** at most n−1 messages from each of n nodes each interval, none when there is nothing new, and two syncs of the disk at most.
+//! **Costs** at most n−1 messages from each of n nodes each interval, none when there is nothing new, and two
+//! syncs of the disk at most.
 //!
 //! Settings: `interval-ms`, how often changes are passed on (default 50); `max-store-mib` (default 32);
 //! the thresholds in `plugins/README.md`.
@@ -57,7 +61,8 @@ use staging::Staging;
 
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(50).unwrap();
 
-/// A node that catches up stages a copy of the registers from each peer.
+/// The default limit on stored data. It leaves room for a recovering node to stage a copy of the registers
+/// from each peer.
 const CAPACITY_MIB: u64 = 32;
 
 #[derive(Serialize, Deserialize)]
@@ -97,7 +102,7 @@ enum Function {
     Write,
 }
 
-/// The registers of the sender that changed since the receiver last confirmed to have them.
+/// The sender's registers that have changed since the receiver's last acknowledgement.
 #[derive(Serialize, Deserialize)]
 struct Batch {
     header: Header,
@@ -113,7 +118,8 @@ impl TxnRwRegister {
             return;
         }
         if batch.partial == Some(true) {
-            // A register that this node already has cannot become visible, so staging it would only take memory.
+            // A register that this node already has cannot become visible, so staging it would only take
+            // memory.
             let mut registers = batch.registers;
             registers
                 .retain(|(key, new)| self.registers.get(key).is_none_or(|old| old.version < new.version));

@@ -1,4 +1,5 @@
-//! One node's registers: transactions and peers' registers go in, changed registers come out.
+//! One node's last-writer-wins registers. This module executes transactions and merges the registers of
+//! peers.
 
 use std::collections::BTreeMap;
 
@@ -8,29 +9,30 @@ use guest_sdk::disk::Disk;
 use guest_sdk::{DiskError, Json, JsonKey, Result, assert, size};
 use serde::{Deserialize, Serialize};
 
-/// What the keys of registers begin with on the disk.
+/// The prefix of the disk keys that hold registers.
 const REGISTERS: &str = "register/";
 
-/// The memory of a register besides its text: its share of three maps, and of a staged backlog.
+/// The memory overhead of a register: its slots in three maps and in a staged backlog.
 const REGISTER_BYTES: usize = 640;
 
-/// When a register was written: all writes of one transaction have the same version, those of two never.
+/// The timestamp of a write. Each transaction has a unique version, which all its writes share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Version {
     /// Lamport's logical time.
     pub time: u64,
-    /// The random ID of the start of the node that executed the transaction.
+    /// A random ID that the executing node chose at startup. It breaks ties between equal times.
     pub incarnation: u64,
 }
 
-/// What a register holds.
+/// A register's value, with the version of the write that set it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Versioned {
     pub value: Json,
     pub version: Version,
 }
 
-/// A step of a transaction. A read has a value once it has been executed, unless the register was never written.
+/// A step of a transaction. A read has a value once it has been executed, unless the register was never
+/// written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MicroOp {
     Read { key: JsonKey, value: Option<Json> },
@@ -42,12 +44,12 @@ pub enum MicroOp {
 pub struct Registers {
     #[serde(with = "guest_sdk::json_map")]
     by_key: BTreeMap<JsonKey, Versioned>,
-    /// The latest time seen.
+    /// The Lamport clock: the highest logical time that this node has seen.
     clock: u64,
     /// An estimate of the memory of all registers.
     #[serde(skip)]
     bytes: usize,
-    /// An item is the key of a register that changed.
+    /// The replication state. Its items are the keys of changed registers.
     pub exchange: Exchange<JsonKey>,
 }
 
@@ -61,7 +63,7 @@ impl Registers {
         self.by_key.len()
     }
 
-    /// The latest time seen.
+    /// The highest Lamport time that this node has seen.
     pub fn clock(&self) -> u64 {
         self.clock
     }
@@ -93,7 +95,7 @@ impl Registers {
         self.by_key.insert(key, register)
     }
 
-    /// Executes a transaction, and fills in what it reads.
+    /// Executes a transaction, and fills in the results of its reads.
     pub fn execute(&mut self, mut micro_ops: Vec<MicroOp>) -> Vec<MicroOp> {
         self.clock = self.clock.saturating_add(1);
         let version = Version { time: self.clock, incarnation: self.exchange.start_id() };
@@ -111,8 +113,8 @@ impl Registers {
         micro_ops
     }
 
-    /// Takes over what is newer in a peer's registers. The whole batch belongs in one call: what lies between two of
-    /// its registers is no snapshot.
+    /// Merges a peer's registers, keeping the newer version of each. Pass a whole batch in one call, because
+    /// a partly merged batch is not a consistent snapshot.
     pub fn join(&mut self, registers: Vec<(JsonKey, Versioned)>, peer: usize) {
         for (key, theirs) in registers {
             self.clock = self.clock.max(theirs.version.time);
@@ -129,13 +131,14 @@ impl Registers {
     }
 
     fn changed(&mut self, key: &JsonKey, audience: Audience) {
-        // Every spelling of a key must name the same disk records.
+        // Canonicalize the key, so that equal JSON values map to the same disk records.
         let key = JsonKey::from(key.canonical());
         self.exchange.storage.write(format!("{REGISTERS}{key}"), &(&key, &self.by_key[&key]));
         self.exchange.push(key, audience);
     }
 
-    /// Takes up what was saved. No version that anybody has seen is later than all of these.
+    /// Reloads the registers from disk. Their highest version restores the clock, because a write is durable
+    /// before any client or peer sees it.
     pub fn restore(&mut self, disk: &Disk) -> Result<(), DiskError> {
         for (_, (key, register)) in disk.scan::<(JsonKey, Versioned)>(REGISTERS)? {
             self.clock = self.clock.max(register.version.time);
@@ -155,7 +158,8 @@ impl Registers {
     }
 }
 
-/// The key is repeated in the list of changes and in the disk records.
+/// The estimated memory of a register. Its key counts four times, because the change log and the disk records
+/// repeat it.
 fn register_bytes(key: &JsonKey, value: &Json) -> usize {
     4 * size::json_bytes(key) + size::json_bytes(value) + REGISTER_BYTES
 }

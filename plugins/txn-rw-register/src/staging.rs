@@ -1,5 +1,5 @@
-//! Registers from partial batches. Part of a backlog is not a snapshot, so it stays invisible until the rest arrives.
-//! It is on disk meanwhile, because the sender does not repeat a batch that was confirmed.
+//! Registers from partial batches. Part of a backlog is not a snapshot, so it stays invisible until the rest
+//! arrives. It is on disk meanwhile, because the sender does not repeat a batch that was confirmed.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,5 @@
-//! The algorithm's promises on the SDK's cluster in memory. Whether snapshots are atomic and causal is checked from
-//! within, by versions: Elle infers too little from registers to tell.
+//! Tests the plugin's guarantees on the SDK's in-memory cluster. Atomicity and causality are checked against
+//! the internal versions, because Elle can infer too little from a register history.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -82,7 +82,7 @@ fn a_batch_from_an_unknown_sender_is_refused() {
     assert_eq!(txn(&mut cluster, "n1", json!([["r", 1, null]])), json!([["r", 1, null]]));
 }
 
-/// For each register the latest version that something depends on.
+/// A causal past: the latest version of each register that a transaction depends on.
 type Past = BTreeMap<i64, Version>;
 
 /// A cluster under random transactions and faults, whose every read is checked.
@@ -90,9 +90,10 @@ struct Run {
     cluster: Cluster<TxnRwRegister>,
     random: Random,
     next_value: i64,
-    /// By key and value: the write's version, and the past of its transaction, itself included.
+    /// For each written key and value, the write's version and its transaction's causal past, including the
+    /// transaction itself.
     writes: BTreeMap<(i64, i64), (Version, Past)>,
-    /// For each node what its transactions depend on.
+    /// The causal past of each node's client session.
     sessions: BTreeMap<String, Past>,
 }
 
@@ -119,7 +120,8 @@ impl Run {
         self.cluster.names()[place as usize].clone()
     }
 
-    /// Executes a random transaction at a random node, and checks that what it read was a causal and atomic snapshot.
+    /// Executes a random transaction at a random node, and checks that what it read was a causal and atomic
+    /// snapshot.
     fn transact(&mut self) {
         let node = self.draw_node();
         let micro_ops: Vec<Value> = (0..1 + self.draw(5)).map(|_| self.draw_micro_op()).collect();
@@ -177,7 +179,7 @@ impl Run {
         }
     }
 
-    /// What all nodes agree on, in the end.
+    /// Asserts that all nodes have converged, and returns their register values.
     fn agreed(&mut self) -> Vec<Value> {
         let reads: Vec<Value> = (0..Run::KEYS).map(|key| json!(["r", key, null])).collect();
         let names = self.cluster.names().to_vec();
@@ -188,7 +190,7 @@ impl Run {
         agreed
     }
 
-    /// Of each register the value written last, by version.
+    /// The expected final state: for each register, the write with the highest version.
     fn winners(&self) -> Vec<Value> {
         let winner = |key: i64| {
             let of_key = self.writes.iter().filter(|((other, _), _)| *other == key);

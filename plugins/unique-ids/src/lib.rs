@@ -1,14 +1,14 @@
 //! `unique-ids`: answers each `generate` with an id that no node ever hands out again.
 //!
-//! **Promises** uniqueness across nodes and across restarts that lose memory and disk. Every running node replies,
-//! whatever the state of the network.
+//! **Promises** uniqueness across nodes and across restarts that lose memory and disk. Every running node
+//! replies, whatever the state of the network.
 //!
-//! **How**: an id is `node-incarnation-count`, in hexadecimal: the node's index in the cluster, 64 random bits drawn
-//! when the node starts, and a counter. Ids from different nodes differ in the first part. Ids from one incarnation of
-//! a node (from a start to the next crash) differ in the last part. Ids from different incarnations differ in the
-//! middle, unless both drew the same 64 bits. For a node that restarts r times, that probability is below r²/2⁶⁵, which
-//! is 3·10⁻¹⁴ after a thousand restarts. So nothing needs to be stored on disk. All ids are strings, so that they can
-//! be compared with each other.
+//! **How**: an id is `node-incarnation-count`, in hexadecimal: the node's index in the cluster, 64 random
+//! bits drawn when the node starts, and a counter. Ids from different nodes differ in the first part. Ids
+//! from one incarnation of a node (from a start to the next crash) differ in the last part. Ids from
+//! different incarnations differ in the middle, unless both drew the same 64 bits. For a node that restarts r
+//! times, that probability is below r²/2⁶⁵, which is 3·10⁻¹⁴ after a thousand restarts. So nothing needs to
+//! be stored on disk. All ids are strings, so that they can be compared with each other.
 //!
 //! **Costs** no message between nodes.
 

@@ -1,4 +1,4 @@
-//! What the algorithm costs in messages and time.
+//! Tests the message count and latency of `kafka`.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ const INTERVAL: Duration = Duration::from_millis(50);
 /// The setting that trades throughput for messages. The host's tests measure the default.
 const LONG_INTERVAL: (&str, &str) = ("interval-ms", "50");
 
-/// Gossip Glomers 5c: 2 nodes, 4 clients, 1000 operations a second for 20 s as long as a client is free, every other
-/// one a send. Returns how many operations there were, messages per operation, and the longest time a send took.
+/// Runs Gossip Glomers 5c: 2 nodes, 4 clients, and up to 1000 operations per second for 20 s, half of them
+/// sends. Returns the number of operations, the messages per operation, and the maximum latency of a send.
 fn challenge(settings: &[(&str, &str)]) -> (u32, f64, Duration) {
     let mut cluster = with_settings(2, 1, settings);
     let mut clients: [Option<(Ticket, Duration)>; 4] = [None; 4];

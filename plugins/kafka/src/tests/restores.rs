@@ -1,4 +1,4 @@
-//! Nodes that restart on an older copy of their disks, or on an empty one.
+//! Tests of nodes that restart on an older copy of their disks, or on an empty one.
 
 use super::*;
 
@@ -18,7 +18,7 @@ fn restore(cluster: &mut Cluster<Kafka>, backups: &[(&str, &Backup)]) {
         back_up(cluster, name).iter().for_each(|(key, _)| disk.remove(key));
         backup.iter().for_each(|(key, value)| disk.write_bytes(key, value.clone()).expect("there is room"));
         cluster.node(name).spawn(async move { disk.sync().await });
-        // The task runs with the node's next event.
+        // Send any request, because the spawned sync starts only with the node's next event.
         poll(cluster, name, "", 0);
     }
     cluster.advance(Duration::from_millis(1));
@@ -65,7 +65,7 @@ fn messages_keep_their_offsets_when_nodes_are_restored_from_different_moments() 
             acknowledged.extend(send_round(&mut cluster, round));
             backups.push(NODES.map(|node| back_up(&cluster, node)));
         }
-        // One node is current. The others return to the same backups twice.
+        // One node keeps its disk. The other two are restored twice from the same backups.
         let (first, second) = (seed % 3, (seed + 1) % 3);
         let old =
             [(NODES[first], &backups[seed / 3 % 3][first]), (NODES[second], &backups[seed / 9 % 3][second])];

@@ -1,5 +1,5 @@
-//! What has changed at a node, in the order of the latest changes. Positions in this order are what acknowledgements count
-//! by.
+//! A node's change log, which holds the latest change to each key. Acknowledgements refer to positions in
+//! this log.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,21 +11,21 @@ use thresholds::piece_size;
 
 use crate::progress::Progress;
 
-/// A change of something that can change again.
+/// A change to a key. It supersedes earlier changes to the same key.
 pub(crate) trait Change {
-    /// What has changed.
+    /// Identifies the item that changed.
     type Key: Ord;
 
     fn key(&self) -> Self::Key;
 
-    /// Whether a peer has to hear of it. Peers go by their place in the cluster's list of nodes.
+    /// Whether this change must be sent to `peer`, an index into the cluster's node list.
     fn concerns(&self, peer: usize) -> bool;
 }
 
-/// How many changes each peer has not confirmed, by its name: what a plugin shows of its exchange.
+/// The number of unacknowledged changes for each peer, by name. Plugins include it in their inspected state.
 pub type Unconfirmed<'n> = BTreeMap<&'n str, usize>;
 
-/// A list that keeps only the latest change of each thing.
+/// A log that keeps only the latest change to each key.
 #[derive(Serialize, Deserialize)]
 #[serde(bound(serialize = "C: Serialize", deserialize = "C: Change + Deserialize<'de>"), from = "Saved<C>")]
 pub(crate) struct Changes<C: Change> {
@@ -35,7 +35,7 @@ pub(crate) struct Changes<C: Change> {
     end: u64,
 }
 
-/// Changes as they are saved; the rest follows from it.
+/// The serialized form of [`Changes`]. The index by key is rebuilt from it.
 #[derive(Deserialize)]
 struct Saved<C> {
     #[serde(alias = "by_position")]
@@ -62,12 +62,12 @@ impl<C: Change> Changes<C> {
         self.end
     }
 
-    /// How many things have changed.
+    /// The number of distinct keys in the log.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// The latest change of something.
+    /// The latest change to `key`.
     pub fn latest(&self, key: &C::Key) -> Option<&C> {
         self.entries.get(self.position_of.get(key)?)
     }
@@ -76,7 +76,7 @@ impl<C: Change> Changes<C> {
         self.entries.values()
     }
 
-    /// The changes from a position on.
+    /// The changes at or after `position`.
     pub fn after(&self, position: u64) -> impl Iterator<Item = &C> {
         self.entries.range(position..).map(|(_, change)| change)
     }
@@ -85,7 +85,7 @@ impl<C: Change> Changes<C> {
         self.entries.values_mut()
     }
 
-    /// Adds a change, in place of the former one of the same thing.
+    /// Appends a change, and removes the previous change to the same key.
     pub fn push(&mut self, change: C) {
         if let Some(former) = self.position_of.insert(change.key(), self.end) {
             self.entries.remove(&former);
@@ -94,19 +94,20 @@ impl<C: Change> Changes<C> {
         self.end += 1;
     }
 
-    /// The changes from a position on that concern a peer.
+    /// The changes at or after `position` that must be sent to `peer`.
     pub fn since(&self, position: u64, peer: usize) -> impl Iterator<Item = &C> {
         self.after(position).filter(move |change| change.concerns(peer))
     }
 
-    /// The same, up to but excluding the position `cut`, if there is one.
+    /// The changes for `peer` from `position` up to but excluding `cut`, or to the end if `cut` is `None`.
     pub fn batch(&self, position: u64, cut: Option<u64>, peer: usize) -> impl Iterator<Item = &C> {
         let entries = self.entries.range(position..cut.unwrap_or(self.end).max(position));
         entries.map(|(_, change)| change).filter(move |change| change.concerns(peer))
     }
 
     /// The position of the first change that does not fit a batch starting at `position`. `None` if all fit.
-    /// A lowered `limit_bytes` still lets a third of the list into a batch, so that any backlog takes few round trips.
+    /// A lowered `limit_bytes` still lets a third of the list into a batch, so that any backlog takes few
+    /// round trips.
     pub fn cut(
         &self,
         position: u64,
@@ -127,7 +128,7 @@ impl<C: Change> Changes<C> {
         cut
     }
 
-    /// For each of these peers how much it has not confirmed, by the peers' names.
+    /// Counts the unacknowledged changes of each of `peers`, by name.
     pub fn unconfirmed<'p, 'n>(
         &self,
         peers: impl Iterator<Item = (usize, &'p Progress)>,
@@ -139,13 +140,14 @@ impl<C: Change> Changes<C> {
         peers.filter_map(count).collect()
     }
 
-    /// The first position, from `position` on up to the end, with a change that concerns a peer.
+    /// The position of the first change for `peer` at or after `position`, or the end of the log if there is
+    /// none.
     pub fn next_for(&self, peer: usize, position: u64) -> u64 {
         let mut tail = self.entries.range(position..);
         tail.find(|(_, change)| change.concerns(peer)).map_or(self.end, |(position, _)| *position)
     }
 
-    /// Drops those of the changes at these positions that nobody needs any more, and returns them.
+    /// Removes and returns the changes in `positions` that satisfy `is_obsolete`.
     pub fn drop_if(&mut self, positions: Range<u64>, is_obsolete: impl Fn(&C) -> bool) -> Vec<C> {
         let dropped = self.entries.extract_if(positions, |_, change| is_obsolete(change));
         let dropped: Vec<C> = dropped.map(|(_, change)| change).collect();
@@ -155,7 +157,7 @@ impl<C: Change> Changes<C> {
         dropped
     }
 
-    /// The list that had these changes at these positions, and ended there.
+    /// Rebuilds a log from its stored entries and its end position.
     pub fn restore(entries: BTreeMap<u64, C>, end: u64) -> Self {
         Saved { entries, end }.into()
     }

@@ -1,33 +1,36 @@
-//! Anti-entropy: nodes tell each other what has changed until all of them know it. There is no leader and no agreement, so
-//! a node can answer its clients at once, whatever the network does.
+//! Anti-entropy replication: nodes exchange changes until they converge. There is no leader or consensus, so
+//! a node can reply to its clients even during a partition.
 //!
-//! There are two ways to go. Both ask the same of a plugin: it keeps its end of the exchange in its state, implements
-//! `Replicated` to say where, calls `start` when its node starts, and `receive` for each message of the type `batch`.
+//! There are two topologies. With either, a plugin keeps the replication state inside its own state and
+//! implements `Replicated` to expose it. It calls `start` at startup, and `receive` for each message of type
+//! `batch`.
 //!
 //! | | [`hub`] | [`mesh`] |
 //! |---|---|---|
-//! | for | parts that join in any order: sets, counters | ordered changes, or those for one peer: logs, transactions |
-//! | way | through one node, which passes on what is new | straight from each node to each other one |
-//! | messages, at most, for n nodes and an interval T | 2(n − 1) each T | n(n − 1) each T |
-//! | a change is everywhere after | T and two latencies | T and one latency |
-//! | the state is kept by | this crate | the plugin |
+//! | suits | commutative updates: sets, counters | ordered or single-peer updates: logs, transactions |
+//! | route | through one relay node | directly between each pair of nodes |
+//! | maximum messages per interval, for n nodes | 2(n − 1) | n(n − 1) |
+//! | propagation time | one interval and two hops | one interval and one hop |
+//! | owner of the data | this crate | the plugin |
 //!
-//! What they have in common is delta-state replication (Almeida, Shoker, Baquero: "Delta state replicated data types",
-//! 2018), in `changes.rs` and `progress.rs`:
+//! Both use delta-state replication (Almeida, Shoker, Baquero: "Delta state replicated data types", 2018),
+//! implemented in `changes.rs` and `progress.rs`:
 //!
-//! * A node keeps a list of what has changed, with the latest change at the end. A batch covers a part of that list, and
-//!   says what is there *now*.
-//! * There are hardly any messages that only acknowledge. A batch says how far its sender has the receiver's list, and
-//!   covers everything that the receiver has not confirmed; so the next batch makes up for a lost one.
-//! * A batch is bounded by bytes. A longer backlog is sent batch by batch, as the receiver confirms each.
-//! * Each life of a node has a number. Whoever sees a new one knows that the peer may have lost its memory, and starts from the
-//!   beginning.
+//! * A node keeps a log of changed items, with the latest change last. A batch covers a range of that log,
+//!   and carries the items' *current* values.
+//! * Acknowledgements are piggybacked on batches. Each batch starts at the first unacknowledged change, so it
+//!   also replaces any lost batch.
+//! * A batch is bounded by bytes. A longer backlog is sent batch by batch, as the receiver acknowledges each.
+//! * Each node has a random incarnation ID. A new ID means that the node may have lost data, so its peers
+//!   resend their logs from the start.
 //!
-//! What has to outlast a crash goes to the node's disk, in `storage.rs`. In [`hub`] a part is joined when it lasts, and a node that
-//! starts again begins a new life with all its parts. In [`mesh`] nothing leaves a node before what it rests on lasts, and a node
-//! that starts again goes on in the same life, because its peers count on the order of its changes.
+//! `storage.rs` persists the state. In [`hub`], a local write becomes visible once it is durable, and a
+//! restart begins a new incarnation. In [`mesh`], a node syncs its changes before it sends any message that
+//! depends on them. It keeps its incarnation across a restart, because its peers rely on the order of its
+//! changes.
 
-// A plugin declares the assertions of both `hub` and `mesh`, so each name that one of them uses must occur in the other.
+// A plugin declares the assertions of both `hub` and `mesh`, so each name that one of them uses must occur in
+// the other.
 mod changes;
 pub mod hub;
 pub mod mesh;

@@ -1,33 +1,34 @@
-//! How far a peer has this node's changes. Times are read from any clock that does not go back.
+//! Tracks how much of this node's change log a peer has received. Times may come from any monotonic clock.
 
 use guest_sdk::assert;
 use serde::{Deserialize, Serialize};
 
-/// How far the sender of a batch has the receiver's changes.
+/// A cumulative acknowledgement of a peer's change log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Ack {
-    /// Which life of the receiver this is about.
+    /// The incarnation whose log is acknowledged.
     pub incarnation: u64,
-    /// All positions before this one.
+    /// All changes before this position have been received.
     pub upto: u64,
 }
 
-/// What was sent to a peer, and what of it has arrived: `acked <= settled <= sent`.
+/// A peer's progress through this node's change log. Invariant: `acked <= settled <= sent`.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Progress {
-    /// The peer has everything before this position.
+    /// The peer has acknowledged all changes before this position.
     pub acked: u64,
-    /// Before this position there is nothing that the peer still needs.
+    /// Every change before this position is either acknowledged or not addressed to the peer.
     pub settled: u64,
-    /// What is before this position has been sent, perhaps in vain.
+    /// The changes before this position have been sent, but may not have arrived.
     pub sent: u64,
-    /// Since when the peer has confirmed nothing of what was sent.
+    /// When the wait for the next acknowledgement began, or `None` if none is outstanding.
     #[serde(alias = "waiting_since")]
     pub unacked_since: Option<u64>,
 }
 
 impl Progress {
-    /// Passes over what does not concern the peer. `next` finds the next position, from another one on, that does.
+    /// Skips the changes that the peer does not need. `next` returns the first needed position at or after
+    /// its argument.
     pub fn skip(&mut self, next: impl Fn(u64) -> u64) {
         self.settled = next(self.settled);
         self.sent = next(self.sent.max(self.settled));
@@ -36,7 +37,7 @@ impl Progress {
         }
     }
 
-    /// Takes note that everything before `end` goes to the peer now.
+    /// Records that the changes before `end` have been sent to the peer.
     pub fn record_sent(&mut self, end: u64, now: u64) {
         assert::always!(end >= self.sent, "the list of changes never gets shorter", {"end": end, "sent": self.sent});
         assert::sometimes!(self.settled < self.sent, "what was not confirmed is sent again");
@@ -46,8 +47,8 @@ impl Progress {
         self.sent = end;
     }
 
-    /// Takes note of how far the peer has this node's changes. Its word counts even if it takes an earlier one back: then it
-    /// has lost its memory, and what it lacks is to be sent again.
+    /// Records an acknowledgement. A lower one than before may mean that the peer has lost data, so sending
+    /// resumes from there.
     pub fn record_ack(&mut self, upto: u64, now: u64) {
         if upto < self.acked {
             assert::reachable!("a peer takes back what it has confirmed");

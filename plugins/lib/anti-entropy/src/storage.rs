@@ -1,7 +1,7 @@
-//! What a node remembers through a crash: the latest value of each key, on the disk of the node.
+//! Durable key-value storage on the node's disk, with group commit.
 //!
-//! Changes are written as soon as no sync is under way, and gather until then; so one sync serves all that wait. What is
-//! written at once is one atomic batch, so a crash leaves the disk as it was after one event or another.
+//! Changes are buffered while a sync is in flight, so that the next sync covers them all. Each write is an
+//! atomic batch, so a crash never leaves part of an event's changes on disk.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +11,19 @@ use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::value::{RawValue, to_raw_value};
 
-/// What is yet to be written, and how far the disk is. Nothing while the node is at rest, so it is never handed to a successor.
+/// The buffered writes and the progress of syncs. An idle node has no buffered writes, so a hot swap need not
+/// save this.
 #[derive(Default)]
 pub struct Storage {
-    /// New values; none where a key is to be removed.
+    /// The buffered writes. `None` deletes the key.
     unsaved: BTreeMap<String, Option<Box<RawValue>>>,
     is_syncing: bool,
-    /// How many syncs are over.
+    /// The number of completed syncs.
     synced: u64,
     progress: Notify,
 }
 
-/// Where a node's state has its storage.
+/// A function that returns the [`Storage`] within a node's state.
 pub(crate) type StorageAccessor<S> = fn(&mut S) -> &mut Storage;
 
 impl Storage {
@@ -41,7 +42,7 @@ impl Storage {
         self.unsaved.insert(key, None);
     }
 
-    /// Writes what has changed. Whether there was anything.
+    /// Writes the buffered changes as one batch. Returns whether there were any.
     fn save(&mut self, disk: &Disk) -> bool {
         let mut batch = disk.batch();
         for (key, value) in std::mem::take(&mut self.unsaved) {
@@ -56,10 +57,11 @@ impl Storage {
     }
 }
 
-/// Begins to make all changes last, unless a sync is under way, after which that happens by itself.
+/// Writes the buffered changes and starts a sync. If a sync is already in flight, its task writes them
+/// afterwards.
 ///
 /// # Panics
-/// If the disk does not take them: a node that cannot keep its promises must not make any.
+/// If the write fails. A node must not acknowledge data that it cannot persist.
 pub(crate) fn save<S: Send + 'static>(node: &Node<S>, storage_of: StorageAccessor<S>) {
     let mut state = node.state();
     let storage = storage_of(&mut state);
@@ -69,7 +71,7 @@ pub(crate) fn save<S: Send + 'static>(node: &Node<S>, storage_of: StorageAccesso
     }
 }
 
-/// Waits until all changes so far last.
+/// Waits until all changes so far are durable.
 pub(crate) async fn settle<S: Send + 'static>(node: &Node<S>, storage_of: StorageAccessor<S>) {
     save(node, storage_of);
     let (goal, progress) = {
@@ -86,7 +88,7 @@ pub(crate) async fn settle<S: Send + 'static>(node: &Node<S>, storage_of: Storag
     }
 }
 
-/// Syncs as long as there is something new.
+/// Syncs repeatedly until no buffered changes remain.
 async fn sync<S>(node: Node<S>, storage_of: StorageAccessor<S>) {
     loop {
         node.disk().sync().await;
@@ -101,11 +103,11 @@ async fn sync<S>(node: Node<S>, storage_of: StorageAccessor<S>) {
     }
 }
 
-/// Reads all values whose keys begin like this. Those that the disk has lost are given up, so this is for values that mean
-/// something without each other.
+/// Reads all values whose keys start with `prefix`. Unreadable values are deleted, so use this only for
+/// values that are independent of each other.
 ///
 /// # Panics
-/// If something else is there.
+/// If a value cannot be parsed as `T`.
 pub(crate) fn read_all<S, T: DeserializeOwned>(node: &Node<S>, prefix: &str) -> Vec<T> {
     let disk = node.disk();
     if is_unreadable(&disk, prefix.as_bytes()) {
@@ -116,7 +118,8 @@ pub(crate) fn read_all<S, T: DeserializeOwned>(node: &Node<S>, prefix: &str) -> 
     found.into_iter().map(|(_, value)| value).collect()
 }
 
-/// Removes the keys that begin like this and cannot be read. A disk does not name them, so this looks for them.
+/// Deletes the unreadable keys that start with `prefix`, and returns their number. A failed scan does not
+/// name the key, so this extends the prefix byte by byte.
 fn remove_unreadable(disk: &Disk, prefix: &[u8]) -> usize {
     if !is_unreadable(disk, prefix) {
         return 0;
@@ -129,7 +132,7 @@ fn remove_unreadable(disk: &Disk, prefix: &[u8]) -> usize {
     longer.sum::<usize>() + usize::from(is_lost)
 }
 
-/// Whether a value is lost whose key begins like this.
+/// Whether any key that starts with `prefix` has an unreadable value.
 fn is_unreadable(disk: &Disk, prefix: &[u8]) -> bool {
     matches!(disk.scan::<IgnoredAny>(prefix), Err(DiskError::Unreadable))
 }

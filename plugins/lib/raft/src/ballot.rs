@@ -1,4 +1,4 @@
-//! What a candidate remembers: who has answered, and how.
+//! A candidate's tally of the votes in one election.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,15 @@ use serde::{Deserialize, Serialize};
 use crate::members::{Incarnation, Members, Slot};
 use crate::timing::{Millis, smoothed};
 
-/// A candidate's votes.
+/// The votes that a candidate has received in one vote or pre-vote.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Ballot {
-    /// Whether it only asks who would vote.
+    /// Whether this is a pre-vote, which changes no server's term or vote.
     pub(crate) pre: bool,
     pub(crate) votes: BTreeMap<Slot, Incarnation>,
-    /// Who has answered, for or against.
+    /// For each slot, whether that server has granted or refused its vote.
     answered: Vec<bool>,
-    /// At the founding: the lives that had empty logs in the pre-vote. Only they count.
+    /// In a bootstrap election, the incarnations that had empty logs in the pre-vote. Only their votes count.
     electorate: Option<BTreeMap<Slot, Incarnation>>,
     pub(crate) asked_at: Millis,
     pub(crate) rtt_ms: Option<Millis>,
@@ -33,12 +33,12 @@ impl Ballot {
         Ballot { pre, votes: BTreeMap::from([me]), answered, electorate, asked_at: 0, rtt_ms: None }
     }
 
-    /// Those who have not answered.
+    /// The servers that have not replied to the vote request.
     pub(crate) fn pending_voters(&self) -> Vec<Slot> {
         (0..self.answered.len()).filter(|&slot| !self.answered[slot]).collect()
     }
 
-    /// Takes an answer that came `rtt_ms` after the question.
+    /// Records a reply that arrived `rtt_ms` after the vote request.
     pub(crate) fn count(&mut self, voter: (Slot, Incarnation), granted: bool, rtt_ms: Millis) {
         self.answered[voter.0] = true;
         self.rtt_ms = Some(smoothed(self.rtt_ms, rtt_ms));
@@ -49,7 +49,8 @@ impl Ballot {
         }
     }
 
-    /// Whether a majority has voted for the candidate: of the members, or of all who found the cluster.
+    /// Whether a majority has voted for the candidate. Only members count, except in a bootstrap election,
+    /// when there are none yet.
     pub(crate) fn is_won(&self, members: &Members, is_bootstrap: bool) -> bool {
         match is_bootstrap {
             true => self.votes.len() >= members.quorum(),

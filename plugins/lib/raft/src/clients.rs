@@ -1,5 +1,5 @@
-//! What clients of this server want, from the request to the answer: passed on to the leader, repeated when nothing comes
-//! back, and answered from this server's own copy of the state. Also the leader's acceptance of what others pass on.
+//! Handles client requests. A server forwards each request to the leader, retries it until it is committed,
+//! and replies from its own state machine. The leader's handling of forwarded requests is here too.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::machine::StateMachine;
 use crate::members::{Incarnation, Slot};
 use crate::message::{Body, Forward, Grant};
 
-// The side of the server whose clients they are.
+// These methods run on the server that the client contacted.
 impl<M: StateMachine> Raft<M> {
     pub(crate) fn propose(&mut self, ticket: Ticket, command: M::Command) {
         let added_bytes = self.state.machine.added_bytes(&command);
@@ -29,7 +29,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Passes on what is due, if there is a leader. Before this server is a member nobody would take its commands.
+    /// Forwards the requests that are due, if a leader is known. Commands wait until this server is a member,
+    /// because the leader would drop them.
     pub(crate) fn forward_requests(&mut self) {
         let leader = match &self.role {
             Role::Leader(_) => self.me,
@@ -53,8 +54,8 @@ impl<M: StateMachine> Raft<M> {
         self.send(leader, Body::Forward(forward));
     }
 
-    /// Commits and applies up to `index`; answers the commands of own clients, and drops entries no longer needed.
-    /// Returns the nodes of other clients whose commands were among them.
+    /// Commits and applies the log up to `index`, replies to this server's clients, and compacts the log.
+    /// Returns the other servers whose commands were applied, since they need the new commit index.
     pub(crate) fn commit_to(&mut self, index: Index) -> BTreeMap<Slot, Incarnation> {
         let mut origins = BTreeMap::new();
         while self.commit < index {
@@ -77,8 +78,8 @@ impl<M: StateMachine> Raft<M> {
         origins
     }
 
-    /// After a restore, the log can hold commands of this server that its disk does not know. New commands need higher
-    /// numbers, or they would be dropped as duplicates.
+    /// After a restore, the log can hold commands of this server that its disk does not know. New commands
+    /// need higher numbers, or they would be dropped as duplicates.
     pub(crate) fn skip_used_numbers(&mut self) {
         let highest = self.state.highest_seq(self.me, self.incarnation);
         if let Some(used) = highest.filter(|&used| used > self.requests.last_seq()) {
@@ -87,21 +88,22 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Answers the reads that were granted and whose index is applied.
+    /// Answers each read whose read index has been applied.
     pub(crate) fn answer_reads(&mut self) {
         for (ticket, query) in self.requests.take_reads(self.commit) {
             self.outputs.push(Output::Answer(ticket, self.state.machine.query(&query)));
         }
     }
 
-    /// After a snapshot: what it includes has happened, but nobody can tell with what answer.
+    /// Fails the waiting commands that the state already covers, as after installing a snapshot. They may
+    /// have taken effect, but their results are not available.
     pub(crate) fn fail_settled_commands(&mut self) {
         let is_settled = |seq| self.state.is_settled(self.me, self.incarnation, seq);
         let settled = self.requests.take_settled(is_settled);
         self.outputs.extend(settled.map(|ticket| Output::Refuse(ticket, Refusal::Unknown)));
     }
 
-    /// Refuses what has waited too long.
+    /// Fails the requests that have timed out.
     pub(crate) fn expire_requests(&mut self) {
         let is_leaderless = matches!(self.role, Role::Candidate(_) | Role::Follower { leader: None });
         let expired = self.requests.take_expired(self.now, is_leaderless);
@@ -109,9 +111,10 @@ impl<M: StateMachine> Raft<M> {
     }
 }
 
-// The leader's side.
+// These methods run on the leader.
 impl<M: StateMachine> Raft<M> {
-    /// Takes what a server passes on. A server that does not lead drops it, and it will be sent again.
+    /// Handles forwarded commands and reads. A server that is not the leader drops them, and the sender
+    /// retries.
     pub(crate) fn handle_forward(
         &mut self,
         (slot, incarnation): (Slot, Incarnation),
@@ -124,15 +127,16 @@ impl<M: StateMachine> Raft<M> {
         let commit = self.commit;
         let Role::Leader(leadership) = &mut self.role else { return };
         if let Some(upto) = forward.reads {
-            // Before an entry of its own term is committed a leader does not know what is (dissertation, §6.4).
+            // A new leader's commit index may be stale until it commits an entry of its own term
+            // (dissertation, §6.4).
             let grant = Grant { incarnation, upto, index: commit.max(leadership.first) };
             leadership.reads.push_back(Reads { slot, grant, confirmed_by: leadership.round + 1 });
             leadership.dirty = true;
         }
     }
 
-    /// Appends a command, unless it is in the log already. Commands of lives that are not members are refused:
-    /// that is what makes it safe to forget their sessions.
+    /// Appends a command, unless it is already in the log. Commands from non-members are dropped, which makes
+    /// it safe to delete a removed member's session.
     fn append_command(&mut self, command: Numbered<M::Command>) {
         let is_settled = self.state.is_settled(command.slot, command.incarnation, command.seq);
         let is_member = self.log.members().contains(command.slot, command.incarnation);

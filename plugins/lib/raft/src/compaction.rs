@@ -1,5 +1,5 @@
-//! Decides when applied entries are dropped. Dropping them forces a snapshot to disk, so the log may grow in proportion
-//! to the state: the bytes written per command then stay constant however large the state is.
+//! Decides when applied entries are dropped. Dropping them forces a snapshot to disk, so the log may grow in
+//! proportion to the state: the bytes written per command then stay constant however large the state is.
 
 use guest_sdk::assert;
 use guest_sdk::size::json_bytes;
@@ -42,7 +42,8 @@ impl<M: StateMachine> Raft<M> {
         self.state_bytes.unwrap_or(0) + self.log.bytes_between(0, self.commit) > self.limits.batch_bytes
     }
 
-    /// The size of the entries that are not applied yet. Before the first input, the log may not have been measured.
+    /// The size of the entries that are not applied yet. Before the first input, the log may not have been
+    /// measured.
     pub(crate) fn unapplied_bytes(&self) -> usize {
         match self.state_bytes {
             Some(_) => self.log.bytes_between(self.commit, self.log.last().index),

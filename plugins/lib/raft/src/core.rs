@@ -1,4 +1,4 @@
-//! A server: its state, its role, and the steps that elections, replication and clients' requests have in common.
+//! The state of a Raft server, and the transitions that elections, replication and client requests share.
 
 use guest_sdk::assert;
 use serde::{Deserialize, Serialize};
@@ -18,7 +18,7 @@ use crate::term_ids::TermIds;
 use crate::timing::{Millis, Timing};
 use crate::transfer::Download;
 
-/// What a server does at present.
+/// A server's current role (§5.1 of the paper), with the state that only that role needs.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Role {
     Follower { leader: Option<Slot> },
@@ -29,49 +29,51 @@ pub(crate) enum Role {
 /// How a leader's history conflicts with this server's.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) enum Divergence {
-    /// They know different leaders for one term.
+    /// The two servers know different leaders for the same term.
     ReusedTerm,
     /// The leader of this term lacks a committed entry.
     LostCommit { term: Term },
 }
 
-/// A server. It has no clock and no random source: time comes with each input, randomness with the beginning of its life.
-/// Saved and read again, it is the same server in the same life.
+/// A Raft server that does no I/O. The caller supplies the time with each input, and a random seed at
+/// startup. Serializing it for a hot swap preserves its incarnation.
 #[derive(Serialize, Deserialize)]
 #[serde(bound(serialize = "", deserialize = ""))]
 pub struct Raft<M: StateMachine> {
     pub(crate) me: Slot,
     pub(crate) incarnation: Incarnation,
-    /// How often it was started in this life, but for the first time.
+    /// How many times this incarnation has restarted.
     #[serde(default)]
     pub(crate) starts: u64,
-    /// Whether an earlier life of the node was in a cluster. Then there is none to found.
+    /// Whether an earlier incarnation of this node had a log. If so, this one must not bootstrap a new
+    /// cluster.
     #[serde(default)]
     pub(crate) is_successor: bool,
     pub(crate) now: Millis,
     pub(crate) timing: Timing,
     pub(crate) term: Term,
-    /// Whom it has voted for in this term. Another life of the same node is somebody else.
+    /// The paper's `votedFor`. Two incarnations of one node are different candidates.
     pub(crate) voted_for: Option<(Slot, Incarnation)>,
     pub(crate) log: Log<M::Command>,
-    /// Committed entries are applied at once, so this is also how far the log is applied.
+    /// The paper's `commitIndex`. Entries are applied as soon as they commit, so it is also `lastApplied`.
     pub(crate) commit: Index,
     pub(crate) state: Replicated<M>,
     pub(crate) role: Role,
-    /// When it stands for election if it hears nothing.
+    /// When the election timeout expires.
     pub(crate) election_due: Millis,
-    /// When it last heard from the leader.
+    /// When the last message from the leader arrived.
     pub(crate) leader_heard_at: Option<Millis>,
     pub(crate) requests: Requests<M>,
-    /// The `~` lets a swap to an older version drop this field and the next.
+    /// The IDs of recent terms. The `~` prefix lets a swap to an older version drop a field.
     #[serde(rename = "~term_ids", default, skip_serializing_if = "TermIds::is_empty")]
     pub(crate) term_ids: TermIds,
     #[serde(rename = "~divergence", default, skip_serializing_if = "Option::is_none")]
     pub(crate) divergence: Option<Divergence>,
-    /// Whether the server has no disk. It then has no data to keep for an operator, and does not compare histories.
+    /// Whether the server has no disk. It then has no data to keep for an operator, and does not compare
+    /// histories.
     #[serde(skip)]
     pub(crate) is_volatile: bool,
-    /// What was saved last.
+    /// The record that was last written to disk, kept to detect changes.
     #[serde(default)]
     pub(crate) saved: Option<Record>,
     #[serde(skip)]
@@ -81,16 +83,16 @@ pub struct Raft<M: StateMachine> {
     pub(crate) state_bytes: Option<usize>,
     #[serde(skip)]
     pub(crate) download: Download,
-    /// Empty between two inputs.
+    /// The outputs of the current step. Empty between steps.
     #[serde(skip)]
     pub(crate) outputs: Vec<Output<M>>,
 }
 
 impl<M: StateMachine> Raft<M> {
-    /// A server that knows nothing yet. Call [`begin`](Self::begin) before the first input.
+    /// Creates a follower with an empty log. Call [`begin`](Self::begin) before the first input.
     ///
     /// # Panics
-    /// If `me` is not one of the `slots`.
+    /// If `me` is not less than `slots`.
     pub fn new(me: Slot, slots: usize) -> Self {
         assert!(me < slots, "slot {me} of {slots}");
         Raft {
@@ -120,31 +122,33 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Begins the server's life. `incarnation` must be drawn at random; `seed` decides what is random later on.
+    /// Starts an incarnation. `incarnation` must be random, and `seed` seeds the election timeouts.
     pub fn begin(&mut self, incarnation: Incarnation, seed: u64) {
         self.incarnation = incarnation;
         self.timing = Timing::new(seed);
-        // At a first start somebody should stand at once, but not everybody.
+        // One server campaigns immediately, so that a new cluster gets a leader quickly and without a split
+        // vote.
         self.election_due = if self.me == 0 { 0 } else { self.timing.random_election_timeout() };
     }
 
-    /// Begins the life of a node whose disk has lost what an earlier life had promised. It waits until a leader finds it.
+    /// Starts a new incarnation on a node whose log is unreadable. It waits for a leader and never bootstraps
+    /// a cluster, which could replace committed data with an empty state.
     pub fn succeed(&mut self, incarnation: Incarnation, seed: u64) {
         self.begin(incarnation, seed);
         self.is_successor = true;
     }
 
-    /// Whether its life has begun.
+    /// Whether the server has been started, and so has an incarnation.
     pub fn has_begun(&self) -> bool {
         self.incarnation != 0
     }
 
-    /// Whether it leads, as far as it knows.
+    /// Whether this server believes that it is the leader.
     pub fn is_leader(&self) -> bool {
         matches!(self.role, Role::Leader(_))
     }
 
-    /// The slot of the leader of this term, as far as it knows.
+    /// The slot of the current term's leader, if known.
     pub(crate) fn leader(&self) -> Option<Slot> {
         match &self.role {
             Role::Follower { leader } => *leader,
@@ -153,24 +157,24 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Its copy of the state machine.
+    /// This server's copy of the state machine.
     pub fn machine(&self) -> &M {
         &self.state.machine
     }
 
-    /// How many log entries it keeps.
+    /// The number of log entries that have not been compacted.
     pub fn kept_entries(&self) -> usize {
         self.log.kept()
     }
 
-    /// A higher term has begun: whatever this server was, it follows now.
+    /// Adopts a higher term and reverts to follower (§5.1 of the paper).
     pub(crate) fn enter_term(&mut self, term: Term) {
         self.term = term;
         self.voted_for = None;
         self.become_follower(None);
     }
 
-    /// Follows a leader, or nobody yet.
+    /// Becomes a follower of `leader`, which is `None` while the leader is unknown.
     pub(crate) fn become_follower(&mut self, leader: Option<Slot>) {
         assert::sometimes!(self.is_leader(), "a leader steps down", {"term": self.term});
         let previous = match self.role {
@@ -195,7 +199,8 @@ impl<M: StateMachine> Raft<M> {
         Position { term: self.log.term(self.commit).unwrap_or(0), index: self.commit }
     }
 
-    /// The silence after which a leader holds nothing for a follower. It is never so short that heartbeats could exceed it.
+    /// How long a follower may be silent before the leader stops retaining a snapshot or extra entries for
+    /// it. This is at least an election timeout, so that the gap between heartbeats cannot exceed it.
     pub(crate) fn absent_ms(&self) -> Millis {
         (self.limits.absent_ms as Millis).max(self.timing.election_timeout())
     }
@@ -204,7 +209,7 @@ impl<M: StateMachine> Raft<M> {
         self.log.members().slots()
     }
 
-    /// Whether it can be one of those who found the cluster.
+    /// Whether this server may campaign or vote in the election that bootstraps the cluster.
     pub(crate) fn may_bootstrap(&self) -> bool {
         self.log.is_empty() && !self.is_successor
     }

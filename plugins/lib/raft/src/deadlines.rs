@@ -1,5 +1,5 @@
-//! When each waiting client must have its reply. Ticks arrive late on a busy machine, so deadlines follow the node's
-//! clock. A clock that jumps forward makes a request fail early, which is safe.
+//! When each waiting client must have its reply. Ticks arrive late on a busy machine, so deadlines follow the
+//! node's clock. A clock that jumps forward makes a request fail early, which is safe.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::interface::Ticket;
 use crate::timing::Millis;
 
-/// The latest deadline: shortly afterwards the host forgets the request.
+/// The maximum deadline for a request. The host expires the request shortly afterwards.
 pub(crate) const MAX_DEADLINE_MS: Millis = guest_sdk::PATIENCE.as_millis() as Millis;
 
 #[derive(Default, Serialize, Deserialize)]
@@ -39,7 +39,7 @@ impl Deadlines {
         self.by_ticket.values().min().map_or(Millis::MAX, |deadline| deadline.saturating_sub(self.now))
     }
 
-    /// Moves the usual round trip towards the current one. It takes one step per tick.
+    /// Moves the long-term round-trip estimate towards `rtt_ms`, by one bounded step per tick.
     pub(crate) fn observe_rtt(&mut self, rtt_ms: Millis, ticks: u64) {
         for _ in 0..ticks {
             let usual_us = self.usual_rtt_us.unwrap_or(rtt_ms * 1000);
@@ -47,8 +47,8 @@ impl Deadlines {
         }
     }
 
-    /// Removes and returns the overdue tickets. At least `tick_ms` have passed since the last call, whatever the clock
-    /// reads.
+    /// Removes and returns the overdue tickets. At least `tick_ms` have passed since the last call, whatever
+    /// the clock reads.
     pub(crate) fn take_overdue(&mut self, reading: Millis, tick_ms: Millis) -> Vec<Ticket> {
         self.read_clock(reading);
         self.now = self.now.max(self.last_tick + tick_ms);

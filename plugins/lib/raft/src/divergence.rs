@@ -1,5 +1,6 @@
-//! Detects a peer whose history contradicts this server's. That happens only after an election in which restored or emptied
-//! disks voted. Both histories may hold acknowledged writes, so the server keeps its own and leaves the choice to the operator.
+//! Detects a peer whose history contradicts this server's. That happens only after an election in which
+//! restored or emptied disks voted. Both histories may hold acknowledged writes, so the server keeps its own
+//! and leaves the choice to the operator.
 
 use guest_sdk::assert;
 

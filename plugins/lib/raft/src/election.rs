@@ -1,5 +1,5 @@
-//! Elections (§5.2 and §5.4.1 of the paper) with pre-votes (dissertation, §9.6), and the founding of a cluster by servers
-//! that know nothing.
+//! Leader election (§5.2 and §5.4.1 of the paper) with pre-vote (dissertation, §9.6). This includes the
+//! bootstrap election, in which servers with empty logs form the cluster.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use crate::message::Body;
 use crate::timing::Millis;
 
 impl<M: StateMachine> Raft<M> {
-    /// Asks who would vote. Servers that are not members do not stand, except to found the cluster.
+    /// Starts a pre-vote. A non-member campaigns only to bootstrap the cluster.
     pub(crate) fn start_pre_vote(&mut self) {
         self.reset_election_timer();
         if self.is_member() || self.may_bootstrap() {
@@ -29,7 +29,7 @@ impl<M: StateMachine> Raft<M> {
         self.request_votes();
     }
 
-    /// Asks those who have not answered.
+    /// Sends `RequestVote` to each server that has not replied yet.
     fn request_votes(&mut self) {
         let Role::Candidate(ballot) = &mut self.role else { return };
         ballot.asked_at = self.now;
@@ -39,8 +39,11 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// A vote is given to one candidate a term whose log is as up to date as one's own. A pre-vote binds nobody, is
-    /// refused as long as there is a leader, and holds nobody up: who asks may be deaf to the answer.
+    /// Handles `RequestVote`. A server votes for at most one candidate per term, and only if the candidate's
+    /// log is at least as up to date as its own.
+    ///
+    /// A pre-vote is refused while a leader is active. Granting one does not reset the election timer,
+    /// because a candidate that can send but not receive would then block elections forever.
     pub(crate) fn handle_vote_request(
         &mut self,
         candidate: (Slot, Incarnation),
@@ -66,7 +69,7 @@ impl<M: StateMachine> Raft<M> {
         self.send(candidate.0, Body::Vote { pre, granted, at });
     }
 
-    /// Whether a leader was heard less than the shortest election timeout ago.
+    /// Whether this server is the leader, or has heard from one within the minimum election timeout.
     fn has_leader(&self) -> bool {
         let heard_lately =
             self.leader_heard_at.is_some_and(|heard_at| self.now - heard_at < self.timing.election_timeout());
@@ -89,17 +92,18 @@ impl<M: StateMachine> Raft<M> {
         let sample_ms = now.saturating_sub(at);
         ballot.count(voter, granted, sample_ms);
         if sample_ms > self.timing.rtt() {
-            // On a slow network a ballot takes longer than was thought.
+            // The network is slower than estimated, so give this election more time.
             self.timing.set_rtt(sample_ms);
             self.reset_election_timer();
         }
-        // A founder waits for the next tick, so that it finds more founders than the bare majority.
+        // A bootstrap election is tallied at the next tick, so that more than a bare majority become initial
+        // members.
         if !self.log.is_empty() {
             self.tally_votes();
         }
     }
 
-    /// At each tick of a candidate.
+    /// Tallies the votes. Without a majority, restarts a timed-out election or resends overdue vote requests.
     pub(crate) fn tick_candidate(&mut self) {
         self.tally_votes();
         let Role::Candidate(ballot) = &self.role else { return };
@@ -110,7 +114,7 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Goes on to the real vote, or to govern, once there is a majority.
+    /// With a majority, advances from the pre-vote to the real vote, or from the real vote to leadership.
     fn tally_votes(&mut self) {
         let is_bootstrap = self.log.is_empty();
         let Role::Candidate(ballot) = &self.role else { return };
@@ -127,7 +131,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Becomes leader. Its first entry commits what predecessors left; that of the founder names the members.
+    /// Becomes leader and appends a no-op, which commits the entries of earlier terms (§8 of the paper). The
+    /// cluster's first leader appends the initial membership instead.
     fn become_leader(
         &mut self,
         initial_members: Option<BTreeMap<Slot, Incarnation>>,

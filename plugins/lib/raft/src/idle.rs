@@ -1,4 +1,4 @@
-//! Says for how long ticks would change nothing, so that a server need not be woken for them.
+//! Computes how long ticks will have no effect, so that an idle server can sleep through them.
 
 use crate::ballot::Ballot;
 use crate::core::{Raft, Role};
@@ -7,7 +7,8 @@ use crate::machine::StateMachine;
 use crate::timing::Millis;
 
 impl<M: StateMachine> Raft<M> {
-    /// The time until a tick has something to do, unless another input comes first. 0 if the next one may.
+    /// The time until a tick has work to do, unless another input arrives first. Returns 0 if no tick may be
+    /// skipped.
     pub(crate) fn idle_ms(&self) -> Millis {
         if self.requests.waiting() > self.limits.idle_requests {
             return 0;
@@ -31,7 +32,7 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// When a candidate next has to conclude its ballot, ask again or start over.
+    /// When a candidate must next tally its votes, resend its requests or start a new election.
     fn next_ballot_step(&self, ballot: &Ballot) -> Millis {
         if ballot.is_won(self.log.members(), self.log.is_empty()) {
             return self.now;
@@ -39,7 +40,7 @@ impl<M: StateMachine> Raft<M> {
         self.election_due.min(ballot.asked_at + self.timing.retransmit_timeout())
     }
 
-    /// When a leader next has to send a batch or a heartbeat, repeat itself, or check its quorum.
+    /// When a leader must next send a batch or a heartbeat, retransmit, or check its quorum.
     fn next_leader_step(&self, leadership: &LeaderState) -> Millis {
         let is_waiting = self.commit < self.log.last().index || !leadership.reads.is_empty();
         // A change of members alters the majority, so the next step may commit it without another message.

@@ -1,39 +1,39 @@
-//! What goes into a server and what comes out of it.
+//! The inputs and outputs of a Raft server.
 
 use crate::machine::StateMachine;
 use crate::members::Slot;
 use crate::message::Message;
 
-/// Names a request of a client; chosen by whoever passes it in.
+/// The ID of a client request, chosen by the caller.
 pub type Ticket = u64;
 
-/// Something that happens to a server.
+/// An event for a server to handle.
 pub enum Input<M: StateMachine> {
-    /// Time has passed. To be given every few milliseconds.
+    /// Drives the timeouts. The caller sends a tick every few milliseconds.
     Tick,
-    /// A message has come.
+    /// A message has arrived from the server in this slot.
     Receive(Slot, Message<M>),
-    /// A client wants a command carried out.
+    /// A client submits a command.
     Propose(Ticket, M::Command),
-    /// A client wants a query answered.
+    /// A client submits a read-only query.
     Query(Ticket, M::Query),
 }
 
-/// Something that a server wants done.
+/// An action that the caller must perform for the server.
 pub enum Output<M: StateMachine> {
-    /// Send a message.
+    /// Send a message to the server in this slot.
     Send(Slot, Message<M>),
-    /// Tell the client the answer.
+    /// Reply to the client with this result.
     Answer(Ticket, M::Answer),
-    /// Tell the client that there is none.
+    /// Reply to the client with an error.
     Refuse(Ticket, Refusal),
 }
 
-/// Why a client gets no answer.
+/// Why a client request failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// There is no leader. Nothing has happened, and nothing will.
+    /// No leader is known, or the server is overloaded. The request will never take effect.
     Unavailable,
-    /// The outcome is open.
+    /// The request may or may not take effect.
     Unknown,
 }

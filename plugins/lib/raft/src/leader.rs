@@ -1,4 +1,4 @@
-//! What a leader remembers about each follower, about reads that wait, and about what it has to send.
+//! The leader's volatile state: each follower's progress, pending reads, and the timing of batches.
 
 use std::collections::VecDeque;
 
@@ -10,48 +10,50 @@ use crate::message::{Ack, Grant, Outcome};
 use crate::timing::Millis;
 use crate::transfer::Upload;
 
-/// The state of a term of office.
+/// The state that a leader keeps for the duration of its term.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct LeaderState {
     /// The index of the first entry of the term.
     pub(crate) first: Index,
-    /// By slot; the leader's own is not used.
+    /// Each follower's progress, indexed by slot. The leader's own element is unused.
     pub(crate) followers: Vec<Follower>,
-    /// Numbers the messages to followers.
+    /// The sequence number of the last message to any follower.
     pub(crate) round: u64,
     /// Reads that wait for a majority to confirm the leader, oldest first.
     pub(crate) reads: VecDeque<Reads>,
-    /// Whether there is something that a majority has to hear of.
+    /// Whether new entries or reads are waiting for the next batch.
     pub(crate) dirty: bool,
-    /// Before this time no new batch is sent.
+    /// The earliest time for the next batch.
     pub(crate) next_batch_at: Millis,
-    /// When something was last committed or confirmed, or nothing was waiting for that.
+    /// When the leader last committed an entry, confirmed a read or was idle. The retransmission timeout
+    /// starts here.
     pub(crate) progress_at: Millis,
-    /// Until then everyone gets everything at once, not only the nearest majority.
+    /// Until this time, batches go to all followers instead of only the nearest majority.
     pub(crate) generous_until: Millis,
 }
 
-/// What a leader knows of a follower.
+/// The leader's record of one follower's replication progress.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Follower {
-    /// The life that answered last.
+    /// The incarnation that sent the follower's latest reply.
     pub(crate) incarnation: Option<Incarnation>,
-    /// The next entry to send.
+    /// The index of the next entry to send: the paper's `nextIndex`.
     pub(crate) next: Index,
-    /// How far its log is known to agree.
+    /// The highest index known to be replicated on the follower: the paper's `matchIndex`.
     pub(crate) matched: Index,
     /// The leader's round when `matched` last grew. The `~` lets a swap to an older version drop it.
     #[serde(rename = "~matched_in", default)]
     matched_in: u64,
-    /// The latest round that it has answered.
+    /// The latest round that the follower has acknowledged.
     pub(crate) acked: u64,
-    /// Conflicts in earlier rounds are settled already.
+    /// The first round after `next` was last moved back. Conflicts from earlier rounds are stale, and are
+    /// ignored.
     pub(crate) rewound_in: u64,
     pub(crate) heard_at: Millis,
-    /// When it was last sent something that wants an answer.
+    /// When the leader last sent this follower a message that requires a reply.
     pub(crate) asked_at: Millis,
     pub(crate) rtt_ms: Option<Millis>,
-    /// Whether it waits for news: a commit index or a grant.
+    /// Whether the follower needs a new commit index or read index to reply to its clients.
     pub(crate) wants_news: bool,
     pub(crate) grant: Option<Grant>,
     /// Whether a limit has held entries back. They follow as acknowledgements arrive.
@@ -64,12 +66,12 @@ pub(crate) struct Follower {
     pub(crate) next_snapshot_at: Millis,
 }
 
-/// Reads of one node.
+/// A batch of one server's reads that waits for a majority to confirm the leader.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Reads {
     pub(crate) slot: Slot,
     pub(crate) grant: Grant,
-    /// The first round that was sent after they had come.
+    /// The first round sent after the reads arrived. A majority must acknowledge this round or a later one.
     pub(crate) confirmed_by: u64,
 }
 
@@ -105,7 +107,7 @@ impl LeaderState {
 }
 
 impl Follower {
-    /// Starts from nothing with another life of the node.
+    /// Resets the progress for a new incarnation of the follower, which has lost its log.
     pub(crate) fn reset_for(&mut self, incarnation: Incarnation, acked: u64) {
         self.incarnation = Some(incarnation);
         self.matched = 0;
@@ -114,8 +116,8 @@ impl Follower {
         self.upload = None;
     }
 
-    /// Resets `matched` if the follower has lost entries that it confirmed. Messages can be reordered, so only the reply to
-    /// one that was sent after the confirmation proves this.
+    /// Resets `matched` if the follower has lost entries that it confirmed. Messages can be reordered, so
+    /// only the reply to one that was sent after the confirmation proves this.
     pub(crate) fn check_for_restore(&mut self, ack: &Ack, current_round: u64) {
         match ack.outcome {
             Outcome::Matched(index) if index > self.matched => self.matched_in = current_round,

@@ -1,4 +1,4 @@
-//! The log: entries after a base that has been compacted away, and the memberships among them.
+//! The Raft log: the entries after the compacted prefix, with an index of the membership changes among them.
 
 use std::collections::VecDeque;
 
@@ -8,21 +8,21 @@ use serde::{Deserialize, Serialize};
 use crate::limits::Limits;
 use crate::members::{Incarnation, Members, Slot};
 
-/// How many ends of terms a log remembers.
+/// The number of recent terms whose last position the log remembers.
 const KEPT_TERM_ENDS: usize = 4;
 
-/// A leader's term of office.
+/// A Raft term number. Each term has at most one leader.
 pub type Term = u64;
 
-/// A place in the log. The first entry has index 1.
+/// A log index. The first entry has index 1.
 pub type Index = u64;
 
-/// An index and the term of the entry there. Logs that agree in one position agree in everything before it.
+/// The index and term of an entry. Two logs that share a position are identical up to it (Log Matching).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {
     /// The term of the entry.
     pub term: Term,
-    /// Where it is.
+    /// The index of the entry.
     pub index: Index,
 }
 
@@ -38,39 +38,39 @@ impl Position {
 pub struct Entry<C> {
     /// The term of the leader that appended it.
     pub term: Term,
-    /// What it does when it is applied.
+    /// The content of the entry.
     pub payload: Payload<C>,
 }
 
-/// What an entry does.
+/// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Payload<C> {
-    /// Nothing: with it a new leader commits what its predecessors left.
+    /// A no-op, which a new leader appends to commit the entries of earlier terms.
     Noop,
-    /// Changes who may vote, from the moment it is appended.
+    /// A membership change. It takes effect when it is appended, without waiting for the commit.
     Members(Members),
     /// A command for the state machine.
     Command(Numbered<C>),
 }
 
-/// A command with a name, so that it takes effect once however often it is sent.
+/// A command with a unique ID, so that it is applied only once even if it is retried.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Numbered<C> {
-    /// The node whose client gave the command.
+    /// The node that received the command from a client.
     pub slot: Slot,
-    /// The life of that node.
+    /// The incarnation of the node that received the command.
     pub incarnation: Incarnation,
-    /// The number of the command in that life.
+    /// The command's sequence number within its incarnation.
     pub seq: u64,
-    /// The node is no longer interested in commands with smaller numbers.
+    /// The lowest sequence number that the node still waits for. Its session can discard lower ones.
     pub low: u64,
-    /// What is to be done.
+    /// The command for the state machine.
     pub command: C,
 }
 
 impl<C> Payload<C> {
-    /// Whether it does the same, as far as names tell.
+    /// Whether two payloads are equal. Commands are compared by ID.
     pub fn is_same(&self, other: &Self) -> bool {
         match (self, other) {
             (Payload::Noop, Payload::Noop) => true,
@@ -82,32 +82,33 @@ impl<C> Payload<C> {
 }
 
 impl<C> Numbered<C> {
-    /// What no other command has.
+    /// The command's unique ID.
     pub fn name(&self) -> (Slot, Incarnation, u64) {
         (self.slot, self.incarnation, self.seq)
     }
 }
 
-/// A log. Its base is the position up to which entries are no longer kept: they are applied everywhere it matters.
+/// A Raft log. The entries up to and including `base` have been applied and compacted.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Log<C> {
     base: Position,
     entries: VecDeque<Entry<C>>,
     /// The membership at the base, then those of the entries, by index. Never empty.
     memberships: VecDeque<(Index, Members)>,
-    /// Entries from here on have changed since they were saved.
+    /// The first index that has changed since the log was last persisted.
     #[serde(default)]
     unsaved: Index,
     /// Running totals of the entries' sizes: one for the base, then one for each entry.
     #[serde(skip)]
     offsets: VecDeque<u64>,
-    /// The latest entries that are followed by one of a later term, oldest first. Compaction does not remove them.
+    /// The latest entries that are followed by one of a later term, oldest first. Compaction does not remove
+    /// them.
     #[serde(skip)]
     term_ends: Vec<Position>,
 }
 
 impl<C: Serialize> Log<C> {
-    /// A log that begins after `base`, where these were the members.
+    /// Creates a log that starts after `base`, with the membership at that position.
     pub fn new(base: Position, members: Members) -> Self {
         let memberships = VecDeque::from([(base.index, members)]);
         Log {
@@ -120,7 +121,7 @@ impl<C: Serialize> Log<C> {
         }
     }
 
-    /// The position up to which entries are no longer kept.
+    /// The position of the last compacted entry.
     pub fn base(&self) -> Position {
         self.base
     }
@@ -136,12 +137,12 @@ impl<C: Serialize> Log<C> {
         self.last().index == 0
     }
 
-    /// How many entries are kept.
+    /// The number of entries that have not been compacted.
     pub fn kept(&self) -> usize {
         self.entries.len()
     }
 
-    /// The entry at an index, if it is kept.
+    /// The entry at `index`, or `None` if it is compacted or beyond the end.
     pub fn entry(&self, index: Index) -> Option<&Entry<C>> {
         let offset = index.checked_sub(self.base.index + 1)?;
         self.entries.get(usize::try_from(offset).ok()?)
@@ -155,7 +156,7 @@ impl<C: Serialize> Log<C> {
         self.entry(index).map(|entry| entry.term)
     }
 
-    /// The entries after an index that is not before the base, at most `limit`.
+    /// Up to `limit` entries after `index`, which must not precede the base.
     pub fn after(&self, index: Index, limit: usize) -> impl Iterator<Item = &Entry<C>> {
         let skipped = index.saturating_sub(self.base.index);
         self.entries.iter().skip(usize::try_from(skipped).unwrap_or(usize::MAX)).take(limit)
@@ -172,18 +173,18 @@ impl<C: Serialize> Log<C> {
         fitting.map(|(entry, _)| entry.clone()).collect()
     }
 
-    /// The members: those of the last entry that changed them, committed or not (dissertation, §4.1).
+    /// The latest membership in the log, whether or not it is committed (dissertation, §4.1).
     pub fn members(&self) -> &Members {
         &self.memberships.back().expect("the base has one").1
     }
 
-    /// Where the members were changed last.
+    /// The index of the latest membership change.
     pub fn members_since(&self) -> Index {
         self.memberships.back().expect("the base has one").0
     }
 
-    /// Where the latest terms before that of the last entry end, oldest first and without gaps. The list starts empty after a
-    /// snapshot or a hot swap.
+    /// The last position of each recent term, oldest first, excluding the term of the last entry. The list
+    /// starts empty after a snapshot or a hot swap.
     pub fn term_ends(&self) -> &[Position] {
         &self.term_ends
     }
@@ -203,7 +204,7 @@ impl<C: Serialize> Log<C> {
         self.measure();
     }
 
-    /// Records the sizes of entries that have none yet.
+    /// Computes the serialized sizes of the entries that have not been measured yet.
     pub fn measure(&mut self) {
         if self.offsets.is_empty() {
             self.offsets.push_back(0);
@@ -233,13 +234,14 @@ impl<C: Serialize> Log<C> {
         self.term_ends.retain(|end| end.index + 1 < index);
     }
 
-    /// The first entry that has changed since the last call; the one after the last if none has.
+    /// Marks the log as persisted. Returns the first index that changed since the previous call, or the index
+    /// after the last entry if none did.
     pub fn take_unsaved(&mut self) -> Index {
         let next = self.last().index + 1;
         std::mem::replace(&mut self.unsaved, next)
     }
 
-    /// Forgets the entries up to `index`, which is not after the last.
+    /// Discards the entries up to and including `index`, which must be in the log.
     pub fn compact_to(&mut self, index: Index) {
         let Some(term) = self.term(index) else { return };
         let forgotten = usize::try_from(index - self.base.index).unwrap_or(usize::MAX);
@@ -252,7 +254,8 @@ impl<C: Serialize> Log<C> {
         self.memberships[0].0 = index;
     }
 
-    /// The last index, not after `index`, whose entry can be in a log that has `term` at `index`: terms never decrease.
+    /// The highest index, up to `index`, whose term is at most `term`. Terms never decrease along a log, so
+    /// no later entry up to `index` can match a log that has `term` there.
     pub fn last_not_after(&self, index: Index, term: Term) -> Index {
         let early_enough = self.entries.partition_point(|entry| entry.term <= term) as u64;
         index.min(self.base.index + early_enough)

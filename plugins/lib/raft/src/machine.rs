@@ -1,19 +1,20 @@
-//! What is replicated.
+//! The interface of the state machine that Raft replicates.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// A state that only commands change. It must be deterministic: the same commands in the same order give the same state and
-/// answers.
+/// A state that only commands change. It must be deterministic: the same commands in the same order give the
+/// same state and answers.
 pub trait StateMachine: Clone + Default + Serialize + DeserializeOwned + Send + 'static {
-    /// What changes the state.
+    /// An operation that may change the state.
     type Command: Clone + Serialize + DeserializeOwned + Send + 'static;
-    /// What only looks at it.
+    /// A read-only operation.
     type Query: Serialize + DeserializeOwned + Send + 'static;
-    /// The result of both.
+    /// The result of a command or a query.
     type Answer: Send + 'static;
 
-    /// The default limit on [`stored_bytes`](Self::stored_bytes). Snapshots need up to three more copies in 256 MiB.
+    /// The default limit on [`stored_bytes`](Self::stored_bytes). Snapshots need up to three more copies in
+    /// 256 MiB.
     const CAPACITY_MIB: u64 = 64;
 
     /// An estimate of the state's memory. It is read for every command, so it must be cheap.
@@ -21,12 +22,13 @@ pub trait StateMachine: Clone + Default + Serialize + DeserializeOwned + Send + 
         0
     }
 
-    /// How much a command would add to that estimate. A full server accepts only commands that add nothing.
+    /// How much a command would add to [`stored_bytes`](Self::stored_bytes). A full server accepts only
+    /// commands that add nothing.
     fn added_bytes(&self, _command: &Self::Command) -> usize {
         0
     }
 
-    /// Carries out a command.
+    /// Applies a committed command.
     fn apply(&mut self, command: &Self::Command) -> Self::Answer;
 
     /// Answers a query.

@@ -1,21 +1,21 @@
-//! Who counts towards a majority. Changes of membership are entries of the log, as in chapter 4 of Ongaro's
-//! dissertation; what differs is that a server is one *life* of a node, and that the size of a majority never changes.
+//! Cluster membership. Changes are log entries, as in chapter 4 of Ongaro's dissertation, with two
+//! differences: a member is one *incarnation* of a node, and the quorum size never changes.
 
 use serde::{Deserialize, Serialize};
 
-/// A node: its place in the cluster's order.
+/// A node's index in the cluster's node list.
 pub type Slot = usize;
 
-/// One life of a node, from start to loss of memory: a number drawn at random when it starts.
+/// A random ID that a node keeps until it loses its persistent state.
 pub type Incarnation = u64;
 
-/// For each slot the life of the node that may vote there, or nobody.
+/// The voting incarnation of each slot, or `None` if the slot is vacant.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Members(Vec<Option<Incarnation>>);
 
 impl Members {
-    /// A cluster of so many slots in which nobody may vote.
+    /// Creates a membership in which all slots are vacant.
     pub fn nobody(slots: usize) -> Self {
         Members(vec![None; slots])
     }
@@ -25,7 +25,7 @@ impl Members {
         self.0.len()
     }
 
-    /// How many may vote.
+    /// The number of voting members.
     pub fn count(&self) -> usize {
         self.0.iter().flatten().count()
     }
@@ -35,28 +35,28 @@ impl Members {
         self.slots() / 2 + 1
     }
 
-    /// Gives a slot to a life of its node.
+    /// Makes `incarnation` the voting member of `slot`.
     pub fn admit(&mut self, slot: Slot, incarnation: Incarnation) {
         self.0[slot] = Some(incarnation);
     }
 
-    /// Whether this life of the node may vote.
+    /// Whether this incarnation is a voting member.
     pub fn contains(&self, slot: Slot, incarnation: Incarnation) -> bool {
         self.0.get(slot) == Some(&Some(incarnation))
     }
 
-    /// Whether those who voted are a majority. `voted` names the life of each node that did.
+    /// Whether a majority of members has voted. `voted` returns the incarnation that voted in a slot, if any.
     pub fn is_quorum(&self, voted: impl Fn(Slot) -> Option<Incarnation>) -> bool {
         let votes = (0..self.slots())
             .filter(|&slot| voted(slot).is_some_and(|incarnation| self.contains(slot, incarnation)));
         votes.count() >= self.quorum()
     }
 
-    /// The next membership on the way to the lives that are `seen`, if there is a difference.
+    /// The next membership change towards the incarnations in `seen`, or `None` if none is needed.
     ///
-    /// A slot whose node has started anew is vacated first and given to the new life in a second change. So in two
-    /// successive memberships no slot has two holders, and a majority of the one and a majority of the other, each more
-    /// than half of the same slots, have a life in common.
+    /// Replacing an incarnation takes two changes: one vacates the slot, and the next fills it. Consecutive
+    /// memberships thus never give a slot to different incarnations, so their majorities always share a
+    /// member.
     pub fn step_towards(&self, seen: impl Fn(Slot) -> Option<Incarnation>) -> Option<Members> {
         let step = |(slot, &held): (Slot, &Option<Incarnation>)| match (held, seen(slot)) {
             (Some(held), Some(seen)) if held != seen => None,

@@ -1,4 +1,4 @@
-//! What servers say to each other. Every message carries the sender's life and term.
+//! The messages between Raft servers. Each carries the sender's incarnation and term.
 
 use serde::{Deserialize, Serialize};
 
@@ -12,22 +12,24 @@ use crate::term_ids::TermIds;
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(bound(serialize = "", deserialize = ""))]
 pub struct Message<M: StateMachine> {
-    /// The life of the sender.
+    /// The sender's incarnation.
     pub incarnation: Incarnation,
     /// The sender's term.
     pub term: Term,
-    /// What it says.
+    /// The request or response.
     pub payload: Body<M>,
-    /// Sent in elections, and by a leader until the follower's log matches its own.
+    /// The IDs of recent terms, for detecting divergence. They are sent in elections, and by a leader until
+    /// the follower's log matches its own.
     #[serde(default, skip_serializing_if = "TermIds::is_empty")]
     pub term_ids: TermIds,
 }
 
-/// No cluster lives long enough to count this far; above it, arithmetic might overflow.
+/// The largest term or index accepted from a peer. No real cluster reaches it, and larger values could
+/// overflow.
 const MAX_TERM_OR_INDEX: u64 = 1 << 53;
 
 impl<M: StateMachine> Message<M> {
-    /// Whether a server can have sent it. Anything else is to be dropped.
+    /// Whether the term and index are in range. The receiver drops the message otherwise.
     pub(crate) fn is_plausible(&self) -> bool {
         let index = match &self.payload {
             Body::Append(append) => append.prev.index,
@@ -39,84 +41,85 @@ impl<M: StateMachine> Message<M> {
     }
 }
 
-/// What a message says.
+/// The kinds of Raft message.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", bound(serialize = "", deserialize = ""))]
 pub enum Body<M: StateMachine> {
-    /// A candidate asks for a vote.
+    /// The paper's `RequestVote`: a candidate asks for a vote.
     AskVote {
-        /// Whether it only asks who would vote for it in the term after this one (dissertation, §9.6).
+        /// Whether this is a pre-vote for the next term (dissertation, §9.6).
         pre: bool,
-        /// Where its log ends.
+        /// The position of the candidate's last log entry.
         last: Position,
-        /// When it asked, by its own time.
+        /// The send time on the candidate's clock, for measuring the round trip.
         at: u64,
     },
-    /// The answer.
+    /// The response to `RequestVote`.
     Vote {
-        /// Whether it answers a pre-vote.
+        /// Whether this is the response to a pre-vote.
         pre: bool,
-        /// Whether the vote is given.
+        /// Whether the vote is granted.
         granted: bool,
-        /// The `at` of the question.
+        /// The send time of the request, echoed back.
         at: u64,
     },
-    /// The leader's entries, or none.
+    /// The paper's `AppendEntries`. Without entries, it is a heartbeat.
     Append(Append<M::Command>),
-    /// The leader's state, for a server that needs entries which are no longer kept.
+    /// The paper's `InstallSnapshot`, for a follower that needs compacted entries.
     Snapshot(Snapshot<M>),
-    /// Part of a state that exceeds one batch.
+    /// Part of a snapshot that is too large for one message.
     Chunk(Chunk),
     /// The reply to entries, a snapshot or a chunk.
     Ack(Ack),
-    /// A follower passes on what its clients want.
+    /// Client requests that a follower forwards to the leader.
     Forward(Forward<M::Command>),
 }
 
-/// What an [`Append`] and a [`Snapshot`] have in common.
+/// The header of the leader's messages: [`Append`], [`Snapshot`] and [`Chunk`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Lead {
-    /// Numbers what the leader sends; later is larger.
+    /// A sequence number that increases with each message from the leader.
     pub round: u64,
-    /// When it was sent, by the leader's time.
+    /// The send time on the leader's clock, for measuring the round trip.
     pub at: u64,
-    /// How far the log is committed.
+    /// The leader's commit index.
     pub commit: Index,
-    /// The round trip to the nearest majority in milliseconds: it sets the pace of everyone's timeouts.
+    /// The leader's round trip to the nearest majority, in milliseconds. Followers derive their timeouts from
+    /// it.
     pub rtt: u64,
-    /// Reads of the receiver that may be answered now.
+    /// The read index for the receiver's pending reads, once it is confirmed.
     pub grant: Option<Grant>,
 }
 
-/// Entries to append.
+/// The arguments of `AppendEntries`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Append<C> {
-    /// The common part.
+    /// The leader's message header.
     pub lead: Lead,
-    /// The position before the first entry.
+    /// The position before the first entry: the paper's `prevLogIndex` and `prevLogTerm`.
     pub prev: Position,
-    /// The entries.
+    /// The entries to append. Empty in a heartbeat.
     pub entries: Vec<Entry<C>>,
-    /// Whether an answer is wanted even if all is well.
+    /// Whether the follower must reply on success. It always reports a conflict.
     pub ack: bool,
 }
 
-/// Everything up to a position.
+/// The arguments of `InstallSnapshot`, with the whole state in one message.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(bound(serialize = "", deserialize = ""))]
 pub struct Snapshot<M: StateMachine> {
-    /// The common part.
+    /// The leader's message header.
     pub lead: Lead,
     /// The last entry that the state includes.
     pub last: Position,
-    /// The state.
+    /// The replicated state after applying the entry at `last`.
     pub state: Replicated<M>,
 }
 
 /// Part of a snapshot's JSON text.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Chunk {
-    /// The common part.
+    /// The leader's message header.
     pub lead: Lead,
     /// The last entry that the snapshot includes.
     pub last: Position,
@@ -126,20 +129,20 @@ pub struct Chunk {
     pub number: usize,
     /// The number of chunks in the snapshot.
     pub count: usize,
-    /// The content.
+    /// This chunk's part of the JSON text.
     pub text: String,
 }
 
-/// A follower's answer to its leader.
+/// A follower's response to entries, a snapshot or a chunk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Ack {
-    /// The round that is answered.
+    /// The round of the message that this acknowledges.
     pub round: u64,
-    /// Its `at`.
+    /// The send time of the acknowledged message, echoed back.
     pub at: u64,
-    /// How it went.
+    /// Whether the follower's log matched, and how far.
     pub outcome: Outcome,
-    /// Set with a conflict by versions that understand [`Chunk`].
+    /// Whether the follower's version understands [`Chunk`]. It is set only when reporting a conflict.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accepts_chunks: bool,
 }
@@ -155,43 +158,43 @@ impl Ack {
     }
 }
 
-/// How an append went.
+/// The result of `AppendEntries` or `InstallSnapshot`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
     /// The follower's log agrees with the leader's up to this index.
     Matched(Index),
-    /// It does not have the position before the first entry. This one, its own, is the last that can be common to both
-    /// logs by its index and term: so back-tracking takes one step (§5.3 of the paper).
+    /// The follower's log does not contain `prev`. The position is its last entry that could match the
+    /// leader's log, so the leader need not back up one entry at a time (§5.3 of the paper).
     Conflict(Position),
     /// The follower has part of a snapshot.
     Received {
-        /// The transfer.
+        /// The ID of the snapshot transfer.
         transfer: u64,
         /// The number of chunks before the first missing one.
         chunks: usize,
     },
 }
 
-/// Permission to answer reads: whoever has applied the log up to `index` sees everything that was acknowledged before
-/// the reads with numbers up to `upto` began.
+/// A confirmed read index. Once a server has applied the log up to `index`, it can answer its reads numbered
+/// up to `upto` linearizably.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Grant {
-    /// The life whose reads these are.
+    /// The incarnation that requested the read index.
     pub incarnation: Incarnation,
-    /// The number of the last of them.
+    /// The sequence number of the last read that this grant covers.
     pub upto: u64,
     /// The read index (dissertation, §6.4).
     pub index: Index,
 }
 
-/// What clients of the sender want.
+/// A batch of client requests that a server forwards to the leader.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Forward<C> {
-    /// The smallest number of a command that the sender still waits for.
+    /// The lowest sequence number among the sender's pending commands.
     pub low: u64,
-    /// Commands by number.
+    /// The commands, each with its sequence number.
     pub commands: Vec<(u64, C)>,
-    /// All reads with numbers up to this one want a read index.
+    /// Requests a read index for all reads up to this sequence number.
     pub reads: Option<u64>,
 }

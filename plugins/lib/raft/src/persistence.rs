@@ -1,5 +1,5 @@
-//! Keeps track of what has changed since it was saved, and goes on from what was. Where it is written, and when that lasts, is
-//! up to the caller.
+//! Tracks unsaved changes to the persistent state, and restores that state after a restart. The caller writes
+//! and syncs it.
 
 use guest_sdk::assert;
 
@@ -10,13 +10,14 @@ use crate::saved::{Changes, Record, Saved};
 use crate::term_ids::TermIds;
 
 impl<M: StateMachine> Raft<M> {
-    /// What has to be saved since the last call. Nothing that this server has put out since then may leave the node before
-    /// that lasts.
+    /// Returns the changes to the persistent state since the last call. The caller must make them durable
+    /// before it releases any output produced since then.
     pub fn take_changes(&mut self) -> Option<Changes<'_, M>> {
         let last = self.log.last().index;
         let saved = self.saved.take();
         let old = saved.as_ref().map_or((Position::default(), 0), |saved| (saved.snapshot, saved.last));
-        // Entries that are no longer kept cannot be saved, and need not be: the state includes them.
+        // If the log was compacted beyond the stored snapshot, a new snapshot must cover the discarded
+        // entries.
         let snapshot = if self.log.base().index > old.0.index { self.applied() } else { old.0 };
         let record = Record {
             slot: (self.me, self.slots()),
@@ -27,7 +28,7 @@ impl<M: StateMachine> Raft<M> {
             is_successor: self.is_successor,
             snapshot,
             last,
-            // These matter only together with entries, so a change of them alone needs no write.
+            // Term IDs matter only together with entries, so a change to them alone needs no write.
             term_ids: TermIds::default(),
         };
         let first = self.log.take_unsaved().max(snapshot.index + 1);
@@ -45,7 +46,7 @@ impl<M: StateMachine> Raft<M> {
         })
     }
 
-    /// Goes on with the life that was saved. `seed` decides what is random from now on.
+    /// Resumes the saved incarnation after a restart. `seed` seeds the election timeouts and request numbers.
     pub fn resume(&mut self, saved: Saved<M>, seed: u64) {
         let Saved { mut record, state, entries } = saved;
         self.term_ids = std::mem::take(&mut record.term_ids);

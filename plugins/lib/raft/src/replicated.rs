@@ -1,4 +1,4 @@
-//! What all replicas agree on: the state machine, and what is needed to apply each command once.
+//! The replicated state: the state machine, the membership, and the sessions that deduplicate commands.
 
 use std::collections::BTreeSet;
 
@@ -8,22 +8,22 @@ use crate::log::{Numbered, Payload};
 use crate::machine::StateMachine;
 use crate::members::{Incarnation, Members, Slot};
 
-/// The state after some prefix of the log; also what a snapshot holds.
+/// The state after applying a prefix of the log. A snapshot is a copy of it.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(bound(serialize = "", deserialize = ""))]
 pub struct Replicated<M: StateMachine> {
     /// The application's state.
     pub machine: M,
-    /// The members after that prefix.
+    /// The membership as of the last applied entry.
     pub members: Members,
     sessions: Vec<Option<Session>>,
 }
 
-/// Which commands of one life of a node have been applied.
+/// Records which commands of one incarnation have been applied (dissertation, §6.3).
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Session {
     incarnation: Incarnation,
-    /// Commands with smaller numbers are applied, or given up by their node.
+    /// Every command with a lower sequence number has been applied, or abandoned by its node.
     low: u64,
     applied: BTreeSet<u64>,
 }
@@ -34,18 +34,18 @@ impl<M: StateMachine> Replicated<M> {
         Replicated { machine: M::default(), members: Members::nobody(slots), sessions: vec![None; slots] }
     }
 
-    /// Whether the vectors have the length that a cluster of so many slots needs.
+    /// Whether this state belongs to a cluster of `slots` nodes.
     pub fn fits(&self, slots: usize) -> bool {
         self.members.slots() == slots && self.sessions.len() == slots
     }
 
-    /// The highest number among an incarnation's applied commands.
+    /// The highest sequence number among an incarnation's applied commands.
     pub(crate) fn highest_seq(&self, slot: Slot, incarnation: Incarnation) -> Option<u64> {
         let session = self.sessions.get(slot)?.as_ref()?;
         session.applied.last().copied().filter(|_| session.incarnation == incarnation)
     }
 
-    /// Whether a command must not be applied any more: it has been, or its node has given it up.
+    /// Whether a command must be skipped, because it was already applied or its node has abandoned it.
     pub fn is_settled(&self, slot: Slot, incarnation: Incarnation, seq: u64) -> bool {
         let session = self.sessions.get(slot).and_then(Option::as_ref);
         session
@@ -53,7 +53,7 @@ impl<M: StateMachine> Replicated<M> {
             .is_some_and(|session| seq < session.low || session.applied.contains(&seq))
     }
 
-    /// Applies the next entry. The answer is that of the command, if it was one that had not been applied before.
+    /// Applies the next entry. Returns a result only for a command that is applied for the first time.
     pub fn apply(&mut self, payload: &Payload<M::Command>) -> Option<M::Answer> {
         match payload {
             Payload::Noop => None,
@@ -65,7 +65,8 @@ impl<M: StateMachine> Replicated<M> {
         }
     }
 
-    /// A life that is no longer a member never comes back: leaders refuse its commands, so its session can go.
+    /// Applies a membership change and deletes the sessions of removed members. That is safe because leaders
+    /// refuse their commands.
     fn change_members(&mut self, members: &Members) {
         for (slot, session) in self.sessions.iter_mut().enumerate() {
             if session.as_ref().is_some_and(|session| !members.contains(slot, session.incarnation)) {

@@ -1,5 +1,5 @@
-//! Replication (§5.3 of the paper): what the leader sends, what a follower does with it, and when an entry is committed
-//! (§5.4.2). Memberships change here too (dissertation, chapter 4).
+//! Log replication (§5.3 of the paper), the commit rule (§5.4.2), and membership changes (dissertation,
+//! chapter 4).
 
 use guest_sdk::assert;
 
@@ -11,9 +11,10 @@ use crate::members::{Incarnation, Slot};
 use crate::message::{Ack, Append, Body, Grant, Lead, Outcome, Snapshot};
 use crate::timing::smoothed;
 
-// The leader's side.
+// These methods run on the leader.
 impl<M: StateMachine> Raft<M> {
-    /// What a leader does after every input: commits, confirms, and sends what is due.
+    /// Runs after every input. A leader advances its commit index, confirms reads, and sends the messages
+    /// that are due.
     pub(crate) fn step_leader(&mut self) {
         if !self.is_leader() {
             return;
@@ -25,8 +26,8 @@ impl<M: StateMachine> Raft<M> {
         self.send_commit_updates();
     }
 
-    /// What a leader does at every tick before that: resigns without a majority, repeats what is overdue, and lets
-    /// nobody wait longer than a heartbeat.
+    /// Handles a leader's timeouts: steps down without a quorum, retransmits overdue entries, and sends
+    /// heartbeats.
     pub(crate) fn tick_leader(&mut self) {
         let (now, me, election) = (self.now, self.me, self.timing.election_timeout());
         let (last, commit, overdue) = (self.log.last().index, self.commit, self.timing.retransmit_timeout());
@@ -77,7 +78,7 @@ impl<M: StateMachine> Raft<M> {
         self.send_to_all(|leadership, slot| now - leadership.followers[slot].asked_at >= heartbeat);
     }
 
-    /// Sends from the first entry that is not known to have arrived.
+    /// Resends each follower's entries from the first unacknowledged one.
     fn retransmit(&mut self) {
         assert::reachable!("a leader sends again what was not confirmed");
         let Role::Leader(leadership) = &mut self.role else { return };
@@ -94,7 +95,7 @@ impl<M: StateMachine> Raft<M> {
         self.broadcast_append();
     }
 
-    /// Sends to all followers what they lack, and wants their answers.
+    /// Sends `AppendEntries` to every follower, and requests a reply.
     pub(crate) fn broadcast_append(&mut self) {
         self.send_to_all(|_, _| true);
     }
@@ -108,7 +109,7 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Sends what a majority has to hear of, unless the last batch was sent just before.
+    /// Replicates new entries and confirms pending reads with a majority, at most once per batch interval.
     fn send_batch(&mut self) {
         let Role::Leader(leadership) = &mut self.role else { return };
         if !leadership.dirty || self.now < leadership.next_batch_at {
@@ -124,7 +125,7 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// The members that together with the leader are a bare majority and probably answer first.
+    /// The fastest responsive followers that form a bare majority together with the leader.
     fn nearest_majority(&self) -> Vec<Slot> {
         let Role::Leader(leadership) = &self.role else { return Vec::new() };
         let members = self.log.members();
@@ -144,7 +145,7 @@ impl<M: StateMachine> Raft<M> {
         slots
     }
 
-    /// Tells those who wait for it how far the log is committed, and what they may read.
+    /// Sends the commit index and any read index to the followers whose clients are waiting for them.
     fn send_commit_updates(&mut self) {
         for slot in 0..self.slots() {
             let Role::Leader(leadership) = &self.role else { return };
@@ -154,8 +155,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Sends entries from the follower's next one on, or the state if that is no longer kept. What is sent is taken to
-    /// arrive, so that the next batch need not wait for an answer.
+    /// Sends entries from the follower's next index, or a snapshot if they are compacted. The next index
+    /// advances without waiting for the reply, so that batches are pipelined.
     fn send_append(&mut self, slot: Slot, ack: bool) {
         let (last, is_state_large) = (self.log.last().index, self.is_state_large());
         let Role::Leader(leadership) = &mut self.role else { return };
@@ -217,8 +218,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Takes a follower's answer. One of another life than before is of a node that has started anew, unless it answers
-    /// an earlier round: then it is an old message.
+    /// Handles a follower's response. A different incarnation means that the follower has lost its disk,
+    /// unless the response is for an earlier round and so merely delayed.
     pub(crate) fn handle_append_response(
         &mut self,
         (slot, incarnation): (Slot, Incarnation),
@@ -277,7 +278,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Commits what a majority has, if it is of this term; what is older is committed with it.
+    /// Commits the highest index that a majority stores, if its entry is from the current term. Older entries
+    /// commit only indirectly, because a later leader could still overwrite them (figure 8 of the paper).
     fn advance_commit(&mut self) {
         let Role::Leader(leadership) = &self.role else { return };
         let members = self.log.members();
@@ -309,8 +311,9 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Lets members follow the lives that answer: one change at a time, and none before an entry of this term is
-    /// committed (Ongaro's correction to the dissertation's §4.1).
+    /// Moves the membership towards the incarnations that are replying. Only one change may be uncommitted,
+    /// and none starts before an entry of this term commits (Ongaro's correction to §4.1 of the
+    /// dissertation).
     fn change_members(&mut self) {
         let Role::Leader(leadership) = &mut self.role else { return };
         if self.commit < leadership.first || self.commit < self.log.members_since() {
@@ -326,7 +329,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Lets reads go whose round a majority has answered: then nobody else led when they came.
+    /// Grants the reads whose round a majority has acknowledged. That proves that no newer leader existed
+    /// when they arrived.
     fn confirm_reads(&mut self) {
         loop {
             let Role::Leader(leadership) = &mut self.role else { return };
@@ -353,9 +357,9 @@ impl<M: StateMachine> Raft<M> {
     }
 }
 
-// The follower's side.
+// These methods run on a follower.
 impl<M: StateMachine> Raft<M> {
-    /// Takes the leader's entries.
+    /// Handles `AppendEntries` (figure 2 of the paper).
     pub(crate) fn handle_append_entries(&mut self, from: Slot, term: Term, append: Append<M::Command>) {
         let Append { lead, prev, entries, ack } = append;
         if !self.accept_leader(from, term, &lead) {
@@ -371,8 +375,8 @@ impl<M: StateMachine> Raft<M> {
         self.handle_read_grant(lead.grant);
     }
 
-    /// Appends entries after `prev`, if that is in the log. Entries already there stay: a message may be old. `None` for
-    /// what no leader sends.
+    /// Appends `entries` if the log contains `prev`. Only a conflict truncates the log, because the message
+    /// may be a delayed one. Returns `None` for a message that no correct leader sends.
     fn try_append(&mut self, prev: Position, entries: Vec<Entry<M::Command>>) -> Option<Outcome> {
         let base = self.log.base();
         if prev.index >= base.index && self.log.term(prev.index) != Some(prev.term) {
@@ -414,7 +418,8 @@ impl<M: StateMachine> Raft<M> {
         is_valid.then(|| self.log.push(entry))
     }
 
-    /// Takes the leader's state in place of a log that ends too early.
+    /// Handles `InstallSnapshot` (§7 of the paper). The snapshot replaces the log, unless the log already
+    /// contains its last entry.
     pub(crate) fn handle_install_snapshot(&mut self, from: Slot, term: Term, snapshot: Snapshot<M>) {
         let Snapshot { lead, last, state } = snapshot;
         if !state.fits(self.slots()) || !self.accept_leader(from, term, &lead) {
@@ -436,7 +441,8 @@ impl<M: StateMachine> Raft<M> {
         self.handle_read_grant(lead.grant);
     }
 
-    /// Whether the sender leads. One from an earlier term is told that its term is over.
+    /// Follows the sender and resets the election timer, or returns false if it cannot be the leader. A stale
+    /// leader gets a reply with the current term, so that it steps down.
     pub(crate) fn accept_leader(&mut self, from: Slot, term: Term, lead: &Lead) -> bool {
         if term < self.term {
             let outcome = Outcome::Matched(0);

@@ -13,24 +13,26 @@ use crate::machine::StateMachine;
 use crate::message::Forward;
 use crate::timing::Millis;
 
-/// How long a request waits for a leader: a little less than a second, the shortest patience of Maelstrom's clients.
+/// How long a request waits for a leader. It is just under one second, the shortest timeout of Maelstrom's
+/// clients.
 const LEADER_WAIT_MS: Millis = 800;
-/// How long a request that was passed on waits for its outcome: as long as a client may be kept waiting.
+/// How long a forwarded request waits for its outcome. This is the longest that the SDK lets a client wait.
 const OUTCOME_WAIT_MS: Millis = guest_sdk::PATIENCE.as_millis() as Millis;
-/// Resending is delayed by a millisecond for this many waiting bytes, since large commands take longer to commit.
+/// A retry is delayed by one millisecond per this many queued bytes, since large commands take longer to
+/// commit.
 const BYTES_PER_MS: usize = 8 << 10;
 
-/// How many requests there can be between two starts: as many as a busy server gets in years.
+/// The range of sequence numbers reserved for each start. A busy server would need years to exhaust it.
 const SEQS_PER_START: u64 = 1 << 40;
 
-/// Requests of own clients without an answer yet.
+/// The pending requests of this server's clients.
 #[derive(Serialize, Deserialize)]
 #[serde(bound(serialize = "", deserialize = ""))]
 pub(crate) struct Requests<M: StateMachine> {
     next_seq: u64,
     commands: BTreeMap<u64, Waiting<M::Command>>,
     reads: BTreeMap<u64, Waiting<Read<M::Query>>>,
-    /// Before this time nothing is passed on.
+    /// The earliest time for forwarding the next batch.
     pub(crate) next_batch_at: Millis,
 }
 
@@ -39,9 +41,9 @@ struct Waiting<T> {
     ticket: Ticket,
     what: T,
     since: Millis,
-    /// Whether it was ever passed on.
+    /// Whether the request has been forwarded at least once.
     sent: bool,
-    /// When it is to be passed on, or again.
+    /// When to forward or retry the request.
     due_at: Millis,
     /// The size of a command as JSON.
     #[serde(default)]
@@ -54,7 +56,7 @@ struct Waiting<T> {
 #[derive(Debug, Serialize, Deserialize)]
 struct Read<Q> {
     query: Q,
-    /// Once granted, it can be answered as soon as the log is applied up to here.
+    /// The read index, once granted. The read is answered when the log is applied up to it.
     index: Option<Index>,
 }
 
@@ -69,7 +71,7 @@ impl<T> Waiting<T> {
         Waiting { ticket, what, since: now, sent: false, due_at: now, bytes: 0, added_bytes: 0 }
     }
 
-    /// Whether it has to be passed on now; if so, it is taken to be.
+    /// Returns whether the request is due for forwarding. If so, marks it as sent and schedules its retry.
     fn mark_sent_if_due(&mut self, now: Millis, next_due_at: Millis) -> bool {
         let due = now >= self.due_at;
         if due {
@@ -81,19 +83,19 @@ impl<T> Waiting<T> {
 }
 
 impl<M: StateMachine> Requests<M> {
-    /// Numbers requests above those of earlier starts. A restored disk repeats a `start`, so the numbers begin at a random
-    /// point in the first half of its range.
+    /// Starts the sequence numbers above those used before this restart. A restored disk repeats a `start`
+    /// count, so they begin at a random point in the first half of its range.
     pub(crate) fn number_from(&mut self, start: u64, random: u64) {
         self.next_seq = start * SEQS_PER_START + random % (SEQS_PER_START / 2);
     }
 
-    /// The number of the latest request.
+    /// The sequence number of the latest request.
     pub(crate) fn last_seq(&self) -> u64 {
         self.next_seq
     }
 
-    /// Moves to the start after the one that `used` belongs to, and returns it. A command that was forwarded keeps its
-    /// number, because it could otherwise take effect twice.
+    /// Moves to the range of sequence numbers after the one that contains `used`, and returns its start
+    /// count. A forwarded command keeps its number, because it could otherwise take effect twice.
     pub(crate) fn renumber_above(&mut self, used: u64) -> u64 {
         let start = used / SEQS_PER_START + 1;
         self.number_from(start, self.next_seq);
@@ -109,7 +111,7 @@ impl<M: StateMachine> Requests<M> {
         start
     }
 
-    /// Keeps a command, unless there are too many requests.
+    /// Queues a command, or refuses it if the queue is full.
     pub(crate) fn add_command(
         &mut self,
         ticket: Ticket,
@@ -128,7 +130,7 @@ impl<M: StateMachine> Requests<M> {
         Ok(())
     }
 
-    /// Keeps a read, unless there are too many requests.
+    /// Queues a read, or refuses it if the queue is full.
     pub(crate) fn add_read(
         &mut self,
         ticket: Ticket,
@@ -155,7 +157,8 @@ impl<M: StateMachine> Requests<M> {
         self.commands.values().map(|waiting| waiting.added_bytes).sum()
     }
 
-    /// The refusal for a request that has missed its deadline. A command that was never forwarded is withdrawn.
+    /// The refusal for a request that has missed its deadline. A command that was never forwarded is
+    /// withdrawn.
     pub(crate) fn time_out(&mut self, ticket: Ticket) -> Refusal {
         let is_withdrawn = self
             .commands
@@ -175,10 +178,10 @@ impl<M: StateMachine> Requests<M> {
         Ok(self.next_seq)
     }
 
-    /// Reads with numbers up to `upto` may be answered from `index` on.
+    /// Sets the read index of the reads numbered up to `upto`.
     pub(crate) fn grant(&mut self, upto: u64, index: Index) {
         if upto > self.next_seq {
-            // This grant was requested before the disk was restored.
+            // Ignore a grant for reads that were never issued. It was requested before the disk was restored.
             return;
         }
         for waiting in self.reads.range_mut(..=upto).map(|(_, waiting)| waiting) {
@@ -186,13 +189,13 @@ impl<M: StateMachine> Requests<M> {
         }
     }
 
-    /// Passes everything on again: there is another leader.
+    /// Makes every request due for forwarding, after a change of leader.
     pub(crate) fn resend_all(&mut self, now: Millis) {
         self.commands.values_mut().for_each(|waiting| waiting.due_at = now);
         self.reads.values_mut().for_each(|waiting| waiting.due_at = now);
     }
 
-    /// What has to be passed on now.
+    /// Builds the next batch to forward, and marks its requests as sent.
     pub(crate) fn due(
         &mut self,
         now: Millis,
@@ -218,7 +221,8 @@ impl<M: StateMachine> Requests<M> {
         Forward { low, commands, reads }
     }
 
-    /// The earliest time at which a request can expire or has to be passed on. `forward_from` is `None` without a leader.
+    /// The earliest time at which a request can expire or must be forwarded. `forward_from` is `None` without
+    /// a leader.
     pub(crate) fn next_due(&self, forward_from: Option<Millis>) -> Millis {
         let forward_at = |due_at: Millis| forward_from.map_or(Millis::MAX, |from| from.max(due_at));
         let commands = self.commands.values().map(|waiting| {
@@ -233,18 +237,18 @@ impl<M: StateMachine> Requests<M> {
         commands.chain(reads).min().unwrap_or(Millis::MAX)
     }
 
-    /// Ends the wait for a command that has been applied.
+    /// Removes an applied command from the queue, and returns its ticket.
     pub(crate) fn take_command(&mut self, seq: u64) -> Option<Ticket> {
         self.commands.remove(&seq).map(|waiting| waiting.ticket)
     }
 
-    /// Ends the wait for those commands that `is_settled` says are settled.
+    /// Removes the commands whose sequence numbers satisfy `is_settled`, and returns their tickets.
     pub(crate) fn take_settled(&mut self, is_settled: impl Fn(u64) -> bool) -> impl Iterator<Item = Ticket> {
         let settled = self.commands.extract_if(.., move |&seq, _| is_settled(seq));
         settled.map(|(_, waiting)| waiting.ticket)
     }
 
-    /// Ends the wait for the reads that can be answered from a state that is applied up to an index.
+    /// Removes and returns the reads whose read index is at most `applied`.
     pub(crate) fn take_reads(&mut self, applied: Index) -> impl Iterator<Item = (Ticket, M::Query)> {
         let ready = self
             .reads
@@ -252,7 +256,8 @@ impl<M: StateMachine> Requests<M> {
         ready.map(|(_, waiting)| (waiting.ticket, waiting.what.query))
     }
 
-    /// Ends the wait for what has waited too long. What was never passed on has certainly not happened.
+    /// Removes the requests that have timed out. Only a forwarded command has an unknown outcome; the others
+    /// definitely had no effect.
     pub(crate) fn take_expired(
         &mut self,
         now: Millis,

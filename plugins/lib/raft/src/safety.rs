@@ -1,5 +1,5 @@
-//! What the paper promises (figure 3), as far as one server can see it between two inputs. What shows only in a message is
-//! asserted where that is taken: in `replication.rs`.
+//! Asserts the safety properties (figure 3 of the paper) that one server can check across a step.
+//! `replication.rs` asserts those that depend on a received message.
 
 use guest_sdk::assert;
 
@@ -8,7 +8,7 @@ use crate::log::{Index, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::{Incarnation, Slot};
 
-/// What a server must not take back.
+/// The values that a step must not roll back.
 pub(crate) struct SafetyState {
     term: Term,
     vote: Option<(Slot, Incarnation)>,
@@ -18,7 +18,7 @@ pub(crate) struct SafetyState {
 }
 
 impl<M: StateMachine> Raft<M> {
-    /// What it must not take back from now on.
+    /// Captures the state before a step, for `assert_safety`.
     pub(crate) fn safety_state(&self) -> SafetyState {
         SafetyState {
             term: self.term,
@@ -29,7 +29,7 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Asserts that it has taken back nothing.
+    /// Asserts that a step has not rolled back the term, the vote, the commit index or a leader's log.
     pub(crate) fn assert_safety(&self, before: &SafetyState) {
         let (term, commit, last) = (self.term, self.commit, self.log.last());
         assert::always!(term >= before.term, "the term never goes back", {"term": term, "before": before.term});

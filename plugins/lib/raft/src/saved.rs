@@ -1,4 +1,4 @@
-//! What of a server has to last (figure 2 of the paper), as it is saved and read again.
+//! A server's persistent state (figure 2 of the paper), in the form in which it is written and read.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,48 +8,49 @@ use crate::members::{Incarnation, Slot};
 use crate::replicated::Replicated;
 use crate::term_ids::TermIds;
 
-/// What a server remembers besides its state and its log, and where these begin and end.
+/// A server's persistent metadata: its identity, term and vote, and the bounds of its log.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Record {
-    /// The node, and how many there are.
+    /// This node's slot, and the size of the cluster.
     pub slot: (Slot, usize),
-    /// The life of the node, which goes on as long as its disk does.
+    /// The node's incarnation, which stays the same as long as its disk survives.
     pub incarnation: Incarnation,
-    /// How often it was started in this life.
+    /// How many times this incarnation has restarted.
     pub starts: u64,
-    /// Its term.
+    /// The latest term that the server has seen: the paper's `currentTerm`.
     pub term: Term,
-    /// Whom it has voted for in this term.
+    /// The candidate that received this server's vote in the current term.
     pub voted_for: Option<(Slot, Incarnation)>,
-    /// Whether an earlier life of the node was in a cluster, so that there is nothing to found.
+    /// Whether an earlier incarnation of this node had a log. If so, this one must not bootstrap a new
+    /// cluster.
     pub is_successor: bool,
-    /// The last entry that the saved state includes. Before the first entry there is no saved state.
+    /// The last entry that the stored snapshot includes. Index 0 means that there is no snapshot.
     pub snapshot: Position,
-    /// The last entry of the log. Saved are those after the snapshot.
+    /// The index of the last log entry. Only the entries after the snapshot are stored.
     pub last: Index,
     /// The IDs of recent terms.
     #[serde(default, skip_serializing_if = "TermIds::is_empty")]
     pub term_ids: TermIds,
 }
 
-/// What has to be saved, all of it or nothing.
+/// Changes to the persistent state, which must be written atomically.
 pub struct Changes<'r, M: StateMachine> {
-    /// Always.
+    /// The metadata, which is part of every write.
     pub record: Record,
-    /// A new snapshot.
+    /// The new snapshot, if compaction or the leader has replaced the stored one.
     pub state: Option<&'r Replicated<M>>,
-    /// New entries, some of them perhaps in place of others.
+    /// New entries, which overwrite any stored entries at the same indexes.
     pub entries: Vec<(Index, &'r Entry<M::Command>)>,
-    /// Entries that are no longer needed.
+    /// The indexes of compacted or truncated entries to delete.
     pub obsolete: Vec<Index>,
 }
 
-/// All that was saved.
+/// The persistent state, as read from disk after a restart.
 pub struct Saved<M: StateMachine> {
-    /// As it was saved last.
+    /// The metadata from the last write.
     pub record: Record,
     /// The snapshot, if there is one.
     pub state: Option<Replicated<M>>,
-    /// The entries after it.
+    /// The log entries after the snapshot.
     pub entries: Vec<Entry<M::Command>>,
 }

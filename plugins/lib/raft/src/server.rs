@@ -1,8 +1,8 @@
-//! A server on a node of the SDK: the clock, the network, the clients and the disk around a [`Raft`].
+//! Connects a [`Raft`] to an SDK node's clock, network, clients and disk.
 //!
-//! Nothing leaves a server before what it rests on lasts. So what a [`Raft`] puts out waits for a sync, if anything has to be
-//! saved; meanwhile changes and outputs gather, and go with the next sync. What is saved at once is one atomic batch, so a crash
-//! leaves the disk as it was after one input or another.
+//! A server syncs its term, vote and entries before it sends a message that depends on them. Changes and
+//! outputs that arise during a sync wait for the next one. Each write is an atomic batch, so a crash never
+//! leaves part of an input's changes on disk.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::poll_fn;
@@ -39,12 +39,14 @@ pub struct Server<M: StateMachine, R> {
     clients: BTreeMap<Ticket, Deferred<R>>,
     #[serde(default)]
     storage: Storage,
-    /// What has to wait for the next sync. Empty while no sync is under way, so never saved for a successor.
+    /// Outputs that wait for the next sync. A swap need not save them, because there are none unless a sync
+    /// is in flight.
     #[serde(skip)]
     outputs: Vec<Output<M>>,
     #[serde(skip)]
     is_syncing: bool,
-    /// Outputs that are safe to release, but did not fit the last event. Empty while the node is at rest.
+    /// Outputs that are safe to release, but exceeded the last event's output limit. Empty while the node is
+    /// idle.
     #[serde(skip)]
     ready: VecDeque<Output<M>>,
     #[serde(default)]
@@ -55,33 +57,34 @@ pub struct Server<M: StateMachine, R> {
     capacity: Capacity,
 }
 
-/// What servers send each other, as a body of type `raft`.
+/// Wraps a Raft message in a body of type `raft`.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case", bound(serialize = ""))]
 enum Wire<'m, M: StateMachine> {
     Raft(&'m Message<M>),
 }
 
-/// State that has a server in it.
+/// A plugin state that contains a Raft [`Server`].
 pub trait HasServer: Send + 'static {
-    /// What is replicated.
+    /// The state machine to replicate.
     type Machine: StateMachine<Answer = Result<Self::Response>>;
-    /// What clients are answered.
+    /// The type of the replies to clients.
     type Response: Serialize + Send + 'static;
 
-    /// The server.
+    /// Returns the Raft server within this state.
     fn server(&mut self) -> &mut Server<Self::Machine, Self::Response>;
 
-    /// How long a request may wait before its client gets an error. It is extended on a slow network and while more than
-    /// a batch of commands is waiting, but never beyond the default, [`guest_sdk::PATIENCE`].
+    /// How long a request may wait before its client gets an error. It is extended on a slow network and
+    /// while more than a batch of commands is waiting, but never beyond the default, [`guest_sdk::PATIENCE`].
     fn deadline_ms(&self) -> Millis {
         MAX_DEADLINE_MS
     }
 
-    /// Writes to the disk what has changed. Whether there was anything, so that what the server puts out has to wait for a sync.
+    /// Writes the unsaved changes to disk. Returns true if there were any, in which case the outputs must
+    /// wait for a sync.
     ///
     /// # Panics
-    /// If the disk does not take it: a server that cannot keep its promises must not make any.
+    /// If the write fails. A server must not vote or acknowledge entries without persisting them.
     fn save(node: &Node<Self>) -> bool
     where
         Self: Sized,
@@ -100,8 +103,8 @@ where
     M: StateMachine<Answer = Result<R>>,
     R: Serialize + Send + 'static,
 {
-    /// A server for the node that starts. Its life begins with [`start`]. The setting `storage` says whether it goes on after a
-    /// crash (`disk`, the default) or is another server then (`memory`).
+    /// Creates this node's server, which [`start`] then starts. The setting `storage` selects whether its
+    /// state survives a crash (`disk`, the default) or not (`memory`).
     pub fn new(context: &Context) -> Result<Self> {
         Ok(Server {
             raft: Raft::new(context.index(), context.node_ids.len()),
@@ -118,12 +121,12 @@ where
         })
     }
 
-    /// The server itself.
+    /// The underlying Raft state.
     pub fn raft(&self) -> &Raft<M> {
         &self.raft
     }
 
-    /// What has to be saved since the last call.
+    /// Returns the changes to the persistent state since the last call.
     pub fn take_changes(&mut self) -> Option<Changes<'_, M>> {
         self.raft.take_changes()
     }
@@ -149,7 +152,7 @@ where
         self.next_ticket
     }
 
-    /// Advances protocol time.
+    /// Advances the tick-based time that drives Raft's timeouts.
     fn advance_time(&mut self, passed_ms: Millis) {
         self.now += passed_ms;
         if let Some(rtt_ms) = self.raft.timing.measured_rtt() {
@@ -175,7 +178,8 @@ where
         self.raft.idle_ms().min(self.deadlines.remaining_ms())
     }
 
-    /// Fails the requests that have missed their deadlines. These errors promise nothing, so they wait for no sync.
+    /// Fails the requests that have missed their deadlines. These errors depend on no persistent state, so
+    /// they do not wait for a sync.
     fn enforce_deadlines(&mut self, reading: Millis, passed_ms: Millis) {
         for ticket in self.deadlines.take_overdue(reading, passed_ms) {
             let refusal = self.raft.requests.time_out(ticket);
@@ -198,17 +202,16 @@ fn error_of(refusal: Refusal) -> Error {
     }
 }
 
-/// Refuses settings that are neither those of a server nor among the plugin's `own`, and bad thresholds.
+/// Rejects invalid thresholds and unknown settings. `own` lists the plugin's additional settings.
 pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
     Limits::check(&context.settings, &[&["storage", Capacity::KEY], own].concat())
 }
 
-/// Declares the thresholds.
-/// Starts the server's clock. Before that, its life begins or goes on from what is on the disk, unless it lives already, because
-/// the node was swapped.
+/// Declares the thresholds and starts the tick loop. Unless the server is already running, as after a hot
+/// swap, it first recovers from the disk or starts a new incarnation.
 ///
 /// # Panics
-/// If there is something else on the disk than such a server has saved.
+/// If the disk holds data that this server did not write.
 pub fn start<H: HasServer>(node: &Node<H>) {
     node.state().server().raft.limits = Limits::declare(node);
     node.state().server().capacity = Capacity::expect(node.settings(), H::Machine::CAPACITY_MIB);
@@ -243,7 +246,7 @@ fn begin<H: HasServer>(node: &Node<H>) {
 }
 
 async fn tick<H: HasServer>(node: Node<H>) {
-    // Timers stand still until the cluster is up, so the clock says nothing about this first tick.
+    // Timers do not run until the cluster is up, so the clock cannot measure this first tick.
     node.sleep(Duration::from_millis(TICK_MS)).await;
     node.state().server().ticker.plan(TICK_MS);
     loop {
@@ -269,7 +272,8 @@ async fn tick<H: HasServer>(node: Node<H>) {
     }
 }
 
-/// Sleeps until the next tick that has something to do. Returns false if an input has moved that tick forward.
+/// Sleeps until the next tick that has something to do. Returns false if an input has moved that tick
+/// forward.
 async fn sleep<H: HasServer>(node: &Node<H>) -> bool {
     let mut shortened = pin!(node.state().server().ticker.shortened.changed());
     let wait = node.state().server().ticker.wait(node.now());
@@ -285,7 +289,7 @@ fn clock_ms<H>(node: &Node<H>) -> Millis {
     node.now().as_millis() as Millis
 }
 
-/// Takes a message of another server.
+/// Handles a message from another Raft server.
 pub fn receive<H: HasServer>(node: &Node<H>, origin: &Origin, message: Message<H::Machine>) -> Result<()> {
     let unknown_sender =
         || Error::new(ErrorCode::MalformedRequest, "the sender is not a node of this cluster");
@@ -298,7 +302,7 @@ pub fn receive<H: HasServer>(node: &Node<H>, origin: &Origin, message: Message<H
     Ok(())
 }
 
-/// Carries out a command for a client, who is answered when it is done.
+/// Submits a client's command. The client gets its reply once the command is applied.
 pub fn propose<H: HasServer>(
     node: &Node<H>,
     client: Deferred<H::Response>,
@@ -357,13 +361,13 @@ fn step<H: HasServer>(node: &Node<H>, input: Input<H::Machine>) {
     }
 }
 
-/// Saves what has to last, if anything has.
+/// Writes any changes to the persistent state. Returns whether the outputs must wait for a sync.
 fn persist_changes<H: HasServer>(node: &Node<H>) -> bool {
     let storage = node.state().server().storage;
     storage == Storage::Disk && H::save(node)
 }
 
-/// Syncs as long as there is something new to last.
+/// Syncs until no unsaved changes remain. After each sync, releases the outputs that waited for it.
 async fn sync<H: HasServer>(node: Node<H>) {
     loop {
         let outputs = std::mem::take(&mut node.state().server().outputs);
@@ -377,7 +381,7 @@ async fn sync<H: HasServer>(node: Node<H>) {
     release(&node);
 }
 
-/// Puts out what does not have to wait any more.
+/// Emits the buffered outputs. The state that they depend on must already be durable.
 fn release<H: HasServer>(node: &Node<H>) {
     let outputs = std::mem::take(&mut node.state().server().outputs);
     emit(node, outputs);

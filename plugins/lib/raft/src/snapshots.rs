@@ -1,6 +1,6 @@
-//! Sends a state that exceeds one batch to a follower, in chunks. A transfer starts only when a follower reports that
-//! its log is too short, so an unreachable one costs nothing. Heartbeats continue meanwhile, and a reply to one that
-//! overtakes the chunks' acknowledgements shows that chunks were lost.
+//! Sends a state that exceeds one batch to a follower, in chunks. A transfer starts only when a follower
+//! reports that its log is too short, so an unreachable one costs nothing. Heartbeats continue meanwhile, and
+//! a reply to one that overtakes the chunks' acknowledgements shows that chunks were lost.
 
 use std::sync::Arc;
 
@@ -18,11 +18,13 @@ use crate::replicated::Replicated;
 use crate::timing::Millis;
 use crate::transfer::{Download, Image, Upload};
 
-/// A small `chunk-bytes` is raised so that a state makes about this many chunks, and a transfer takes few round trips.
+/// A small `chunk-bytes` is raised so that a snapshot has about this many chunks, which keeps a transfer to a
+/// few round trips.
 const USUAL_CHUNKS: usize = 12;
 /// The pause between whole snapshots for a follower whose version does not accept chunks.
 const WHOLE_PAUSE_MS: Millis = 2000;
-/// The largest such snapshot: the host stops a node that sends more than 64 MiB in one event.
+/// The largest snapshot to send in one message. The host stops a node that sends more than 64 MiB in one
+/// event.
 const MAX_WHOLE_BYTES: usize = 55 << 20;
 
 impl<M: StateMachine> Raft<M> {
@@ -109,8 +111,8 @@ impl<M: StateMachine> Raft<M> {
         last.index > self.commit && self.log.term(last.index) != Some(last.term)
     }
 
-    /// Frees the old state before parsing the new one, because memory may not hold both. A snapshot of another plugin
-    /// or cluster therefore stops the node, with its disk unchanged.
+    /// Frees the old state before parsing the new one, because memory may not hold both. A snapshot of
+    /// another plugin or cluster therefore stops the node, with its disk unchanged.
     fn finish_download(&mut self) -> Replicated<M> {
         self.state.machine = M::default();
         let text = std::mem::take(&mut self.download).into_text();

@@ -1,4 +1,4 @@
-//! Where a server stands, for people and invariants.
+//! A server's status, for state inspection and cluster-wide invariants.
 
 use serde::Serialize;
 
@@ -7,11 +7,12 @@ use crate::log::{Index, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::Slot;
 
-/// The safety properties of figure 3 of the paper, over the [`Standing`] of all nodes. A plugin that flattens it
-/// into its inspected state can declare them.
+/// The safety properties of figure 3 of the paper, over the [`Standing`] of all nodes. A plugin that flattens
+/// it into its inspected state can declare them.
 ///
-/// They read only fields that change a few times per term, so a hunt seldom evaluates them. A server's commits are therefore
-/// compared once it has entered a later term. Positions stand for entries, because a term and an index name one entry.
+/// They read only fields that change a few times per term, so a hunt seldom evaluates them. A server's
+/// commits are therefore compared once it has entered a later term. Positions stand for entries, because a
+/// term and an index name one entry.
 pub const INVARIANTS: [(&str, &str); 3] = [
     (
         "at most one leader per term",
@@ -32,39 +33,39 @@ pub const INVARIANTS: [(&str, &str); 3] = [
     ),
 ];
 
-/// Where a server stands, in the paper's terms.
+/// A server's status, in the terms of the Raft paper.
 #[derive(Debug, Serialize)]
 pub struct Standing<'n> {
     /// `follower`, `pre-candidate`, `candidate` or `leader`.
     pub role: &'static str,
-    /// Its term.
+    /// The server's current term.
     pub term: Term,
-    /// Whom it has voted for in this term.
+    /// The candidate that received this server's vote in the current term.
     pub voted_for: Option<&'n str>,
-    /// The leader, as far as it knows.
+    /// The current leader, if known.
     pub leader: Option<&'n str>,
-    /// How far the log is committed, and applied.
+    /// The commit index, which is also the last applied index.
     pub commit: Index,
     /// The term of the last committed entry.
     pub commit_term: Term,
-    /// The last committed entry of a term before its own, or zeros if that is not known.
+    /// The last committed entry from before the current term, or zeros if it is unknown.
     pub earlier_commit: Position,
     /// The last entries of the latest terms before `last_term`, oldest first.
     pub term_ends: Vec<Position>,
-    /// Where the log ends.
+    /// The index of the last log entry.
     pub last_index: Index,
     /// The term of the last entry.
     pub last_term: Term,
-    /// Up to where the log is replaced by the state.
+    /// The index of the last compacted entry.
     pub snapshot_index: Index,
     /// How many servers may vote.
     pub members: usize,
-    /// How many clients' requests it has not answered.
+    /// The number of pending client requests.
     pub waiting: usize,
 }
 
 impl<M: StateMachine> Raft<M> {
-    /// Where it stands, with the nodes' names by slot.
+    /// Returns this server's status. `names` holds the node names, indexed by slot.
     pub fn standing<'n>(&self, names: &'n [String]) -> Standing<'n> {
         let name = |slot: Slot| names.get(slot).map(String::as_str);
         let role = match &self.role {

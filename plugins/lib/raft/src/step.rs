@@ -1,4 +1,4 @@
-//! How an input is handled: by elections, replication or clients' requests, each of which has a file of its own.
+//! Dispatches each input to the code for elections, replication or client requests.
 
 use crate::core::{Raft, Role};
 use crate::interface::{Input, Output};
@@ -8,12 +8,13 @@ use crate::message::{Body, Message};
 use crate::timing::Millis;
 
 impl<M: StateMachine> Raft<M> {
-    /// Handles an input. `now` is the server's own time; one that is earlier than the last is taken for the last.
+    /// Handles an input and returns its outputs. `now` is the server's local time; if it goes backwards, the
+    /// previous value is used.
     pub fn step(&mut self, now: Millis, input: Input<M>) -> Vec<Output<M>> {
         let before = self.safety_state();
         self.now = self.now.max(now);
         if self.state_bytes.is_none() {
-            // Sizes are not saved with the state.
+            // Sizes are not serialized, so compute them on the first step after a start or a hot swap.
             self.measure_state();
             self.log.measure();
         }

@@ -1,5 +1,4 @@
-//! What a server writes to the disk of its node, and how it is read again: the record, the snapshot and each entry of the log
-//! under a key of its own.
+//! The disk layout of a Raft server. The metadata record, the snapshot and each log entry have separate keys.
 
 use std::str::FromStr;
 
@@ -18,14 +17,14 @@ const RECORD: &str = "raft/record";
 const SNAPSHOT: &str = "raft/snapshot";
 const ENTRIES: &str = "raft/log/";
 
-/// Where a server keeps what has to last: the setting `storage`.
+/// Where a server keeps its persistent state, as selected by the setting `storage`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Storage {
-    /// On the disk of its node: a server that is killed goes on where it was.
+    /// On the node's disk, so that the server recovers after a crash.
     #[default]
     Disk,
-    /// Nowhere: a server that is killed has forgotten everything.
+    /// In memory only, so that a crash loses the term, the vote and the log.
     Memory,
 }
 
@@ -41,7 +40,7 @@ impl FromStr for Storage {
     }
 }
 
-/// In the order of the log.
+/// The disk key of a log entry. Zero-padding makes the keys sort in log order.
 fn entry_key(index: Index) -> String {
     format!("{ENTRIES}{index:016x}")
 }
@@ -58,7 +57,8 @@ impl<M: StateMachine> Changes<'_, M> {
     }
 }
 
-/// Reads what a server has saved, if it has. `slot` is its place among so many nodes.
+/// Reads the persistent state, if there is any. `slot` is this node's index and the cluster size, which must
+/// match the stored ones.
 pub(crate) fn read<M: StateMachine>(disk: &Disk, slot: (Slot, usize)) -> Result<Option<Saved<M>>, DiskError> {
     let Some(record) = disk.read::<Record>(RECORD)? else { return Ok(None) };
     if record.slot != slot {
@@ -74,12 +74,12 @@ pub(crate) fn read<M: StateMachine>(disk: &Disk, slot: (Slot, usize)) -> Result<
     Ok(Some(Saved { record, state, entries }))
 }
 
-/// Reads what must be there.
+/// Reads a key, and fails if it is missing.
 fn expect<T: DeserializeOwned>(disk: &Disk, key: &str) -> Result<T, DiskError> {
     disk.read_chunked(key)?.ok_or_else(|| DiskError::Unexpected(format!("{key} is missing")))
 }
 
-/// Whether a disk that cannot be read may have held a log: all that a server writes before it has one is its record.
+/// Whether a damaged disk may have held a log. A server without a log writes only its metadata record.
 pub(crate) fn had_log(disk: &Disk) -> bool {
     let is_empty = disk.read_bytes(SNAPSHOT).is_ok_and(|state| state.is_none())
         && disk.scan::<serde::de::IgnoredAny>(ENTRIES).is_ok_and(|entries| entries.is_empty());

@@ -1,5 +1,5 @@
-//! Random IDs for recent terms. Servers on restored disks can use a term a second time, and two different entries then have
-//! the same term and index. The IDs distinguish the two uses.
+//! Random IDs for recent terms. Servers on restored disks can use a term a second time, and two different
+//! entries then have the same term and index. The IDs distinguish the two uses.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! For the tests of plugins on this crate.
+//! Test support for plugins that use this crate.
 
 use std::time::Duration;
 

@@ -1,5 +1,6 @@
-//! Protocol time, in ticks. It is counted in timers, because a node's clock may be wrong and may even go backwards. An idle
-//! server sleeps through many ticks on one timer; the clock only says how far into that sleep an input arrives.
+//! Keeps protocol time, which drives Raft's timeouts. It counts timer ticks, because a node's clock may be
+//! wrong or go backwards. An idle server sleeps through many ticks on one timer, and reads the clock only to
+//! find how far into that sleep an input arrived.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use guest_sdk::Notify;
 
 use crate::timing::Millis;
 
-/// The resolution of protocol time.
+/// The length of a tick, which is the resolution of Raft's timeouts.
 pub(crate) const TICK_MS: Millis = 10;
 
 const TICK: Duration = Duration::from_millis(TICK_MS);
@@ -15,12 +16,12 @@ const TICK: Duration = Duration::from_millis(TICK_MS);
 /// A timer that is later than this means that the process was paused.
 const STALL: Duration = Duration::from_millis(100);
 
-/// The sleep in progress.
+/// Tracks the server's current sleep, which may span many ticks.
 #[derive(Default)]
 pub(crate) struct Ticker {
     /// The clock's reading at the last tick that was counted.
     last_tick: Duration,
-    /// The protocol time from that tick to the end of the sleep.
+    /// The protocol time from `last_tick` to the end of the sleep.
     remaining_ms: Millis,
     /// Notified when the sleep has to end earlier than planned.
     pub(crate) shortened: Notify,
@@ -46,12 +47,13 @@ impl Ticker {
         }
     }
 
-    /// How long to set the timer for.
+    /// The real time that remains until the planned end of the sleep.
     pub(crate) fn wait(&self, clock: Duration) -> Duration {
         Duration::from_millis(self.remaining_ms).saturating_sub(clock.saturating_sub(self.last_tick))
     }
 
-    /// An input has arrived. Returns the protocol time that has passed, which never includes the tick that ends the sleep.
+    /// An input has arrived. Returns the protocol time that has passed, which never includes the tick that
+    /// ends the sleep.
     pub(crate) fn catch_up(&mut self, clock: Duration) -> Millis {
         if !self.skips_ticks() {
             return 0;
@@ -82,8 +84,8 @@ impl Ticker {
         clock > self.last_tick + Duration::from_millis(self.remaining_ms) + STALL
     }
 
-    /// What a sleep counts for if a pause or a clock jump hides its length. A resumed follower then waits for its leader
-    /// before it starts an election.
+    /// Half of the remaining sleep, which is counted when a pause or a clock jump hides its real length. A
+    /// resumed follower then waits for its leader before it starts an election.
     fn half_ms(&self) -> Millis {
         self.remaining_ms / 2 / TICK_MS * TICK_MS
     }

@@ -1,24 +1,24 @@
-//! How long to wait for what, derived from the measured round trip. Wrong values cost time, never correctness.
+//! Timeouts derived from the measured round-trip time. They affect only liveness, never safety.
 
 use guest_sdk::Random;
 use serde::{Deserialize, Serialize};
 
-/// Milliseconds on a server's own time. It may run fast, slow or in jumps; nothing but the liveness depends on it.
+/// Milliseconds of a server's local time. It may drift or jump, since only liveness depends on it.
 pub type Millis = u64;
 
-/// Assumed until measured: Maelstrom's usual latency of 100 ms, there and back.
+/// The round-trip time until one is measured: twice Maelstrom's usual latency of 100 ms.
 const ASSUMED_RTT_MS: Millis = 200;
-/// What an election timeout allows for besides messages: long against scheduling delays of an ordinary machine.
+/// Added to the election timeout, so that ordinary scheduling delays cause no election.
 const ELECTION_MARGIN_MS: Millis = 300;
-/// Longest election timeout: a bound against absurd measurements.
+/// The upper limit of the base election timeout, in case a measured round trip is far too long.
 const MAX_ELECTION_MS: Millis = 10_000;
-/// Longest pause between two batches: short against the patience of a client.
+/// The maximum interval between batches, chosen to be well below a client's timeout.
 const MAX_BATCH_INTERVAL_MS: Millis = 50;
 
 /// The time allowed for writing a snapshot: a disk that manages 50 MiB/s causes no election.
 const SNAPSHOT_MS_PER_MIB: Millis = 20;
 
-/// The round trip, and what follows from it.
+/// The round-trip estimate, from which all timeouts are derived.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Timing {
     rtt_ms: Option<Millis>,
@@ -29,7 +29,7 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// Nothing is measured yet; `seed` decides all that is random.
+    /// Starts without a measured round trip. `seed` seeds the randomized election timeouts.
     pub fn new(seed: u64) -> Self {
         Timing { rtt_ms: None, random: Random::new(seed), snapshot_ms: 0 }
     }
@@ -39,18 +39,18 @@ impl Timing {
         self.rtt_ms.unwrap_or(ASSUMED_RTT_MS)
     }
 
-    /// Takes a round trip measured by the leader.
+    /// Updates the round-trip estimate.
     pub fn set_rtt(&mut self, rtt_ms: Millis) {
         self.rtt_ms = Some(rtt_ms.min(MAX_ELECTION_MS));
     }
 
-    /// The shortest time without a leader after which there may be an election. A ballot, which takes two round trips,
-    /// is over by then too.
+    /// The minimum election timeout. It allows for the two round trips of a pre-vote and a vote.
     pub fn election_timeout(&self) -> Millis {
         (2 * self.rtt() + ELECTION_MARGIN_MS).min(MAX_ELECTION_MS)
     }
 
-    /// The same plus up to as much again, so that seldom two servers stand at once.
+    /// A random timeout of one to two times the minimum, which makes split votes rare (§5.2 of the paper).
+    /// The time for writing a snapshot is added.
     pub fn random_election_timeout(&mut self) -> Millis {
         let shortest = self.election_timeout();
         self.snapshot_ms + shortest + self.random.below(shortest)
@@ -66,7 +66,7 @@ impl Timing {
         self.snapshot_ms = (bytes >> 20) as Millis * SNAPSHOT_MS_PER_MIB;
     }
 
-    /// How long a leader stays in office without hearing from a majority.
+    /// How long a leader may go without hearing from a majority before it steps down.
     pub fn check_quorum_timeout(&self) -> Millis {
         2 * self.election_timeout() + self.snapshot_ms
     }
@@ -76,23 +76,25 @@ impl Timing {
         self.election_timeout() / 3
     }
 
-    /// After how long an answer is overdue.
+    /// How long to wait for a reply before retransmitting.
     pub fn retransmit_timeout(&self) -> Millis {
         self.rtt() * 3 / 2 + 20
     }
 
-    /// After how long a forwarded request is sent again: when all is well it takes two round trips and waits for a batch.
+    /// How long to wait before forwarding a request again. A request normally takes two round trips and one
+    /// batch interval.
     pub fn forward_timeout(&self) -> Millis {
         2 * self.rtt() + self.batch_interval() + 30
     }
 
-    /// The least time between two batches in one direction.
+    /// The minimum time between two batches from one server.
     pub fn batch_interval(&self) -> Millis {
         (self.rtt() / 4).min(MAX_BATCH_INTERVAL_MS)
     }
 }
 
-/// A smoothed round trip: up at once, down slowly, because a timeout that is too short does more harm.
+/// Smooths a round-trip estimate. It rises immediately and falls slowly, because a short timeout does more
+/// harm than a long one.
 pub fn smoothed(previous: Option<Millis>, sample: Millis) -> Millis {
     previous.map_or(sample, |previous| sample.max((7 * previous + sample) / 8))
 }

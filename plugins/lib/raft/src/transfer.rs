@@ -1,5 +1,5 @@
-//! The state of a chunked snapshot transfer (§7 of the paper), at both ends. None of it is saved: after a restart or a
-//! swap the transfer starts again.
+//! The state of a chunked snapshot transfer (§7 of the paper), at both ends. None of it is saved: after a
+//! restart or a swap the transfer starts again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ pub(crate) struct Image {
     pub(crate) chunks: Vec<String>,
 }
 
-/// The leader's end.
+/// The leader's state for one snapshot transfer.
 #[derive(Debug)]
 pub(crate) struct Upload {
-    /// The round in which it started.
+    /// The transfer's ID, which is the round in which it started.
     pub(crate) id: u64,
     pub(crate) image: Arc<Image>,
     /// How many chunks have been sent.
@@ -25,7 +25,7 @@ pub(crate) struct Upload {
     pub(crate) received: usize,
 }
 
-/// The follower's end.
+/// The follower's state for one snapshot transfer.
 #[derive(Default)]
 pub(crate) struct Download {
     /// The leader's term and the upload's ID. A later transfer has a larger pair.

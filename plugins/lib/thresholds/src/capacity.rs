@@ -2,8 +2,9 @@
 
 use guest_sdk::{Error, ErrorCode, Result, Settings};
 
-/// How much data a node may store. A plugin counts each entry's text plus a fixed overhead, because the memory of a small
-/// entry is mostly overhead. Its default must leave room for the copies that a read, a restart and a swap make.
+/// How much data a node may store. A plugin counts each entry's text plus a fixed overhead, because the
+/// memory of a small entry is mostly overhead. Its default must leave room for the copies that a read, a
+/// restart and a swap make.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Capacity {
     mib: u64,
@@ -21,12 +22,14 @@ impl Capacity {
     /// Reads the setting in `Handler::start`, which also runs after a swap.
     ///
     /// # Panics
-    /// If the value is bad. [`read`](Self::read) reports that first, unless the node started with another plugin.
+    /// If the value is bad. [`read`](Self::read) reports that first, unless the node started with another
+    /// plugin.
     pub fn expect(settings: &Settings, default_mib: u64) -> Self {
         Self::read(settings, default_mib).unwrap_or_else(|error| panic!("{}", error.text))
     }
 
-    /// Refuses to enlarge a full store, with error 14. The write that fills it may exceed the limit by a sixteenth.
+    /// Refuses to enlarge a full store, with error 14. The write that fills it may exceed the limit by a
+    /// sixteenth.
     pub fn check(self, stored_bytes: usize, added_bytes: usize) -> Result<()> {
         let (stored, added) = (stored_bytes as u64, added_bytes as u64);
         let limit = self.mib.saturating_mul(1 << 20);

@@ -1,8 +1,9 @@
-//! Thresholds as settings. A threshold is a size, count or age past which other code runs, such as the log length that starts a
-//! compaction. Short runs never reach the defaults, so a plugin declares small values for `host hunt` to try.
+//! Thresholds as settings. A threshold is a size, count or age past which other code runs, such as the log
+//! length that starts a compaction. Short runs never reach the defaults, so a plugin declares small values
+//! for `host hunt` to try.
 //!
-//! A setting can only lower a threshold, because the defaults are chosen to fit the limits on memory and message size.
-//! The limit on stored data, [`Capacity`], can also be raised.
+//! A setting can only lower a threshold, because the defaults are chosen to fit the limits on memory and
+//! message size. The limit on stored data, [`Capacity`], can also be raised.
 
 #![deny(missing_docs)]
 
@@ -12,8 +13,9 @@ use guest_sdk::{Error, ErrorCode, Node, Result, Settings};
 
 pub use capacity::Capacity;
 
-/// Defines a struct with one `usize` field for each threshold. A line names the field, its setting and its default, and then
-/// the values that a hunt picks from. A value that is listed twice is picked twice as often.
+/// Defines a struct with one `usize` field for each threshold. A line names the field, its setting and its
+/// default, and then the values that a hunt picks from. A value that is listed twice is picked twice as
+/// often.
 ///
 /// ```text
 /// kept_entries: "kept-entries" = 256, hunt [DEFAULT, 1, 8];
@@ -59,17 +61,19 @@ pub trait Table: Sized {
     /// Reads the thresholds from the settings.
     fn read(settings: &Settings) -> Result<Self>;
 
-    /// Refuses bad values, and keys that are neither thresholds nor among the `others`. Call it in `Handler::init`.
+    /// Refuses bad values, and keys that are neither thresholds nor among the `others`. Call it in
+    /// `Handler::init`.
     fn check(settings: &Settings, others: &[&str]) -> Result<()> {
         settings.expect_only(&[others, Self::KEYS].concat())?;
         Self::read(settings).map(drop)
     }
 
-    /// Declares the settings and returns their values. Call it in `Handler::start`, which also runs after a hot swap, so that
-    /// thresholds need not be part of the migrated state.
+    /// Declares the settings and returns their values. Call it in `Handler::start`, which also runs after a
+    /// hot swap, so that thresholds need not be part of the migrated state.
     ///
     /// # Panics
-    /// If a value is bad. [`check`](Self::check) reports that first, unless the node started with another plugin.
+    /// If a value is bad. [`check`](Self::check) reports that first, unless the node started with another
+    /// plugin.
     fn declare<S>(node: &Node<S>) -> Self {
         let texts: Vec<Vec<String>> =
             Self::HUNTED.iter().map(|values| values.iter().map(usize::to_string).collect()).collect();
@@ -92,8 +96,8 @@ pub fn read_one(settings: &Settings, key: &str, default: usize) -> Result<usize>
 
 /// The size limit for one piece of a transfer: the `setting`, raised to `least` but not beyond the `default`.
 ///
-/// A run gives nodes a fixed time to catch up before its final reads. If `least` is a fraction of the data, a small setting
-/// splits it into a few pieces, however much there is.
+/// A run gives nodes a fixed time to catch up before its final reads. If `least` is a fraction of the data, a
+/// small setting splits it into a few pieces, however much there is.
 pub fn piece_size(setting: usize, default: usize, least: impl FnOnce() -> usize) -> usize {
     if setting < default { least().clamp(setting, default) } else { default }
 }

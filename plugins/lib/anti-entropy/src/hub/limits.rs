@@ -3,23 +3,27 @@
 use guest_sdk::size::MAX_BATCH_BYTES;
 
 thresholds::define! {
-    /// Times are milliseconds of the node's clock.
+    /// The limits of hub replication. Times are in milliseconds of the node's clock.
     pub(crate) struct Limits {
-        /// The most bytes of parts in one batch.
+        /// The maximum total size of the parts in one batch, in bytes.
         batch_bytes: "batch-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, 1];
-        /// How old the oldest unacknowledged part may get while there are always newer ones to send.
+        /// How long a part may stay unacknowledged under continuous traffic before the sender probes the
+        /// peer.
         unconfirmed_ms: "unconfirmed-ms" = 4000, hunt [DEFAULT, DEFAULT, 300];
         /// A parent that has been silent for this long is asked whether it is still alive.
         keepalive_ms: "keepalive-ms" = 5000, hunt [DEFAULT, 1000];
-        /// A peer that has not answered a question for this long, and for four round trips, is suspected to be dead or cut off.
+        /// A peer is suspected to be down or partitioned when a probe is unanswered for this long, and for at
+        /// least four round trips.
         suspect_ms: "suspect-ms" = 4000, hunt [DEFAULT, 500];
-        /// Longer keys are hashed on disk, because the search for an unreadable record takes a step for each byte of its key.
+        /// Longer keys are hashed on disk, because the search for an unreadable record takes a step for each
+        /// byte of its key.
         key_bytes: "key-bytes" = 64, hunt [DEFAULT, DEFAULT, DEFAULT, 1];
     }
 }
 
 impl Limits {
-    /// A child that has been silent for this long has missed two keepalives. It is forgotten until it calls again.
+    /// How long a child may be silent before its parent stops sending to it. This allows for two missed
+    /// keepalives.
     pub fn lease_ms(&self) -> u64 {
         self.keepalive_ms as u64 * 12 / 5
     }

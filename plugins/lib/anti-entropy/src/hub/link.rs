@@ -1,106 +1,109 @@
-//! What a node knows about one peer: how far the peer has its log, how far it has the peer's, and whether the peer still
-//! answers. All times are milliseconds of this node's clock.
+//! The replication state for one peer: the progress in each direction, and failure detection. All times are
+//! in milliseconds of this node's clock.
 
 use serde::{Deserialize, Serialize};
 
 use super::limits::Limits;
 use crate::progress::{Ack, Progress};
 
-/// How long a sender waits for an acknowledgement to come with the next batch before it asks for one.
+/// How long a sender waits for a piggybacked acknowledgement before it probes for one.
 const ACK_WAIT_MS: u64 = 1000;
 
-/// The pause before a question for confirmation is repeated grows up to this, or to one and a half round trips.
+/// The backoff between probes grows to this limit, or to 1.5 round trips if that is longer.
 const MAX_RETRY_MS: u64 = 800;
 
-/// The shortest such pause.
+/// The minimum backoff between probes.
 const MIN_RETRY_MS: u64 = 100;
 
 /// The round trip assumed as long as none has been measured.
 const UNKNOWN_RTT_MS: u64 = 250;
 
-/// The longest round trip that is believed. A clock that is set forward between a question and its answer would make it
-/// hours, and for hours nothing would be asked again.
+/// The cap on a round-trip sample. Without it, a forward clock jump during a probe could suspend retries for
+/// hours.
 const MAX_RTT_MS: u64 = 2000;
 
-/// A part of the sender's log, and the sender's knowledge of the receiver's.
+/// A range of the sender's change log, with an acknowledgement of the receiver's.
 ///
-/// A plugin has a message of this content, of the type `batch`.
+/// A plugin receives it as a message of type `batch`.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Batch<P> {
-    /// Drawn when the sender started: another number means that it has lost its memory since.
+    /// A random ID that the sender chose at startup. A new value means that it has restarted and may have
+    /// lost data.
     pub(crate) incarnation: u64,
-    /// Positions `from..upto` of the sender's log are in here; those before `from` the receiver has confirmed.
+    /// The batch covers positions `from..upto` of the sender's log. The receiver has acknowledged all earlier
+    /// ones.
     pub(crate) from: u64,
-    /// See [`from`](Self::from).
+    /// The exclusive end of the range that starts at [`from`](Self::from).
     pub(crate) upto: u64,
-    /// The parts at these positions, without those that came from the receiver.
+    /// The parts in `from..upto`, except those that came from the receiver.
     pub(crate) parts: Vec<P>,
-    /// How far the sender has the receiver's log.
+    /// How much of the receiver's log the sender has received.
     pub(crate) ack: Option<Ack>,
-    /// Whether the sender relies on the receiver to pass values on to it.
+    /// Whether the sender uses the receiver as its hub.
     pub(crate) child: bool,
-    /// Whether the sender wants a batch in return at once.
+    /// Whether the receiver must reply immediately.
     pub(crate) confirm: bool,
-    /// The sender's clock.
+    /// The send time on the sender's clock.
     pub(crate) at: u64,
-    /// The receiver's clock, as the sender saw it last, and for how long the sender has held it.
+    /// The receiver's latest timestamp, echoed so that it can measure the round trip.
     pub(crate) echo: Option<Echo>,
-    /// After how long the sender will send its next batches.
+    /// The time until the sender's next flush.
     pub(crate) next_flush_in: u64,
 }
 
-/// A clock reading on its way back, as in NTP.
+/// An echoed timestamp for measuring the round trip, as in NTP.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Echo {
-    /// What the clock said.
+    /// The send time of the batch whose timestamp is echoed.
     pub at: u64,
-    /// How long ago its batch arrived.
+    /// The time between receiving the timestamp and echoing it.
     pub held: u64,
 }
 
-/// One peer.
+/// The replication state for one peer.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Link {
     #[serde(flatten)]
     pub progress: Progress,
     last_sent: u64,
-    /// How far this node has the peer's log.
+    /// How much of the peer's log this node has received.
     pub heard: Option<Ack>,
     pub last_heard: u64,
-    /// Whether the peer relies on this node.
+    /// Whether the peer uses this node as its hub.
     pub is_child: bool,
-    /// Whether the peer has been told that this node relies on it.
+    /// Whether the last batch to the peer declared this node as its child.
     told_child: bool,
-    /// The question for confirmation that is open.
+    /// The probe that the peer has not answered yet, if any.
     pub question: Option<Probe>,
-    /// The peer's clock in its last batch, and when that came.
+    /// The timestamp in the peer's last batch, and the local time of its arrival.
     peer_clock: Option<(u64, u64)>,
     /// Eight times the smoothed round-trip time (Jacobson, 1988).
     rtt_times_8: Option<u64>,
-    /// Where the last batch started, if it was cut short. The next follows once the peer confirms more than that.
+    /// Where the last batch started, if it was cut short. The next follows once the peer confirms more than
+    /// that.
     #[serde(skip)]
     pub partial_from: Option<u64>,
 }
 
-/// A question for confirmation, repeated until it is answered.
+/// A request for an acknowledgement, retried with exponential backoff until the peer replies.
 #[derive(Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Probe {
-    /// When it was asked first.
+    /// When the probe was first sent.
     since: u64,
-    /// When it is to be asked again.
+    /// When to resend the probe.
     pub retry_at: u64,
-    /// How long it has been from the last time to then.
+    /// The current backoff between retries.
     pause: u64,
 }
 
 impl Link {
-    /// Whether the peer has left a question unanswered for too long to be relied on, as of the last time it was asked.
+    /// Whether the peer is suspected to be down, because a probe had timed out when the last batch was sent.
     pub fn is_suspect(&self, limits: &Limits) -> bool {
         let timeout_ms = (limits.suspect_ms as u64).max(4 * self.rtt().unwrap_or(0));
         self.question.is_some_and(|question| self.last_sent.saturating_sub(question.since) >= timeout_ms)
     }
 
-    /// From when on to ask what has become of what was sent.
+    /// When to probe for a missing acknowledgement, or `u64::MAX` if none is missing.
     fn ack_probe_at(&self, limits: &Limits) -> u64 {
         let since = self.progress.unacked_since;
         since.map_or(u64::MAX, |since| {
@@ -108,18 +111,19 @@ impl Link {
         })
     }
 
-    /// From when on to ask a parent for a sign of life, or to tell it that it is one.
+    /// When to send a keepalive to a parent. It is due immediately if the parent does not know this child
+    /// yet.
     fn keepalive_at(&self, limits: &Limits) -> u64 {
         if self.told_child { self.last_heard + limits.keepalive_ms as u64 } else { 0 }
     }
 
-    /// From when on there is something to ask the peer, if no question is open.
+    /// When to start the next probe, assuming that none is outstanding.
     pub fn next_probe_at(&self, is_upstream: bool, limits: &Limits) -> u64 {
         let keepalive_at = if is_upstream { self.keepalive_at(limits) } else { u64::MAX };
         self.ack_probe_at(limits).min(keepalive_at)
     }
 
-    /// Takes note that the log up to a position goes to the peer now.
+    /// Records that the log up to `upto` has been sent to the peer.
     pub fn record_sent(&mut self, upto: u64, as_child: bool, now: u64) {
         self.progress.record_sent(upto, now);
         self.last_sent = now;
@@ -131,7 +135,7 @@ impl Link {
         self.rtt_times_8.map(|times_8| times_8 / 8)
     }
 
-    /// Opens a question for confirmation, or repeats the open one.
+    /// Starts a probe, or doubles the backoff of the outstanding one.
     pub fn start_probe(&mut self, now: u64) {
         let shortest = MIN_RETRY_MS.max(self.rtt().unwrap_or(UNKNOWN_RTT_MS) * 3 / 2);
         let longest = MAX_RETRY_MS.max(shortest);
@@ -142,7 +146,8 @@ impl Link {
         self.question = Some(Probe { since, retry_at: now + pause, pause });
     }
 
-    /// Takes note of the clocks in a batch: the round trip, and whether the peer has heard this node's question.
+    /// Updates the round-trip estimate from a batch's timestamps, and clears the probe if the batch answers
+    /// it.
     pub fn record_timestamps<P>(&mut self, batch: &Batch<P>, now: u64) {
         self.last_heard = now;
         self.peer_clock = Some((batch.at, now));
@@ -153,7 +158,7 @@ impl Link {
         self.question = self.question.filter(|question| echo.at < question.since);
     }
 
-    /// The peer's clock, to be sent back.
+    /// The peer's latest timestamp, to echo in the next batch.
     pub fn echo(&self, now: u64) -> Option<Echo> {
         self.peer_clock.map(|(at, received)| Echo { at, held: now.saturating_sub(received) })
     }

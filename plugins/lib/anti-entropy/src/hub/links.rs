@@ -1,5 +1,5 @@
-//! What a node knows of its peers. A leaf has to do with the hub alone, however large the cluster is, so there is nothing here
-//! of peers with which it has never exchanged anything.
+//! A sparse table of per-peer state. A leaf normally talks only to the hub, so a link is created on first
+//! use.
 
 use std::collections::BTreeMap;
 
@@ -7,28 +7,28 @@ use serde::{Deserialize, Serialize, Serializer};
 
 use super::link::Link;
 
-/// Links by the peers' places in the cluster's list of nodes.
+/// The links, keyed by each peer's index in the cluster's node list.
 #[derive(Default, Deserialize)]
 #[serde(from = "Vec<Link>")]
 pub(crate) struct Links(BTreeMap<usize, Link>);
 
 impl Links {
-    /// What is known of a peer, if anything is.
+    /// The link to `peer`, if there is one.
     pub fn get(&self, peer: usize) -> Option<&Link> {
         self.0.get(&peer)
     }
 
-    /// What is known of a peer, to be changed.
+    /// The link to `peer`, which is created if necessary.
     pub fn get_or_insert(&mut self, peer: usize) -> &mut Link {
         self.0.entry(peer).or_default()
     }
 
-    /// All that is known, in the order of the peers.
+    /// All links, ordered by peer index.
     pub fn iter(&self) -> impl Iterator<Item = (usize, &Link)> {
         self.0.iter().map(|(peer, link)| (*peer, link))
     }
 
-    /// The first peer from a place on of which anything is known.
+    /// The lowest index at or after `peer` that has a link.
     pub fn first_from(&self, peer: usize) -> Option<usize> {
         self.0.range(peer..).next().map(|(peer, _)| *peer)
     }
@@ -40,7 +40,7 @@ impl From<Vec<Link>> for Links {
     }
 }
 
-/// One link for each place up to the last one that is known.
+/// Serializes the links as an array indexed by peer, with default links in the gaps.
 impl Serialize for Links {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let unknown = Link::default();

@@ -1,4 +1,4 @@
-//! The parts a node knows, in the order in which they last changed.
+//! The change log of hub replication: a node's parts, ordered by their last change.
 
 use guest_sdk::size::json_bytes;
 use serde::{Deserialize, Serialize};
@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use super::part::Part;
 use crate::changes::{Change, Changes};
 
-/// The newest state of each part, and of whom it came.
+/// A change log with the latest value of each part and the peer that sent it.
 pub(crate) type Log<P> = Changes<Entry<P>>;
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Entry<P> {
     part: P,
-    /// The peer that has the part just as it is here, because it sent it.
+    /// The peer that sent exactly this value, and so does not need it back.
     learned_from: Option<usize>,
 }
 
@@ -29,17 +29,17 @@ impl<P: Part> Change for Entry<P> {
 }
 
 impl<P: Part> Log<P> {
-    /// All parts.
+    /// The latest value of every part in the log.
     pub fn parts(&self) -> impl Iterator<Item = &P> {
         self.iter().map(|entry| &entry.part)
     }
 
-    /// The parts that changed from a position on.
+    /// The parts that changed at or after `position`.
     pub fn changed(&self, position: u64) -> impl Iterator<Item = &P> {
         self.after(position).map(|entry| &entry.part)
     }
 
-    /// Joins a part, from a peer or of this node's own, to what is known.
+    /// Merges a part into the log. `from` is the peer that sent it, or `None` for a local write.
     pub fn join(&mut self, part: P, from: Option<usize>) {
         let Some(Entry { part: known, .. }) = self.latest(&part.key()) else {
             return self.push(Entry { part, learned_from: from });
@@ -59,7 +59,8 @@ impl<P: Part> Log<P> {
         (self.batch(position, cut, peer).map(|entry| entry.part.clone()).collect(), cut)
     }
 
-    /// A peer has lost its memory: it must be told even what came from it.
+    /// Forgets which parts came from a restarted peer. It may have lost them, so they must be sent back to
+    /// it.
     pub fn forget_source(&mut self, peer: usize) {
         for entry in self.iter_mut().filter(|entry| entry.learned_from == Some(peer)) {
             entry.learned_from = None;
@@ -71,7 +72,7 @@ impl<P: Part> Log<P> {
 mod tests {
     use super::*;
 
-    /// Two numbers, each of which only grows.
+    /// A test part with a key and two grow-only counters.
     impl Part for (char, u8, u8) {
         type Key = char;
 

@@ -1,25 +1,27 @@
-//! Nodes tell one of them, the hub, what has changed, and the hub tells all others. For a state that is a join-semilattice:
-//! a set of [`Part`]s, where a part that arrives twice, late, or out of order does no harm, because joins are idempotent,
-//! commutative and associative. What the parts mean is the plugin's business.
+//! Hub-and-spoke replication: each node sends its changes to one hub, which relays them to the others. The
+//! state is a join-semilattice made of [`Part`]s, which the plugin defines. Joins are idempotent, commutative
+//! and associative, so duplicated, delayed and reordered parts are harmless.
 //!
-//! **Promises** that a part is not lost while one disk that has it is whole, through partitions, loss, duplication,
-//! reordering, pauses, clocks that jump, and crashes of any number of nodes, all at once included. A part of a node's own lasts
-//! before anybody learns of it, and each node saves what it hears.
+//! **Guarantees.** A part survives as long as one intact disk holds it. This holds under partitions, loss,
+//! duplication, reordering, pauses, clock jumps, and crashes of any number of nodes. A local write is durable
+//! before it becomes visible, and each node also persists the parts that it receives.
 //!
-//! **How**: the hub is the first node in the cluster's order. Every other node is a leaf: it sends the hub what is new
-//! every `interval-ms`, and the hub sends each leaf what is new to it; each flush of a leaf is timed to arrive just before
-//! the hub's, so that a part waits only once. `replica.rs` is the whole algorithm, `link.rs` its knowledge of one peer.
+//! **Algorithm.** The hub is the first node in the node list, and all others are leaves. Every `interval-ms`,
+//! each leaf flushes its new parts to the hub, and the hub flushes to each leaf. A leaf times its flush to
+//! arrive just before the hub's, so that a part waits for only one interval. `replica.rs` has the algorithm,
+//! and `link.rs` the per-peer state.
 //!
-//! * Only when nothing has been confirmed for a second, or not everything for four, does a sender ask for confirmation, and
-//!   it asks again until it is answered.
-//! * A node that starts again begins a new life, with all parts that are on its disk. Peers tell it everything once, since
-//!   they cannot know what it has. So nobody ever waits for a disk but the client whose part it is.
-//! * A node that gets no answer from the hub for four seconds turns to the next node in order, which is then the hub for all
-//!   that cannot reach the first. It keeps asking the first, and returns when that answers.
+//! * Acknowledgements are piggybacked. If one is missing a second after the last batch, or after four seconds
+//!   of continuous traffic, the sender probes until the peer replies.
+//! * A restarted node loads its parts from disk and takes a new incarnation. Its peers resend everything,
+//!   since they cannot know which parts it lost. Replication therefore never waits for a sync; only the
+//!   writing client does.
+//! * If the hub does not reply for four seconds, a leaf fails over to the next node in the list. It keeps
+//!   probing the original hub, and returns when that replies.
 //!
-//! **Costs**, with n nodes and an interval T: n−1 messages each T from the hub while there is anything new, and one each
-//! T from every leaf that has something new. At rest, a question and its answer for each leaf every five seconds, and a look at
-//! the clock every second.
+//! **Costs.** With n nodes, the hub sends n−1 messages per interval while there are changes, and each leaf
+//! with changes sends one. An idle leaf exchanges one keepalive and reply every five seconds, and reads its
+//! clock every second.
 
 mod limits;
 mod link;
@@ -46,16 +48,19 @@ pub use link::Batch;
 pub use part::{Element, Part};
 pub use replica::Standing;
 
-/// So long goes by at most before the clock is read again: when it is set back, what has passed since the last reading is not known.
+/// The maximum time between clock readings. It bounds the elapsed time that goes uncounted when the clock
+/// jumps back.
 const MAX_SLEEP_MS: u64 = 1000;
 
-/// What the keys of parts begin with on the disk.
+/// The prefix of the disk keys that hold parts.
 const PARTS: &str = "part/";
 
-/// A read returns the whole set, which takes several copies of it in a guest's 256 MiB.
+/// The default limit on stored data. A read returns the whole set, so several copies must fit in a guest's
+/// 256 MiB.
 const CAPACITY_MIB: u64 = 24;
 
-/// What a part counts besides its text. Its memory is about four times this, as it is for the text.
+/// The overhead that each part counts towards the capacity, in addition to its JSON. Actual memory use is
+/// about four times the counted size.
 const PART_BYTES: usize = 64;
 
 /// A node's copy of the replicated state.
@@ -64,11 +69,11 @@ const PART_BYTES: usize = 64;
 pub struct Replication<P: Part> {
     replica: Replica<P>,
     clock: Clock,
-    /// This node's neighbours in Maelstrom's topology, kept only for a successor that uses them. Older builds ignore an unknown
-    /// field here, and the `~` lets them drop it.
+    /// This node's neighbours in Maelstrom's topology, kept only for a successor that uses them. Older builds
+    /// ignore an unknown field here, and the `~` lets them drop it.
     #[serde(rename = "~neighbours", default, skip_serializing_if = "Option::is_none")]
     pub neighbours: Option<Vec<String>>,
-    /// Wakes [`replicate`] when something may be due sooner than it was.
+    /// Wakes [`replicate`] when the next flush moves earlier.
     #[serde(skip)]
     replan: Notify,
     #[serde(skip)]
@@ -77,29 +82,31 @@ pub struct Replication<P: Part> {
     element_cache: ElementCache,
     #[serde(skip)]
     capacity: Capacity,
-    /// The size of the parts that wait for the disk before they are joined.
+    /// The total size of the local writes that are waiting for a sync before they are merged.
     #[serde(skip)]
     joining_bytes: usize,
 }
 
-/// The parts up to a mark, as they are told to clients. Only for parts that never change.
+/// The serialized elements up to log position `upto`, cached for reads. This is valid only for immutable
+/// parts.
 #[derive(Default)]
 struct ElementCache {
     upto: u64,
     list: JsonList,
 }
 
-/// A handler whose state is replicated. It calls [`start`] in [`Handler::start`], and [`receive`] for each [`Batch`].
+/// A handler whose state is replicated. It calls [`start`] in [`Handler::start`], and [`receive`] for each
+/// [`Batch`].
 pub trait Replicated: Handler {
-    /// What the state consists of.
+    /// The unit of replication, such as one element of a set.
     type Part: Part;
 
-    /// This node's copy.
+    /// Returns this node's replica within the handler's state.
     fn replication(&mut self) -> &mut Replication<Self::Part>;
 }
 
 impl<P: Part> Replication<P> {
-    /// An empty copy. It has the setting `interval-ms`: how often what is new is sent on.
+    /// Creates an empty replica. The setting `interval-ms` sets the time between flushes.
     pub fn new(context: &Context, default_interval_ms: NonZeroU32) -> Result<Self> {
         Limits::check(&context.settings, &["interval-ms", Capacity::KEY])?;
         let interval_ms = context.settings.get_or("interval-ms", default_interval_ms)?;
@@ -116,17 +123,19 @@ impl<P: Part> Replication<P> {
         })
     }
 
-    /// Joins a part that a predecessor of this plugin had: it lasts already, or soon after [`start`].
+    /// Merges a part from the previous plugin in a hot swap. If it is not durable yet, it is synced soon
+    /// after [`start`].
     pub fn inherit(&mut self, part: P) {
         self.save(&part);
         self.replica.join(part);
     }
 
-    /// Changes what is known, and has [`replicate`] look again if something is due sooner than it was.
+    /// Applies `change` to the replica, and wakes [`replicate`] if its next deadline has moved earlier.
     fn change<T>(&mut self, reading_ms: u64, change: impl FnOnce(&mut Replica<P>, u64) -> T) -> T {
         let planned = self.replica.next_flush();
         let changed = change(&mut self.replica, self.clock.now_ms(reading_ms));
-        // Nothing but a flush comes closer here. Whether it comes first is known only from all peers, and a hub has many.
+        // Only the flush can move earlier here. Test that first, because `next_due` scans all peers and a hub
+        // has many.
         let flush = self.replica.next_flush();
         if flush < planned && flush == self.replica.next_due() {
             self.replan.notify();
@@ -138,29 +147,29 @@ impl<P: Part> Replication<P> {
         save(&mut self.storage, part, &self.replica.limits);
     }
 
-    /// Saves the parts that have changed since a mark.
+    /// Queues a disk write for each part that changed at or after log position `end`.
     fn save_since(&mut self, end: u64) {
         let Replication { replica, storage, .. } = self;
         replica.changed_since(end).for_each(|part| save(storage, part, &replica.limits));
     }
 
-    /// Refuses one more part if the node is full, given the most bytes that a part has as JSON.
+    /// Fails if the node has no capacity for another part of up to `max_part_bytes` of JSON.
     pub fn check_count(&self, max_part_bytes: usize) -> Result<()> {
         let part_bytes = max_part_bytes + PART_BYTES;
         self.capacity.check(self.replica.len() * part_bytes + self.joining_bytes, part_bytes)
     }
 
-    /// All parts of the state, those that changed last at the end.
+    /// All parts of the state, with the most recently changed last.
     pub fn parts(&self) -> impl Iterator<Item = &P> {
         self.replica.parts()
     }
 
-    /// Where this node stands in the exchange, given the names of all nodes.
+    /// This node's replication status. `names` is the cluster's node list.
     pub fn standing<'n>(&self, names: &'n [String]) -> Standing<'n> {
         self.replica.standing(names)
     }
 
-    /// A random number of 53 bits, drawn when this life of the node began.
+    /// A random 53-bit ID that changes each time the node restarts.
     pub fn incarnation(&self) -> u64 {
         self.replica.incarnation()
     }
@@ -177,7 +186,7 @@ impl<P: Element> Replication<P> {
         self.capacity.check(stored + self.joining_bytes, size::json_bytes(element) + PART_BYTES)
     }
 
-    /// All elements of a grow-only set. Each is written once, however often the set is read.
+    /// All elements of a grow-only set. Each is serialized only once, however often the set is read.
     pub fn elements(&mut self) -> JsonList {
         let ElementCache { upto, list } = &mut self.element_cache;
         self.replica.changed_since(*upto).for_each(|element| list.push(element));
@@ -186,11 +195,11 @@ impl<P: Element> Replication<P> {
     }
 }
 
-/// Begins to replicate a node's state: in a new life, with what is on the disk, or in the one that the node has begun before
-/// it was swapped.
+/// Starts replication. After a hot swap the node keeps its incarnation. Otherwise it loads its parts from
+/// disk and takes a new one.
 ///
 /// # Panics
-/// If there is something else on the disk.
+/// If the disk holds data in another format.
 pub fn start<S: Replicated>(node: &Node<S>) {
     node.state().replication().replica.limits = Limits::declare(node);
     node.state().replication().capacity = Capacity::expect(node.settings(), CAPACITY_MIB);
@@ -209,9 +218,11 @@ pub fn start<S: Replicated>(node: &Node<S>) {
     }
 }
 
-/// Joins a part of this node's own to the state, as soon as it lasts: then nobody can have seen it who sees it disappear.
+/// Persists a locally written part, and then merges it into the state. In this order, a crash cannot lose a
+/// value that a reader has seen.
 ///
-/// The part must include what was joined under its key before, and no other node may know more of it.
+/// The part overwrites its key on disk. It must therefore include all earlier values of that key, and no
+/// other node may have a newer one.
 pub async fn join<S: Replicated>(node: &Node<S>, part: S::Part) {
     let bytes = size::json_bytes(&part) + PART_BYTES;
     node.state().replication().joining_bytes += bytes;
@@ -238,7 +249,7 @@ fn storage_of<S: Replicated>(state: &mut S) -> &mut Storage {
     &mut state.replication().storage
 }
 
-/// Takes a batch from a peer, and answers if it wants an answer.
+/// Merges a peer's batch, and replies if necessary.
 ///
 /// # Errors
 /// If the sender is not another node of this cluster.
@@ -259,18 +270,18 @@ pub fn receive<S: Replicated>(node: &Node<S>, origin: &Origin, batch: &Batch<S::
     Ok(())
 }
 
-/// Sends what is due, for as long as the node lives.
+/// The background task that sends batches when they are due.
 async fn replicate<S: Replicated>(node: Node<S>) {
     let replan = node.state().replication().replan.clone();
     loop {
         let replanned = replan.changed();
         let wait = Duration::from_millis(send_due(&node));
-        // Either way there is a new plan; a timeout is not a failure here.
+        // A timeout just means that the next batch may be due, so it is not an error.
         let _ = node.timeout(wait, replanned).await;
     }
 }
 
-/// Sends what is due now. Returns in how many milliseconds there will be more.
+/// Sends the batches that are due. Returns how many milliseconds to sleep before the next call.
 fn send_due<S: Replicated>(node: &Node<S>) -> u64 {
     let reading_ms = reading_ms(node);
     let mut state = node.state();
@@ -282,8 +293,8 @@ fn send_due<S: Replicated>(node: &Node<S>) -> u64 {
     replica.plan().saturating_sub(now).clamp(1, MAX_SLEEP_MS)
 }
 
-/// The time that has passed, by a clock that may be set back: such a step does not count. All plans are made in this time,
-/// so that a clock that goes back an hour does not silence a node for an hour.
+/// A monotonic clock that ignores backward jumps of the node's clock. All deadlines use it, so that a jump
+/// back by an hour does not stop replication for an hour.
 #[derive(Default, Serialize, Deserialize)]
 struct Clock {
     last_reading_ms: u64,

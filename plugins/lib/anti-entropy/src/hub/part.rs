@@ -1,23 +1,24 @@
-//! What a replicated state consists of.
+//! The traits for the parts that make up a replicated state.
 
 use guest_sdk::JsonKey;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-/// An independent part of a state: parts of one key are joined, parts of different keys stand side by side. So a state
-/// is a map from keys to values of a join-semilattice, and its join is that of the values, key by key.
+/// An independently replicated part of a state. The state maps keys to values of a join-semilattice, and two
+/// states merge by joining the parts that have the same key.
 pub trait Part: Clone + PartialEq + Serialize + DeserializeOwned + Send + 'static {
-    /// Tells a part from others, also on the disk.
+    /// Identifies a part, both in memory and on disk.
     type Key: Ord + Serialize + Send;
 
-    /// Which part of the state this is.
+    /// Returns the key that identifies this part.
     fn key(&self) -> Self::Key;
 
-    /// Becomes the least upper bound of itself and another part of the same key. Idempotent, commutative, associative.
+    /// Becomes the least upper bound of itself and another part of the same key. Idempotent, commutative,
+    /// associative.
     fn join(&mut self, other: &Self);
 }
 
-/// An element of a grow-only set: it is there, or not.
+/// An element of a grow-only set of integers. It is its own key, so a join changes nothing.
 impl Part for i64 {
     type Key = i64;
 

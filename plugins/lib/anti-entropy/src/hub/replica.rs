@@ -1,4 +1,5 @@
-//! One node's part of the algorithm, as a state machine: time and batches go in, batches come out.
+//! The hub protocol for one node, as a sans-I/O state machine. It takes the time and received batches, and
+//! returns batches to send.
 
 use guest_sdk::assert;
 use serde::{Deserialize, Serialize};
@@ -11,16 +12,16 @@ use super::part::Part;
 use crate::changes::Unconfirmed;
 use crate::progress::Ack;
 
-/// How long before its parent's flush a batch should arrive at least, so that the flush takes it along.
+/// The minimum time by which a batch should precede the parent's flush, so that the flush includes it.
 const MIN_MARGIN_MS: u64 = 10;
 
-/// The most that is planned for this: enough for two nodes that are 50 ms late, the sender to send and the parent to look.
+/// The maximum margin before the parent's flush. It allows the sender and the parent to each run 50 ms late.
 const MAX_MARGIN_MS: u64 = 100;
 
-/// A phase that seems later than before is followed by only one part in this many.
+/// A later phase sample moves the estimate by the difference divided by this number.
 const PHASE_SMOOTHING: u64 = 64;
 
-/// The state of one node.
+/// One node's change log, peer links and flush schedule.
 #[derive(Serialize, Deserialize)]
 #[serde(bound = "")]
 pub(crate) struct Replica<P: Part> {
@@ -30,26 +31,26 @@ pub(crate) struct Replica<P: Part> {
     links: Links,
     flush_every: u64,
     next_flush: u64,
-    /// When, modulo `flush_every`, a flush arrives at the parent just before the parent's own.
+    /// When to flush, modulo `flush_every`, so that the batch arrives just before the parent's flush.
     phase: Option<u64>,
-    /// Which life of which parent that is the phase of.
+    /// The index and incarnation of the parent for which `phase` was measured.
     #[serde(default)]
     in_step_with: Option<(usize, u64)>,
     #[serde(skip)]
     pub limits: Limits,
 }
 
-/// Where a node stands in the exchange.
+/// A node's replication status, for state inspection.
 #[derive(Debug, Serialize)]
 pub struct Standing<'n> {
-    /// The node that this one relies on to pass parts on; none if it is a hub itself.
+    /// This node's current hub, or `None` if it is a hub itself.
     pub hub: Option<&'n str>,
     /// How many changes the hub, or each leaf, has not confirmed.
     pub unconfirmed: Unconfirmed<'n>,
 }
 
 impl<P: Part> Replica<P> {
-    /// A node without memory, the one at the place `me`, flushing every `flush_every` milliseconds.
+    /// Creates an empty replica for the node with index `me`, which flushes every `flush_every` milliseconds.
     pub fn new(me: usize, flush_every: u64) -> Self {
         Replica {
             me,
@@ -64,18 +65,18 @@ impl<P: Part> Replica<P> {
         }
     }
 
-    /// Starts the clock of a node in a new life.
+    /// Starts a new incarnation, with its first flush due immediately.
     pub fn start(&mut self, incarnation: u64, now: u64) {
         self.incarnation = incarnation;
         self.next_flush = now;
     }
 
-    /// The number of this life of the node.
+    /// The random ID that this node chose at startup.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
     }
 
-    /// All parts known.
+    /// All parts in this replica.
     pub fn parts(&self) -> impl Iterator<Item = &P> {
         self.log.parts()
     }
@@ -90,17 +91,17 @@ impl<P: Part> Replica<P> {
         self.log.latest(&part.key()).is_some()
     }
 
-    /// A mark between the changes so far and those to come.
+    /// The log position of the next change.
     pub fn end(&self) -> u64 {
         self.log.end()
     }
 
-    /// The parts that have changed since such a mark.
+    /// The parts that changed at or after log position `end`.
     pub fn changed_since(&self, end: u64) -> impl Iterator<Item = &P> {
         self.log.changed(end)
     }
 
-    /// Where it stands, given the names of all nodes.
+    /// This node's replication status. `names` is the cluster's node list.
     pub fn standing<'n>(&self, names: &'n [String]) -> Standing<'n> {
         let parent = self.parent();
         let partners = self.links.iter().filter(|(peer, link)| Some(*peer) == parent || link.is_child);
@@ -110,18 +111,18 @@ impl<P: Part> Replica<P> {
         }
     }
 
-    /// Joins a part that this node had before.
+    /// Merges a recovered or migrated part, without scheduling a flush.
     pub fn join(&mut self, part: P) {
         self.log.join(part, None);
     }
 
-    /// Joins a new part of this node's own.
+    /// Merges a locally written part, and schedules a flush.
     pub fn add(&mut self, part: P, now: u64) {
         self.join(part);
         self.resume_flushes(now);
     }
 
-    /// Takes a batch. Returns the batch to send back at once, if one is.
+    /// Merges a peer's batch. Returns a reply if one must be sent immediately.
     pub fn receive(&mut self, peer: usize, batch: &Batch<P>, now: u64) -> Option<Batch<P>> {
         let known = self.log.end();
         let link = self.links.get_or_insert(peer);
@@ -156,7 +157,7 @@ impl<P: Part> Replica<P> {
         answer
     }
 
-    /// What is to be sent by now.
+    /// Returns the batches that are due, each with its destination.
     pub fn due(&mut self, now: u64) -> Vec<(usize, Batch<P>)> {
         let flush = now >= self.next_flush;
         if flush {
@@ -177,17 +178,17 @@ impl<P: Part> Replica<P> {
         due
     }
 
-    /// The peers that this node has anything to do with.
+    /// The peers that are upstream of this node or have a link to it.
     fn partners(&self) -> impl Iterator<Item = usize> {
         std::iter::successors(self.partner_from(0), |peer| self.partner_from(peer + 1))
     }
 
-    /// The first of them from a place on.
+    /// The lowest index at or after `peer` that is upstream or has a link.
     fn partner_from(&self, peer: usize) -> Option<usize> {
         if self.is_upstream(peer) { Some(peer) } else { self.links.first_from(peer) }
     }
 
-    /// Passes over the flushes that would have nothing to send. Returns when [`due`](Self::due) is to be called next.
+    /// Skips the flushes that would send nothing. Returns when to call [`due`](Self::due) next.
     pub fn plan(&mut self) -> u64 {
         let next_send_at = self.partners().map(|peer| self.next_send_at(peer)).min().unwrap_or(u64::MAX);
         let idle = next_send_at.saturating_sub(self.next_flush).div_ceil(self.flush_every);
@@ -200,21 +201,21 @@ impl<P: Part> Replica<P> {
         self.next_flush
     }
 
-    /// When [`due`](Self::due) is to be called next, as far as that is planned.
+    /// The time of the next scheduled flush or probe retry.
     pub fn next_due(&self) -> u64 {
         let retries =
             self.links.iter().filter_map(|(_, link)| link.question).map(|question| question.retry_at);
         retries.fold(self.next_flush, u64::min)
     }
 
-    /// There is news: no flush from now on is passed over.
+    /// Reinstates the flushes that [`plan`](Self::plan) skipped, because there is now data to send.
     fn resume_flushes(&mut self, now: u64) {
         if self.next_flush > now + self.flush_every {
             self.schedule_flush(now, 0);
         }
     }
 
-    /// From when on a flush has something for a peer.
+    /// The earliest time at which a flush would send changes or a probe to `peer`.
     fn next_send_at(&self, peer: usize) -> u64 {
         let is_upstream = self.is_upstream(peer);
         match self.links.get(peer) {
@@ -228,7 +229,7 @@ impl<P: Part> Replica<P> {
         }
     }
 
-    /// Whether something must go to an active peer now. Opens or repeats a question where one is due.
+    /// Whether a batch must be sent to an active peer now. Also starts or retries a probe if one is due.
     fn is_due(&mut self, peer: usize, flush: bool, now: u64) -> bool {
         let upstream = self.is_upstream(peer);
         let link = self.links.get_or_insert(peer);
@@ -244,13 +245,14 @@ impl<P: Part> Replica<P> {
         fresh || should_probe
     }
 
-    /// One batch of the parts that a peer has not confirmed, and all that it should know besides.
+    /// Builds the next batch of unacknowledged parts for `peer`, and records it as sent.
     fn batch(&mut self, peer: usize, now: u64) -> Batch<P> {
         let child = self.is_upstream(peer);
         let upto = self.log.end();
         let link = self.links.get_or_insert(peer);
         let (parts, cut) = self.log.unknown_to(peer, link.progress.acked, self.limits.batch_bytes);
-        // Only the first copy of a partial batch asks for a reply, or two nodes with backlogs would multiply their traffic.
+        // Only the first copy of a partial batch asks for a reply, or two nodes with backlogs would multiply
+        // their traffic.
         let is_new_partial = cut.is_some() && link.partial_from != Some(link.progress.acked);
         link.partial_from = cut.map(|_| link.progress.acked);
         link.record_sent(upto, child, now);
@@ -268,13 +270,13 @@ impl<P: Part> Replica<P> {
         }
     }
 
-    /// The node that passes parts on to this one: the first in the cluster's order that answers, if it comes before
-    /// this one.
+    /// This node's hub: the first unsuspected node before it in the node list, if any.
     fn parent(&self) -> Option<usize> {
         (0..self.me).find(|&peer| self.links.get(peer).is_none_or(|link| !link.is_suspect(&self.limits)))
     }
 
-    /// Whether a peer is the parent, or one that would be if it answered: those are asked again and again.
+    /// Whether `peer` is the parent, or a suspected node that would be the parent if it replied. This node
+    /// keeps probing both kinds.
     fn is_upstream(&self, peer: usize) -> bool {
         peer < self.me && self.parent().is_none_or(|parent| peer <= parent)
     }
@@ -285,8 +287,8 @@ impl<P: Part> Replica<P> {
         self.is_upstream(peer) || self.links.get(peer).is_some_and(is_child)
     }
 
-    /// Takes the parent's rhythm: half a round trip ago it was to flush in `next_flush_in`, and half a round trip before
-    /// that flush is when this node should.
+    /// Aligns this node's flushes with the parent's. It subtracts a whole round trip, because `next_flush_in`
+    /// is half a round trip old and this node's batch needs another half to arrive.
     fn align(&mut self, parent: (usize, u64), next_flush_in: u64, now: u64) {
         let Some(rtt) = self.links.get(parent.0).and_then(Link::rtt) else { return };
         let late = (rtt + margin_ms(self.flush_every)) % self.flush_every;
@@ -301,25 +303,27 @@ impl<P: Part> Replica<P> {
         }
     }
 
-    /// Of two phases the one that comes first. A batch may have been looked at late, so a later one counts for little: as
-    /// much as it takes to follow a parent whose rhythm shifts.
+    /// Updates the phase estimate. An earlier sample replaces it. A later one may only reflect a delayed
+    /// batch, so it moves the estimate just enough to follow the parent's drift.
     fn smooth_phase(&self, known: u64, new: u64) -> u64 {
         let period = self.flush_every;
         let later_by = (new + period - known) % period;
         if later_by > period / 2 { new } else { (known + later_by.div_ceil(PHASE_SMOOTHING)) % period }
     }
 
-    /// The next flush is the first moment in phase that is not too close to the present one.
+    /// Schedules the next flush at the first time in phase that is at least `shortest_gap` from now.
     fn schedule_flush(&mut self, now: u64, shortest_gap: u64) {
         let period = self.flush_every;
         let earliest = now + shortest_gap;
-        // Without a parent the rhythm is this node's own, and being late once does not shift it.
+        // A node without a parent keeps its previous phase, so that one late flush does not shift its
+        // schedule.
         let phase = self.phase.unwrap_or(self.next_flush % period);
         self.next_flush = earliest + (phase + period - earliest % period) % period;
     }
 }
 
-/// What misses the parent's flush waits for another interval: the longer that is, the more a margin is worth.
+/// How long before the parent's flush a batch should arrive. A late batch waits a whole interval, so the
+/// margin grows with the interval.
 fn margin_ms(interval_ms: u64) -> u64 {
     (interval_ms / 10).clamp(MIN_MARGIN_MS, MAX_MARGIN_MS)
 }
@@ -356,7 +360,7 @@ mod tests {
         }
         assert!(replica.parts().eq(&[1, 2]));
         assert!(replica.next_due() < 5000);
-        // With nothing to send, the next thing is to ask whether the hub is still there.
+        // With nothing to send, the next deadline is the keepalive to the hub.
         assert!(replica.plan() < 8000);
     }
 }

@@ -1,4 +1,4 @@
-//! What this module promises, as a test that each plugin on it runs with its own messages.
+//! Tests of hub replication's guarantees, which each plugin runs with its own requests.
 
 use std::time::Duration;
 
@@ -9,13 +9,13 @@ use super::Replicated;
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Five nodes, 50 ms from each other.
+/// Starts a cluster of five nodes with 50 ms of latency.
 pub fn five_nodes<S: Replicated>(seed: u64) -> Cluster<S> {
     let latency = Duration::from_millis(50);
     Cluster::start(Config { nodes: 5, latency, seed, ..Config::default() }).expect("the nodes start")
 }
 
-/// What a node answers to a `read`, with lists in order.
+/// Returns a node's reply to `read`, with its lists sorted for comparison.
 pub fn read<S: Replicated>(cluster: &mut Cluster<S>, node: &str) -> Value {
     let mut answer = cluster.request(node, json!({"type": "read"})).expect("an answer");
     let fields = answer.as_object_mut().expect("a body is an object").values_mut();
@@ -23,9 +23,9 @@ pub fn read<S: Replicated>(cluster: &mut Cluster<S>, node: &str) -> Value {
     answer
 }
 
-/// Checks that nothing acknowledged is lost by a bad network, by a partition, by crashes, or with all disks but one: in the end each
-/// node answers what a single one does that was told everything. `request` makes the requests that change the state, each
-/// of another number.
+/// Checks that acknowledged writes survive message faults, partitions, crashes and the loss of all disks but
+/// one. Every node must converge to the state of a single node that received all writes. `request` builds a
+/// distinct write for each number.
 pub fn keeps_its_promises<S: Replicated>(request: impl Fn(i64) -> Value) {
     both_sides_of_a_partition_go_on_and_agree_when_it_ends::<S>(&request);
     loss_duplication_and_reordering_do_no_harm::<S>(&request);
@@ -61,7 +61,7 @@ fn loss_duplication_and_reordering_do_no_harm<S: Replicated>(request: &impl Fn(i
     }
 }
 
-/// All nodes are killed at once, right after an acknowledgement and while they cannot talk.
+/// Kills all nodes at once during a partition, immediately after a write is acknowledged.
 fn crashes_lose_no_acknowledged_write<S: Replicated>(request: &impl Fn(i64) -> Value) {
     for seed in 0..20 {
         let mut cluster = five_nodes::<S>(seed);
@@ -100,7 +100,7 @@ fn submit<S: Replicated>(cluster: &mut Cluster<S>, node: &str, request: Value) {
     cluster.request(node, request).expect("an acknowledgement");
 }
 
-/// What a single node answers that was told all this.
+/// The expected result: the reply to `read` from a single node that has received all `requests`.
 fn single_node_result<S: Replicated>(requests: impl Iterator<Item = Value>) -> Value {
     let mut cluster = Cluster::<S>::new(1);
     requests.for_each(|request| submit(&mut cluster, "n1", request));

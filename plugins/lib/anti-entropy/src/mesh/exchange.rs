@@ -1,4 +1,5 @@
-//! One node's part of the algorithm, as a state machine: intervals, changes and headers go in, headers come out.
+//! The mesh protocol for one node, as a sans-I/O state machine. It takes ticks, changes and received headers,
+//! and returns headers to send.
 
 use std::time::Duration;
 
@@ -14,40 +15,41 @@ use crate::changes::Unconfirmed;
 use crate::progress::Ack;
 use crate::storage::Storage;
 
-/// What one node has to tell its peers, and what it has been told.
+/// One node's change log, and its replication progress with each peer.
 #[derive(Serialize, Deserialize)]
 pub struct Exchange<T: Ord + Clone> {
     pub(super) me: usize,
     pub(super) incarnation: u64,
     pub(super) changes: ItemLog<T>,
-    /// One for each node, this one included.
+    /// One link per node, indexed like the node list. This node's own link is unused.
     pub(super) links: Vec<Link>,
     pub(super) patience: Timeouts,
     #[serde(skip)]
     limits: Limits,
-    /// How many intervals have passed; the rests do not count.
+    /// The number of intervals that have passed, excluding idle time.
     pub(super) now: u64,
-    /// The `~` lets a swap to an older version drop it.
+    /// The state of the startup handshake. The `~` lets a swap to an older version drop this field.
     #[serde(rename = "~recovery", default)]
     pub(super) recovery: Recovery,
     #[serde(skip)]
     pub(crate) wakeup: Notify,
-    /// Where the plugin writes what has to last, too.
+    /// The pending disk writes. The plugin adds its own here, so that they are atomic with the change log.
     #[serde(skip)]
     pub storage: Storage,
 }
 
-/// What to do with a batch that came.
+/// The result of checking a received batch's header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Receipt {
-    /// The peer has lost its memory since it was heard last.
+    /// Whether the peer has a new incarnation, which means that it has lost data.
     pub is_new_incarnation: bool,
-    /// This life of the node has everything that the batch relies on. Only then may its content be taken.
+    /// Whether this node has every change that precedes the batch. Only then may the batch be applied.
     pub is_next: bool,
 }
 
 impl<T: Ord + Clone + Serialize> Exchange<T> {
-    /// For a node that sends each peer at most one batch an interval, which is no shorter than a millisecond.
+    /// Creates an exchange that sends each peer at most one batch per `interval`, which must be at least a
+    /// millisecond.
     pub fn new(context: &Context, interval: Duration) -> Self {
         Exchange::of(context.index(), context.node_ids.len(), interval)
     }
@@ -71,14 +73,14 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         (self.patience, self.limits) = (Timeouts::of(interval, &limits), limits);
     }
 
-    /// Begins a new life of the node.
+    /// Starts a new incarnation, for a node with an empty disk.
     pub(crate) fn start(&mut self, incarnation: u64) {
         self.incarnation = incarnation;
         self.links.iter_mut().for_each(|link| link.recovery.phase = Phase::Waiting);
         self.save();
     }
 
-    /// The number of this life of the node.
+    /// A random ID that this node keeps until its disk loses data.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
     }
@@ -95,12 +97,13 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.changes.unconfirmed(peers.filter(|(peer, _)| *peer != self.me), names)
     }
 
-    /// An item has changed. What concerns one peer alone is dropped once that has confirmed it.
+    /// Records that an item has changed. A change for a single peer is dropped once that peer acknowledges
+    /// it.
     pub fn push(&mut self, item: T, audience: Audience) {
         self.extend([item], audience);
     }
 
-    /// The same for several items.
+    /// Records that several items have changed, like [`push`](Self::push).
     pub fn extend(&mut self, items: impl IntoIterator<Item = T>, audience: Audience) {
         for item in items {
             let change = Item(item, audience);
@@ -111,7 +114,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.wakeup.notify();
     }
 
-    /// An interval has passed, or a rest has ended: the peers to whom a batch must go now.
+    /// Advances time by one interval, and returns the peers that are due a batch.
     pub(crate) fn due(&mut self) -> Vec<usize> {
         if self.is_starting() {
             self.recovery.progress.notify();
@@ -126,7 +129,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         due.collect()
     }
 
-    /// Whether [`due`](Self::due) will find nothing before something changes or comes.
+    /// Whether there is nothing to send until a local change occurs or a batch arrives.
     pub(crate) fn is_idle(&self) -> bool {
         self.peers().all(|peer| self.has_nothing_for(peer))
     }
@@ -148,7 +151,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.changes.since(self.links[peer].progress.settled, peer).map(|Item(item, _)| item)
     }
 
-    /// Where a batch to a peer must end to stay within the byte limit, given each item's size. `None` if all items fit.
+    /// Where a batch to a peer must end to stay within the byte limit, given each item's size. `None` if all
+    /// items fit.
     pub fn cut(&self, peer: usize, bytes: impl Fn(&T) -> usize) -> Option<u64> {
         self.changes.cut(self.batch_start(peer), peer, self.limits.batch_bytes, |Item(item, _)| bytes(item))
     }
@@ -187,7 +191,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
     }
 
-    /// Takes note of the header of a batch from a peer.
+    /// Updates the replication progress from a peer's batch header, and decides whether the batch may be
+    /// applied.
     pub(crate) fn receive(&mut self, peer: usize, header: &Header) -> Receipt {
         if !self.admit(peer, header) {
             return Receipt { is_new_incarnation: false, is_next: false };
@@ -201,7 +206,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
         let link = &mut self.links[peer];
         let own = header.ack.filter(|ack| ack.incarnation == self.incarnation);
-        // A batch for a former life of this node leaves out what that one knew.
+        // A batch for an earlier incarnation of this node omits changes that only that incarnation had.
         let is_for_this_incarnation = own.is_some() || header.ack.is_none();
         let position = known.map_or(0, |heard| heard.upto);
         let is_next = is_for_this_incarnation && header.from <= position;
@@ -215,7 +220,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
         link.progress.record_ack(confirmed, self.now);
         if link.cut.take_if(|cut| confirmed >= *cut).is_some() {
-            // The rest of the backlog is due in the next interval.
+            // The peer has acknowledged a partial batch, so send the rest of the backlog in the next
+            // interval.
             link.progress.sent = link.progress.settled;
         }
         if header.confirm || own.is_none() {
@@ -239,7 +245,7 @@ mod tests {
     const INTERVAL_MS: u64 = 50;
     const SECOND: u64 = 1000 / INTERVAL_MS;
 
-    /// Two nodes that tell each other letters, and what each has heard.
+    /// Two nodes that replicate letters, with the letters that each has received.
     struct Pair {
         nodes: [Exchange<char>; 2],
         heard: [String; 2],
@@ -252,7 +258,7 @@ mod tests {
             Pair { nodes, heard: Default::default(), batches: 0 }
         }
 
-        /// Lets intervals pass; `arrives` says of each batch, given its sender, whether it does.
+        /// Runs for `intervals`. A batch is delivered only if `arrives` returns true for its sender.
         fn run(&mut self, intervals: u64, arrives: impl Fn(usize) -> bool) {
             for _ in 0..intervals {
                 for (from, to) in [(0, 1), (1, 0)] {
@@ -278,7 +284,7 @@ mod tests {
             items.chars().for_each(|item| self.nodes[from].push(item, Audience::All));
         }
 
-        /// How many batches are sent while intervals pass.
+        /// Runs for `intervals`, and returns the number of batches sent.
         fn batches_in(&mut self, intervals: u64, arrives: impl Fn(usize) -> bool) -> u64 {
             let before = self.batches;
             self.run(intervals, arrives);

@@ -1,24 +1,26 @@
-//! The data of the handshake that a node makes with each peer when it starts. `recovery.rs` has the algorithm.
+//! The data of the handshake that a node makes with each peer when it starts. `recovery.rs` has the
+//! algorithm.
 
 use std::ops::Not;
 
 use guest_sdk::Notify;
 use serde::{Deserialize, Serialize};
 
-/// The part of a header that older versions lack.
+/// The handshake fields of a batch header. Older versions do not send them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Handshake {
     /// The random ID of the sender's latest start.
     pub start: u64,
     /// The receiver's `start`. It proves that this header was not sent before that start.
     pub echo: Option<u64>,
-    /// Whether the sender's disk is unverified, so that the header only asks for a reply.
+    /// Whether this header only requests a reply, because the sender has not yet verified that its disk is
+    /// current.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_probe: bool,
     /// Whether the batch leaves out part of a backlog.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub is_partial: bool,
-    /// The incarnation that the sender has abandoned.
+    /// The incarnation that the sender abandoned when it found that its disk was out of date.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retired: Option<u64>,
 }
@@ -48,13 +50,13 @@ pub(crate) struct PeerRecovery {
 /// How far this node has caught up with a peer since it started.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Phase {
-    /// The changes on the disk ended at `end`, and the peer has not yet said whether it knows later ones.
+    /// The change log on disk ended at `end`, and the peer has not yet reported whether it has later changes.
     Unverified { end: u64 },
     /// None of the peer's backlog has arrived.
     Waiting,
-    /// Part of it has arrived.
+    /// Part of the peer's backlog has arrived.
     Loading,
-    /// All of it has arrived.
+    /// The peer's whole backlog has arrived.
     #[default]
     CaughtUp,
 }

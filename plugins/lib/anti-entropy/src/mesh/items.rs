@@ -1,4 +1,4 @@
-//! What a node has to tell: items that have changed, and whom each change concerns.
+//! The change log of a mesh node: the changed items, each with the peers that must receive it.
 
 use std::ops::Range;
 
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::changes::{Change, Changes};
 
-/// Whom a change concerns. Peers go by their place in the cluster's list of nodes.
+/// The peers that must receive a change, identified by their indexes in the cluster's node list.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Audience {
     /// Every peer.
@@ -39,13 +39,13 @@ impl<T: Ord + Clone> Change for Item<T> {
 }
 
 impl<T: Ord + Clone> ItemLog<T> {
-    /// A peer has confirmed these positions: what was meant for it alone need not be kept. Returns that.
+    /// Removes and returns the changes in the acknowledged `positions` that were addressed only to `peer`.
     pub fn drop_confirmed(&mut self, peer: usize, positions: Range<u64>) -> Vec<Item<T>> {
         self.drop_if(positions, |Item(_, audience)| *audience == Audience::Only(peer))
     }
 
-    /// A peer has lost its memory. It must learn even what came from it, and what was meant for it alone concerns
-    /// nobody any more: that is returned.
+    /// Handles a peer that has lost data. Changes that came from it must now be sent back to it. Changes
+    /// addressed only to its old incarnation are removed and returned.
     pub fn forget(&mut self, peer: usize) -> Vec<Item<T>> {
         for Item(_, audience) in
             self.iter_mut().filter(|Item(_, audience)| *audience == Audience::AllBut(peer))

@@ -1,5 +1,5 @@
-//! What a node knows about one peer: how far the peer has this node's changes, how far this node has the peer's, and
-//! when the next batch is due. All times are counts of intervals.
+//! The replication state for one peer: the progress in each direction, and when the next batch is due. All
+//! times are counted in intervals.
 
 use std::time::Duration;
 
@@ -10,31 +10,33 @@ use super::handshake::{Handshake, PeerRecovery, Phase};
 use super::limits::Limits;
 use crate::progress::{Ack, Progress};
 
-/// Which changes of its sender a batch covers, and what the sender has of the receiver's.
+/// The header of a batch: the range of the sender's changes that it covers, and an acknowledgement of the
+/// receiver's.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
-    /// The sender's life: another number means that it has lost its memory since.
+    /// The sender's incarnation. A new value means that the sender has lost data.
     pub(crate) incarnation: u64,
-    /// The batch covers the positions `from..upto`; what is before `from` the receiver has confirmed.
+    /// The batch covers positions `from..upto` of the sender's log. The receiver has acknowledged all earlier
+    /// ones.
     pub(crate) from: u64,
-    /// See [`from`](Self::from).
+    /// The exclusive end of the range that starts at [`from`](Self::from).
     pub(crate) upto: u64,
-    /// How far the sender has the receiver's changes, if it has ever heard from it.
+    /// How much of the receiver's log the sender has, or `None` before their first contact.
     pub(crate) ack: Option<Ack>,
-    /// Whether there is something in here that the receiver should confirm.
+    /// Whether the receiver must acknowledge this batch.
     pub(crate) confirm: bool,
-    /// Older versions omit it.
+    /// The startup handshake, which older versions omit.
     pub(crate) handshake: Option<Handshake>,
 }
 
-/// How many intervals to wait for what.
+/// The timeouts of the mesh protocol, counted in intervals.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Timeouts {
-    /// Before the same is sent again, when there is nothing new.
+    /// The delay before unacknowledged changes are resent, if there are no new ones.
     pub repeat: u64,
-    /// Before a peer that confirms nothing is taken to be cut off.
+    /// How long a peer may acknowledge nothing before it is suspected to be unreachable.
     pub suspect: u64,
-    /// Between batches to such a peer, or to one that has never been heard.
+    /// The time between batches to a peer that is suspected or has never replied.
     pub probe: u64,
 }
 
@@ -55,26 +57,26 @@ impl Timeouts {
     }
 }
 
-/// One peer.
+/// The replication state for one peer.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Link {
     #[serde(flatten)]
     pub progress: Progress,
     last_sent: Option<u64>,
-    /// How far this node has the peer's changes.
+    /// How much of the peer's change log this node has received.
     pub heard: Option<Ack>,
     /// Whether the peer waits for an acknowledgement.
     pub owes_ack: bool,
-    /// Where the latest batch was cut short, if it was.
+    /// The log position at which the size limit truncated the latest batch, if it did.
     #[serde(skip)]
     pub cut: Option<u64>,
-    /// The `~` lets a swap to an older version drop it.
+    /// The state of the handshake with this peer. The `~` lets a swap to an older version drop this field.
     #[serde(rename = "~recovery", default)]
     pub recovery: PeerRecovery,
 }
 
 impl Link {
-    /// Forgets all positions.
+    /// Resets the replication progress in both directions, but keeps the handshake state.
     pub fn reset(&mut self) {
         *self = Link { recovery: self.recovery, ..Link::default() };
     }
@@ -89,7 +91,7 @@ impl Link {
         self.is_unverified() || (self.recovery.phase != Phase::CaughtUp && self.heard.is_some())
     }
 
-    /// Whether a batch must go now, given where this node's changes end.
+    /// Whether a batch must be sent to the peer now. `end` is the end of this node's change log.
     pub fn is_due(&self, end: u64, now: u64, patience: Timeouts) -> bool {
         let Progress { settled, sent, unacked_since, .. } = self.progress;
         let paused = |intervals| self.last_sent.is_none_or(|last| now - last >= intervals);
@@ -113,7 +115,7 @@ impl Link {
             || self.heard.is_none() && paused(patience.probe)
     }
 
-    /// Takes note that everything up to `end` goes to the peer now.
+    /// Records that the changes before `end` have been sent to the peer.
     pub fn record_sent(&mut self, end: u64, now: u64) {
         if !self.is_unverified() {
             self.progress.record_sent(end, now);

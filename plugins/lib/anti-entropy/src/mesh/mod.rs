@@ -1,17 +1,20 @@
-//! Each node tells each other one of its changes: in order, in batches, nothing acted on twice and nothing past a gap. For
-//! changes that depend on earlier ones, or are meant for one peer only.
+//! Full-mesh replication: each node sends its changes directly to every peer, in ordered batches without
+//! gaps. Use it for changes that depend on earlier ones, or that are addressed to one peer.
 //!
-//! An item is whatever can change, such as a register's key. The plugin decides what it is, keeps it, and writes it into a
-//! batch; [`Exchange`] decides to whom and when a batch goes, which items it must cover, and whether one that came may be
-//! taken. Whoever takes a batch has everything before it too, and so holds what the sender held when it sent.
+//! An item identifies something that can change, such as a register's key. The plugin defines the items,
+//! stores their values and serializes them into batches. [`Exchange`] decides when to send a batch, which
+//! items it covers, and whether a received batch may be applied. A node that applies a batch also has all of
+//! the sender's earlier changes.
 //!
-//! * A node sends a peer at most one batch an interval, and none when there is nothing to say. The first one after a
-//!   rest goes at once. A peer that confirms nothing for two seconds gets only one batch a second.
-//! * Nothing leaves a node before what it rests on lasts: batches wait for the disk here, and answers to clients in the plugin,
-//!   which calls [`settle`] before each. So a crash is no more than a pause: a node that starts again goes on in the same life,
-//!   with what the plugin takes up in [`Replicated::restore`].
-//! * A node that starts asks its peers whether its disk is current, and catches up if it is not; see `recovery.rs`.
-//! * Time is counted in intervals that passed, not read from a clock: clocks that jump do no harm.
+//! * A node sends each peer at most one batch per interval, and none while idle. The first batch after an
+//!   idle period goes out immediately. A peer that acknowledges nothing for two seconds gets only one batch
+//!   per second.
+//! * A node syncs its changes before it sends a message that depends on them. This module does so for
+//!   batches, and the plugin must call [`settle`] before each client reply. A crash then looks like a pause:
+//!   the node keeps its incarnation, and the plugin reloads its data in [`Replicated::restore`].
+//! * At startup, a node asks its peers whether its disk is current, and catches up if it is not; see
+//!   `recovery.rs`.
+//! * Time is counted in intervals instead of read from a clock, so clock jumps are harmless.
 
 mod exchange;
 mod handshake;
@@ -40,21 +43,23 @@ pub use link::Header;
 /// The longest wait in [`wait_for_peers`], however long an interval is.
 const MAX_WAIT: Duration = Duration::from_secs(3);
 
-/// A handler that tells its peers of changes. It calls [`start`] in [`Handler::start`], and [`receive`] for each batch.
+/// A handler that replicates its changes over a mesh. It calls [`start`] in [`Handler::start`], and
+/// [`receive`] for each batch.
 pub trait Replicated: Handler {
-    /// What changes.
+    /// Identifies a piece of state that can change, such as a register's key.
     type Item: Ord + Clone + Serialize + DeserializeOwned + Send;
-    /// What a message of the type `batch` consists of: a [`Header`], and items as they are now.
+    /// The body of a `batch` message: a [`Header`] and the current values of the changed items.
     type Batch: Serialize + Send;
 
-    /// This node's end of the exchange.
+    /// Returns the replication state within the handler's state.
     fn exchange(&mut self) -> &mut Exchange<Self::Item>;
 
-    /// Takes up what the plugin has written to [`Exchange::storage`], after a crash.
+    /// Reloads, after a restart, the data that the plugin wrote to [`Exchange::storage`].
     fn restore(&mut self, disk: &Disk) -> Result<(), DiskError>;
 
-    /// Where the next batch to a peer ends, usually from [`Exchange::cut`]. By default it covers all unconfirmed items.
-    /// After a batch that was cut short, the receiver holds only a prefix of the sender's changes.
+    /// Where the next batch to a peer ends, usually from [`Exchange::cut`]. By default it covers all
+    /// unconfirmed items. After a batch that was cut short, the receiver holds only a prefix of the sender's
+    /// changes.
     fn cut(&self, peer: usize) -> Option<u64> {
         let _ = peer;
         None
@@ -63,25 +68,26 @@ pub trait Replicated: Handler {
     /// A batch for a peer, with all items in [`Exchange::content`].
     fn batch(&mut self, peer: usize, header: Header) -> Self::Batch;
 
-    /// Called once an interval, unless the node is at rest.
+    /// Called once per interval, unless the node is idle.
     fn tick(&mut self) {}
 
-    /// The exchange with a peer starts again, because it or this node has lost data.
+    /// Called when replication with `peer` restarts from the beginning, because either node has lost data.
     fn forget(&mut self, peer: usize) {
         let _ = peer;
     }
 }
 
-/// Refuses settings that are neither those of a mesh nor among the plugin's `own`, and bad thresholds.
+/// Rejects invalid thresholds and unknown settings. `own` lists the plugin's additional settings.
 pub fn check_settings(context: &Context, own: &[&str]) -> Result<()> {
     Limits::check(&context.settings, &[own, &[Capacity::KEY]].concat())
 }
 
-/// Begins to send batches, at most one an interval to each peer: in a new life, or in the one that the node has begun before
-/// it crashed or was swapped.
+/// Starts sending each peer at most one batch per `interval`. The node keeps its incarnation after a crash or
+/// a hot swap, and takes a new one if its disk is empty.
 ///
 /// # Panics
-/// If the disk has lost something, or has something else on it: a node that takes back what it has told its peers does harm.
+/// If the disk is damaged or holds foreign data. Continuing could contradict changes that the peers have
+/// already received.
 pub fn start<S: Replicated>(node: &Node<S>, interval: Duration) {
     node.state().exchange().set_limits(Limits::declare(node), interval);
     let incarnation = node.random_id();
@@ -110,7 +116,8 @@ fn advice(error: &DiskError) -> &'static str {
     }
 }
 
-/// Waits until a node that has just started has caught up with its peers, or has stopped waiting for silent ones.
+/// Waits until a node that has just started has caught up with its peers, or has stopped waiting for silent
+/// ones.
 pub async fn wait_for_peers<S: Replicated>(node: &Node<S>) {
     if !node.state().exchange().is_starting() {
         return;
@@ -142,13 +149,13 @@ fn restore<S: Replicated>(node: &Node<S>) -> Result<bool, DiskError> {
     Ok(is_known)
 }
 
-/// Waits until everything that has changed so far lasts. At once, if nothing has.
+/// Waits until all changes so far are durable. Returns immediately if they already are.
 pub async fn settle<S: Replicated>(node: &Node<S>) {
     storage::settle(node, |state| &mut state.exchange().storage).await;
 }
 
-/// Takes note of a batch. Returns the peer it came from if its items are to be taken over, and `None` if it relies on
-/// earlier ones that this node lacks: it will come again, with those.
+/// Processes a batch's header. Returns the sender's index if the plugin should apply the batch. Returns
+/// `None` if earlier changes are missing; the sender will then resend them all.
 ///
 /// # Errors
 /// If the sender is not another node of this cluster.
@@ -170,10 +177,10 @@ pub fn receive<S: Replicated>(node: &Node<S>, origin: &Origin, header: &Header) 
     Ok(receipt.is_next.then_some(peer))
 }
 
-/// Sends what is due, for as long as the node lives.
+/// The background task that sends batches when they are due.
 ///
-/// Nodes that wake each other would go on sending at the same moments, and an answer would always just miss the batch that
-/// it could have gone with. So they send for the second time not all at once, but spread over an interval.
+/// Nodes that wake each other would send in lockstep, so that a reply would always just miss the next batch.
+/// To prevent that, each node delays its second batch by a different fraction of the interval.
 async fn replicate<S: Replicated>(node: Node<S>, interval: Duration) {
     let wakeup = node.state().exchange().wakeup.clone();
     let spread = interval.mul_f64(node.index() as f64 / node.nodes().len() as f64);

@@ -1,8 +1,8 @@
 //! Detects that a node has started on an older copy of its disk, and tracks how far it has caught up.
 //!
-//! A restarted node exchanges no changes with a peer until that peer has reported how many of this node's changes it has. If
-//! it has more than the disk, positions would repeat. The node then takes a new incarnation, as if its disk were empty, and
-//! both sides send everything again.
+//! A restarted node exchanges no changes with a peer until that peer has reported how many of this node's
+//! changes it has. If it has more than the disk, positions would repeat. The node then takes a new
+//! incarnation, as if its disk were empty, and both sides send everything again.
 
 use guest_sdk::Random;
 use serde::Serialize;
@@ -15,7 +15,7 @@ use crate::progress::Ack;
 impl<T: Ord + Clone + Serialize> Exchange<T> {
     /// A random ID of this start of the node. Unlike the incarnation, a restored disk cannot repeat it.
     pub fn start_id(&self) -> u64 {
-        // A state from an older version has none.
+        // A state migrated from an older version has no start ID.
         if self.recovery.start == 0 { self.incarnation } else { self.recovery.start }
     }
 
@@ -45,7 +45,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.peers().find(|&peer| self.links[peer].recovery.phase != Phase::CaughtUp)
     }
 
-    /// Such a peer, part of whose backlog has arrived.
+    /// A peer whose backlog has arrived only in part since this node started.
     pub fn loading_peer(&self) -> Option<usize> {
         self.peers().find(|&peer| self.links[peer].recovery.phase == Phase::Loading)
     }
@@ -61,7 +61,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
     }
 
-    /// Compares a peer's acknowledgement with the disk. Returns whether this node has taken a new incarnation.
+    /// Compares a peer's acknowledgement with the disk. Returns whether this node has taken a new
+    /// incarnation.
     pub(super) fn verify(&mut self, peer: usize, header: &Header) -> bool {
         let unverified_end = self.links[peer].recovery.phase.unverified_end();
         let is_behind = header.ack.is_some_and(|ack| match unverified_end {
@@ -73,7 +74,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
                 return false;
             }
             self.links[peer].recovery.phase = Phase::Waiting;
-            // The peer now gets changes beyond the unverified end. After a crash, they would look like a restore.
+            // Persist the verification before sending newer changes. Otherwise, after a crash, the peer's
+            // acknowledgement of them would look like proof of a restored disk.
             self.save();
         }
         if is_behind {
@@ -82,7 +84,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         is_behind
     }
 
-    /// Records a header's handshake. Returns whether its positions can be trusted; otherwise it only gets a reply.
+    /// Records a header's handshake. Returns whether its positions can be trusted; otherwise it only gets a
+    /// reply.
     pub(super) fn admit(&mut self, peer: usize, header: &Header) -> bool {
         let link = &mut self.links[peer];
         let mut is_trusted = !link.is_unverified();
@@ -100,7 +103,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         is_trusted
     }
 
-    /// Advances the phase of a peer whose batch was accepted.
+    /// Updates how far this node has caught up with a peer, after accepting its batch.
     pub(super) fn record_backlog(&mut self, peer: usize, header: &Header) {
         let is_current = header.ack.is_none() || self.is_fresh(header);
         let phase = &mut self.links[peer].recovery.phase;

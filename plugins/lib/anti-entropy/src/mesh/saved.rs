@@ -1,5 +1,5 @@
-//! What a node saves of its exchange, so that a crash is no more than a pause to its peers: it goes on in the same life, with the
-//! same positions, and knows how far it has each peer's changes.
+//! Persists the replication state. A restarted node keeps its incarnation, log positions and
+//! acknowledgements, so its peers see the crash as a pause.
 
 use guest_sdk::DiskError;
 use guest_sdk::disk::Disk;
@@ -14,32 +14,33 @@ use crate::progress::{Ack, Progress};
 const RECORD: &str = "exchange";
 const CHANGES: &str = "change/";
 
-/// Everything but the changes.
+/// The persistent metadata of an exchange. The changes are stored under separate keys.
 #[derive(Serialize, Deserialize)]
 struct Record {
     me: usize,
     incarnation: u64,
-    /// Where the list of changes ends.
+    /// The position of the next change in the log.
     end: u64,
     peers: Vec<Peer>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     has_lost_data: bool,
-    /// Kept across restarts, so that peers still ignore its delayed batches.
+    /// The abandoned incarnation. It is kept across restarts, so that peers still ignore its delayed batches.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     retired: Option<u64>,
 }
 
-/// How far a peer has this node's changes, and this node the peer's.
+/// The persistent replication progress with one peer, in both directions.
 #[derive(Serialize, Deserialize)]
 struct Peer {
     acked: u64,
     heard: Option<Ack>,
-    /// Kept across restarts, because later changes would hide that the disk was restored.
+    /// The log end that the peer has yet to verify. It is kept across restarts, because later changes would
+    /// hide that the disk was restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unverified_end: Option<u64>,
 }
 
-/// Where a change is saved: in place of the former one of the same item.
+/// The disk key of a change. It depends only on the item, so a new change overwrites the previous one.
 pub(super) fn key_of<T: Serialize>(Item(item, _): &Item<T>) -> String {
     let item = serde_json::to_string(item).unwrap_or_else(|error| panic!("an item has no key: {error}"));
     format!("{CHANGES}{item}")
@@ -62,7 +63,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.storage.write(key_of(change), &(position, change));
     }
 
-    /// A peer has lost its memory. That is rare, and may concern every change.
+    /// Updates the audiences, in memory and on disk, after a peer has lost data. That is rare enough to
+    /// justify scanning the whole log.
     pub(super) fn forget(&mut self, peer: usize) {
         for (position, Item(item, audience)) in self.changes.entries() {
             if *audience == Audience::AllBut(peer) {
@@ -75,7 +77,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
     }
 
-    /// Goes on where the disk says. Whether it says anything.
+    /// Restores the exchange from disk. Returns false if none is stored.
     pub(super) fn restore(&mut self, disk: &Disk) -> Result<bool, DiskError>
     where
         T: DeserializeOwned,

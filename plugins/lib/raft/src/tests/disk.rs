@@ -1,4 +1,4 @@
-//! A disk on which everything lasts at once. So a crash comes before what is saved after an input, or after it.
+//! A test disk whose writes are immediately durable. A crash keeps all of an input's changes or none.
 
 use std::collections::BTreeMap;
 

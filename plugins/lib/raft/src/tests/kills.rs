@@ -1,4 +1,4 @@
-//! Servers that are killed and go on with what they have saved, as many at once as one likes.
+//! Tests of crash recovery, with any number of servers killed at once.
 
 use super::simulation::Simulation;
 use super::{BAD, FAST, Faults, SLOW, assert_works_everywhere, bootstrapped, run_with_faults};

@@ -1,4 +1,5 @@
-//! Messages that no server sends: they must do no harm beyond being believed. Some of them break promises, of course.
+//! Tests with messages that no correct server sends. They may violate a safety assertion, but must cause no
+//! other panic.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -9,7 +10,7 @@ use crate::replicated::Replicated;
 use crate::tests::simulation::Journal;
 use crate::{Input, Raft};
 
-/// The largest number that is let in.
+/// The largest term or index that a server accepts.
 const LARGE: u64 = 1 << 53;
 const MAX: u64 = u64::MAX;
 
@@ -63,7 +64,7 @@ fn malformed_bodies() -> Vec<Body<Journal>> {
     bodies
 }
 
-/// An assertion that breaks is a panic only here.
+/// Steps the server and ignores failed safety assertions, which panic only in native tests.
 fn step(server: &mut Raft<Journal>, now: u64, input: Input<Journal>) {
     let Err(panic) = catch_unwind(AssertUnwindSafe(|| drop(server.step(now, input)))) else { return };
     if !panic.downcast_ref::<String>().is_some_and(|reason| reason.starts_with("broken assertion")) {

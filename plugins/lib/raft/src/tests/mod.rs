@@ -16,7 +16,7 @@ const FAST: Network = Network { min_delay_ms: 0, max_delay_ms: 1, loss_percent: 
 const SLOW: Network = Network { min_delay_ms: 100, max_delay_ms: 100, loss_percent: 0, duplicate_percent: 0 };
 const BAD: Network = Network { min_delay_ms: 0, max_delay_ms: 150, loss_percent: 15, duplicate_percent: 15 };
 
-/// What happens to a cluster besides its network.
+/// The faults to inject, in addition to message loss, duplication and delay.
 #[derive(Clone, Copy)]
 struct Faults {
     cuts: bool,
@@ -25,8 +25,8 @@ struct Faults {
     kills: bool,
 }
 
-/// Clients ask random servers, faults come and go, and everything is checked all the time. In the end all faults are
-/// gone and the cluster has to work.
+/// Sends requests to random servers under random faults, and checks safety at every step. Then heals all
+/// faults and checks that the cluster serves requests.
 fn run_with_faults(slots: usize, network: Network, faults: Faults, seed: u64) -> Simulation {
     let mut cluster = Simulation::new(slots, network, seed);
     cluster.killed_permille = if faults.kills { 10 } else { 0 };
@@ -298,7 +298,7 @@ fn a_conflicting_log_is_repaired_in_one_step() {
     assert_eq!(cluster.servers[old_leader].log.last(), cluster.servers[leader].log.last());
 }
 
-/// How many messages `act` costs on a cluster that had come to rest, and that was given no time for a heartbeat.
+/// The number of messages that `act` causes on an idle cluster, measured between two heartbeats.
 fn cost(slots: usize, act: impl Fn(&mut Simulation, Slot)) -> u64 {
     let mut cluster = bootstrapped(slots, Network { max_delay_ms: 0, ..FAST });
     let leader = cluster.leader().expect("a leader");

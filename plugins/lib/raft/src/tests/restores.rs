@@ -1,4 +1,4 @@
-//! Servers that restart on an older copy of their disks.
+//! Tests of servers that restart on an older copy of their disks.
 
 use super::simulation::Simulation;
 use super::{FAST, SLOW, assert_works_everywhere, bootstrapped};

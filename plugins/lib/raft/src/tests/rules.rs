@@ -1,4 +1,4 @@
-//! Rules that matter only in rare schedules, each shown on a server that is led there by hand.
+//! Tests of rules that matter only in rare schedules. Each drives one server with scripted messages.
 
 use crate::log::{Entry, Payload, Position, Term};
 use crate::members::{Incarnation, Members};
@@ -14,7 +14,7 @@ fn server() -> Raft<Journal> {
     server
 }
 
-/// The life of another node, until it is told otherwise.
+/// The default incarnation of the node in `slot`.
 fn incarnation_of(slot: Slot) -> Incarnation {
     MY_INCARNATION + slot as u64
 }
@@ -41,7 +41,7 @@ fn tick(server: &mut Raft<Journal>) {
     server.step(server.now + 10, Input::Tick);
 }
 
-/// A log of so many entries of term 1, the first of which says that all three nodes are members.
+/// Appends `entries` entries of term 1. The first makes all three nodes members.
 fn fill_log(server: &mut Raft<Journal>, entries: usize) {
     let mut members = Members::nobody(3);
     (0..3).for_each(|slot| members.admit(slot, incarnation_of(slot)));
@@ -64,7 +64,7 @@ fn a_bootstrap_election_counts_only_incarnations_from_its_pre_vote() {
     assert!(server.is_leader());
 }
 
-/// Figure 8 of the paper.
+/// The scenario of figure 8 in the Raft paper.
 #[test]
 fn an_entry_of_an_earlier_term_is_committed_only_with_one_of_the_leaders_own() {
     let mut server = server();

@@ -1,5 +1,5 @@
-//! A cluster in virtual time on a network that loses, duplicates, delays and reorders. After every step it asserts the
-//! properties of figure 3 of the paper, and at every answer that the history is linearizable.
+//! A cluster in virtual time on a network that loses, duplicates, delays and reorders. After every step it
+//! asserts the properties of figure 3 of the paper, and at every answer that the history is linearizable.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,14 +12,14 @@ use crate::{Incarnation, Input, Message, Millis, Output, Raft, Refusal, Slot, St
 
 const TICK_MS: Millis = 10;
 
-/// A state machine whose whole history can be seen: the commands it was given, in order.
+/// A state machine that records its commands in order, so that tests can check the whole history.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Journal(pub Vec<u64>);
 
 impl StateMachine for Journal {
     type Command = u64;
     type Query = ();
-    /// How long the journal is, after the command.
+    /// The length of the journal after the operation.
     type Answer = usize;
 
     fn apply(&mut self, command: &u64) -> usize {
@@ -32,12 +32,12 @@ impl StateMachine for Journal {
     }
 }
 
-/// What goes wrong on the way.
+/// The delays and faults of the simulated network.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Network {
-    /// The shortest way of a message.
+    /// The minimum delay of a message.
     pub min_delay_ms: Millis,
-    /// The longest.
+    /// The maximum delay of a message.
     pub max_delay_ms: Millis,
     pub loss_percent: u64,
     pub duplicate_percent: u64,
@@ -48,10 +48,10 @@ enum Event {
     Deliver { from: Slot, to: Slot, message: Message<Journal> },
 }
 
-/// A request under way.
+/// A client request in flight.
 struct Request {
     slot: Slot,
-    /// The journal was known to be this long when it began.
+    /// The longest journal that any client had seen when this request began. A shorter result would be stale.
     floor: usize,
     command: Option<u64>,
 }
@@ -59,13 +59,13 @@ struct Request {
 pub struct Simulation {
     pub servers: Vec<Raft<Journal>>,
     pub disks: Vec<Disk>,
-    /// How often a server is killed while it handles an input, in a thousand inputs.
+    /// The probability, in thousandths, that a server crashes while it handles an input.
     pub killed_permille: u64,
     pub now: Millis,
     pub network: Network,
-    /// Links that are cut, from and to.
+    /// The links that drop all messages, as `(from, to)`.
     pub cut: BTreeSet<(Slot, Slot)>,
-    /// Servers that do nothing; what reaches them waits.
+    /// The paused servers. Messages to them are delayed until they resume.
     pub paused: BTreeSet<Slot>,
     pub messages_sent: u64,
     random: Random,
@@ -73,15 +73,15 @@ pub struct Simulation {
     next_event: u64,
     next_ticket: Ticket,
     requests: BTreeMap<Ticket, Request>,
-    /// The length of the journal that some answer has shown.
+    /// The longest journal that any client has seen.
     floor: usize,
-    /// Commands and their places, as clients were told.
+    /// Each acknowledged command, with the journal index that its client was given.
     pub acknowledged: BTreeMap<u64, usize>,
-    /// Commands that certainly never happen.
+    /// The commands that failed definitely, and so must never be applied.
     pub refused: BTreeSet<u64>,
     pub reads_answered: usize,
     leaders: BTreeMap<Term, (Slot, Incarnation)>,
-    /// What was committed at each index.
+    /// The entry committed at each index.
     committed: BTreeMap<Index, Entry<u64>>,
     checked: Vec<Index>,
     most_kept: usize,
@@ -144,7 +144,7 @@ impl Simulation {
         self.next_event += 1;
     }
 
-    /// Lets time pass.
+    /// Runs the simulation for `duration` of virtual time.
     pub fn advance(&mut self, duration: Millis) {
         let until = self.now + duration;
         while let Some(next) = self.events.first_entry().filter(|next| next.key().0 <= until) {
@@ -203,13 +203,13 @@ impl Simulation {
         }
     }
 
-    /// A client has a command carried out.
+    /// Submits a client's command to a server.
     pub fn propose(&mut self, slot: Slot, command: u64) {
         let ticket = self.begin(slot, Some(command));
         self.step(slot, Input::Propose(ticket, command));
     }
 
-    /// A client reads.
+    /// Submits a client's read to a server.
     pub fn read(&mut self, slot: Slot) {
         let ticket = self.begin(slot, None);
         self.step(slot, Input::Query(ticket, ()));
@@ -266,14 +266,14 @@ impl Simulation {
         self.replace(slot, server);
     }
 
-    /// Kills a server and starts it anew with an empty disk.
+    /// Kills a server and restarts it with an empty disk.
     pub fn wipe(&mut self, slot: Slot) {
         self.disks[slot] = Disk::default();
         let server = self.new_server(slot, self.servers.len());
         self.replace(slot, server);
     }
 
-    /// Kills a server and starts it anew with a disk that cannot be read.
+    /// Kills a server and restarts it with an unreadable disk.
     pub fn corrupt(&mut self, slot: Slot) {
         self.disks[slot] = Disk::default();
         let mut server = Raft::new(slot, self.servers.len());
@@ -288,7 +288,7 @@ impl Simulation {
         self.requests.retain(|_, request| request.slot != slot);
     }
 
-    /// Whether one more server may lose its memory, by what the crate promises.
+    /// Whether one more disk can be wiped within the crate's guarantees.
     pub fn may_wipe(&self) -> bool {
         let most_advanced = self.servers.iter().max_by_key(|server| server.commit).expect("a server");
         let members = &most_advanced.state.members;
@@ -305,7 +305,7 @@ impl Simulation {
         leaders.max_by_key(|&slot| self.servers[slot].term)
     }
 
-    /// The terms that had a leader.
+    /// The number of terms that had a leader.
     pub fn terms_led(&self) -> usize {
         self.leaders.len()
     }
@@ -321,7 +321,8 @@ impl Simulation {
         self.check_committed(slot);
     }
 
-    /// Election safety, and leader completeness: a new leader has all that was committed in earlier terms.
+    /// Checks Election Safety (one leader per term) and Leader Completeness (a new leader has every committed
+    /// entry).
     fn check_election(&mut self, slot: Slot) {
         let server = &self.servers[slot];
         if !server.is_leader() {
@@ -337,7 +338,7 @@ impl Simulation {
         }
     }
 
-    /// State-machine safety: at one index nobody applies anything else than anybody.
+    /// Checks State Machine Safety: no two servers apply different entries at the same index.
     fn check_committed(&mut self, slot: Slot) {
         let server = &self.servers[slot];
         for index in self.checked[slot] + 1..=server.commit {
@@ -360,7 +361,8 @@ impl Simulation {
         }
     }
 
-    /// What clients were told is what happened: each acknowledged command once, in its place, and no refused one.
+    /// Checks the replies against the journal. Each acknowledged command must appear once, at its reported
+    /// index, and no refused command may appear.
     pub fn check_outcomes(&self) {
         let longest =
             self.servers.iter().map(|server| &server.machine().0).max_by_key(|journal| journal.len());
