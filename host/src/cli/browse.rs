@@ -40,12 +40,12 @@ fn loopback(text: &str) -> Result<IpAddr, String> {
     })
 }
 
-/// Parses the command line if it is `host serve` with no flags but these.
+/// Parses the command line if it is `host serve` with only the flags for browsing.
 pub(super) fn requested() -> Option<Result<Arguments, Error>> {
     parse(std::env::args_os().skip(1).collect())
 }
 
-/// Like [`requested`], for these arguments.
+/// Like [`requested`], but parses `words` instead of the process's arguments.
 pub(super) fn parse(words: Vec<OsString>) -> Option<Result<Arguments, Error>> {
     if words.first()? != "serve" {
         return None;

@@ -1,4 +1,4 @@
-//! `host call`: a request to a node of a cluster, and its answer.
+//! `host call`: sends a request to a node of a running cluster, and prints the reply.
 
 use std::io::{self, Read};
 use std::process::ExitCode;
@@ -17,7 +17,7 @@ use super::nats::{Nats, name};
 use super::terminal::say;
 use super::units::duration;
 
-/// The BODY that stands for standard input.
+/// The value of BODY that means "read standard input".
 const STDIN: &str = "-";
 
 /// Send a request to a node of a running cluster and print the reply.
@@ -51,7 +51,8 @@ fn body(text: &str) -> Result<String, String> {
 fn with_msg_id(text: &str) -> Result<String, String> {
     let text = text.trim_start_matches('\u{feff}').trim();
     Body::scan(text).map_err(|error| format!("must be a JSON object: {error}"))?;
-    // Valid JSON has line breaks only between tokens. Without them, a reply that quotes the request fits one line.
+    // Valid JSON has line breaks only between tokens. Without them, a reply that quotes the request fits one
+    // line.
     let text = text.replace(['\r', '\n'], "");
     if json::field(&text, "msg_id").is_some() {
         return Ok(text);

@@ -1,4 +1,4 @@
-//! `host cluster`: the status and the upgrade of a cluster.
+//! `host cluster`: shows the status of a running cluster, or upgrades it.
 
 mod upgrade;
 

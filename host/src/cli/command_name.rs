@@ -1,10 +1,10 @@
-//! Puts the name that the executable was called by into the help, which is written for `host`.
+//! Replaces `host` in the help texts with the name by which the executable was invoked.
 
 use clap::builder::StyledStr;
 use clap::{Arg, Command, CommandFactory};
 use glomers_protocol::{HOST, with_command_name};
 
-/// The whole command line, for parsing, completions and man pages.
+/// The clap definition of all commands, for parsing, completions and man pages.
 pub(super) fn command() -> Command {
     renamed(super::help::apply(super::Arguments::command()))
 }

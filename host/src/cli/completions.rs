@@ -1,4 +1,4 @@
-//! `host completions`: what a shell needs to complete the words of this program.
+//! `host completions`: generates a shell completion script.
 
 use std::process::ExitCode;
 
@@ -16,8 +16,8 @@ use super::{command_name, plugin};
 
 /// Print a shell completion script
 ///
-/// The script completes commands, flags and their values. The Bash script also completes the names of the plugins that existed when
-/// it was generated.
+/// The script completes commands, flags and their values. The Bash script also completes the names of the
+/// plugins that existed when it was generated.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Shell to generate the script for
@@ -31,7 +31,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     generate(arguments.shell, &mut command, HOST.as_str(), &mut script);
     let mut script = String::from_utf8(script)?;
     if arguments.shell == Shell::Bash {
-        // Of a list only what follows the last comma is looked up.
+        // In a comma-separated list, complete only the item after the last comma.
         script = script
             .replace("compgen -W", r#"compgen -P "${cur%"${cur##*,}"}" -W"#)
             .replace(r#"-- "${cur}""#, r#"-- "${cur##*,}""#);
@@ -40,7 +40,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Names the values of flags that take more than names: lists of them, or files.
+/// Adds completion candidates for flags whose values clap cannot enumerate, because they accept lists or
+/// paths.
 fn with_names(command: Command, shell: Shell) -> Command {
     let named = command.mut_args(|arg| {
         let names: Vec<&'static str> = match arg.get_id().as_str() {
@@ -48,7 +49,7 @@ fn with_names(command: Command, shell: Shell) -> Command {
             "consistency_models" => {
                 Model::ALL.iter().map(|model| model.name()).chain([RegisterLevel::DURABLE_WRITES]).collect()
             }
-            // Other shells would no longer complete files.
+            // Offer plugin names only in Bash, because other shells would stop completing file names.
             "plugin" if shell == Shell::Bash => {
                 plugin::known().into_iter().map(|name| &*name.leak()).collect()
             }

@@ -1,4 +1,4 @@
-//! `host converse`: a written conversation with a plugin, checked against what the plugin sends.
+//! `host converse`: tests a plugin against a transcript of inputs and expected outputs.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

@@ -1,4 +1,4 @@
-//! `host debug`: time travel over a run.
+//! `host debug`: a time-travel debugger for a stored run.
 
 use std::io;
 use std::path::Path;
@@ -48,20 +48,20 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     if !arguments.terminal {
         return serve(&mut session, !arguments.no_open);
     }
-    // The first one stops what is being done; another that nothing is left to stop for ends the session.
+    // Ctrl-C cancels the current command. A second one, with nothing left to cancel, exits the debugger.
     flag_on_signal(SIGINT, INTERRUPTED, session.work.stop())?;
     let obey =
         |session: &mut Session, line: &str| while_saying("press Ctrl-C to cancel", || session.obey(line));
     match terminal::talk(&mut session, obey) {
         Ok(true) => Ok(ExitCode::SUCCESS),
         Ok(false) => Ok(ExitCode::FAILURE),
-        // Whoever reads has seen enough, like `head`.
+        // A reader such as `head` has closed the pipe, which is not an error.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(ExitCode::SUCCESS),
         Err(error) => Err(error).context("cannot read standard input or write standard output"),
     }
 }
 
-/// Shows the session as a page, for as long as it is wanted.
+/// Serves the debugger's web interface until the user stops it.
 fn serve(session: &mut Session, opens: bool) -> Result<ExitCode> {
     session.warnings().iter().try_for_each(say)?;
     let server = Server::start()?;

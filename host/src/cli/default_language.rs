@@ -5,8 +5,8 @@ use std::path::Path;
 use glomers_grading::lessons::starter::Surroundings;
 use glomers_toolchains::{Language, has_program};
 
-/// The languages whose ordinary programs can be simulated, each with the command that shows it is installed. Python is last,
-/// because most systems have it regardless of their user.
+/// The languages whose ordinary programs can be simulated, each with the command that shows it is installed.
+/// Python is last, because most systems have it regardless of their user.
 pub(super) const PROGRAM_LANGUAGES: [(&str, &str); 4] =
     [("go", "go"), ("rust", "rustc"), ("js", "node"), ("python", "python3")];
 
@@ -30,7 +30,7 @@ fn is_installed(language: &str) -> bool {
     PROGRAM_LANGUAGES.iter().any(|(name, command)| *name == language && has_program(command))
 }
 
-/// Prefers a language that needs no `host toolchains --install`.
+/// Picks an installed language, preferring one that needs no `host toolchains --install`.
 fn any_installed() -> Option<&'static str> {
     let installed: Vec<_> =
         PROGRAM_LANGUAGES.iter().map(|(name, _)| *name).filter(|name| is_installed(name)).collect();

@@ -1,4 +1,4 @@
-//! Warns when a replay is not the run that was stored.
+//! Warns when a replay diverges from the stored run.
 
 use glomers_campaign::trial::rerun::difference_from_stored;
 use glomers_campaign::trial::scenario::Scenario;

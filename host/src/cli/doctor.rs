@@ -1,4 +1,4 @@
-//! `host doctor`: what works on this machine, what does not, and what to do about it.
+//! `host doctor`: checks the installation, and suggests a fix for each problem.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -18,7 +18,7 @@ use super::bundled;
 use super::default_language::PROGRAM_LANGUAGES;
 use super::terminal::{fitted, say, while_saying};
 
-/// As many node programs as a test usually has, and some more.
+/// The open-file limit should allow this many node processes, which is more than a typical test needs.
 const MANY_NODES: u64 = 100;
 
 /// Check the installation and suggest fixes
@@ -27,17 +27,17 @@ const MANY_NODES: u64 = 100;
 #[derive(Args)]
 pub(super) struct Arguments {}
 
-/// How something is.
+/// The outcome of one installation check.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     Works,
-    /// Whoever wants it has to do something first. All else works.
+    /// An optional feature is unavailable, but tests can still run.
     Missing,
-    /// No test runs.
+    /// The problem prevents all tests from running.
     Broken,
 }
 
-/// Something that was looked at: how it is, what it is, and what there is to say of it.
+/// The result of one check: its outcome, its label and its message.
 type Finding = (State, &'static str, String);
 
 pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
@@ -130,7 +130,7 @@ fn cache() -> Finding {
     }
 }
 
-/// Why nothing can be written to a directory, or where it would have to be made.
+/// Tries to create a file in `dir`, or in its nearest existing ancestor. Returns the error, if any.
 fn unwritable(dir: &Path) -> Option<std::io::Error> {
     let dir = std::path::absolute(dir).ok()?;
     let there = dir.ancestors().find(|dir| dir.exists())?;
@@ -146,7 +146,7 @@ fn programs() -> Option<Finding> {
     (!titles.is_empty()).then_some((State::Works, "programs", text))
 }
 
-/// Which languages plugins can be written in, and which not.
+/// Reports which plugin languages have their toolchains installed.
 fn languages() -> Vec<Finding> {
     let is_here = |language: &&&Language| language.tools.iter().all(|tool| tool.find().is_some());
     let here: Vec<_> = LANGUAGES.par_iter().filter(is_here).map(|language| language.name).collect();
@@ -209,7 +209,7 @@ fn browser() -> Finding {
     }
 }
 
-/// Whether many nodes can be processes. None if nothing is in the way, or if there are none here.
+/// Checks how many node processes the open-file limit allows. Returns `None` if no limit applies.
 fn open_files() -> Option<Finding> {
     let nodes = glomers_processes::most_nodes()?;
     let enough = format!("the limit allows {nodes} node processes (--bin)");

@@ -1,4 +1,4 @@
-//! `host hunt`: a search for runs that go wrong.
+//! `host hunt`: searches for failing runs with randomized faults and configurations.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -103,7 +103,8 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     done.unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
 }
 
-/// The flags with what a hunt adds to them, the plan that they describe, and what measures its code coverage.
+/// Validates the flags and adds a hunt's defaults. Returns them with the plan, the optional coverage
+/// measurement and the JUnit report.
 fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<CodeCoverage>, Report)> {
     let test = &arguments.test;
     ensure!(
@@ -224,7 +225,7 @@ impl Printer<'_> {
         self.print(event)
     }
 
-    /// With `--json`, standard output holds only the summary.
+    /// Prints a hunt's event. With `--json`, standard output is reserved for the summary.
     fn print(&self, event: Event<'_>) -> Result<()> {
         let note = |text: String| self.bar.suspend(|| note(text));
         let is_quiet = self.flags.quiet || self.flags.json;
@@ -351,12 +352,12 @@ fn why_inconclusive(hunt: &HuntSummary) -> Vec<String> {
     [inconclusive.reason.clone()].into_iter().chain(causes).collect()
 }
 
-/// The command that does a run of the hunt by itself.
+/// The `host test` command that reruns one seed of the hunt.
 fn one_run(flags: &host_test::Arguments, seed: impl std::fmt::Display) -> String {
     format!("{HOST} test {} --seed {seed}{}", flags.replay_flags(), flags.replay_arguments())
 }
 
-/// The command that repeats a test of the hunt, which other seeds may have continued.
+/// The command that replays a run of the hunt, including the points at which it branched to other seeds.
 fn replay(flags: &host_test::Arguments, test: &Test) -> String {
     let mut flags = flags.clone();
     flags.spec.branch = branches(test);
@@ -367,7 +368,8 @@ fn branches(test: &Test) -> Vec<(u64, u64)> {
     test.variation.branches.iter().map(|branch| (branch.at_ns, branch.seed.0)).collect()
 }
 
-/// What was done, and what it covered: what silence means. All but `runs` and `wall` is of earlier hunts too.
+/// Summarizes the findings and the coverage, so that the user can judge a hunt that found nothing. All
+/// figures except `runs` and `wall` include earlier hunts.
 fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let tried = &trial.test.faults;
     let (tally, runs, wall) = (&hunt.tally, hunt.runs, hunt.search_time.as_secs_f64());
@@ -399,7 +401,8 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     if !faults.is_empty() {
         lines.push(format!("  runs per fault: {}", faults.join(", ")));
     }
-    // `kill` is harsher than `kill-process`, and few programs other than servers check their files.
+    // Suggest only useful faults. Except for servers, `kill` already covers `kill-process`, and few programs
+    // check their files for corruption.
     let is_relevant = |fault: Fault| match describe(fault).requires {
         Requirement::Servers => false,
         Requirement::Programs => trial.subject.has_sockets(),

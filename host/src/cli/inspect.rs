@@ -1,4 +1,4 @@
-//! `host inspect`: what a component is, and whether it fits; if not, why.
+//! `host inspect`: describes a component, and explains any incompatibility with the host.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -37,9 +37,9 @@ pub(super) struct Arguments {
 struct Report {
     file: PathBuf,
     fits: bool,
-    /// Why not.
+    /// Why the component is incompatible, if it is.
     reason: Option<String>,
-    /// What it says of itself, if it is a workload and not a plugin.
+    /// The declared operations and options, if the component is a workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     workload: Option<Workload>,
     #[serde(flatten)]
@@ -52,7 +52,7 @@ struct Workload {
     options: Vec<OptionKind>,
 }
 
-/// What a workload says of itself. Fails, in words, if it does not fit.
+/// Loads a workload and returns its operations and options, or the reason why it is incompatible.
 fn describe(sandbox: &Sandbox, wasm: &[u8]) -> Result<Workload, String> {
     let component = Component::load(sandbox, &Cache::for_user(), "it", wasm, Limits::default())?;
     let operations = component.operations().iter().map(|kind| kind.name.to_string()).collect();

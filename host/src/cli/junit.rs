@@ -18,7 +18,7 @@ const FORMAT: Format = Format {
     flag: "--junit",
     name: "a JUnit report",
     extensions: &["xml"],
-    // The root element decides, because the configuration of PHPUnit has this element too.
+    // Check only the root element, because a PHPUnit configuration also contains `<testsuite>`.
     matches: |head| {
         let mut tags = head.split('<').skip(1).filter(|tag| !tag.starts_with(['?', '!']));
         head.starts_with('<') && tags.next().is_some_and(|root| root.starts_with("testsuite"))
@@ -29,12 +29,12 @@ const FORMAT: Format = Format {
 pub(super) struct Case {
     pub name: String,
     pub seconds: f64,
-    /// `None` if it passed.
+    /// Why the test case did not pass, or `None` if it did.
     pub problem: Option<Problem>,
 }
 
 impl Case {
-    /// The case of one seed's run.
+    /// Builds the JUnit test case for one seed's run.
     pub fn of_seed(criteria: &Criteria, test: &Test, run: &RunResult, replay: &str) -> Case {
         Case {
             name: format!("{} seed {}", test.workload, test.seed),
@@ -52,12 +52,12 @@ pub(super) struct Problem {
     pub kind: String,
     /// The reason, in one line.
     pub message: String,
-    /// The causes, how to reproduce it, and whatever else is known.
+    /// The failure's causes and the command that reproduces it.
     pub details: String,
 }
 
 impl Problem {
-    /// The problem of a run, unless it passed.
+    /// Describes why a run did not pass. Returns `None` if it passed.
     pub fn of(criteria: &Criteria, test: &Test, run: &RunResult, replay: &str) -> Option<Problem> {
         let (verdict, results) = (run.verdict, &run.outcome.results);
         let explanation = || results.explanation().into_iter().map(|line| findings::line("", line)).collect();
@@ -83,7 +83,7 @@ impl Problem {
         Some(Problem { is_failure: verdict.is_failure(), kind, message, details })
     }
 
-    /// A case that has no verdict.
+    /// Builds a JUnit `<error>`, for a test case without a verdict.
     pub fn error(kind: &str, message: String) -> Problem {
         Problem { is_failure: false, kind: kind.to_owned(), message, details: String::new() }
     }
@@ -91,14 +91,14 @@ impl Problem {
 
 /// The report of a command, with one suite. It writes nothing unless `--junit` names a file.
 pub(super) struct Report {
-    /// `None` once the results are written.
+    /// The output file. `None` without `--junit`, and after the results are written.
     file: Option<OutputFile>,
     suite: &'static str,
 }
 
 impl Report {
-    /// Opens the file, so that a bad path fails before the work is done. An earlier report is replaced by one that says that the
-    /// command has not finished, so CI never reads old results.
+    /// Opens the file, so that a bad path fails before the work is done. An earlier report is replaced by one
+    /// that says that the command has not finished, so CI never reads old results.
     pub fn begin(path: Option<&Path>, suite: &'static str) -> Result<Report> {
         let report = Report { file: path.map(|path| OutputFile::open(path, &FORMAT)).transpose()?, suite };
         if report.file.as_ref().is_some_and(OutputFile::is_disposable) {
@@ -120,11 +120,12 @@ impl Report {
     }
 }
 
-/// A stream gets exactly one document.
+/// A stream cannot be overwritten, so it gets the "unfinished" report only if the command ends without
+/// results.
 impl Drop for Report {
     fn drop(&mut self) {
         if self.file.as_ref().is_some_and(OutputFile::is_stream) {
-            // The command is already ending with an error.
+            // Ignore a write error, because the command is already failing.
             let _ = self.write_unfinished();
         }
     }

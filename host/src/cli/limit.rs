@@ -1,4 +1,4 @@
-//! How long a search may go on: for a time, and until Ctrl-C. What it has by then counts.
+//! Stops a search at its time limit or on Ctrl-C, so that it can still report its partial results.
 
 use std::io;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use signal_hook::consts::SIGINT;
 
 use super::status::INTERRUPTED;
 
-/// The limit of a search that has begun. Until it is dropped Ctrl-C ends the search, and only
-/// the second one the process.
+/// The stop condition of a running search. While it exists, the first Ctrl-C stops the search, and the second
+/// exits the process.
 pub(super) struct Limit {
     began: Instant,
     budget: Duration,
@@ -21,14 +21,14 @@ pub(super) struct Limit {
 }
 
 impl Limit {
-    /// Begins now.
+    /// Starts the timer and installs the Ctrl-C handler.
     pub fn new(budget: Duration) -> Result<Limit> {
         let is_interrupted = Arc::new(AtomicBool::new(false));
         let signals = flag_on_signal(SIGINT, INTERRUPTED, &is_interrupted)?;
         Ok(Limit { began: Instant::now(), budget, is_interrupted, signals })
     }
 
-    /// Ends only at Ctrl-C, for a campaign, which keeps its own time.
+    /// A limit that only Ctrl-C triggers, for a campaign that enforces its own time budget.
     pub fn until_interrupt() -> Result<Limit> {
         Limit::new(Duration::MAX)
     }
@@ -38,7 +38,7 @@ impl Limit {
         self.is_interrupted() || self.began.elapsed() > self.budget
     }
 
-    /// Whether somebody wants it to end before its time.
+    /// Whether the user has pressed Ctrl-C.
     pub fn is_interrupted(&self) -> bool {
         self.is_interrupted.load(Ordering::Relaxed)
     }
@@ -49,9 +49,11 @@ impl Limit {
     }
 }
 
-/// From now on a signal sets the flag; one that finds it set ends the process with this status.
+/// Installs handlers that set `flag` on `signal`. If the flag is already set, the process exits with
+/// `status`.
 pub(super) fn flag_on_signal(signal: i32, status: u8, flag: &Arc<AtomicBool>) -> io::Result<[SigId; 2]> {
-    // In this order, or the first one would find what it has set itself.
+    // Register the exit handler first. Otherwise the first signal would set the flag and then exit because of
+    // it.
     let end = signal_hook::flag::register_conditional_shutdown(signal, status.into(), Arc::clone(flag))?;
     Ok([end, signal_hook::flag::register(signal, Arc::clone(flag))?])
 }

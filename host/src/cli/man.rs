@@ -1,4 +1,4 @@
-//! `host man`: the help of all commands as pages of the manual.
+//! `host man`: generates a man page from each command's help.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,8 +12,8 @@ use super::command_name;
 
 /// Write a man page for every command
 ///
-/// The pages are named after the executable. Another program's page of the same name, such as the DNS tool's host.1, is never
-/// overwritten.
+/// The pages are named after the executable. Another program's page of the same name, such as the DNS tool's
+/// host.1, is never overwritten.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Output directory, which is created if necessary
@@ -44,7 +44,8 @@ fn install(dir: &Path) -> Result<()> {
     Ok(pages.iter().try_for_each(|page| fs::rename(page.path(), dir.join(page.file_name())))?)
 }
 
-/// The generator's preamble and the page's title, which are the same in every release. The DNS tool also has a `host.1`.
+/// The generator's preamble and the page's title, which are the same in every release. The DNS tool also has
+/// a `host.1`.
 fn heading(page: &Path) -> Option<(String, String)> {
     let text = fs::read_to_string(page).ok()?;
     let (preamble, rest) = text.split_once(".TH ")?;

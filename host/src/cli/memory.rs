@@ -1,5 +1,5 @@
-//! Fits the process into a memory limit, and names the limit if one of the host's own allocations fails. This changes process-wide
-//! settings, so only the executable does it, and not the libraries.
+//! Fits the process into a memory limit, and names the limit if one of the host's own allocations fails. This
+//! changes process-wide settings, so only the executable does it, and not the libraries.
 
 use std::io;
 
@@ -11,7 +11,8 @@ use signal_hook::consts::SIGABRT;
 /// Address space for each worker thread: its stack, its malloc arena and the nodes of its run.
 const BYTES_PER_WORKER: u64 = 512 << 20;
 
-/// Call this before any thread starts.
+/// Fits the thread pool and malloc to the address-space limit, and installs the handler for failed
+/// allocations. Call this before any thread starts.
 pub(super) fn prepare() {
     if let Some(limit) = ProcessLimits::get().address_space {
         let workers = usize::try_from(limit / BYTES_PER_WORKER).unwrap_or(usize::MAX).max(1);
@@ -24,7 +25,7 @@ pub(super) fn prepare() {
     explain_aborts();
 }
 
-/// glibc reserves 64 MiB for each arena, and creates up to eight for each core.
+/// Limits the number of malloc arenas. glibc reserves 64 MiB for each, and creates up to eight per core.
 fn limit_arenas(_count: usize) {
     #[cfg(target_env = "gnu")]
     // SAFETY: `mallopt` takes no pointer, and no other thread exists yet.
@@ -33,7 +34,8 @@ fn limit_arenas(_count: usize) {
     }
 }
 
-/// Rust aborts when an allocation fails. `errno` then still holds the reason, which tells this apart from other aborts.
+/// Rust aborts when an allocation fails. `errno` then still holds the reason, which tells this apart from
+/// other aborts.
 fn explain_aborts() {
     let message = format!("{HOST}: {}\n", shortage::out_of_space());
     let handler = move || {

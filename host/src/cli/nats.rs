@@ -1,4 +1,4 @@
-//! How NATS is reached: the flags and variables of its own tools.
+//! The options for connecting to NATS. The flags and environment variables follow those of the NATS tools.
 
 use std::path::PathBuf;
 
@@ -6,10 +6,10 @@ use clap::Args;
 use glomers_drivers::cluster::names::{self, Names};
 use glomers_drivers::cluster::{self, Access, Handshake, Tls};
 
-/// A cluster's name, unless somebody chooses another.
+/// The default cluster name.
 const CLUSTER: &str = "glomers";
 
-/// Where the cluster is.
+/// The options for connecting to a cluster over NATS.
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "NATS")]
 pub(super) struct Nats {
@@ -77,28 +77,28 @@ pub(super) struct Nats {
     tlskey: Option<PathBuf>,
 }
 
-/// A name that can be a part of a subject.
+/// Validates a name for use as part of a NATS subject.
 pub(super) fn name(text: &str) -> Result<String, String> {
     names::check(text).map(|()| text.to_owned())
 }
 
 impl Nats {
-    /// The cluster's subjects.
+    /// The names of the cluster's NATS subjects.
     pub fn names(&self) -> Names {
         Names::new(&self.cluster)
     }
 
-    /// Connects now, or fails with the reason.
+    /// Connects to the NATS servers.
     pub async fn connect(&self) -> anyhow::Result<async_nats::Client> {
         cluster::connect(&self.access(), self.handshake()).await
     }
 
-    /// How a connection begins.
+    /// Whether TLS starts before or after the server's greeting.
     pub fn handshake(&self) -> Handshake {
         if self.tlsfirst { Handshake::TlsFirst } else { Handshake::InfoFirst }
     }
 
-    /// The way to the servers.
+    /// The server URLs, credentials and TLS settings.
     pub fn access(&self) -> Access {
         Access {
             servers: self.servers.clone(),

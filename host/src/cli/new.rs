@@ -1,4 +1,4 @@
-//! `host new`: a plugin, a workload, a solution to a challenge or the description of a server to start from.
+//! `host new`: creates a plugin, a workload, a challenge starter or a server configuration from a template.
 
 mod server;
 
@@ -20,30 +20,33 @@ use super::terminal::{note, say};
 
 /// Create a plugin, a workload, a challenge starter or a server table
 ///
-/// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run. Existing files are
-/// never overwritten.
+/// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run.
+/// Existing files are never overwritten.
 ///
-/// Given the directory of an existing Go program, this adds the SDK, updates go.mod, and lists the edits that make the program a plugin.
+/// Given the directory of an existing Go program, this adds the SDK, updates go.mod, and lists the edits that
+/// make the program a plugin.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Name of the new directory, a path that ends with it, or a Go program's directory
     ///
-    /// A plugin's name consists of lower-case letters, digits and hyphens, and starts with a letter. With --challenge, the default
-    /// is a name such as `challenge-3c`. With --server, it is the server's existing directory, by default the current one.
+    /// A plugin's name consists of lower-case letters, digits and hyphens, and starts with a letter. With
+    /// --challenge, the default is a name such as `challenge-3c`. With --server, it is the server's existing
+    /// directory, by default the current one.
     #[arg(value_name = "NAME", required_unless_present_any = ["challenge", "server"])]
     path: Option<PathBuf>,
 
     /// Language of the template
     ///
-    /// The default is Rust, or without Rust the language of the surrounding project. With --challenge, it is the language of the
-    /// surrounding project, or else Go. If that default is not installed, an installed language replaces it.
+    /// The default is Rust, or without Rust the language of the surrounding project. With --challenge, it is
+    /// the language of the surrounding project, or else Go. If that default is not installed, an installed
+    /// language replaces it.
     #[arg(long, value_name = "LANG", value_parser = languages())]
     lang: Option<String>,
 
     /// Create a starter for a Gossip Glomers challenge
     ///
-    /// The starter is an ordinary Maelstrom program without dependencies. It has a handler with a TODO for each request, and fails
-    /// the challenge until you fill them in.
+    /// The starter is an ordinary Maelstrom program without dependencies. It has a handler with a TODO for
+    /// each request, and fails the challenge until you fill them in.
     #[arg(long, value_name = "ID", value_parser = challenges(), conflicts_with = "workload")]
     challenge: Option<&'static Challenge>,
 
@@ -55,8 +58,8 @@ pub(super) struct Arguments {
 
     /// Create a workload instead of a node
     ///
-    /// A workload generates client operations and checks their results. Run it with `host test -w NAME`. Templates exist for Rust
-    /// and Python.
+    /// A workload generates client operations and checks their results. Run it with `host test -w NAME`.
+    /// Templates exist for Rust and Python.
     #[arg(long)]
     workload: bool,
 
@@ -67,7 +70,7 @@ pub(super) struct Arguments {
     server: Option<server::Protocol>,
 }
 
-/// Only names of languages.
+/// A clap parser that accepts the name of any supported language.
 pub(super) fn languages() -> PossibleValuesParser {
     PossibleValuesParser::new(LANGUAGES.iter().map(|language| language.name))
 }

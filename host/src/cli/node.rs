@@ -24,7 +24,7 @@ use super::plugin::{self, LogLevel, setting};
 use super::program;
 use super::units::{duration, duration_or_zero};
 
-/// What only matters under Maelstrom.
+/// The options that apply only to a node on standard input and output.
 #[derive(Args)]
 pub(super) struct Stdio {
     /// Time to queue the plugin's outgoing messages after init.
@@ -53,14 +53,14 @@ pub(super) struct Stdio {
     arguments: Vec<OsString>,
 }
 
-/// What can be said of every node that runs in a process of its own.
+/// The options for any node that runs as its own process.
 #[derive(Args)]
 pub(super) struct Running {
     /// Plugin to run: a path, or a name such as `broadcast`.
     ///
-    /// The name `broadcast` stands for `plugins/broadcast.wasm`. The search order is $PWD (except for `host
-    /// serve`), the working directory, $GLOMERS_PLUGINS, and each directory above this executable. Only a name
-    /// can select one of the plugins that an installed executable carries.
+    /// The name `broadcast` stands for `plugins/broadcast.wasm`. The search order is $PWD (except for
+    /// `host serve`), the working directory, $GLOMERS_PLUGINS, and each directory above this executable. Only
+    /// a name can select one of the plugins that an installed executable carries.
     #[arg(long, value_name = "FILE", required = true)]
     plugin: Option<String>,
 
@@ -126,11 +126,11 @@ pub(super) struct Running {
     swap_fresh: bool,
 }
 
-/// A plugin that is ready to run, and how.
+/// A compiled plugin, with the options for running it.
 pub(super) struct Loaded {
-    /// Where its file is.
+    /// The path of the plugin's file.
     pub path: PathBuf,
-    /// What was in it.
+    /// The contents of the plugin's file when it was loaded.
     pub wasm: Vec<u8>,
     pub plugin: Plugin,
     pub options: Options,
@@ -148,12 +148,13 @@ impl Running {
         }
     }
 
-    /// Compiles the plugin for `host serve`, and follows its file from now on.
+    /// Compiles the plugin for `host serve`, and sets up hot swaps from its file.
     pub fn load(self, cluster_wait: Duration, shell_dir: Option<&Path>) -> Result<Loaded> {
         self.load_with(cluster_wait, shell_dir, false)
     }
 
-    /// On standard input and output, `init` must be answered within Maelstrom's timeout, and drafts are usual.
+    /// Loads the plugin. With `is_stdio`, a large plugin may start unoptimized to meet Maelstrom's `init`
+    /// timeout, and a draft build causes no warning.
     fn load_with(self, cluster_wait: Duration, shell_dir: Option<&Path>, is_stdio: bool) -> Result<Loaded> {
         let path = plugin::find_from(self.plugin.as_deref().unwrap_or_default(), shell_dir)?;
         let wasm = plugin::read(&path)?;

@@ -1,5 +1,5 @@
-//! Writes the file that an output flag names, such as `--junit`, `--coverage` or `--output`. It never replaces an input, and it
-//! writes into a pipe or a device as a shell redirection does.
+//! Writes the file that an output flag names, such as `--junit`, `--coverage` or `--output`. It never
+//! replaces an input, and it writes into a pipe or a device as a shell redirection does.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -15,15 +15,16 @@ const HEAD_BYTES: u64 = 1024;
 pub(super) struct Format {
     /// The flag that names the file.
     pub flag: &'static str,
-    /// The format's name, with its article.
+    /// The format's name for error messages, such as "a JUnit report".
     pub name: &'static str,
-    /// The usual extensions of its files.
+    /// The usual file extensions of this format.
     pub extensions: &'static [&'static str],
     /// Recognizes the format by the start of a file, in lower case.
     pub matches: fn(&str) -> bool,
 }
 
-/// Lists the files that a command reads. This can be slow, so it is called only if the output would replace another kind of file.
+/// Lists the files that a command reads. This can be slow, so it is called only if the output would replace
+/// another kind of file.
 pub(super) type Inputs<'a> = &'a dyn Fn() -> Vec<PathBuf>;
 
 /// The destination of an output.
@@ -97,8 +98,9 @@ impl OutputFile {
         Ok(())
     }
 
-    /// Whether an existing file of another format seems to be meant for this output: it is empty, as from `mktemp`, or it has
-    /// the format's extension and no markup. Another XML or HTML document, such as `pom.xml`, is not.
+    /// Whether an existing file of another format seems to be meant for this output: it is empty, as from
+    /// `mktemp`, or it has the format's extension and no markup. Another XML or HTML document, such as
+    /// `pom.xml`, is not.
     fn is_reserved(&self) -> bool {
         let head = self.head();
         let extension = self.path.extension().unwrap_or_default();
@@ -123,7 +125,8 @@ impl OutputFile {
 fn open_stream(path: &Path) -> io::Result<Option<Stream>> {
     let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd");
     Ok(match path.to_str() {
-        // Opening these again would give them a second position, and the two outputs would overwrite each other.
+        // Reopening a standard stream would give it a second file offset, and the two outputs would overwrite
+        // each other.
         Some("/dev/stdout" | "/dev/fd/1") => Some(Stream::Stdout),
         Some("/dev/stderr" | "/dev/fd/2") => Some(Stream::Stderr),
         _ if is_descriptor || path.exists() && !path.is_file() => {

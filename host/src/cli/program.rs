@@ -13,7 +13,8 @@ use glomers_toolchains::program::{self, Native, Program};
 
 use super::terminal::{note_once, while_saying};
 
-/// The programs that have been built, by path and model. All tests of a command, or of a `host dev` round, use one build.
+/// The programs that have been built, by path and model. All tests of a command, or of a `host dev` round,
+/// use one build.
 static BUILT: Mutex<BTreeMap<(PathBuf, ProcessModel), Program>> = Mutex::new(BTreeMap::new());
 
 /// Makes [`build_for`] read the sources again.
@@ -47,7 +48,8 @@ pub(super) fn build(path: &Path, advice: impl FnOnce(&Native) -> String) -> Resu
     build_for(path, ProcessModel::LATEST, advice)
 }
 
-/// Builds a program and prints its notes. `advice` gives the sentence that follows the cause if it cannot be simulated.
+/// Builds a program and prints its notes. `advice` gives the sentence that follows the cause if it cannot be
+/// simulated.
 pub(super) fn build_for(
     path: &Path,
     model: ProcessModel,

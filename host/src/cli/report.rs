@@ -1,4 +1,5 @@
-//! `host report`: the report of a stored run, rebuilt from its files, or of any history that `host check` reads.
+//! `host report`: the report of a stored run, rebuilt from its files, or of any history that `host check`
+//! reads.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -68,7 +69,7 @@ pub(super) struct Arguments {
     check: CheckOptions,
 }
 
-/// What of a run is shown on the terminal, one event a line.
+/// The options that print and filter a run's message trace.
 #[derive(Args, Clone, Debug, Serialize, Deserialize)]
 pub(super) struct TraceArguments {
     /// Print a line for each message event and each fault.
@@ -112,7 +113,7 @@ impl TraceArguments {
         match trace::write(recording, &shown, &mut out).and_then(|lines| out.flush().map(|()| lines)) {
             Ok(0) => explain_empty_trace(recording, &shown),
             Ok(_) => {}
-            // The reader has seen enough, like `head`.
+            // A reader such as `head` has closed the pipe, which is not an error.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => {}
             Err(error) => return Err(error),
         }
@@ -120,7 +121,7 @@ impl TraceArguments {
     }
 }
 
-/// Says why nothing is shown: what was asked for and is not there, and what there is instead.
+/// Explains an empty trace: names the filters that match nothing, and lists the run's message types or nodes.
 fn explain_empty_trace(recording: &Recording, shown: &Shown) {
     let messages = &recording.messages;
     let is_unknown =
@@ -198,7 +199,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
         let path = folder.join(name);
         let mut file = store::file::open(&path).with_context(|| format!("cannot read {}", path.display()))?;
         return match io::copy(&mut file, &mut io::stdout().lock()) {
-            // The reader has seen enough, like `head`.
+            // A broken pipe is not an error, because a reader such as `head` may stop early.
             Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
                 Err(error).with_context(|| format!("cannot read {}", path.display()))
             }
@@ -228,7 +229,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
     show(&page, arguments)
 }
 
-/// Prints the path of what was written, and opens it on request.
+/// Prints the output file's path, and opens the file if `--open` was given.
 fn show(file: &Path, arguments: &Arguments) -> Result<ExitCode> {
     say(&file.display().to_string())?;
     if arguments.open {
@@ -237,7 +238,8 @@ fn show(file: &Path, arguments: &Arguments) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Shows a page, by its file or its address, in the user's browser. Where there is none, the page is there all the same.
+/// Opens a file or URL in the user's browser. A failure only prints a note, since the page can still be
+/// opened by hand.
 pub(super) fn open(page: impl AsRef<OsStr>) {
     let page = page.as_ref();
     if let Err(error) = open::that_detached(page) {

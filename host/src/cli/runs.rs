@@ -1,4 +1,4 @@
-//! `host runs`: the index of stored runs, and how to be rid of old ones.
+//! `host runs`: lists stored runs, or deletes old ones.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -55,12 +55,12 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// All runs in the order in which they were made: their folders are named by that.
+/// All stored runs, oldest first. Their directory names sort by creation time.
 fn runs(store: &Path) -> Result<Vec<Stored>> {
     let mut runs = Vec::new();
     for workload in folders(store)? {
         for folder in folders(&workload)? {
-            // What has no such file is not of ours, or is just being written.
+            // Skip a directory without a test description. It is either not a run, or still being written.
             let Ok(text) = store::file::read_json(&folder.join(store::TEST)) else { continue };
             runs.extend(serde_json::from_str(&text).ok().map(|about| Stored { folder, about }));
         }
@@ -69,7 +69,7 @@ fn runs(store: &Path) -> Result<Vec<Stored>> {
     Ok(runs)
 }
 
-/// The folders in a folder, without links.
+/// The subdirectories of `folder`, excluding symbolic links.
 fn folders(folder: &Path) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))?;
     let is_folder = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
@@ -83,7 +83,7 @@ fn list(runs: &[Stored]) -> Result<()> {
         let subject = format!("{} on {}", about.subject, counted(about.nodes.len(), "node"));
         table.add_row([folder.display().to_string(), subject, about.seed.to_string(), verdict(folder)]);
     }
-    // A path over two lines cannot be copied.
+    // Never wrap the paths, so that they can be copied from the terminal.
     if let Some(paths) = table.column_mut(0) {
         paths.set_constraint(ColumnConstraint::ContentWidth);
     }

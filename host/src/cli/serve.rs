@@ -55,7 +55,7 @@ pub(super) struct Arguments {
     #[command(flatten, next_help_heading = "Plugin")]
     guest: Running,
 
-    // Declared for the help; `browse::requested` parses them.
+    // These flags are declared here only for the help. `browse::requested` parses them.
     #[command(flatten)]
     _browsing: browse::Arguments,
 }
@@ -71,7 +71,8 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     let Arguments { node, nodes, nats, js_domain, http, guest, .. } = arguments;
     ensure!(nodes.contains(&node), "--node {node} is not one of --nodes {}", nodes.join(","));
     services::check_nodes(&nodes).map_err(anyhow::Error::msg)?;
-    // Nobody here minds a message to a node that is not there yet.
+    // Unlike Maelstrom, NATS tolerates messages to a node that has not started, so there is no need to wait
+    // for the cluster.
     let Loaded { path, wasm, plugin, mut options } = guest.load(Duration::ZERO, None)?;
     if let Some(data) = &mut options.data.directory {
         *data = cluster_directory(data, nats.names().cluster(), &node)?;
@@ -82,11 +83,13 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
     node::exit_status(|| cluster::serve_on(&deployment, &plugin, member, cluster, options))
 }
 
-/// Where a cluster's nodes have their disks, below `--data`: nodes of others may be called the same.
+/// The cluster's subdirectory of `--data`. Each cluster has its own, because node names can repeat across
+/// clusters.
 fn cluster_directory(data: &Path, cluster: &str, node: &str) -> Result<PathBuf> {
     let own = data.join(file_name(cluster));
     if has_disk(data, node) && !has_disk(&own, node) {
-        // Earlier versions put it there, and so does a node on standard input and output.
+        // Earlier versions and stdio nodes store their disks directly under `--data`. Do not silently start
+        // with an empty disk instead.
         let (old, own) = (data.join(file_name(node)), quoted_path(&own));
         bail!(
             "{} holds the disk of a node {node} from an unknown cluster. If it belongs to {cluster}, move \

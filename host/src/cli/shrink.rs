@@ -1,4 +1,4 @@
-//! `host shrink`: the smallest run that shows the same anomaly.
+//! `host shrink`: reduces a failing run to a minimal one with the same anomaly.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -69,7 +69,7 @@ fn shrink_file(arguments: &Arguments) -> Result<()> {
     shrink(&ready.plan, first, &problem, arguments.budget.unwrap_or_else(|| default_budget(&ready.plan)))
 }
 
-/// The time limit of a hunt or a shrink that names none.
+/// The default time limit for a hunt or for shrinking.
 pub(super) fn default_budget(plan: &Plan) -> Duration {
     glomers_campaign::default_budget(&*plan.trial.subject)
 }

@@ -1,4 +1,4 @@
-//! Exit statuses, as Maelstrom's (spec §2.2).
+//! The exit statuses, which match Maelstrom's (spec §2.2).
 
 use std::process::ExitCode;
 
@@ -9,13 +9,13 @@ use super::terminal::note;
 const INVALID: u8 = 1;
 const UNKNOWN: u8 = 2;
 
-/// Arguments that make no test.
+/// The exit status for invalid arguments.
 pub(super) const BAD_ARGUMENTS: u8 = 254;
 
-/// What was asked for could not be carried out.
+/// The exit status for an error that kept the command from completing.
 pub(super) const INTERNAL_ERROR: u8 = 255;
 
-/// Ctrl-C came before there was a verdict, as a shell tells it.
+/// The exit status for Ctrl-C before a verdict. It is 128 + SIGINT, as in a shell.
 pub(super) const INTERRUPTED: u8 = 130;
 
 /// The status of a command that ran tests.
@@ -28,7 +28,7 @@ pub(super) fn of_verdict(verdict: Verdict) -> ExitCode {
     }
 }
 
-/// Tells an error in one line and returns its status.
+/// Prints an error to standard error, and returns `status` as the exit code.
 pub(super) fn failed(status: u8, error: &anyhow::Error) -> ExitCode {
     note(format_args!("{error:#}"));
     ExitCode::from(status)

@@ -1,4 +1,4 @@
-//! Manners on a terminal: tables that fit, colours only where they are wanted, and a sign of life while somebody waits.
+//! Terminal output: escaped text, tables that fit the width, optional colours, and progress indicators.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -12,22 +12,23 @@ use comfy_table::{ContentArrangement, Table};
 use glomers_protocol::{HOST, printable};
 use indicatif::{MultiProgress, ProgressBar, ProgressStyle};
 
-/// How long nothing is said of something that may take long.
+/// How long an operation runs before a spinner appears.
 const SPINNER_DELAY: Duration = Duration::from_millis(400);
 
-/// The least estimated CPU time of a compilation that is logged.
+/// A compilation is logged if its estimated CPU time is at least this long.
 const LONG_COMPILATION: Duration = Duration::from_secs(2);
 
 /// All progress bars, so that they do not overwrite each other or a note.
 static BARS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
 
-/// Says a line of the host's own on standard error. Whoever reads may be gone, which is no reason to stop.
+/// Prints a diagnostic to standard error. Write errors are ignored, so that a closed pipe does not stop the
+/// command.
 pub(super) fn note(text: impl fmt::Display) {
     let line = format!("{HOST}: {}\n", printable(&text.to_string()));
     let _ = BARS.suspend(|| io::stderr().write_all(line.as_bytes()));
 }
 
-/// Like [`note`], for a line that each of several tests would print.
+/// Like [`note`], but prints each distinct text only once per process.
 pub(super) fn note_once(text: String) {
     static PRINTED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
     if PRINTED.lock().unwrap_or_else(PoisonError::into_inner).insert(text.clone()) {
@@ -35,7 +36,8 @@ pub(super) fn note_once(text: String) {
     }
 }
 
-/// What [`say`] prints: plain text, whose control characters it escapes, or a [table](fitted) with its colours.
+/// What [`say`] prints: plain text, whose control characters it escapes, or a [table](fitted) with its
+/// colours.
 pub(super) trait Output {
     fn for_terminal(&self) -> Cow<'_, str>;
 }
@@ -55,10 +57,11 @@ impl Output for FittedTable {
     }
 }
 
-/// A table as text, as wide as the terminal at most. Elsewhere each row is one line, for `grep` and the like.
+/// Renders a table within the terminal's width. If output is redirected, each row stays on one line for tools
+/// such as `grep`.
 pub(super) fn fitted(mut table: Table) -> FittedTable {
     let mut texts = table.row_iter().flat_map(|row| row.cell_iter()).map(|cell| cell.content());
-    // Cells cannot be changed, so such a table is escaped as a whole, and has no colours.
+    // Cells cannot be edited, so a table with control characters is escaped as a whole and loses its colours.
     let has_controls = texts.any(|text| printable(&text) != text);
     drop(texts);
     if has_controls || std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty()) {
@@ -74,19 +77,19 @@ pub(super) fn fitted(mut table: Table) -> FittedTable {
     FittedTable(if has_controls { printable(&text).into_owned() } else { text })
 }
 
-/// A bar of this length on a terminal, and nothing elsewhere or where nothing is to be said.
+/// Creates a progress bar. It is hidden if `is_quiet` is set or standard error is not a terminal.
 pub(super) fn bar(is_quiet: bool, length: u64, template: &str) -> ProgressBar {
     if is_quiet || !io::stderr().is_terminal() {
         return ProgressBar::hidden();
     }
     let style = ProgressStyle::with_template(template);
     let bar = BARS.add(ProgressBar::new(length).with_style(style.expect("the template is well formed")));
-    // Time goes by even if nothing else moves.
+    // Redraw regularly, so that the elapsed time advances even without progress.
     bar.enable_steady_tick(Duration::from_millis(250));
     bar
 }
 
-/// Does something that may take long. If it does, a terminal shows what it is.
+/// Runs `work`. If it takes long, a terminal shows a spinner labelled `what`.
 pub(super) fn while_saying<T>(what: &str, work: impl FnOnce() -> T) -> T {
     if !io::stderr().is_terminal() {
         return work();
@@ -108,7 +111,8 @@ pub(super) fn while_saying<T>(what: &str, work: impl FnOnce() -> T) -> T {
     })
 }
 
-/// Shows the compilation of a program. A terminal gets a spinner, and a log gets one line if the compilation is long.
+/// Shows the compilation of a program. A terminal gets a spinner, and a log gets one line if the compilation
+/// is long.
 pub(super) fn show_compilation(activity: &str, cpu_time: Duration, work: &mut dyn FnMut()) {
     let text = format!("{activity}, which takes about {} s of CPU time", cpu_time.as_secs().max(1));
     if cpu_time >= LONG_COMPILATION && !io::stderr().is_terminal() {
@@ -117,7 +121,7 @@ pub(super) fn show_compilation(activity: &str, cpu_time: Duration, work: &mut dy
     while_saying(&text, work);
 }
 
-/// Prints a line or more to standard output. Whoever reads may stop before the end, as `head` does.
+/// Prints text and a newline to standard output. A pipe closed by a reader such as `head` is not an error.
 pub(super) fn say(text: &(impl Output + ?Sized)) -> Result<()> {
     let mut out = io::stdout().lock();
     match writeln!(out, "{}", text.for_terminal()).and_then(|()| out.flush()) {

@@ -1,4 +1,4 @@
-//! `host toolchains`: what languages and clusters need, what is installed, and how to get the rest.
+//! `host toolchains`: lists or installs the tools that each language and real clusters need.
 
 use std::process::ExitCode;
 
@@ -11,7 +11,7 @@ use glomers_toolchains::{Found, LANGUAGES, Language, Tool, nats};
 
 use super::terminal::{fitted, say};
 
-/// What is installed together: the tools of a language, or the server that clusters need.
+/// Tools that are installed together: a language's toolchain, or the NATS server.
 struct Kit {
     name: &'static str,
     title: &'static str,
@@ -29,8 +29,9 @@ fn kits() -> Vec<Kit> {
 
 /// List or install the tools that each language needs
 ///
-/// Also lists nats-server, which real clusters need. Tools are looked up in the toolchain directory and then in PATH. That directory
-/// is $GLOMERS_TOOLCHAINS, or glomers/toolchains in your data directory; --install writes nowhere else.
+/// Also lists nats-server, which real clusters need. Tools are looked up in the toolchain directory and then
+/// in PATH. That directory is $GLOMERS_TOOLCHAINS, or glomers/toolchains in your data directory; --install
+/// writes nowhere else.
 ///
 /// Exits with 1 if a listed tool is missing.
 #[derive(Args)]

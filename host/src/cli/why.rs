@@ -1,4 +1,4 @@
-//! `host why`: from when on a failing run was bound to go wrong.
+//! `host why`: finds the events after which a run's failure became likely.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -30,16 +30,16 @@ use super::status::{self, INTERNAL_ERROR};
 use super::terminal::{note, say, while_saying};
 use super::units::duration;
 
-/// Columns of the curve.
+/// The width of the probability curve, in terminal columns.
 const WIDTH: usize = 72;
 
-/// Events of nodes that are told of one moment.
+/// The maximum number of node events printed for one jump in the failure probability.
 const MAX_EVENTS: usize = 5;
 
-/// Moments that are told.
+/// The maximum number of jumps in the failure probability to print.
 const MAX_JUMPS: usize = 5;
 
-/// From this share on a run is bound to go wrong.
+/// A failure is reported as likely once this fraction of continuations hit it.
 const LIKELY: f64 = 0.9;
 
 /// Find the events that made a failure likely.
@@ -139,7 +139,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     say(&format!("\n  report: {}", page.display()))
 }
 
-/// Says which faults the futures have, if the flags of the run do not.
+/// Prints the faults that continuations inject, if they come from the schedule instead of the run's flags.
 fn print_faults(trial: &Trial, outcome: &Outcome) -> Result<()> {
     let faults: Vec<Entry> =
         outcome.run.decided.iter().filter(|entry| matches!(entry, Entry::Fault(_))).cloned().collect();
@@ -166,7 +166,8 @@ fn search(arguments: &Arguments, trial: &Trial, outcome: &Outcome, problem: Prob
     Ok(prospects.told(&outcome.run))
 }
 
-/// Writes the curve beside the files of the run: those it was read from, if they are of this run.
+/// Stores the probability curve, and returns its directory. That is the original run's if the replay matched
+/// it, and otherwise a new one.
 fn store_curve(
     arguments: &Arguments,
     ready: &Ready,
@@ -191,13 +192,13 @@ fn store_curve(
     Ok(folder)
 }
 
-// In words
+// The functions below format the result for the terminal.
 
 fn percent(share: f64) -> String {
     format!("{:.0}%", share * 100.0)
 }
 
-/// The curve in one line of blocks, and its axis.
+/// Renders the probability curve as a sparkline with a time axis.
 fn curve(why: &Why) -> [String; 2] {
     const BLOCKS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
     let block = |column: usize| {
@@ -212,7 +213,7 @@ fn curve(why: &Why) -> [String; 2] {
     ]
 }
 
-/// What the curve says as a whole.
+/// Summarizes how the failure probability changed over the run.
 fn verdict(why: &Why, run: &str, is_small: bool) -> Vec<String> {
     let (Some(first), Some(last)) = (why.points.first(), why.points.last()) else {
         return vec!["the time limit expired before any continuation finished".to_owned()];
@@ -255,7 +256,7 @@ fn verdict(why: &Why, run: &str, is_small: bool) -> Vec<String> {
     vec![beginning, why_none]
 }
 
-/// The highest jumps, in order of time.
+/// The largest jumps in the failure probability, in chronological order.
 fn highest(jumps: &[Jump]) -> Vec<&Jump> {
     let height = |jump: &&Jump| (jump.shares[1] - jump.shares[0]).abs();
     let mut highest: Vec<&Jump> = jumps.iter().collect();
@@ -265,19 +266,19 @@ fn highest(jumps: &[Jump]) -> Vec<&Jump> {
     highest
 }
 
-/// A moment at which the probability jumped, and what happened there.
+/// Describes a jump in the failure probability, and the events around it.
 fn describe_jump(track: &Track, jump: &Jump) -> Vec<String> {
     let [before, after] = jump.shares.map(percent);
     let events = jump.turns[0]..jump.turns[1];
     let mut lines =
         vec![format!("{}: the probability changes from {before} to {after}", seconds(jump.time_ns))];
     let clock = |time_ns: u64| track.recording.about.load_began_ns + time_ns;
-    // At the very beginning both are 0.
+    // Keep the interval non-empty, since both times are 0 for a jump at the start.
     let from_ns = clock(jump.after_ns).min(clock(jump.time_ns).saturating_sub(1));
     let stretch = [from_ns, clock(jump.time_ns)];
     lines.extend(telling::around(track, stretch));
     lines.extend(telling::under_way(track, stretch));
-    // The last ones are the nearest to the jump.
+    // Prefer the last events that changed a node's state, because they are nearest to the jump.
     let changing = events.clone().rev().filter(|event| track.turns()[*event].change.is_some());
     let mut shown: Vec<_> = changing.take(MAX_EVENTS).collect();
     shown.reverse();
@@ -301,7 +302,7 @@ mod tests {
 
     use super::*;
 
-    /// What is said of a curve that goes through these shares, a second apart.
+    /// The summary of a curve with these failure probabilities, one second apart.
     fn summary_of(shares: &[f64], complete: bool, jumps: Vec<Jump>) -> String {
         let point = |(nth, share): (u64, &f64)| Point {
             time_ns: nth * 1_000_000_000,

@@ -55,7 +55,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     }
 }
 
-/// Returns the problem at which the upgrade stopped.
+/// Runs the rolling upgrade or its check. Returns the problem that stopped it, if any.
 async fn upgrade_nodes(arguments: &Arguments) -> Result<Option<String>> {
     let (client, names) = (arguments.nats.connect().await?, arguments.nats.names());
     let reports = status::reports(&client, &names).await?;
@@ -114,7 +114,8 @@ impl Cluster {
         let mut accepted = BTreeSet::new();
         for (index, node) in nodes.iter().enumerate() {
             let mut outcome = self.request(node, action).await?;
-            // A field that was still empty at this node's check may hold a value by now.
+            // A field that was empty during this node's check may now hold data. Retry if an earlier node has
+            // already accepted its loss.
             let lost = lost_fields(&outcome.swap.text);
             if arguments.force
                 && outcome.swap.outcome == "refused"
@@ -126,7 +127,8 @@ impl Cluster {
             let line = describe(node, &outcome);
             match outcome.swap.outcome.as_str() {
                 "swapped" | "unverified" => say(&line)?,
-                // A node accepts only a loss that it has named. After these checks, one `--force` covers all nodes.
+                // `--force` accepts only a loss that the node has already reported. Check the remaining nodes
+                // now, so that one forced run covers them all.
                 "refused" => {
                     return Ok(Some(match self.check(&nodes[index + 1..]).await {
                         Ok(0) => line,

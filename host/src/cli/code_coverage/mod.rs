@@ -21,7 +21,7 @@ const FORMAT: Format = Format {
     matches: |head| head.starts_with("tn:") || head.starts_with("sf:"),
 };
 
-/// A measurement in progress, and where its result goes.
+/// A code coverage measurement in progress, with its output file.
 pub(super) struct CodeCoverage {
     meter: CoverageMeter,
     lcov: OutputFile,
@@ -29,7 +29,7 @@ pub(super) struct CodeCoverage {
 }
 
 impl CodeCoverage {
-    /// Builds the subject of `trial` with probes, if `--coverage` was given.
+    /// Makes an instrumented build of the code under test, if `--coverage` was given.
     pub fn prepare(arguments: &Arguments, trial: &Trial) -> Result<Option<CodeCoverage>> {
         let Some(file) = &arguments.coverage else { return Ok(None) };
         let lcov = file.clone().unwrap_or_else(|| arguments.store.join(DEFAULT_FILE));
@@ -38,7 +38,8 @@ impl CodeCoverage {
         Ok(Some(CodeCoverage { meter, lcov, is_quiet: arguments.quiet || arguments.json }))
     }
 
-    /// Repeats `test`, whose outcome on the ordinary build is `ordinary`.
+    /// Reruns `test` on the instrumented build. `ordinary` is its outcome on the normal build, for
+    /// comparison.
     pub fn measure(&self, test: &Test, ordinary: &Outcome) {
         self.meter.measure(test, ordinary);
     }

@@ -5,7 +5,7 @@ use glomers_report::findings::counted;
 
 use crate::cli::plugin::from_here;
 
-/// The most files, functions, and ranges of lines in one file that are shown. The lcov file has all.
+/// Limits on the files, functions and line ranges in the summary. The lcov file is complete.
 const MAX_FILES: usize = 20;
 const MAX_FUNCTIONS: usize = 20;
 const MAX_RANGES: usize = 6;
@@ -58,12 +58,12 @@ fn missed_ranges(file: &FileCoverage<'_>) -> Vec<String> {
     lines.split(|(_, has_run)| **has_run).filter_map(range).collect()
 }
 
-/// Rounds down, so that 100 means all.
+/// A percentage, rounded down so that only full coverage shows as 100.
 fn percent(part: usize, whole: usize) -> usize {
     part * 100 / whole.max(1)
 }
 
-/// The first `limit` items, and one that counts the rest.
+/// Truncates `items` to `limit`, and appends a count of the omitted ones.
 fn at_most(limit: usize, mut items: Vec<String>, rest: impl Fn(usize) -> String) -> Vec<String> {
     let more = items.drain(limit.min(items.len())..).count();
     items.extend((more > 0).then(|| rest(more)));

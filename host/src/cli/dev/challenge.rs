@@ -16,8 +16,9 @@ use crate::cli::challenges::{self, grade_own};
 use crate::cli::terminal::{note, say, while_saying};
 use crate::cli::{host_test, program};
 
-/// The challenges that the command line asks for, if it does. A directory called `3c` keeps its meaning if there are tests
-/// to run on it. Without a name, a `host.toml` that has challenges and no tests supplies them.
+/// The challenges that the command line selects, if any. A name such as `3c` means a directory instead if
+/// that exists and has tests to run. Without a name, the challenges come from `host.toml`, unless it lists
+/// tests.
 pub(super) fn requested(arguments: &Arguments) -> Option<Vec<&'static Challenge>> {
     let file = ProjectFile::read(&arguments.path.join(project_file::NAME)).unwrap_or_default();
     let has_tests = file.tests.is_some() || !arguments.workloads.is_empty();
@@ -35,7 +36,7 @@ pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> R
     );
     let here = dunce::canonicalize(".")?;
     let program = arguments.program.as_deref().and_then(|path| Some(Variant::find(path).ok()?.source));
-    // A package may import others from anywhere in its project.
+    // Watch the whole project, because a package may import others from anywhere in it.
     let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
     let below = Pattern::escape(&sources.to_string_lossy());
     let foreign = foreign_extensions().map(|extension| format!("{below}/**/*.{extension}").into());
@@ -57,7 +58,8 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     }
     let shown = shown
         .filter(|(test, is_invalid)| !test.is_real_time() && (*is_invalid || round.live_report.is_some()));
-    // The shrunk run follows, and the original one would show the same failure with other numbers.
+    // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
+    // numbers.
     let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
     challenges::print_with(
         &summary,

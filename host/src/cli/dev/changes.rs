@@ -1,4 +1,4 @@
-//! What `host dev` waits for: a source that is saved, or the wish to end.
+//! Watches for the events that `host dev` reacts to: a saved source file, or a signal to exit.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
@@ -20,16 +20,16 @@ use super::anchors::Anchors;
 use crate::cli::limit::flag_on_signal;
 use crate::cli::plugin::engine;
 
-/// For how long nothing more must be saved. Editors write several files, and tools save many at once.
+/// The quiet period after a save before a round starts. Editors and tools often write several files at once.
 const DEBOUNCE: Duration = Duration::from_millis(30);
 
-/// How long it may take until a signal is noticed.
+/// How often to check for a signal while waiting for a save.
 const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// How often is looked whether a call of the plugin is to be ended.
+/// How often to check whether running guest calls must be cancelled.
 const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The sources of a plugin and its tests, watched.
+/// A file watcher for a plugin's sources and test configuration.
 pub(super) struct Changes {
     plugin: PathBuf,
     /// The working directory at the start.
@@ -43,40 +43,42 @@ pub(super) struct Changes {
     began: SystemTime,
 }
 
-/// Decides which files start a round.
+/// Decides which file changes trigger a rebuild.
 #[derive(Default)]
 struct Filter {
-    /// Files beside the sources, such as scenarios.
+    /// Patterns for additional files to watch, such as scenarios.
     named: Vec<Pattern>,
     /// The files that the latest successful build read, and those that later errors mention.
     inputs: Inputs,
-    /// Whether `inputs` are those of the current sources. Otherwise every file that looks like a source counts too.
+    /// Whether `inputs` are those of the current sources. Otherwise every file that looks like a source
+    /// counts too.
     is_complete: bool,
 }
 
-/// What interrupts the work in hand.
+/// Shared flags that cancel the current round after a save or a signal.
 #[derive(Clone, Default)]
 pub(super) struct Interrupt {
-    /// When something was saved that has not been looked at yet.
+    /// The time of the earliest save that no round has handled yet.
     saved: Arc<Mutex<Option<Instant>>>,
-    /// Whether something was saved, or it is over. Runs end then.
+    /// Set by a save or a signal, to cancel the running tests.
     is_pending: Arc<AtomicBool>,
-    /// Whether the user wants to end.
+    /// Whether SIGINT or SIGTERM has requested an exit.
     is_exiting: Arc<AtomicBool>,
 }
 
 impl Interrupt {
-    /// Whether there is no use in going on with what was saved before.
+    /// Whether the current round should stop, because of a newer save or a signal.
     pub fn is_pending(&self) -> bool {
         self.is_exiting.load(SeqCst) || self.is_pending.load(SeqCst)
     }
 
-    /// What runs look at, to end when there is no use in them.
+    /// The flag that runs poll to detect their cancellation.
     pub fn cancel_flag(&self) -> Arc<AtomicBool> {
         self.is_pending.clone()
     }
 
-    /// Ends calls of a plugin that does not return, whenever there is no use in waiting for it.
+    /// Interrupts guest calls whenever the round is cancelled. A guest in an infinite loop would otherwise
+    /// delay the next round.
     fn end_calls(self, engine: &'static Sandbox) {
         loop {
             thread::sleep(CANCEL_POLL_INTERVAL);
@@ -99,7 +101,8 @@ impl Interrupt {
 }
 
 impl Changes {
-    /// Begins to listen to signals: the first ends the work in hand, the second everything.
+    /// Creates the watcher and installs signal handlers. The first signal requests a clean exit, and the
+    /// second exits immediately.
     pub fn new() -> Result<Changes> {
         let (sender, saves) = channel();
         let (interrupt, filter) = (Interrupt::default(), Arc::<Mutex<Filter>>::default());
@@ -114,7 +117,7 @@ impl Changes {
             let filter = shared.lock().unwrap_or_else(PoisonError::into_inner);
             if event.is_ok_and(|event| filter.is_save(&event)) {
                 on_save.note_save();
-                let _ = sender.send(()); // Nobody listens any more when the program ends.
+                let _ = sender.send(()); // The receiver is dropped during shutdown.
             }
         });
         let watcher = watcher.context("cannot watch files")?;
@@ -131,19 +134,20 @@ impl Changes {
         })
     }
 
-    /// Follows paths that lead elsewhere now: the working directory, the arguments in `typed`, and the watched directories.
+    /// Re-resolves the working directory, the command-line paths in `typed` and the watched directories,
+    /// which may have been replaced.
     pub fn reattach(&mut self, typed: &[&Path]) {
         for directory in std::mem::take(&mut self.anchors).moved() {
             let _ = self.watcher.unwatch(directory);
         }
         self.anchors.add(&self.here);
         typed.iter().for_each(|path| self.anchors.add(&self.here.join(path)));
-        // If it is missing, the round fails, and the next one starts when it is back.
+        // If the directory is missing, this round fails, and the next one starts when it reappears.
         let _ = std::env::set_current_dir(&self.here);
     }
 
-    /// Notes that everything that has been saved so far is going to be looked at. Says when the first of it was saved. Files of
-    /// these names, or patterns, matter from now on like sources.
+    /// Starts a round: refreshes the watches and clears the pending saves. Returns the time of the earliest
+    /// one. `named` holds additional paths or patterns to watch.
     pub fn take(&mut self, plugin: &Path, named: &[PathBuf]) -> Result<Option<Instant>> {
         self.plugin = plugin.to_owned();
         let sources = source_dirs(plugin);
@@ -152,7 +156,7 @@ impl Changes {
         let links = sources.iter().map(PathBuf::as_path).filter(|directory| directory.is_symlink());
         let others: Vec<&Path> = parents.chain(links).chain(inputs.directories()).collect();
         others.iter().chain([&plugin]).for_each(|directory| self.anchors.add(directory));
-        // Directories may have come or been made again, and any of them may be gone.
+        // Register all watches again, because directories may have been created, replaced or deleted.
         let mut watch = |dir: &Path| self.watcher.watch(dir, RecursiveMode::NonRecursive);
         if let Err(error) = watch(plugin)
             && plugin.exists()
@@ -162,12 +166,12 @@ impl Changes {
         sources.iter().map(PathBuf::as_path).chain(others).for_each(|dir| drop(watch(dir)));
         let mut filter = self.filter();
         filter.named = named.iter().filter_map(|path| Pattern::new(path.to_str()?).ok()).collect();
-        // The edit may have added a source.
+        // The edit may have added a source file that the last build did not read.
         filter.is_complete = false;
         drop(filter);
         self.began = SystemTime::now();
         while self.saves.try_recv().is_ok() {}
-        // In this order: what is saved meanwhile is looked at once more, and not forgotten.
+        // Clear the flag first, so that a concurrent save triggers another round instead of being lost.
         self.interrupt.is_pending.store(false, SeqCst);
         Ok(self.interrupt.saved().take())
     }
@@ -216,11 +220,12 @@ impl Changes {
         self.filter.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until something is saved. False if it is time to end.
+    /// Waits until a file is saved. Returns false if a signal has requested an exit.
     pub fn wait(&self) -> bool {
         let is_exiting = || self.interrupt.is_exiting.load(SeqCst);
         while !self.interrupt.is_pending() {
-            let _ = self.saves.recv_timeout(SIGNAL_POLL_INTERVAL); // Not every system can wait for files and signals at once.
+            // Poll, because not every system can wait for file events and signals at once.
+            let _ = self.saves.recv_timeout(SIGNAL_POLL_INTERVAL);
             if self.anchors.moved().next().is_some() {
                 self.interrupt.note_save();
             }
@@ -229,16 +234,17 @@ impl Changes {
         !is_exiting()
     }
 
-    /// For those who do the work in the meantime.
+    /// The cancellation flags, which the current round must check.
     pub fn interrupt(&self) -> &Interrupt {
         &self.interrupt
     }
 }
 
 impl Filter {
-    /// Whether an event changes a file that matters. Reading does not count, or each round would cause the next.
+    /// Whether an event changes a file that matters. Reading does not count, or each round would cause the
+    /// next.
     fn is_save(&self, event: &Event) -> bool {
-        // Tests are listed in one, and invariants may be in another.
+        // Any TOML file counts, because tests and invariants can be in different ones.
         let is_setting = |path: &Path| path.extension().is_some_and(|ending| ending == "toml");
         let is_named = |path: &Path| self.named.iter().any(|pattern| pattern.matches_path(path));
         let is_source =

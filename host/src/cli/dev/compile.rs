@@ -1,4 +1,4 @@
-//! Compiling for `host dev`: what compilers say is kept back, and of errors the first is shown.
+//! Compiles a plugin for `host dev`. It captures the compiler's output, and shows only the first error.
 
 use std::env;
 use std::io::IsTerminal;
@@ -8,10 +8,11 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result};
 use glomers_protocol::HOST;
 
-/// Lines of an error that are shown. Those that matter come first.
+/// The maximum number of lines shown for a compiler error.
 const MAX_LINES: usize = 20;
 
-/// Compiles the plugin in a directory. The inner error is what the compiler minds.
+/// Compiles the plugin in `dir`. The inner error is the compiler's first diagnostic; the outer one means that
+/// the build could not start.
 pub(super) fn compile(dir: &Path) -> Result<Result<(), String>> {
     let mut build = Command::new(env::current_exe()?);
     #[cfg(unix)]
@@ -27,25 +28,25 @@ pub(super) fn compile(dir: &Path) -> Result<Result<(), String>> {
     })
 }
 
-/// The first error in what a compiler said: to the next empty line, or to the next error.
+/// Extracts the first error from a compiler's output, up to the next empty line or the next error.
 pub(super) fn first_error(output: &str) -> String {
     let prefix = format!("{HOST}: ");
     let mut lines: Vec<&str> = output.trim_end().trim_start_matches('\n').lines().collect();
     if lines.len() > 1 {
-        // That it does not compile is known.
+        // Drop the host's final "does not compile" line, since the caller prints its own.
         lines.pop_if(|line| line.starts_with(&prefix));
     }
     let plain: Vec<String> =
         lines.iter().map(|line| anstream::adapter::strip_str(line).to_string()).collect();
     let is_python = |line: &String| line.starts_with("Traceback ") || line.starts_with("  File \"");
     if let Some(begin) = plain.iter().position(is_python) {
-        // Python says what is wrong at the end, below where it is.
+        // Keep the end of a Python traceback, because the error message comes last.
         return lines[begin.max(lines.len().saturating_sub(MAX_LINES))..].join("\n");
     }
     let is_error = |line: &String| {
         line.starts_with("error") || [" error: ", "[ERROR]", "Error: "].iter().any(|mark| line.contains(mark))
     };
-    // Go says only where it is.
+    // Go's diagnostics lack the word "error", so recognize them by their line number.
     let names_place = |line: &String| line.split(':').skip(1).any(|part| part.parse::<u32>().is_ok());
     let begin = plain.iter().position(is_error).or_else(|| plain.iter().position(names_place)).unwrap_or(0);
     let length = plain[begin..].iter().skip(1).position(|line| line.is_empty() || is_error(line));

@@ -1,4 +1,4 @@
-//! The report of the latest run in a browser, for as long as `host dev` runs.
+//! Serves the latest run's report to a browser while `host dev` runs.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
@@ -16,32 +16,32 @@ pub(super) struct LiveReport {
 
 #[derive(Default)]
 struct LatestPage {
-    /// How many there have been.
+    /// The number of reports so far. The browser polls it to detect a new one.
     number: u64,
     page: Vec<u8>,
 }
 
 impl LiveReport {
-    /// Serves the page to this machine alone.
+    /// Starts serving the report on the loopback interface.
     pub fn open() -> Result<LiveReport> {
         let (port, latest) = (Port::open()?, Arc::<Mutex<LatestPage>>::default());
         let (url, served) = (port.url(), latest.clone());
         thread::spawn(move || {
             for request in port.requests() {
                 let answer = port.path(&request).map(|path| answer(&served, &path));
-                // Who asked may be gone.
+                // Ignore a failed response, since the browser may have disconnected.
                 let _ = request.respond(answer.unwrap_or_else(|refusal| refusal));
             }
         });
         Ok(LiveReport { url, latest })
     }
 
-    /// Where the page is.
+    /// The URL of the live report.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// Shows a run. Returns whether it is the first.
+    /// Replaces the served report. Returns whether it is the first one.
     pub fn show(&self, recording: &Recording) -> bool {
         let mut latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
         let (number, mut page) = (latest.number + 1, Vec::new());

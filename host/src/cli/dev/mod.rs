@@ -1,5 +1,5 @@
-//! `host dev`: the loop of whoever writes a plugin. Something is saved; it is compiled, put to its tests, and the first thing
-//! that goes wrong is made small and told.
+//! `host dev`: the edit-and-test loop. After each save it rebuilds the code, runs the tests, and shrinks and
+//! prints the first failure.
 
 mod anchors;
 mod challenge;
@@ -32,27 +32,32 @@ use super::terminal::{fitted, say, while_saying};
 
 /// Rebuild and test a plugin, program or server whenever its source changes
 ///
-/// After each save, prints which tests pass, which metrics changed, and the first failure, shrunk. It watches every
-/// file that the build reads, including those of local dependencies. Press Ctrl-C to stop.
+/// After each save, prints which tests pass, which metrics changed, and the first failure, shrunk. It watches
+/// every file that the build reads, including those of local dependencies. Press Ctrl-C to stop.
 ///
-/// The tests are listed in the plugin's host.toml, each as flags of `host test`: `tests = ["-w echo", "-w broadcast --seeds 10"]`.
+/// The tests are listed in the plugin's host.toml, each as flags of `host test`:
+/// `tests = ["-w echo", "-w broadcast --seeds 10"]`.
 ///
 /// With a `[server]` table in host.toml, it tests that server, and also watches its client and its files.
 ///
-/// `host dev 3c` reruns a Gossip Glomers challenge instead, on the solution that `host challenges` finds here.
+/// `host dev 3c` reruns a Gossip Glomers challenge instead, on the solution that `host challenges` finds
+/// here.
 ///
-/// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build` for an optimised one.
+/// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build` for an optimised
+/// one.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Directory of the plugin, a .wasm or .wat file, or a challenge such as `3c`
     ///
-    /// A file is tested whenever it changes. Its host.toml is the one beside it, or else the one in the working directory.
+    /// A file is tested whenever it changes. Its host.toml is the one beside it, or else the one in the
+    /// working directory.
     #[arg(value_name = "PATH", default_value = ".")]
     path: PathBuf,
 
     /// Test an ordinary Maelstrom program instead of a plugin
     ///
-    /// Takes a source directory, a source file, a WASI command or the TOML file of a server. The positional PATH is then only the directory of host.toml.
+    /// Takes a source directory, a source file, a WASI command or the TOML file of a server. The positional
+    /// PATH is then only the directory of host.toml.
     #[arg(long, value_name = "PATH")]
     program: Option<PathBuf>,
 
@@ -96,7 +101,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     };
     let found = RefCell::new(find()?);
     let locate = || {
-        // A link on the way may have been replaced. If the subject is missing, its build reports that.
+        // Resolve the path again, since a symbolic link may have changed. If the sources are missing, the
+        // build reports that.
         let _ = find().map(|now| found.replace(now));
         let (dir, subject) = &*found.borrow();
         let files = [project::files(dir, &arguments.workloads, &arguments.flags), subject.files(dir)];
@@ -108,7 +114,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     })
 }
 
-/// Calls `run_round` now, and whenever a file is saved. `locate` returns the directory of the sources, and further files.
+/// Calls `run_round` now and after every save. `locate` returns the source directory and any other files to
+/// watch.
 fn watch(
     arguments: &Arguments,
     locate: impl Fn() -> (PathBuf, Vec<PathBuf>),
@@ -133,7 +140,7 @@ fn watch(
             live_report: live_report.as_ref(),
         };
         if let Err(error) = run_round(&mut round) {
-            // It can be mended, and then it is saved.
+            // Keep watching after an error, because the next save may fix it.
             say(&format!("{error:#}"))?;
         }
         if !changes.interrupt().is_pending() {
@@ -145,7 +152,7 @@ fn watch(
     }
 }
 
-/// What is done after each change.
+/// One round of building and testing, which follows each save.
 struct Round<'a> {
     arguments: &'a Arguments,
     /// When the change was saved, unless this is the first round.
@@ -210,7 +217,7 @@ impl Round<'_> {
     }
 }
 
-/// Begins the screen anew. What is no terminal keeps everything.
+/// Clears the screen, if standard output is a terminal.
 fn clear() {
     if std::io::stdout().is_terminal() {
         print!("\x1b[2J\x1b[H");

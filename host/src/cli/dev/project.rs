@@ -1,4 +1,4 @@
-//! What `host dev` runs: a list in the plugin's directory, or what the command line says.
+//! Selects the tests for `host dev`, from the command line or the project's `host.toml`.
 
 use std::path::{Path, PathBuf};
 
@@ -10,22 +10,23 @@ use glomers_simulator::rejection::ProtocolViolations;
 
 use crate::cli::{host_test, plugin};
 
-/// A test of the list.
+/// One test to run after each save.
 pub(super) struct TestEntry {
-    /// As it was said.
+    /// The test's flags, as the user wrote them.
     pub words: String,
-    /// What it means, for the plugin.
+    /// The test's parsed flags.
     pub flags: host_test::Arguments,
 }
 
-/// The directory with the tests of a `.wasm` or `.wat` file: its own if that has a list, and otherwise the working directory.
+/// The directory that configures the tests of a `.wasm` or `.wat` file: the file's own if it has a
+/// `host.toml`, and otherwise the working directory.
 pub(super) fn directory_of_module(file: &Path) -> Result<PathBuf> {
     let own = file.parent().filter(|directory| directory.join(project_file::NAME).is_file());
     dunce::canonicalize(own.unwrap_or(Path::new("."))).context("cannot read the working directory")
 }
 
-/// The tests, without their subject. Workloads that were said count more than the list. A server needs no list, because its
-/// table has flags.
+/// The tests to run; the caller sets their plugin or program. Workloads on the command line override the list
+/// in `host.toml`. A server needs no list, because its `[server]` table supplies flags.
 pub(super) fn tests(
     dir: &Path,
     workloads: &[String],
@@ -52,7 +53,8 @@ pub(super) fn tests(
     lines.into_iter().map(|words| TestEntry::new(dir, words + &more)).collect()
 }
 
-/// The files that the tests need, or patterns for them: scenarios and invariants. None as long as the list cannot be read.
+/// The paths or patterns of the tests' scenario and invariant files. Empty if the list of tests cannot be
+/// read.
 pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<PathBuf> {
     let tests = tests(dir, workloads, more, true).unwrap_or_default();
     let files = tests.iter().flat_map(|test| {
@@ -71,7 +73,7 @@ impl TestEntry {
         if flags.schedule.is_empty() {
             flags.spec.protocol_violations.get_or_insert(ProtocolViolations::Fail);
         }
-        // Scenarios belong to the plugin, wherever one is.
+        // Scenario paths are relative to the project, regardless of the working directory.
         for pattern in &mut flags.schedule {
             *pattern = plugin::from_here(&dir.join(&*pattern));
         }

@@ -1,5 +1,5 @@
-//! The tests of `host dev`, round by round: each on its seeds, with its figures beside those of the round before. Of the first
-//! that fails there is more to say.
+//! Runs the tests of one `host dev` round, compares their metrics with the previous round, and explains the
+//! first failure.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -31,40 +31,41 @@ use crate::cli::host_test;
 use crate::cli::host_test::replay::replay;
 use crate::cli::host_test::scenarios::{self, Ready};
 
-/// How long a failure is made smaller. The next change ends it too.
+/// The time limit for shrinking a failure. A save also cancels shrinking.
 const SHRINK_BUDGET: Duration = Duration::from_secs(10);
 
-/// Seeds that are named.
+/// The maximum number of failing seeds to list.
 const MAX_LISTED_SEEDS: usize = 5;
 
-/// What is compared from one round to the next.
+/// The metrics that are compared between rounds.
 const METRICS: [Figure; 4] =
     [Figure::MsgsPerOp, Figure::StableMedianMs, Figure::StableMaxMs, Figure::SlowestMs];
 
-/// What a test has shown.
+/// One test's row in the table of results.
 pub(super) struct TestSummary {
-    /// The test, as it was said.
+    /// The test's flags, as the user wrote them.
     pub words: String,
-    /// Whether all is well.
+    /// Whether every seed passed.
     pub has_passed: bool,
-    /// The figures, or what is wrong.
+    /// The metrics of a passing test, or a summary of its failure.
     pub details: String,
 }
 
-/// What there is to say and to see of a run.
+/// The terminal output and report data for the selected run.
 pub(super) struct Explanation {
-    /// What went wrong; empty if nothing did.
+    /// The description of the failure. Empty if the run passed.
     pub text: String,
-    /// The run, for its report.
+    /// The recording from which the live report is generated.
     pub recording: Option<Recording>,
 }
 
-/// What is remembered from one round to the next.
+/// The state that `host dev` keeps between rounds.
 #[derive(Default)]
 pub(super) struct Rounds {
-    /// The figures of each test when it passed last.
+    /// Each test's metrics from the last round in which it passed.
     metrics: BTreeMap<String, [Option<f64>; METRICS.len()]>,
-    /// The files of the last failure. There need not be as many as there were changes.
+    /// The directory of the last stored failure. The next failure replaces it, so that runs do not accumulate
+    /// with every save.
     kept: Option<PathBuf>,
 }
 
@@ -72,31 +73,31 @@ pub(super) struct Rounds {
 struct Job {
     words: String,
     flags: host_test::Arguments,
-    /// The flags that rerun it, without the seed.
+    /// The flags that rerun this test, without the seed.
     replay_flags: String,
     plan: Plan,
     seeds: Vec<Seed>,
 }
 
-/// What came of a seed.
+/// The result of running a test with one seed.
 struct SeedResult {
     seed: Seed,
     verdict: Verdict,
     results: Results,
-    /// When it was ended because nodes talked on and on, in nanoseconds since the load began.
+    /// When the run hit the event limit, if it did, in nanoseconds since the load began.
     endless_ns: Option<u64>,
-    /// Whether a node died because it did not return.
+    /// Whether a node exceeded the event timeout.
     is_hanging: bool,
 }
 
 impl SeedResult {
-    /// Whether it passed, and not only because too little happened.
+    /// Whether the run passed with enough activity for the pass to be meaningful.
     fn is_proven(&self) -> bool {
         self.verdict < Verdict::Unproven
     }
 }
 
-/// The run that is worth a look: the first that fails, or else the first.
+/// The run to explain: the first failure, or the first run if all passed.
 pub(super) struct SelectedRun {
     job: Job,
     result: SeedResult,
@@ -104,7 +105,7 @@ pub(super) struct SelectedRun {
 }
 
 impl Rounds {
-    /// Runs all tests, up to one in which the plugin does not return; none if they are not worth an end.
+    /// Runs the tests in order, and stops early if a node hangs. Returns `None` if the round is cancelled.
     pub fn test(
         &mut self,
         entries: &[TestEntry],
@@ -139,7 +140,7 @@ impl Rounds {
         Ok(shown.map(|shown| (all, shown)))
     }
 
-    /// The worst figures over all seeds, and what they were when they were others.
+    /// Formats the worst value of each metric over all seeds, with its previous value if that differs.
     fn metrics(&mut self, words: &str, runs: &[SeedResult]) -> String {
         let worst = METRICS.map(|figure| {
             let worst = runs.iter().map(|result| figure.of(&result.results)).fold(0.0, f64::max);
@@ -155,7 +156,8 @@ impl Rounds {
         (0..METRICS.len()).filter_map(describe).collect::<Vec<_>>().join(", ")
     }
 
-    /// Makes a failure small and keeps it. `is_watched`: somebody looks at reports, also of what passes.
+    /// Shrinks, stores and describes a failure. With `is_watched`, a passing run is also recorded, for the
+    /// live report.
     pub fn explain(
         &mut self,
         shown: SelectedRun,
@@ -204,7 +206,7 @@ impl Rounds {
         let small = campaign.shrink(Candidate::of(&test, &outcome), &problem, SHRINK_BUDGET)?;
         let folder = &small.kept.folder;
         if let Some(old) = self.kept.replace(folder.clone()).filter(|old| old.parent() == folder.parent()) {
-            // Somebody may have deleted it already.
+            // Ignore errors, since the user may have deleted the old run already.
             let _ = glomers_report::removal::remove_run(&old);
         }
         let mut text = format!("{}\n  replay: {}\n", small.narrative(), replay(&small.schedule()));
@@ -216,7 +218,7 @@ impl Rounds {
 }
 
 impl Job {
-    /// What a line of the list means: one test, or scenarios.
+    /// Expands a test entry into one job, or into one job per scenario file.
     fn of(entry: &TestEntry, interrupt: &Interrupt) -> Result<Vec<Job>> {
         let TestEntry { words, flags } = entry;
         if flags.schedule.is_empty() {
@@ -243,7 +245,7 @@ impl Job {
         scenario::paths(&flags.schedule)?.iter().map(scenario).collect()
     }
 
-    /// Runs all seeds. Some may be missing when something new was saved.
+    /// Runs all seeds in parallel, and skips the remaining ones if the round is cancelled.
     fn run(&self, interrupt: &Interrupt) -> Vec<SeedResult> {
         let trial = &self.plan.trial;
         let run = |seed: Seed| {
@@ -260,7 +262,7 @@ impl Job {
         seeds.filter_map(|seed| (!interrupt.is_pending()).then(|| run(seed))).collect()
     }
 
-    /// What is wrong, in a few words, and with which seeds.
+    /// Summarizes the first failure in a few words, and lists the failing seeds.
     fn failure(&self, failures: &[&SeedResult], count: usize) -> String {
         let SeedResult { verdict, results, endless_ns, .. } = failures[0];
         let missed = format!("Missed {}", targets::named(&self.plan.criteria.missed(results)));
@@ -290,7 +292,8 @@ impl Job {
         )
     }
 
-    /// Why a run that shows nothing wrong does not pass: it could not start or be checked, missed a target, or should have failed.
+    /// Explains a failure that is not shrunk, such as a run that could not start or be checked, missed a
+    /// target, or was expected to fail.
     fn reason(&self, test: &Test, verdict: Verdict, outcome: &Outcome) -> String {
         let criteria = &self.plan.criteria;
         match (&outcome.results.aborted, &criteria.expect) {

@@ -1,4 +1,4 @@
-//! A server as the subject of `host dev`: the packages and the files that its `[server]` table names.
+//! Server support for `host dev`: builds and watches the packages and files that a `[server]` table names.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,20 +19,20 @@ use crate::cli::{plugin, program};
 
 /// A file with a `[server]` table.
 pub(super) struct Server {
-    /// Its path, as tests name it.
+    /// The path of the TOML file, as passed to `--program`.
     pub typed: PathBuf,
-    /// The canonical path of its directory.
+    /// The canonical path of the directory that contains the TOML file.
     pub directory: PathBuf,
 }
 
-/// The keys of the table that name sources. The tests validate the others.
+/// The keys of a `[server]` table that name source files. The other keys are validated when a test runs.
 #[derive(Deserialize)]
 struct Table {
     package: Option<String>,
     client: Option<Client>,
     #[serde(default)]
     files: BTreeMap<String, PathBuf>,
-    /// What differs on the first node.
+    /// Overrides for the first node.
     first: Option<Box<Table>>,
 }
 
@@ -49,11 +49,12 @@ enum Package {
 }
 
 impl Server {
-    /// The server of `--program`, or else of `path`, which is canonical: a table's file, or a directory with a `host.toml`.
+    /// Looks for a `[server]` table in `program`, or else at `path`. `path` is the canonical path of a TOML
+    /// file, or of a directory with a `host.toml`.
     pub fn find(path: &Path, program: Option<&Path>) -> Result<Option<Server>> {
         let own = if path.is_dir() { path.join(project_file::NAME) } else { path.to_owned() };
         let typed = program.map_or_else(|| plugin::from_here(&own).into(), Path::to_owned);
-        // A table with a mistake is watched too, until the mistake is corrected.
+        // Recognize a malformed `[server]` table too, so that `host dev` keeps watching until it is fixed.
         let has_heading = || {
             fs::read_to_string(&typed)
                 .is_ok_and(|text| text.lines().any(|line| line.trim_start().starts_with("[server")))
@@ -70,7 +71,7 @@ impl Server {
         }))
     }
 
-    /// The table's own file, and those that it copies to the nodes.
+    /// The TOML file, and the files that its `[server]` table copies to the nodes.
     pub fn files(&self) -> Vec<PathBuf> {
         let table = read(&self.typed).ok().flatten();
         let tables = successors(table.as_ref(), |table| table.first.as_deref());

@@ -1,4 +1,5 @@
-//! What `host dev` builds and tests: a plugin, a module that another tool builds, an ordinary program, or a server.
+//! What `host dev` builds and tests: a plugin, a module that another tool builds, an ordinary program, or a
+//! server.
 
 use std::path::{Path, PathBuf};
 
@@ -30,7 +31,8 @@ pub(super) enum Subject {
 }
 
 impl Subject {
-    /// The program if one is given. Otherwise the server, plugin or program at `directory`, which may also be a file.
+    /// The program if one is given. Otherwise the server, plugin or program at `directory`, which may also be
+    /// a file.
     pub fn of(directory: &Path, program: Option<&Path>) -> Result<Subject> {
         if let Some(server) = Server::find(directory, program)? {
             return Ok(Subject::Server(server));
@@ -81,7 +83,7 @@ impl Subject {
         }
     }
 
-    /// The files that its latest successful build read.
+    /// The files that the latest successful build read.
     pub fn inputs(&self) -> Option<Inputs> {
         match self {
             Subject::Plugin { directory, .. } => Inputs::recorded(directory),
@@ -95,7 +97,7 @@ impl Subject {
         }
     }
 
-    /// Builds it. The inner error is the compiler's first message.
+    /// Builds the code under test. The inner error is the compiler's first diagnostic.
     pub fn compile(&self) -> Result<Result<(), String>> {
         match self {
             Subject::Plugin { directory, .. } => compile(directory),
@@ -108,7 +110,7 @@ impl Subject {
         }
     }
 
-    /// Makes it the subject of a test, once it is built.
+    /// Sets a test's `--plugin` or `--program` to this subject, which must already be built.
     pub fn select(&self, test: &mut host_test::Arguments) -> Result<()> {
         match self {
             Subject::Plugin { component, .. } => {
@@ -128,7 +130,8 @@ impl Subject {
 
 fn compiler_error(built: Result<()>) -> Result<(), String> {
     match built {
-        // The tests report a limitation of the simulator, because they know the flags for the native command.
+        // Leave unsupported programs for the test to report, because it has the flags needed to suggest a
+        // native run.
         Err(error) if !error.is::<program::Unsupported>() => Err(first_error(&format!("{error:#}"))),
         _ => Ok(()),
     }

@@ -1,4 +1,5 @@
-//! In the place of a command that needs Unix where there is none: whatever is said to it, it says so.
+//! Replaces a Unix-only command on other systems. It accepts any arguments, and reports that Unix is
+//! required.
 
 use std::borrow::Borrow;
 use std::ffi::OsString;

@@ -1,4 +1,4 @@
-//! In the place of `node` where the system is no Unix.
+//! Replaces the `node` module on non-Unix systems, and reports that Unix is required.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! In the place of `host_test/programs` where the system is no Unix.
+//! Replaces `host_test/programs` on non-Unix systems, and reports that Unix is required.
 
 use std::path::Path;
 

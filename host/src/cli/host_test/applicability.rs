@@ -9,7 +9,7 @@ use super::Arguments;
 use crate::cli::terminal::note;
 
 impl Arguments {
-    /// Rejects plugin options that are passed for a program, along with a scenario or a project's list of tests.
+    /// Rejects plugin-only options if the code under test is a program.
     pub(in crate::cli) fn check_subject(&self) -> Result<()> {
         self.request().map_or(Ok(()), |request| request.check_plugin_options())
     }
@@ -18,7 +18,8 @@ impl Arguments {
     pub(in crate::cli) fn warn_ignored(&self) {
         if self.schedule.is_empty() {
             let mut ignored = self.spec.ignored();
-            // The flags in a server's table may give an option its effect.
+            // An option may take effect only together with the default flags in a `[server]` table, so check
+            // again with those.
             let request = (!ignored.is_empty()).then(|| self.request().ok()).flatten();
             if let Some(Ok(spec)) =
                 request.and_then(|request| Some(request.source.defaults()?.overlay(&self.spec)))

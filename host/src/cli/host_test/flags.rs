@@ -1,4 +1,5 @@
-//! The arguments of `host test`: a [`TestSpec`], and options that select the subject, the seeds and the output.
+//! The arguments of `host test`: a [`TestSpec`], and options that select the subject, the seeds and the
+//! output.
 
 use std::ffi::OsString;
 use std::ops::{Deref, DerefMut};
@@ -76,8 +77,8 @@ pub(in crate::cli) struct RunOptions {
     /// Test an ordinary Maelstrom program in the simulator.
     ///
     /// PATH is a source directory or file in Go, Rust, Python or JavaScript, or a WASI command (.wasm). Pass
-    /// the program's arguments after `--`. PATH can also be a TOML file whose `[server]` table describes a Go server
-    /// and its client. Without --program or --plugin, that is `host.toml`.
+    /// the program's arguments after `--`. PATH can also be a TOML file whose `[server]` table describes a Go
+    /// server and its client. Without --program or --plugin, that is `host.toml`.
     ///
     /// `PATH@a,b` builds the program with exactly these Cargo features, or with these Go build tags.
     #[arg(long, value_name = "PATH", conflicts_with_all = ["plugin", "bin", "real_time", "on", "inspect"])]
@@ -173,9 +174,9 @@ pub(in crate::cli) struct RunOptions {
 
     /// Fail a valid run unless these metrics are below their limits.
     ///
-    /// Takes a comma-separated list, such as `msgs-per-op=20,stable-median-ms=1000`. The metrics are msgs-per-op,
-    /// stable-median-ms, stable-max-ms, slowest-ms and OPERATION-max-ms. A run that misses a target explains why,
-    /// and exits with status 1.
+    /// Takes a comma-separated list, such as `msgs-per-op=20,stable-median-ms=1000`. The metrics are
+    /// msgs-per-op, stable-median-ms, stable-max-ms, slowest-ms and OPERATION-max-ms. A run that misses a
+    /// target explains why, and exits with status 1.
     #[arg(long = "target", value_name = "METRIC=LIMIT", value_delimiter = ',', help_heading = "Run")]
     #[serde(rename = "target")]
     pub targets: Vec<Target>,
@@ -242,7 +243,7 @@ impl Options for RunOptions {
     }
 }
 
-/// What nodes can run on, apart from the bench itself.
+/// The real transports that `--on` can select.
 #[derive(Clone, Copy, Debug, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(in crate::cli) enum Engine {

@@ -1,4 +1,4 @@
-//! `host test`: a cluster under a workload, judged. One test here, many seeds in [`sweep`].
+//! `host test`: runs a cluster under a workload, and checks the history. [`sweep`] handles `--seeds`.
 
 mod applicability;
 mod flags;

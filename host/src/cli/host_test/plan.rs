@@ -1,4 +1,4 @@
-//! Turns the flags of `host test` into a plan, and resolves the names in them as the command line does.
+//! Turns the flags of `host test` into a plan, and loads the plugins, programs and workloads that they name.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -26,7 +26,8 @@ impl Arguments {
         self.plan_within(goal, Some(Duration::MAX))
     }
 
-    /// The same, with the time limit of a hunt, or else the subject's default.
+    /// Like [`Self::plan`], with a hunt's time limit. `None` selects the default limit for the code under
+    /// test.
     pub(in crate::cli) fn plan_within(&self, goal: Goal<'_>, hunt_budget: Option<Duration>) -> Result<Plan> {
         let counts_messages = self.targets.iter().any(|target| target.figure == Figure::MsgsPerOp);
         ensure!(
@@ -41,12 +42,12 @@ impl Arguments {
         Ok(plan)
     }
 
-    /// Whether nodes are processes.
+    /// Whether the nodes run as real processes instead of in the simulator.
     pub(in crate::cli) fn is_real_time(&self) -> bool {
         self.bin.is_some() || self.real_time || self.on.is_some()
     }
 
-    /// Fails only if the flags name no subject.
+    /// Converts the flags into a campaign request. Fails if they do not identify any code to test.
     pub(super) fn request(&self) -> Result<Request> {
         let transport = match self.on {
             None => Transport::Simulated,

@@ -44,7 +44,8 @@ pub(in crate::cli) fn replay(schedule: &Path) -> String {
     format!("{HOST} test --schedule {}", quoted(&resolve_latest(&schedule.to_string_lossy())))
 }
 
-/// What is typed, but for `store/latest`, which is another run soon.
+/// Resolves a path through `store/latest`, since the next run changes that link. Other paths are returned
+/// unchanged.
 fn resolve_latest(word: &str) -> Cow<'_, str> {
     let path = Path::new(word);
     let uses_latest = path.components().any(|part| part.as_os_str() == "latest");

@@ -1,4 +1,5 @@
-//! `host test --schedule`: runs that are done again, or that somebody has written, each held to what it expects.
+//! `host test --schedule`: replays stored runs and hand-written scenarios, and checks each against its
+//! expected result.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -27,20 +28,21 @@ use crate::cli::junit::{self, Case, Report};
 use crate::cli::terminal::{note, say};
 use crate::cli::{divergence, status};
 
-/// Entries named that decided nothing.
+/// The maximum number of unused schedule entries to list.
 const MAX_UNUSED_ENTRIES: usize = 5;
 
 /// A scenario that is ready to run.
 pub(in crate::cli) struct Ready {
     pub scenario: Scenario,
-    /// The flags, those of the file and those that were typed.
+    /// The scenario's flags, overridden by those on the command line.
     pub arguments: Arguments,
-    /// With the schedule in the place of the seed.
+    /// The test plan, in which the schedule replaces the seed's random choices.
     pub plan: Plan,
 }
 
 impl Ready {
-    /// What is wrong with its run: what the scenario expects, if it expects something, or else the gravest.
+    /// Finds the anomaly that the scenario expects in `outcome`. If it expects none, returns the most severe
+    /// one.
     pub fn problem(&self, outcome: &Outcome) -> Option<Problem> {
         match self.plan.criteria.expected_anomaly() {
             Some(expected) => outcome.results.problem(expected),
@@ -170,13 +172,14 @@ fn print_expected(expected: &str, path: &Path, outcome: &Outcome) -> Result<()> 
     say(&format!("{violation}  next: {} --trace", replay(path)))
 }
 
-/// Whether more is wanted of a run than whether it is as expected.
+/// Whether the flags request a trace, logs or a report in addition to the verdict.
 fn shows_more(options: &RunOptions) -> bool {
     let RunOptions { trace, log_net_send, log_net_recv, log_stderr, open, .. } = options;
     trace.trace || [log_net_send, log_net_recv, log_stderr, open].into_iter().any(|is_wanted| *is_wanted)
 }
 
-// What commands take that do a run again. No doc comment: clap would show it in their help.
+// The shared arguments of commands that replay a run. This is not a doc comment, because clap would show it
+// in their help.
 #[derive(Args)]
 pub(in crate::cli) struct Stored {
     /// Run directory, such as store/latest, or a schedule file.
@@ -193,7 +196,7 @@ pub(in crate::cli) struct Stored {
 }
 
 impl Stored {
-    /// The run, ready to be done again. What comes of it is kept in this store.
+    /// Loads the run for replay. New results will be written to `store`.
     pub fn open(&self, store: &Path) -> Result<Ready> {
         let Stored { run, plugin, program } = self;
         let file = match run.is_dir() {
@@ -214,7 +217,7 @@ impl Stored {
     }
 }
 
-/// The trial that a scenario describes. What is said on the command line beside it counts more.
+/// Reads a scenario and plans its replay. Flags on the command line override those in the file.
 pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     let scenario = Scenario::read(path)?;
     let header = &scenario.header;
@@ -224,7 +227,7 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     if typed.plugin.is_some() || typed.bin.is_some() || typed.program.is_some() {
         (arguments.plugin, arguments.bin, arguments.program) = (None, None, None);
         arguments.program_arguments.clone_from(&typed.program_arguments);
-        // Another version of a program needs the same arguments.
+        // If `--program` replaces the stored program and gives no arguments, reuse the stored ones.
         if let (Some(_), Some((_, stored)), []) =
             (&typed.program, header.simulated_program(), &*typed.program_arguments)
         {
@@ -255,7 +258,7 @@ pub(in crate::cli) fn prepare(typed: &Arguments, path: &Path) -> Result<Ready> {
     Ok(Ready { scenario, arguments, plan })
 }
 
-/// Entries that found nothing to decide: a message that was never sent, for instance.
+/// Warns about schedule entries that had no effect, such as a fault for a message that was never sent.
 fn warn_unused_entries(scenario: &Scenario, test: &Test, outcome: &Outcome) {
     let idle = scenario.lines(&outcome.run.idle);
     let entries = test.script.iter().flat_map(|script| &script.schedule.entries).collect::<Vec<_>>();

@@ -20,10 +20,10 @@ use super::replay::replay;
 use crate::cli::limit::Limit;
 use crate::cli::terminal::{say, while_saying};
 
-/// Lines of a scenario that are printed; a longer one is in its file.
+/// A shrunk scenario is printed only if it has at most this many lines.
 const MAX_LINES: usize = 60;
 
-/// Shrinks the run of a seed, within the usual time, or says why not.
+/// Shrinks a seed's run within the default time limit, or prints why it cannot be shrunk.
 pub(super) fn shrink_seed(plan: &Plan, seed: Seed) -> Result<()> {
     let outcome = while_saying("replaying the run", || plan.trial.run(seed, &mut |_| {}));
     let Some(problem) = what_is_wrong(&outcome) else { return Ok(()) };
@@ -44,7 +44,7 @@ pub(in crate::cli) fn shrink(plan: &Plan, run: Candidate, problem: &Problem, bud
 /// Prints the events of shrinking.
 #[derive(Default)]
 pub(in crate::cli) struct ShrinkPrinter {
-    /// Dropping it clears its line.
+    /// The progress spinner. Dropping it clears its line on the terminal.
     spinner: Mutex<Option<ProgressBar>>,
 }
 

@@ -23,10 +23,10 @@ use crate::cli::limit::Limit;
 use crate::cli::status::{self, INTERRUPTED};
 use crate::cli::terminal::{bar, note, say};
 
-/// Seeds that are named before the rest is counted.
+/// The maximum number of failing seeds to list. The rest are only counted.
 const MAX_LISTED_SEEDS: usize = 10;
 
-/// What the summary needs from the runs.
+/// The data collected from all runs for the final summary.
 #[derive(Default)]
 struct Collected {
     coverage: Coverage,
@@ -34,7 +34,7 @@ struct Collected {
     cases: BTreeMap<u64, Case>,
 }
 
-/// Runs `seeds` seeds from the first on, tells of each kind of failure as soon as there is one, and sums up.
+/// Runs `seeds` consecutive seeds. Prints each kind of failure when it first occurs, and then a summary.
 pub(super) fn run(
     arguments: &Arguments,
     plan: &Plan,
@@ -180,7 +180,8 @@ fn summary(
     format!("{begin}, {} of {done} {what}: {}", failures.len(), named(failures.iter()))
 }
 
-/// What was wrong, the most frequent first, each with how to see it again and where its files are.
+/// Lists the kinds of failure, most frequent first, each with a replay command and the directory of a stored
+/// run.
 fn kinds(arguments: &Arguments, failures: &[FailedSeed]) -> String {
     let mut kinds: BTreeMap<&str, Vec<&FailedSeed>> = BTreeMap::new();
     for failure in failures {
@@ -200,7 +201,7 @@ fn kinds(arguments: &Arguments, failures: &[FailedSeed]) -> String {
     kinds.into_iter().map(describe_kind).collect()
 }
 
-/// Seeds by their numbers.
+/// Formats a list of failing seeds, such as "seeds 3, 7", and abbreviates a long one.
 fn named<'f>(failures: impl ExactSizeIterator<Item = &'f FailedSeed>) -> String {
     let noun = if failures.len() == 1 { "seed" } else { "seeds" };
     let others = failures.len().saturating_sub(MAX_LISTED_SEEDS);

@@ -1,5 +1,5 @@
-//! `host new --server`: a commented `host.toml` for an existing Go server, and a client to fill in if the built-in one cannot
-//! speak its protocol.
+//! `host new --server`: a commented `host.toml` for an existing Go server, and a client to fill in if the
+//! built-in one cannot speak its protocol.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -13,10 +13,10 @@ use glomers_toolchains::{concerns_sources, project, replace_file};
 
 use crate::cli::terminal::say;
 
-/// The directory of a client program. Many servers have a `client` of their own.
+/// The directory for the generated client. It is not called `client`, because many servers already have one.
 const CLIENT: &str = "host-client";
 
-/// How many directories below the project the server's `main` is looked for.
+/// The maximum directory depth of the search for the server's `main` package.
 const MAX_DEPTH: usize = 3;
 
 /// How clients talk to a server.
@@ -47,7 +47,7 @@ pub(super) fn create(directory: &Path, protocol: Protocol) -> Result<()> {
     let is_tool =
         |path: &str| ["cli", "ctl", "bench", "test", "example"].iter().any(|word| path.contains(word));
     let likely = packages.iter().min_by_key(|path| (is_tool(path), !is_server(path), path.len()));
-    // A module may only require its server.
+    // Accept a Go module without a `main` package, since the server may be one of its dependencies.
     let package = likely.map(String::as_str).or(directory.join("go.mod").is_file().then_some(".")).with_context(|| {
         format!(
             "{} has no Go `main` package, and only Go servers can be simulated. To check a server in another language, record \

@@ -1,8 +1,10 @@
-//! Rewrites a component that has the async ABI of WASI 0.3, but only synchronous exports, so that it needs no async runtime.
+//! Rewrites a component that has the async ABI of WASI 0.3, but only synchronous exports, so that it needs no
+//! async runtime.
 //!
-//! Such a component keeps its stack pointer in the task context, and links built-ins for streams and tasks that it does not call.
-//! The context becomes globals, which are zero at the start of each export and of each `realloc`. The other built-ins trap, streams and
-//! futures become `u32`, and async function types become synchronous. Wasmtime's own support would add 4% to the host's build.
+//! Such a component keeps its stack pointer in the task context, and links built-ins for streams and tasks
+//! that it does not call. The context becomes globals, which are zero at the start of each export and of each
+//! `realloc`. The other built-ins trap, streams and futures become `u32`, and async function types become
+//! synchronous. Wasmtime's own support would add 4% to the host's build.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -57,7 +59,7 @@ pub(super) fn remove(wasm: &[u8], features: WasmFeatures) -> Result<Vec<u8>> {
                 };
                 outer.output.section(&NestedComponentSection(&output));
             }
-            // The names refer to the old indices.
+            // Drop custom sections, because the name section refers to the old indices.
             Payload::CustomSection(_) => {}
             Payload::ComponentCanonicalSection(functions) => {
                 for function in functions {
@@ -76,7 +78,7 @@ pub(super) fn remove(wasm: &[u8], features: WasmFeatures) -> Result<Vec<u8>> {
     anyhow::bail!("truncated")
 }
 
-/// An index space into which items are inserted.
+/// A WebAssembly index space. It tracks how inserted items shift the indices of the original ones.
 #[derive(Default)]
 struct Space {
     /// The new index of each original item.
@@ -99,7 +101,7 @@ impl Space {
     }
 }
 
-/// One component, which may be nested.
+/// The rewriting state for one component, which may be nested in another.
 #[derive(Default)]
 struct Scope {
     output: Component,
@@ -129,8 +131,8 @@ impl Scope {
         Ok(self.instances.insert())
     }
 
-    /// Adds a core function with the type of the original function `like`, and returns its new index. Its body sees the context as
-    /// globals 0 and 1. If `like` exists already, `{call}` in the body calls it.
+    /// Adds a core function with the type of the original function `like`, and returns its new index. Its
+    /// body sees the context as globals 0 and 1. If `like` exists already, `{call}` in the body calls it.
     fn add_function(&mut self, types: TypesRef<'_>, like: u32, name: &str, body: &str) -> Result<u32> {
         let context = match self.context {
             Some(context) => context,
@@ -159,7 +161,7 @@ impl Scope {
         Ok(self.functions.insert())
     }
 
-    /// The options, with a `realloc` that has its own context.
+    /// Converts canonical ABI options, and wraps `realloc` so that it runs with a fresh task context.
     fn options(
         &mut self,
         types: TypesRef<'_>,
@@ -188,7 +190,7 @@ impl Scope {
 }
 
 struct Rewriter {
-    /// The innermost is last.
+    /// The stack of nested components being rewritten, with the innermost last.
     scopes: Vec<Scope>,
     has_async: bool,
 }

@@ -1,14 +1,14 @@
-//! Compiled plugins on disk, so that only the first start pays for compiling; and components that are expensive to
-//! build.
+//! An on-disk cache of compiled plugins, so that only the first start compiles. It also stores components
+//! that are expensive to build.
 //!
-//! An entry is `<key>/<checksum>.cwasm`. The key covers the plugin's bytes and everything that decides whether an
-//! artefact fits this engine; the checksum, in the name, covers the artefact. An entry appears whole through a rename
-//! and is checked before use, so a reader meets it complete or not at all; a damaged one is compiled anew. One process
-//! compiles under a file lock while the others wait for its result. One size limit covers these entries, the [records](record)
-//! and the toolchains' [build directories](build_directory).
+//! An entry is `<key>/<checksum>.cwasm`. The key hashes the plugin's bytes and the engine's configuration,
+//! and the checksum covers the artefact. An entry is published by an atomic rename and verified before use; a
+//! damaged one is recompiled. One process compiles under a file lock while the others wait for its result.
+//! One size limit covers these entries, the [records](record) and the toolchains' [build
+//! directories](build_directory).
 //!
-//! A component that was built but not compiled has a key chosen by its toolchain, which begins with the language's
-//! name; its `.cwasm` holds the component as it is.
+//! For a component that was built but not compiled, the toolchain chooses a key that starts with the
+//! language's name. Its `.cwasm` file holds the plain component.
 
 mod artefact;
 mod counter;
@@ -37,27 +37,28 @@ pub use self::lease::{hold, release};
 use super::functions::Functions;
 use super::{async_abi, engine, go, segments};
 
-/// Enough for some thousand Rust plugins, or ten in Python.
+/// The default size limit, enough for a few thousand Rust plugins or ten Python plugins.
 const DEFAULT_MAX_BYTES: u64 = 1 << 30;
 
-/// The variable that replaces the default limit.
+/// The environment variable that overrides the cache's size limit.
 pub const LIMIT_VARIABLE: &str = "GLOMERS_CACHE_LIMIT";
 
-/// A component of this size brings its language's runtime along.
+/// A component of at least this size is assumed to embed its language's runtime.
 const RUNTIME_BYTES: usize = 1 << 20;
 
-/// A directory of compiled plugins, or none.
+/// A cache of compiled plugins. Without a directory, it stores nothing.
 #[derive(Clone, Debug)]
 pub struct Cache {
     dir: Option<PathBuf>,
     max_bytes: u64,
-    /// Whether this is the user's cache, in which a process holds the entries that it uses.
+    /// Whether this is the user's shared cache, where a process locks the entries that it uses against
+    /// eviction.
     is_shared: bool,
 }
 
 impl Cache {
-    /// The user's cache: `$GLOMERS_CACHE`, or `glomers` in the platform's cache directory. Never fails: where there
-    /// is no place to write, every start compiles.
+    /// The user's cache: `$GLOMERS_CACHE`, or `glomers` in the platform's cache directory. If that is not
+    /// writable, every start compiles instead of failing.
     pub fn for_user() -> Cache {
         let dir = std::env::var_os("GLOMERS_CACHE")
             .map(PathBuf::from)
@@ -70,13 +71,13 @@ impl Cache {
         Cache { dir: Some(dir.into()), max_bytes, is_shared: false }
     }
 
-    /// Where entries are, or would be; none if there is no place.
+    /// The cache's directory, which may not exist yet. `None` if the platform has no cache directory.
     pub fn directory(&self) -> Option<&Path> {
         self.dir.as_deref()
     }
 
-    /// A component that takes long to build, and may come out different each time: the one built earlier under this
-    /// key, or one built now and stored. Only one process builds it.
+    /// Returns the component stored under `key`, or builds it with `make` and stores it. Only one process
+    /// builds it, because builds are slow and may not be reproducible.
     pub fn component_once(
         &self,
         key: &str,
@@ -94,12 +95,12 @@ impl Cache {
         Ok(wasm)
     }
 
-    /// The component's compiled form: from the cache, or compiled now and put there.
+    /// Loads a compiled component from the cache, or compiles and stores it.
     pub(crate) fn component(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Component> {
         self.compiled(engine, wasm)
     }
 
-    /// The same for a core module.
+    /// Loads a compiled core module from the cache, or compiles and stores it.
     pub(crate) fn module(&self, engine: &Engine, wasm: &[u8]) -> wasmtime::Result<Module> {
         self.compiled(engine, wasm)
     }
@@ -117,7 +118,7 @@ impl Cache {
         if let Some(compiled) = entry.load(engine) {
             return Ok(compiled);
         }
-        // Whatever stands in the way of caching (a full disk, a read-only home) costs time, not the start.
+        // A full disk or a read-only home directory must not prevent startup, so compile without the cache.
         let Ok(_lock) = entry.lock() else { return uncached() };
         if let Some(compiled) = entry.load(engine) {
             return Ok(compiled);
@@ -130,11 +131,12 @@ impl Cache {
                 .map_or_else(|| self.compile_incrementally::<A>(dir, engine, wasm), Ok)
         })?;
         self.store_and_trim(&entry, &artefact);
-        // SAFETY: the artefact comes from this very engine. In a template, only the guest's initial memory was replaced.
+        // SAFETY: the artefact comes from this very engine. In a template, only the guest's initial memory
+        // was replaced.
         unsafe { A::from_bytes(engine, &artefact) }
     }
 
-    /// Compiles what no component before had.
+    /// Compiles `wasm`, reusing the cached machine code of functions that earlier components also contained.
     fn compile_incrementally<A: Artefact>(
         &self,
         dir: &Path,
@@ -149,7 +151,7 @@ impl Cache {
         Ok(artefact)
     }
 
-    /// The entry in this folder, which this process is about to use.
+    /// Returns the entry in `dir`. In the shared cache, also protects it from eviction.
     fn entry(&self, dir: PathBuf) -> Entry {
         if self.is_shared {
             hold(&dir);
@@ -164,7 +166,7 @@ impl Cache {
     }
 }
 
-/// The limit of the user's cache in bytes, or why the variable that sets it is wrong.
+/// The size limit of the user's cache, in bytes. Fails if [`LIMIT_VARIABLE`] is not a valid size.
 pub fn user_limit() -> anyhow::Result<u64> {
     let Some(text) = std::env::var_os(LIMIT_VARIABLE).filter(|text| !text.is_empty()) else {
         return Ok(DEFAULT_MAX_BYTES);
@@ -177,9 +179,11 @@ pub fn user_limit() -> anyhow::Result<u64> {
     })
 }
 
-/// Calls `compiler` with the optimized form of `wasm`, if it has one, and without the async ABI. An error refers to the original.
+/// Calls `compiler` with the optimized form of `wasm`, if it has one, and without the async ABI. An error
+/// refers to the original.
 ///
-/// The call has its own thread pool. The caller holds locks, for which the workers of a shared pool may be waiting.
+/// The call has its own thread pool. The caller holds locks, for which the workers of a shared pool may be
+/// waiting.
 fn compile<T: Send>(
     engine: &Engine,
     wasm: &[u8],
@@ -225,17 +229,18 @@ impl Hasher for Blake3 {
     }
 }
 
-/// One key's directory.
+/// A cache entry: the directory that holds one key's artefact.
 struct Entry {
     dir: PathBuf,
 }
 
 impl Entry {
-    /// The component, if there is an undamaged artefact that fits the engine. Others are removed.
+    /// Loads the entry's artefact. One that is damaged or incompatible with the engine is deleted.
     fn load<A: Artefact>(&self, engine: &Engine) -> Option<A> {
         let path = self.undamaged()?;
-        // SAFETY: the checksum shows that these are the bytes a host wrote after compiling for an engine of this key;
-        // only someone who can write to the user's own cache directory can forge that, and could replace the host too.
+        // SAFETY: the checksum shows that these are the bytes a host wrote after compiling for an engine of
+        // this key; only someone who can write to the user's own cache directory can forge that, and could
+        // replace the host too.
         let component = unsafe { A::from_file(engine, &path) }.ok();
         if component.is_none() {
             let _ = fs::remove_file(&path);
@@ -266,7 +271,7 @@ impl Entry {
         if hasher.finalize().to_hex().as_str() != expected {
             return None;
         }
-        // When it was used last decides what is evicted first.
+        // Eviction uses the modification time to find the least recently used entries.
         let _ = file.set_modified(SystemTime::now());
         Some(())
     }

@@ -1,5 +1,5 @@
-//! Whether a component fits a contract, and what to say when it does not. Names, versions and the types of exports are
-//! checked here, the types of imports when they are linked.
+//! Checks a component against a WIT package, and explains any mismatch. Names, versions and export types are
+//! checked here; import types are checked during linking.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,24 +12,24 @@ use wasmtime::{Engine, Result, WasmFeatures};
 use super::cache::Cache;
 use super::engine::Sandbox;
 
-/// A contract that this host offers. Components of the same track fit.
+/// A WIT package that this host implements, with the versions that it accepts.
 #[derive(Clone, Copy, Debug)]
 pub struct Contract {
-    /// Its package, such as `glomers:node`.
+    /// The package name, such as `glomers:node`.
     pub package: &'static str,
-    /// What versions that fit begin with, such as `0.1.`.
+    /// The prefix of all compatible versions, such as `0.1.`.
     pub track: &'static str,
-    /// The newest version.
+    /// The newest version that the host implements.
     pub version: &'static str,
 }
 
-/// What a file is, if it was passed to the wrong flag.
+/// The error messages for a file that was passed to the wrong flag.
 pub(crate) const WORKLOAD: &str =
     "this component is a workload, not a node: pass it to --workload, and the node to --plugin";
 pub(crate) const WASI_COMMAND: &str = "this is a WASI command, not a plugin: pass it to --program instead";
 
-/// Why a file does not fit a contract: what was found, and what is needed. It is one line, unless it lists the expected items of a
-/// core module.
+/// Why a file is incompatible with the host's interface. The message is one line, unless it lists the
+/// expected items of a core module.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejected(String);
 
@@ -48,7 +48,7 @@ impl Rejected {
 }
 
 impl Contract {
-    /// What was found, and what is needed instead.
+    /// Builds a rejection from a description of the file, followed by the interface that was expected.
     pub fn found(&self, found: impl fmt::Display) -> Rejected {
         let Contract { package, version, .. } = self;
         Rejected(format!("{found}; expected a WebAssembly component for {package}@{version}"))
@@ -68,7 +68,7 @@ impl Contract {
         super::proposals::unsupported(wasm, supported).map(|reason| Rejected(format!("this file {reason}")))
     }
 
-    /// Says what a file is, by its first bytes, if it is not a component.
+    /// Rejects a file that is not a component, and identifies its format from its first bytes.
     fn check_magic(&self, bytes: &[u8]) -> Result<(), Rejected> {
         // The eight bytes are magic, version and layer: layer 1 is a component, layer 0 a core module.
         match bytes {
@@ -94,7 +94,7 @@ impl Contract {
         }
     }
 
-    /// An error of the compiler, as a verdict on the file.
+    /// Converts a compilation error into a rejection of the file.
     pub(crate) fn reject_invalid(&self, kind: &str, error: &wasmtime::Error) -> Rejected {
         if let Some(reason) = super::shortage::explain(error) {
             return Rejected(reason);
@@ -105,14 +105,14 @@ impl Contract {
         self.found(format!("this {kind} is {what} ({})", reason.lines().next().unwrap_or_default()))
     }
 
-    /// An import of the wrong type, as a verdict on the file.
+    /// Converts a link error, such as an import of the wrong type, into a rejection of the file.
     pub fn reject_unlinkable(&self, error: &wasmtime::Error) -> Rejected {
         let reason = format!("{error:#}").lines().collect::<Vec<_>>().join(" ");
         self.found(format!("this component does not match the WIT interface ({reason})"))
     }
 
-    /// Checks names and versions of all imports and exports. Returns the contract's interfaces that the component exports,
-    /// each with its full name; `needed` must be among them.
+    /// Checks names and versions of all imports and exports. Returns the contract's interfaces that the
+    /// component exports, each with its full name; `needed` must be among them.
     pub fn exports(
         &self,
         engine: &Engine,
@@ -167,7 +167,8 @@ impl Contract {
         self.found(format!("this component was built for {}@{version}", self.package))
     }
 
-    /// Checks the type of an export, so that a misfit is found when a component is loaded and not when it is first called.
+    /// Checks the type of an export, so that a mismatch is reported at load time instead of at the first
+    /// call.
     pub fn check_export<T, Params, Return>(
         &self,
         pre: &InstancePre<T>,
@@ -201,7 +202,7 @@ impl Contract {
     }
 }
 
-/// `a:b/c@1.2.3` as package, interface and version.
+/// Splits a name such as `a:b/c@1.2.3` into package, interface and version.
 pub fn split(name: &str) -> Option<(&str, &str, &str)> {
     let (package, rest) = name.split_once('/')?;
     let (interface, version) = rest.split_once('@')?;

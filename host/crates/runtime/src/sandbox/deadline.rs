@@ -1,8 +1,8 @@
-//! The event timeout, measured in the CPU time of the calling thread. Time in which the thread is preempted, stopped or
-//! blocked does not count, so machine load cannot change a verdict.
+//! The event timeout, measured in the CPU time of the calling thread. Time in which the thread is preempted,
+//! stopped or blocked does not count, so machine load cannot change a verdict.
 //!
-//! Reading that clock is a system call, which would cost more than a typical event. It is read only at the engine's ticks, so
-//! the time before a call's first tick is free.
+//! Reading that clock is a system call, which would cost more than a typical event. It is read only at the
+//! engine's ticks, so the time before a call's first tick is free.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
@@ -17,7 +17,8 @@ pub(crate) struct Deadline {
     pub has_expired: bool,
     /// The thread's CPU time at the first tick of this call.
     first_tick: Option<Duration>,
-    /// How often the engine was asked to end all calls, and that count at the start of this call.
+    /// The engine's cancellation counter. A call is cancelled once this differs from
+    /// `cancellations_at_start`.
     cancellations: Arc<AtomicU64>,
     cancellations_at_start: u64,
 }
@@ -41,7 +42,8 @@ impl Deadline {
         self.cancellations_at_start = self.cancellations.load(SeqCst);
     }
 
-    /// Runs on the guest's thread at each tick.
+    /// Interrupts the guest if its call has timed out or was cancelled. Runs on the guest's thread at each
+    /// epoch tick.
     pub fn check(&mut self) -> wasmtime::Result<UpdateDeadline> {
         let now = ThreadTime::try_now()?.as_duration();
         let used = now.saturating_sub(*self.first_tick.get_or_insert(now));

@@ -1,6 +1,6 @@
-//! Linear memories for a crowd: thousands of instances of one component. Each node of a large cluster knows the names of all and was
-//! told the whole topology, and WebAssembly memory never shrinks. So what an instance holds is compared with what others held when
-//! they had grown as much, and pages that are equal are kept once, until somebody writes to them.
+//! Page deduplication for thousands of instances of one component. Each node of a large cluster receives the
+//! same node list and topology, and WebAssembly memory never shrinks, so many pages are identical. A memory
+//! is compared with snapshots of other memories of the same size, and equal pages are shared copy-on-write.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
@@ -17,22 +17,23 @@ use wasmtime::{Config, LinearMemory, MemoryCreator, MemoryType};
 use super::compat::NO_MEMORY;
 use super::reservation;
 
-/// What is compared, in bytes. Linear memory grows by multiples of it.
+/// The unit of deduplication, in bytes. Linear memory grows by multiples of it.
 const PAGE: usize = 1 << 12;
 
-/// So many pages are passed over when a first look is taken.
+/// The similarity test samples one page in this many.
 const STRIDE: usize = 8;
 
-/// So many patterns are kept: enough for nodes whose names differ in length, each as it grows.
+/// The number of snapshots to keep. It allows for several memory sizes, and for layouts that differ with the
+/// length of a node's name.
 const MAX_SNAPSHOTS: usize = 32;
 
 thread_local! {
-    /// The memories that were made on this thread, until their instance takes them.
+    /// The memories created on this thread that no instance has claimed yet.
     static CREATED: RefCell<Vec<Arc<Memory>>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Settings for an engine whose instances share what is the same in their memories. Sharing needs full reservations and saves no
-/// address space, so it is off where that is short.
+/// Enables page deduplication in an engine's configuration. It stays off under an address-space limit,
+/// because it needs full reservations.
 pub(super) fn share(mut config: Config) -> Config {
     if !reservation::is_short() {
         config.memory_init_cow(false).with_host_memory(Arc::new(Creator::default()));
@@ -40,15 +41,15 @@ pub(super) fn share(mut config: Config) -> Config {
     config
 }
 
-/// Makes the memories of an engine.
+/// Creates an engine's linear memories, which all share one set of snapshots.
 #[derive(Default)]
 struct Creator {
     snapshots: Arc<Mutex<VecDeque<Arc<Snapshot>>>>,
 }
 
-// SAFETY: each memory is a fresh anonymous mapping, so it is zeroed and unaliased. It spans the requested reservation
-// plus the guard, and everything beyond its current length is inaccessible, which compiled code relies on instead of
-// bounds checks.
+// SAFETY: each memory is a fresh anonymous mapping, so it is zeroed and unaliased. It spans the requested
+// reservation plus the guard, and everything beyond its current length is inaccessible, which compiled code
+// relies on instead of bounds checks.
 unsafe impl MemoryCreator for Creator {
     fn new_memory(
         &self,
@@ -75,16 +76,16 @@ unsafe impl MemoryCreator for Creator {
     }
 }
 
-/// Takes the memories that were made on this thread since the last call.
+/// Returns the memories created on this thread since the last call.
 pub(super) fn take_created() -> Vec<Arc<Memory>> {
     CREATED.with_borrow_mut(mem::take)
 }
 
-/// A linear memory as wasmtime has it.
+/// The handle through which wasmtime uses a [`Memory`].
 struct MemoryHandle(Arc<Memory>);
 
-// SAFETY: the `Arc` keeps the mapping alive and its base address never changes. `len` is raised only after the pages
-// have become accessible, and never beyond `capacity`.
+// SAFETY: the `Arc` keeps the mapping alive and its base address never changes. `len` is raised only after
+// the pages have become accessible, and never beyond `capacity`.
 unsafe impl LinearMemory for MemoryHandle {
     fn byte_size(&self) -> usize {
         self.0.len.load(Ordering::Relaxed)
@@ -103,12 +104,12 @@ unsafe impl LinearMemory for MemoryHandle {
     }
 }
 
-/// A linear memory.
+/// A linear memory whose pages can be shared with other instances.
 pub(super) struct Memory {
     mapping: Mapping,
     capacity: usize,
     len: AtomicUsize,
-    /// How long it was when it was compared last.
+    /// The memory's length when it was last deduplicated.
     deduplicated_len: AtomicUsize,
     snapshots: Arc<Mutex<VecDeque<Arc<Snapshot>>>>,
 }
@@ -120,8 +121,8 @@ impl Memory {
             return Err(Errno::NOMEM);
         }
         if len > from {
-            // SAFETY: `from < len <= capacity`, so the range lies inside the reservation and before the guard. It was
-            // inaccessible until now, so no reference points into it.
+            // SAFETY: `from < len <= capacity`, so the range lies inside the reservation and before the
+            // guard. It was inaccessible until now, so no reference points into it.
             unsafe {
                 let start = self.mapping.start().add(from).cast();
                 mm::mprotect(start, len - from, MprotectFlags::READ | MprotectFlags::WRITE)?;
@@ -131,7 +132,8 @@ impl Memory {
         Ok(())
     }
 
-    /// Deduplicates pages against other instances, if the memory has grown by more than a quarter since the last time.
+    /// Deduplicates pages against other instances, if the memory has grown by more than a quarter since the
+    /// last time.
     ///
     /// # Safety
     ///
@@ -143,18 +145,20 @@ impl Memory {
             return;
         }
         self.deduplicated_len.store(len, Ordering::Relaxed);
-        // SAFETY: `grow_to` made the first `len` bytes readable, and the caller guarantees that nothing writes to them.
+        // SAFETY: `grow_to` made the first `len` bytes readable, and the caller guarantees that nothing
+        // writes to them.
         let bytes = || unsafe { slice::from_raw_parts(self.mapping.start(), len) };
-        // Where the system has no room for that, the memory stays as it is.
+        // Deduplication is optional, so the memory stays unchanged if an allocation fails.
         let copy = self.snapshot_for(bytes()).and_then(|snapshot| snapshot.with_differences(bytes()).ok());
         if let Some(copy) = copy {
-            // SAFETY: `copy` is a writable copy of the first `len` bytes. The slices above are no longer in use, and the
-            // caller excludes all other access.
+            // SAFETY: `copy` is a writable copy of the first `len` bytes. The slices above are no longer in
+            // use, and the caller excludes all other access.
             unsafe { self.mapping.replace_prefix(copy) };
         }
     }
 
-    /// What others held that is much like this, or this for others to come.
+    /// Finds a snapshot similar to this memory. If there is none, stores this memory as a new snapshot for
+    /// later instances.
     fn snapshot_for(&self, bytes: &[u8]) -> Option<Arc<Snapshot>> {
         let mut snapshots = self.snapshots.lock().unwrap_or_else(PoisonError::into_inner);
         let known = snapshots.iter().rev().find(|snapshot| snapshot.is_similar(bytes));
@@ -170,7 +174,7 @@ impl Memory {
     }
 }
 
-/// What a memory held once.
+/// An immutable snapshot of a linear memory, which similar memories map copy-on-write.
 struct Snapshot {
     file: rustix::fd::OwnedFd,
     mapping: Mapping,
@@ -188,25 +192,26 @@ impl Snapshot {
     }
 
     fn bytes(&self) -> &[u8] {
-        // SAFETY: `mapping` is a readable mapping that lives as long as `self`. `new` wrote `mapping.len` bytes to the
-        // file, which is never written or truncated again; all mappings of it are private.
+        // SAFETY: `mapping` is a readable mapping that lives as long as `self`. `new` wrote `mapping.len`
+        // bytes to the file, which is never written or truncated again; all mappings of it are private.
         unsafe { slice::from_raw_parts(self.mapping.start(), self.mapping.len) }
     }
 
-    /// Whether at least half of what a memory holds is here, by a look at some of it.
+    /// Whether a memory has this snapshot's length and matches at least half of the sampled pages.
     fn is_similar(&self, bytes: &[u8]) -> bool {
         let samples = || (0..bytes.len()).step_by(PAGE * STRIDE);
         let is_same = |at: &usize| self.bytes()[*at..][..PAGE] == bytes[*at..][..PAGE];
         self.bytes().len() == bytes.len() && samples().filter(is_same).count() * 2 >= samples().count()
     }
 
-    /// The same as what a memory holds, of which only what is different takes room.
+    /// Copies a memory by mapping this snapshot copy-on-write and overwriting the pages that differ. Only
+    /// those pages use new physical memory.
     fn with_differences(&self, bytes: &[u8]) -> Result<Mapping> {
         let copy = Mapping::of(&self.file, bytes.len(), ProtFlags::READ | ProtFlags::WRITE)?;
         for (number, (page, shared)) in bytes.chunks(PAGE).zip(self.bytes().chunks(PAGE)).enumerate() {
             if page != shared {
-                // SAFETY: `copy` is a fresh writable mapping of `bytes.len()` bytes and `page` lies at this offset in
-                // `bytes`, so the destination is in bounds and cannot overlap the source.
+                // SAFETY: `copy` is a fresh writable mapping of `bytes.len()` bytes and `page` lies at this
+                // offset in `bytes`, so the destination is in bounds and cannot overlap the source.
                 unsafe {
                     let to = copy.start().add(number * PAGE);
                     ptr::copy_nonoverlapping(page.as_ptr(), to, page.len());
@@ -217,7 +222,7 @@ impl Snapshot {
     }
 }
 
-/// A stretch of addresses, given back in the end.
+/// An owned memory mapping, which is unmapped on drop.
 struct Mapping {
     start: NonNull<u8>,
     len: usize,
@@ -225,11 +230,12 @@ struct Mapping {
 
 // SAFETY: a mapping belongs to the process, so any thread may use or unmap it.
 unsafe impl Send for Mapping {}
-// SAFETY: the fields never change, and the safe methods only return the address. Every access to the bytes is `unsafe`.
+// SAFETY: the fields never change, and the safe methods only return the address. Every access to the bytes is
+// `unsafe`.
 unsafe impl Sync for Mapping {}
 
 impl Mapping {
-    /// Addresses that cannot be used yet.
+    /// Reserves `len` bytes of address space without making them accessible.
     fn reserve(len: usize) -> Result<Mapping> {
         // SAFETY: without `MAP_FIXED` the kernel picks an unused range, so no existing memory is affected.
         let start = unsafe {
@@ -243,7 +249,7 @@ impl Mapping {
         Ok(Mapping::at(start, len))
     }
 
-    /// What is in a file; what is written here does not come into it.
+    /// Maps a file privately, so that writes to the mapping do not change the file.
     fn of(file: &rustix::fd::OwnedFd, len: usize, protection: ProtFlags) -> Result<Mapping> {
         // SAFETY: without `MAP_FIXED` the kernel picks an unused range, so no existing memory is affected.
         let start = unsafe {
@@ -264,23 +270,26 @@ impl Mapping {
     ///
     /// # Safety
     ///
-    /// `copy` must be a writable copy of a prefix of this mapping, and nothing may access that prefix during the call.
+    /// `copy` must be a writable copy of a prefix of this mapping, and nothing may access that prefix during
+    /// the call.
     unsafe fn replace_prefix(&self, copy: Mapping) {
         let (from, to) = (copy.start().cast(), self.start().cast());
-        // SAFETY: `copy` is owned here and is not unmapped again after it has moved. The caller guarantees that the
-        // target range lies inside `self` and is not in use.
+        // SAFETY: `copy` is owned here and is not unmapped again after it has moved. The caller guarantees
+        // that the target range lies inside `self` and is not in use.
         let moved = unsafe { mm::mremap_fixed(from, copy.len, copy.len, MremapFlags::MAYMOVE, to) };
         if moved.is_ok() {
             return mem::forget(copy);
         }
-        // What was here may be gone, but there is a copy.
+        // The failed `mremap` may have unmapped the target, so map it again and restore it from the copy.
         let protection = ProtFlags::READ | ProtFlags::WRITE;
         let flags = MapFlags::PRIVATE | MapFlags::NORESERVE | MapFlags::FIXED;
-        // SAFETY: the target is the same range, and `copy` is still mapped and disjoint from it. This assumes that no
-        // other thread was given the range in between, if the failed `mremap` unmapped it; see `SECURITY.md`.
+        // SAFETY: the target is the same range, and `copy` is still mapped and disjoint from it. This assumes
+        // that no other thread was given the range in between, if the failed `mremap` unmapped it; see
+        // `SECURITY.md`.
         unsafe {
             if mm::mmap_anonymous(to, copy.len, protection, flags).is_err() {
-                // The instance has no memory any more, and no way to be told.
+                // The instance's memory is unmapped and wasmtime cannot be notified, so continuing would be
+                // unsound.
                 process::abort();
             }
             ptr::copy_nonoverlapping(copy.start(), self.start(), copy.len);
@@ -290,8 +299,8 @@ impl Mapping {
 
 impl Drop for Mapping {
     fn drop(&mut self) {
-        // SAFETY: this value is the only owner of the range, and every slice into it borrows from the owner of this
-        // value.
+        // SAFETY: this value is the only owner of the range, and every slice into it borrows from the owner
+        // of this value.
         let _ = unsafe { mm::munmap(self.start().cast(), self.len) };
     }
 }

@@ -11,7 +11,8 @@ use wasmtime::{CacheStore, Config, Engine, EngineWeak, Strategy};
 
 use super::deadline::Deadline;
 
-/// How often running guests are checked against their event timeout. Coarse, because it costs a wake-up each time.
+/// How often running guests are checked against their event timeout. Coarse, because it costs a wake-up each
+/// time.
 pub(super) const TICK: Duration = Duration::from_millis(20);
 
 /// The compiler of an engine.
@@ -26,18 +27,18 @@ pub(crate) enum Tier {
 /// An engine that compiles and runs plugins. One per process is enough.
 pub struct Sandbox {
     engine: Engine,
-    /// Dropping it ends the ticker thread.
+    /// Dropping this sender stops the thread that advances the epoch.
     _ticker: Sender<()>,
 }
 
 impl Sandbox {
-    /// Makes an engine and starts its ticker.
+    /// Creates an engine, and starts the thread that advances its epoch.
     pub fn new() -> wasmtime::Result<Sandbox> {
         Sandbox::with(&config())
     }
 
-    /// The same for thousands of instances of one component, which share what is the same in their memories, where
-    /// the system has the means.
+    /// Creates an engine for thousands of instances of one component. On Linux, they share identical memory
+    /// pages.
     pub fn for_crowd() -> wasmtime::Result<Sandbox> {
         let config = config();
         #[cfg(target_os = "linux")]
@@ -49,11 +50,11 @@ impl Sandbox {
     pub(crate) fn for_programs(tier: Tier, has_shared_memory: bool) -> wasmtime::Result<Sandbox> {
         let mut config = config();
         config.wasm_threads(true).shared_memory(has_shared_memory).coredump_on_trap(false);
-        // The stack of a native main thread. Pages that a program does not touch cost nothing.
+        // Match the stack size of a native main thread. Pages that a program does not touch cost nothing.
         let mut stack_bytes = 8 << 20;
         if tier == Tier::Baseline {
             config.strategy(Strategy::Winch);
-            // Its frames are larger.
+            // Winch's stack frames are larger than Cranelift's.
             stack_bytes *= 2;
         }
         config.max_wasm_stack(stack_bytes).async_stack_size(stack_bytes + (1 << 20));
@@ -62,7 +63,7 @@ impl Sandbox {
         Sandbox::with(&config)
     }
 
-    /// A CPU time limit that [`Sandbox::end_calls`] also ends.
+    /// Creates a CPU time limit for calls. It also expires when [`Sandbox::end_calls`] is called.
     pub(crate) fn deadline(&self, timeout: Duration) -> Deadline {
         Deadline::new(timeout, cancellations(&self.engine))
     }
@@ -80,13 +81,13 @@ impl Sandbox {
         Ok(Sandbox { engine, _ticker: ticker })
     }
 
-    /// Ends all calls that are under way, as if each had taken too long.
+    /// Interrupts all running guest calls, as if they had timed out.
     pub fn end_calls(&self) {
         cancellations(&self.engine).fetch_add(1, SeqCst);
         self.engine.increment_epoch();
     }
 
-    /// The engine itself.
+    /// The underlying wasmtime engine.
     pub fn engine(&self) -> &Engine {
         &self.engine
     }
@@ -99,14 +100,16 @@ pub(crate) fn baseline_sandbox(stack_bytes: usize) -> Option<Sandbox> {
     cfg!(target_arch = "x86_64").then(|| Sandbox::with(&config).ok())?
 }
 
-/// An engine for one compilation, which gives what this one accepts.
+/// Creates a temporary engine that compiles with the per-function cache. Its output is compatible with
+/// `engine`.
 pub(super) fn compiler(engine: &Engine, functions: Arc<dyn CacheStore>) -> wasmtime::Result<Engine> {
     let mut config = engine.config().clone();
     config.enable_incremental_compilation(functions)?;
     Engine::new(&config)
 }
 
-/// An engine's count of [`Sandbox::end_calls`]. An instance knows only its [`Engine`], which cannot carry data.
+/// The counter that [`Sandbox::end_calls`] increments. It is kept in a global table, because an instance
+/// knows only its [`Engine`], which cannot carry user data.
 pub(super) fn cancellations(engine: &Engine) -> Arc<AtomicU64> {
     static COUNTERS: Mutex<Vec<(EngineWeak, Arc<AtomicU64>)>> = Mutex::new(Vec::new());
     let mut counters = COUNTERS.lock().unwrap_or_else(PoisonError::into_inner);
@@ -120,24 +123,29 @@ pub(super) fn cancellations(engine: &Engine) -> Arc<AtomicU64> {
     counter
 }
 
-/// Settings for guests that are fast to call and deterministic: the same events give the same effects anywhere.
+/// Settings for guests that are fast to call and deterministic: the same events give the same effects
+/// anywhere.
 fn config() -> Config {
     let mut config = Config::new();
-    // The contract is synchronous; without support for component-model async a call costs a third.
+    // The WIT interface is synchronous, and disabling component-model async cuts the cost of a call to a
+    // third.
     config.concurrency_support(false);
-    // Epochs cost about half of what fuel costs.
+    // Enforce timeouts with epoch interruption, which has about half the overhead of fuel metering.
     config.epoch_interruption(true);
-    // A panic's machinery alone has a dozen frames, and behind an endless recursion stands who began it.
+    // Keep deep backtraces. A panic adds a dozen runtime frames, and the origin of an infinite recursion is
+    // at the bottom of the stack.
     config.wasm_backtrace_max_frames(NonZeroUsize::new(1 << 16));
-    // Tells an overflow of the guest's stack from other accesses beyond memory. Costs nothing until a guest dies.
+    // A core dump exposes the stack pointer, which distinguishes a stack overflow from other out-of-bounds
+    // accesses. It costs nothing until a guest traps.
     config.coredump_on_trap(true);
-    // The rewritten code of Go marks its panics as cold.
+    // The Go optimizer uses branch hints to mark panic paths as cold.
     config.wasm_branch_hinting(true);
-    // Whatever differs between machines is pinned down, and components get no threads.
+    // For determinism, disable threads and make NaNs and relaxed SIMD behave identically on all CPUs.
     config.wasm_threads(false);
     config.cranelift_nan_canonicalization(true);
     config.relaxed_simd_deterministic(true);
-    // A real node calls `save` in a forked child, which cannot run WebAssembly if traps arrive through Mach ports.
+    // A real node calls `save` in a forked child, which cannot run WebAssembly if traps arrive through Mach
+    // ports.
     config.macos_use_mach_ports(false);
     super::reservation::configure(&mut config);
     config

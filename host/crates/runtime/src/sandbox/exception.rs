@@ -1,15 +1,16 @@
 //! Describes an exception that a guest did not catch.
 //!
-//! WebAssembly does not define what an exception's message is. Managed languages throw an object with a string among its fields, and
-//! a string holds an array of bytes or UTF-16 units, so the description is the text in such arrays.
+//! WebAssembly does not define what an exception's message is. Managed languages throw an object with a
+//! string among its fields, and a string holds an array of bytes or UTF-16 units, so the description is the
+//! text in such arrays.
 
 use glomers_protocol::excerpt;
 use wasmtime::{AnyRef, ArrayRef, AsContextMut, Result, Rooted, StoreContextMut, ThrownException, Trap, Val};
 
-/// The most objects that are searched for text.
+/// The maximum number of objects to search for an exception's message.
 const MAX_OBJECTS: usize = 256;
 
-/// The most characters of a message that are shown.
+/// The maximum length of a reported exception message, in characters.
 const MAX_CHARACTERS: usize = 300;
 
 pub(crate) fn is_uncaught(error: &wasmtime::Error) -> bool {
@@ -35,12 +36,14 @@ fn join(mut texts: Vec<String>, separator: &str) -> String {
 
 struct Search<'a, T: 'static> {
     store: StoreContextMut<'a, T>,
-    /// The addresses of the objects so far. The search allocates no object, so none moves.
+    /// The addresses of the objects visited so far. They stay valid, because the search allocates nothing
+    /// that could trigger a collection.
     visited: Vec<u32>,
 }
 
 impl<T> Search<'_, T> {
-    /// The text that a value refers to, with `separator` between its fields. Deeper fields are parts of one string.
+    /// The text that a value refers to, with `separator` between its fields. Deeper fields are parts of one
+    /// string.
     fn text(&mut self, value: &Val, separator: &str) -> Result<String> {
         let Val::AnyRef(Some(object)) = value else { return Ok(String::new()) };
         if !self.is_new(object)? {

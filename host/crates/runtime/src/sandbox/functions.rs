@@ -1,9 +1,9 @@
-//! Caches the machine code of single functions. Most of a Python, JavaScript or Go plugin is its language's runtime, whose functions
-//! are the same after an edit, and in other plugins.
+//! Caches the machine code of single functions. Most of a Python, JavaScript or Go plugin is its language's
+//! runtime, whose functions are the same after an edit, and in other plugins.
 //!
-//! The cache is one file of records, to which every process appends what it had to compile. A record has the compiler's key for a
-//! function, and a checksum. Opening the file reads only the records' headers. A process removes an incomplete last record before
-//! it appends.
+//! The cache is one file of records, to which every process appends what it had to compile. A record has the
+//! compiler's key for a function, and a checksum. Opening the file reads only the records' headers. A process
+//! removes an incomplete last record before it appends.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -17,10 +17,10 @@ use std::time::SystemTime;
 use rustc_hash::FxHashMap;
 use wasmtime::CacheStore;
 
-/// The file, in a directory of its own like all entries of the cache.
+/// The path of the function cache. Like every cache entry, it has its own directory.
 pub(super) const FILE: &str = "glomers-functions/code";
 
-/// The bytes of a key, and of a checksum.
+/// The length in bytes of a key or a checksum.
 const HASH: usize = 32;
 
 type Hash = [u8; HASH];
@@ -49,7 +49,7 @@ impl Functions {
         fs::create_dir_all(self.path.parent().expect("it is in a directory"))?;
         let mut file =
             File::options().read(true).write(true).create(true).truncate(false).open(&self.path)?;
-        // The least recently used entry is evicted first.
+        // Mark the file as recently used, because eviction goes by modification time.
         file.set_modified(SystemTime::now())?;
         if added.is_empty() {
             return Ok(());
@@ -58,7 +58,8 @@ impl Functions {
         // Another process may have appended to the file, or emptied it, since it was indexed.
         let mut records = Records::of(&file);
         for (key, _) in &mut records {
-            // A function that was indexed and still had to be compiled has a damaged record, which the new one replaces.
+            // A function that was indexed and still had to be compiled has a damaged record, which the new
+            // one replaces.
             if !self.index.contains_key(&key) {
                 added.remove(&key);
             }
@@ -98,12 +99,13 @@ impl fmt::Debug for Functions {
     }
 }
 
-/// Length, key, checksum, code.
+/// Encodes a record as the code's length, the key, the checksum and the code.
 fn record(key: &Hash, code: &[u8]) -> Vec<u8> {
     [&(code.len() as u32).to_le_bytes()[..], key, checksum_of(key, code).as_bytes(), code].concat()
 }
 
-/// It covers the key as well: another process may write while this one reads.
+/// A record's checksum. It also covers the key, because another process may overwrite the record after this
+/// one has indexed it.
 fn checksum_of(key: &Hash, code: &[u8]) -> blake3::Hash {
     blake3::keyed_hash(key, code)
 }
@@ -172,7 +174,8 @@ mod tests {
         let (cache, sandbox) = (tempfile::tempdir().unwrap(), Sandbox::new().unwrap());
         let wasm = wat::parse_bytes(SUM).unwrap();
         let plain = sandbox.engine().precompile_component(&wasm).unwrap();
-        // Keys can depend on what the same thread has compiled before: side by side, some functions are not found again.
+        // Use one thread. Cache keys can depend on what a thread compiled earlier, so parallel compilation
+        // causes misses.
         let single_thread = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
         for is_known in [false, true] {
             let functions = Arc::new(Functions::open(cache.path()));

@@ -1,7 +1,8 @@
 //! The heap of a guest that uses WasmGC or exceptions.
 //!
-//! wasmtime's copying collector splits the heap in two halves, and doubles it to grow. The heap is a memory like any other to a
-//! resource limiter, except that wasmtime ignores a refusal: it collects, and fails only if the allocation still does not fit.
+//! wasmtime's copying collector splits the heap in two halves, and doubles it to grow. The heap is a memory
+//! like any other to a resource limiter, except that wasmtime ignores a refusal: it collects, and fails only
+//! if the allocation still does not fit.
 
 use wasmtime::{
     ArrayRef, ArrayRefPre, ArrayType, FieldType, GcHeapOutOfMemory, Mutability, RootScope, StorageType, Store,
@@ -11,10 +12,11 @@ use wasmtime::{
 pub(crate) const OVERHEAD: &str =
     "live objects in a garbage-collected heap can fill only a quarter to a half of that";
 
-/// A heap is checked once per this many bytes of its size, counted in events, so the cost per event is constant.
+/// The heap is checked every `size / BYTES_PER_EVENT` events, so that the amortized cost per event is
+/// constant.
 const BYTES_PER_EVENT: usize = 4 << 10;
 
-/// The fewest events between two checks.
+/// The minimum number of events between two checks of the heap's free space.
 pub(super) const MIN_EVENTS: usize = 64;
 
 /// Whether an allocation failed although the heap was collected.
@@ -24,9 +26,9 @@ pub(crate) fn is_exhausted(error: &wasmtime::Error) -> bool {
 
 /// Grows a heap that is mostly live data, and returns the number of events until the next call.
 ///
-/// Left alone, wasmtime grows the heap only when a collection frees too little for one allocation. A guest whose state grows slowly
-/// would first copy all of it for every few objects. An allocation of an eighth of the heap makes wasmtime grow it as soon as live
-/// data fills half of the usable space.
+/// Left alone, wasmtime grows the heap only when a collection frees too little for one allocation. A guest
+/// whose state grows slowly would first copy all of it for every few objects. An allocation of an eighth of
+/// the heap makes wasmtime grow it as soon as live data fills half of the usable space.
 #[cold]
 pub(super) fn keep_headroom<T>(store: &mut Store<T>) -> usize {
     let capacity = store.gc_heap_capacity();

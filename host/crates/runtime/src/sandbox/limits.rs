@@ -1,4 +1,4 @@
-//! What a guest may use up. Every limit traps with a message that names it.
+//! Resource limits for a guest. Exceeding one traps with a message that names the limit.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use wasmtime::{ResourceLimiter, bail, format_err};
 
 use super::{compat, heap, shortage};
 
-/// Bounds on one guest.
+/// The memory and CPU limits of one guest.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// Bytes of all linear memories and the garbage-collected heap together.
@@ -17,16 +17,16 @@ pub struct Limits {
 }
 
 impl Default for Limits {
-    /// 256 MiB holds the state of any challenge many times over; 5 s is Maelstrom's own patience with a request.
+    /// 256 MiB is ample for the state of any challenge, and 5 s matches Maelstrom's request timeout.
     fn default() -> Limits {
         Limits { memory_bytes: 256 << 20, event_timeout: Duration::from_secs(5) }
     }
 }
 
-/// Table elements a guest may have: function pointers, of which a large program has some ten thousand.
+/// The maximum size of a guest's table. A large program has tens of thousands of function pointers.
 pub(crate) const MAX_TABLE_ELEMENTS: usize = 1 << 20;
 
-/// Counts what a guest has and refuses what is too much.
+/// Tracks a guest's memory use, and refuses growth beyond the limits.
 pub(super) struct Meter {
     memory_limit: usize,
     memory_used: usize,
@@ -35,7 +35,8 @@ pub(super) struct Meter {
     pub(super) is_exceeded: bool,
     /// The size of the latest growth that was allowed.
     last_growth: usize,
-    /// Why the latest growth failed, if it did. A guest survives this if a collection frees enough of its heap.
+    /// Why the latest growth failed, if it did. A guest survives this if a collection frees enough of its
+    /// heap.
     refusal: Option<Refusal>,
 }
 
@@ -44,7 +45,7 @@ enum Refusal {
     System,
 }
 
-/// A linear memory would exceed the limit, which has this many bytes.
+/// The error for a linear memory that would exceed the limit. It holds the limit in bytes.
 #[derive(Debug)]
 struct OverLimit(usize);
 
@@ -77,7 +78,8 @@ impl Meter {
         self.memory_used
     }
 
-    /// Records whether the limit ended the guest. For an exhausted heap, returns the cause, which wasmtime has discarded.
+    /// Records whether the limit ended the guest. For an exhausted heap, returns the cause, which wasmtime
+    /// has discarded.
     pub(super) fn note_failure(&mut self, error: &wasmtime::Error) -> Option<wasmtime::Error> {
         if !heap::is_exhausted(error) {
             self.is_exceeded |= error.is::<OverLimit>();
@@ -90,7 +92,8 @@ impl Meter {
         Some(format_err!("{}; {}", OverLimit(self.memory_limit), heap::OVERHEAD))
     }
 
-    /// Whether the guest goes on although the limit has kept its heap from growing.
+    /// Whether the memory limit refused the latest growth. A guest with a garbage-collected heap can survive
+    /// that.
     pub(super) fn is_heap_at_limit(&self) -> bool {
         matches!(self.refusal, Some(Refusal::Limit))
     }

@@ -19,7 +19,7 @@ pub(super) const PAGE_BYTES: usize = 1 << 16;
 const MARK: CustomSection<'_> =
     CustomSection { name: Cow::Borrowed("glomers-snapshot"), data: Cow::Borrowed(&[]) };
 
-/// componentize-qjs puts its modules in an inner component.
+/// How many levels of nested components to search. componentize-qjs puts its modules in an inner component.
 const MAX_NESTING: usize = 1;
 
 /// The length of a component's magic number and version.
@@ -27,8 +27,8 @@ const HEADER_BYTES: usize = 8;
 
 /// The first memory of a component, with its data segments.
 pub(super) struct MemoryImage<'a> {
-    /// The components around the module that defines the memory, innermost first. Each has the range of the section, with its
-    /// header, that contains the module.
+    /// The components around the module that defines the memory, innermost first. Each has the range of the
+    /// section, with its header, that contains the module.
     parents: Vec<(&'a [u8], Range<usize>)>,
     module: &'a [u8],
     memory: MemoryType,
@@ -93,7 +93,7 @@ impl<'a> MemoryImage<'a> {
         Ok(contents)
     }
 
-    /// The component with a memory of `size` bytes, which is zero except for these offsets and bytes.
+    /// Returns the component with a new initial memory of `size` bytes, which is zero except for `segments`.
     pub fn replace(&self, size: usize, segments: &[(usize, &[u8])]) -> Result<Vec<u8>> {
         let (mut module, mut data) = (wasm_encoder::Module::new(), DataSection::new());
         for (offset, bytes) in segments {

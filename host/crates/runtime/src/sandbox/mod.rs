@@ -1,5 +1,6 @@
-//! The sandbox: wasmtime, narrowed to what any component gets, whatever its contract. What a component can do to a node is
-//! in [`guest`](crate::guest), what it can do as a workload in `glomers_simulator::workload`; both are built on this.
+//! The sandbox: a wrapper around wasmtime with the limits and WASI subset that every component gets.
+//! [`guest`](crate::guest) adds the interface for nodes, and `glomers_simulator::workload` adds the one for
+//! workloads.
 
 mod async_abi;
 pub mod cache;

@@ -35,8 +35,8 @@ const PROPOSALS: [(WasmFeatures, &str, &str); 14] = [
 
 const DISABLE: &str = "disable that feature in the compiler";
 
-/// The proposals outside `supported` that a valid module or component needs, as a phrase that starts with "uses". It validates the
-/// file many times, so call it only after a failure.
+/// The proposals outside `supported` that a valid module or component needs, as a phrase that starts with
+/// "uses". It validates the file many times, so call it only after a failure.
 pub(crate) fn unsupported(wasm: &[u8], supported: WasmFeatures) -> Option<String> {
     let is_valid = |features| Validator::new_with_features(features).validate_all(wasm).is_ok();
     if is_valid(supported) || !is_valid(WasmFeatures::all()) {

@@ -1,8 +1,8 @@
 //! How much address space guests reserve.
 //!
-//! By default, wasmtime reserves 4 GiB for each linear memory, so that compiled code needs no bounds checks. Under `ulimit -v`, a
-//! memory takes only its current size, and the code checks its accesses. A guest cannot observe the difference. Only Linux
-//! enforces these limits.
+//! By default, wasmtime reserves 4 GiB for each linear memory, so that compiled code needs no bounds checks.
+//! Under `ulimit -v`, a memory takes only its current size, and the code checks its accesses. A guest cannot
+//! observe the difference. Only Linux enforces these limits.
 
 #[cfg(target_os = "linux")]
 mod compact;
@@ -11,24 +11,25 @@ use std::sync::LazyLock;
 
 use wasmtime::Config;
 
-/// A larger address-space limit has room for the default reservations of the largest cluster.
+/// A limit of at least this size counts as unlimited, because it fits the default reservations of the largest
+/// cluster.
 const AMPLE_BYTES: u64 = 1 << 46;
 
-/// A shared memory cannot move. It can grow by this fraction of the address-space limit.
+/// A shared memory cannot move, so it reserves room to grow: the address-space limit divided by this number.
 const SHARED_GROWTH_DIVISOR: u64 = 32;
 
 /// The process's limits in bytes. `None` is unlimited.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct ProcessLimits {
-    /// `ulimit -v`
+    /// The limit on virtual address space (`ulimit -v`).
     pub address_space: Option<u64>,
-    /// `ulimit -d`
+    /// The limit on writable private memory (`ulimit -d`).
     pub data: Option<u64>,
 }
 
 impl ProcessLimits {
-    /// The limits at the time of the first call, so that all engines agree.
+    /// Returns the process's limits. They are read once, so that all engines use the same values.
     pub fn get() -> ProcessLimits {
         static LIMITS: LazyLock<ProcessLimits> = LazyLock::new(ProcessLimits::read);
         *LIMITS
@@ -47,13 +48,14 @@ impl ProcessLimits {
     }
 }
 
-/// Whether address space is short. An engine must then keep the memory settings of [`configure`].
+/// Whether the process has an address-space limit. An engine must then keep the memory settings of
+/// [`configure`].
 #[cfg(target_os = "linux")]
 pub(crate) fn is_short() -> bool {
     ProcessLimits::get().address_space.is_some()
 }
 
-/// Makes an engine's memories compact if address space is short.
+/// Under an address-space limit, configures memories to reserve only their current size.
 pub(super) fn configure(config: &mut Config) {
     let Some(growth) = shared_growth() else { return };
     config.memory_reservation(0).memory_guard_size(0).memory_reservation_for_growth(growth);
@@ -61,13 +63,15 @@ pub(super) fn configure(config: &mut Config) {
     config.memory_init_cow(false).with_host_memory(std::sync::Arc::new(compact::Creator));
 }
 
-/// How much a shared memory can grow, if address space is short. The value is part of the key of compiled code, so it is rounded.
+/// How much a shared memory can grow under an address-space limit. The value affects the cache key of
+/// compiled code, so it is rounded.
 fn shared_growth() -> Option<u64> {
     let limit = ProcessLimits::get().address_space?;
     Some((limit / SHARED_GROWTH_DIVISOR).next_power_of_two().min(1 << 32))
 }
 
-/// Fails if a shared memory cannot grow by `more` bytes. wasmtime would not report that, but only return -1 to the guest.
+/// Fails if a shared memory cannot grow by `more` bytes. wasmtime would not report that, but only return -1
+/// to the guest.
 pub(crate) fn ensure_shared_growth(memory: &wasmtime::SharedMemory, more: usize) -> wasmtime::Result<()> {
     let initial = memory.ty().minimum().saturating_mul(memory.page_size());
     let grown = (memory.data_size() as u64).saturating_add(more as u64).saturating_sub(initial);
@@ -77,8 +81,8 @@ pub(crate) fn ensure_shared_growth(memory: &wasmtime::SharedMemory, more: usize)
     Ok(())
 }
 
-/// Whether guests or a compiler may take more address space and writable memory. A part of each limit is kept for the host, whose own
-/// allocations abort the process when they fail.
+/// Whether guests or a compiler may take more address space and writable memory. A part of each limit is kept
+/// for the host, whose own allocations abort the process when they fail.
 pub(crate) fn has_room(address_space: usize, data: usize) -> bool {
     const HOST_BYTES: u64 = 64 << 20;
     let limits = ProcessLimits::get();

@@ -1,4 +1,4 @@
-//! One running instance of a component: its memory, what it runs on, and the limits of each call into it.
+//! A running instance of a component, with its store and the limits on each call into it.
 
 use std::time::Duration;
 
@@ -14,20 +14,20 @@ use super::state::State;
 use super::surroundings::Surroundings;
 use super::{Trap, heap, shortage, trap};
 
-/// An instance. After a [`Trap`] it must not be called again.
+/// A component instance. After a [`Trap`] it must not be called again.
 pub struct Running<H: Surroundings + ?Sized> {
     store: Store<State<H>>,
     limits: Limits,
     /// The number of calls until [`heap::keep_headroom`] is due.
     calls_until_heap_check: usize,
-    /// Its memories, if it is one of a crowd.
+    /// The instance's memories, if its engine deduplicates pages.
     #[cfg(target_os = "linux")]
     memories: Vec<std::sync::Arc<dedup::Memory>>,
 }
 
 impl<H: Surroundings + ?Sized> Running<H> {
-    /// Makes a fresh instance, which runs its language's start-up code, and looks up what is to be called in it. The host
-    /// comes back if that fails.
+    /// Instantiates the component, which runs its start-up code, and looks up its exports with `find`. On
+    /// failure, returns `host` along with the trap.
     pub fn start<F>(
         pre: &InstancePre<State<H>>,
         host: Box<H>,
@@ -66,7 +66,7 @@ impl<H: Surroundings + ?Sized> Running<H> {
         }
     }
 
-    /// Runs one call within the limits.
+    /// Runs one call into the guest, under its memory and CPU limits.
     pub fn enter<R>(&mut self, call: impl FnOnce(&mut Store<State<H>>) -> Result<R>) -> Result<R, Trap> {
         self.calls_until_heap_check -= 1;
         if self.calls_until_heap_check == 0 {
@@ -79,40 +79,41 @@ impl<H: Surroundings + ?Sized> Running<H> {
         self.store.data_mut().flush_streams();
         #[cfg(target_os = "linux")]
         for memory in &self.memories {
-            // SAFETY: the memory belongs to `self.store`, which is borrowed exclusively. The call has returned, and `R`
-            // cannot borrow from the store, so no guest code runs and no reference into the memory exists.
+            // SAFETY: the memory belongs to `self.store`, which is borrowed exclusively. The call has
+            // returned, and `R` cannot borrow from the store, so no guest code runs and no reference into the
+            // memory exists.
             unsafe { memory.share() };
         }
         result.map_err(|error| trap(&mut self.store, &error, &self.limits))
     }
 
-    /// What the instance may use up.
+    /// The instance's resource limits.
     pub fn limits(&self) -> Limits {
         self.limits
     }
 
-    /// How long each call may take from now on.
+    /// Sets the CPU time limit for subsequent calls.
     pub fn set_event_timeout(&mut self, event_timeout: Duration) {
         self.limits.event_timeout = event_timeout;
     }
 
-    /// The size of its linear memories and its garbage-collected heap.
+    /// The total size of the instance's linear memories and garbage-collected heap.
     pub fn memory_bytes(&self) -> usize {
         self.store.data().memory_bytes()
     }
 
-    /// What the instance runs on.
+    /// The host-side state in the instance's store.
     pub fn state(&mut self) -> &mut State<H> {
         self.store.data_mut()
     }
 
-    /// The component's own refusal as its end, with what it said before.
+    /// Converts an error that the component returned into a [`Trap`], with any stack trace that it printed.
     pub fn refusal(&mut self, reason: impl Into<String>) -> Trap {
         trap::refusal(reason, self.store.data_mut().words())
     }
 }
 
-/// How the instance ended whose call failed with this error.
+/// Converts the error of a failed call into a [`Trap`] that explains the cause.
 fn trap<H: Surroundings + ?Sized>(
     store: &mut Store<State<H>>,
     error: &wasmtime::Error,
@@ -132,7 +133,7 @@ fn trap<H: Surroundings + ?Sized>(
     trap
 }
 
-/// A function of an exported interface.
+/// Looks up a typed function in an exported interface.
 pub fn function<H: Surroundings + ?Sized, Params, Return>(
     instance: &Instance,
     store: &mut Store<State<H>>,

@@ -1,15 +1,16 @@
 //! Merges neighbouring data segments, for engines that cannot map a module's initial memory.
 //!
-//! Such an engine compiles one function that copies every segment. Go's linker writes up to 100,000 segments, for which Cranelift
-//! needs gigabytes. The merged module starts with the same memory.
+//! Such an engine compiles one function that copies every segment. Go's linker writes up to 100,000 segments,
+//! for which Cranelift needs gigabytes. The merged module starts with the same memory.
 
 use wasm_encoder::{ComponentSectionId, ConstExpr, DataSection, RawSection, Section, SectionId};
 use wasmparser::{BinaryReader, DataKind, DataSectionReader, ImportSectionReader, Operator, Parser, TypeRef};
 
-/// A gap below this size lies in pages that its neighbours touch anyway.
+/// Segments are merged across gaps below this size, because such a gap touches no additional page.
 const MAX_GAP: usize = 4096;
 
-/// Rewrites a module, or the modules of a component. Returns `None` if nothing can be merged, or if the input is malformed.
+/// Rewrites a module, or the modules of a component. Returns `None` if nothing can be merged, or if the input
+/// is malformed.
 pub(super) fn merge(wasm: &[u8]) -> Option<Vec<u8>> {
     let (mut reader, is_module) = (BinaryReader::new(wasm, 0), Parser::is_core_wasm(wasm));
     let (mut output, mut is_changed, mut keeps_count) = (reader.read_bytes(8).ok()?.to_vec(), false, false);
@@ -17,7 +18,7 @@ pub(super) fn merge(wasm: &[u8]) -> Option<Vec<u8>> {
         let (id, length) = (reader.read_u8().ok()?, reader.read_var_u32().ok()?);
         let data = reader.read_bytes(length as usize).ok()?;
         let is = |section: SectionId| is_module && id == u8::from(section);
-        // The gaps of an imported memory need not be zero.
+        // Merging fills the gaps with zeros, which could overwrite data in an imported memory.
         if is(SectionId::Import) && imports_memory(data)? {
             return None;
         }
@@ -40,7 +41,8 @@ fn imports_memory(section: &[u8]) -> Option<bool> {
     imports.try_fold(false, |found, import| Some(found || matches!(import.ok()?.ty, TypeRef::Memory(_))))
 }
 
-/// Requires active segments at constant offsets, which do not overlap. With `keeps_count`, all indices of segments stay valid.
+/// Merges a data section whose segments are all active, disjoint and at constant offsets. With `keeps_count`,
+/// all segment indices stay valid.
 fn merge_section(section: &[u8], keeps_count: bool) -> Option<DataSection> {
     let segments = DataSectionReader::new(BinaryReader::new(section, 0)).ok()?;
     let (count, mut merged) = (segments.count(), Vec::<(u32, Vec<u8>)>::new());
@@ -65,7 +67,7 @@ fn merge_section(section: &[u8], keeps_count: bool) -> Option<DataSection> {
     for (offset, bytes) in merged {
         section.active(0, &ConstExpr::i32_const(offset.cast_signed()), bytes);
     }
-    // To the code, an active segment looks like an empty passive one.
+    // Pad with empty passive segments. After instantiation, code cannot distinguish them from active ones.
     while keeps_count && section.len() < count {
         section.passive([]);
     }

@@ -1,5 +1,5 @@
-//! Recognizes that the operating system has refused the host a resource, and names the limit. Such a failure says nothing about
-//! the guest, so its run has no verdict.
+//! Recognizes that the operating system has refused the host a resource, and names the limit. Such a failure
+//! says nothing about the guest, so its run has no verdict.
 
 use std::fs;
 use std::io::{self, BufRead};
@@ -8,7 +8,8 @@ use super::compat;
 pub use super::compat::{Watch, has_caused};
 use super::reservation::ProcessLimits;
 
-/// The exit status of a host that ends because of a refusal. It is that of a test without a verdict.
+/// The exit status when the operating system refuses a resource. It is the same as for a test that could not
+/// run.
 pub const EXIT_STATUS: u8 = 255;
 
 /// A process within this many mappings of the system's maximum is considered to have reached it.
@@ -21,12 +22,14 @@ fn is_refusal(error: &wasmtime::Error) -> bool {
         || os_error(error).is_some_and(|error| is_out_of_memory(&error) || is_out_of_files(&error))
 }
 
-/// Handles a failed `memory.grow` or `table.grow`. A guest sees its own declared maximum as -1, but must never see a refusal.
+/// Handles a failed `memory.grow` or `table.grow`. Exceeding the guest's declared maximum returns -1. A
+/// failure of the operating system traps instead, so that it is not blamed on the guest.
 pub(crate) fn fail_on_refusal(error: wasmtime::Error) -> wasmtime::Result<()> {
     if is_refusal(&error) { Err(error) } else { Ok(()) }
 }
 
-/// If the error is a refusal, records it for [`Watch`] and returns a sentence that names the limit.
+/// If the operating system refused a resource, records that for [`Watch`] and returns a message that names
+/// the limit.
 pub(crate) fn explain(error: &wasmtime::Error) -> Option<String> {
     if !is_refusal(error) {
         return None;
@@ -39,7 +42,7 @@ pub(crate) fn explain(error: &wasmtime::Error) -> Option<String> {
     Some(reason)
 }
 
-/// A sentence that names the limits that can explain a failed allocation now.
+/// The message for a failed allocation, naming the limit that probably caused it.
 fn out_of_memory() -> String {
     match exhausted_mappings() {
         Some(most) => format!(
@@ -50,7 +53,8 @@ fn out_of_memory() -> String {
     }
 }
 
-/// A sentence about a failed allocation that names the process's limits. It does not depend on the current state.
+/// A sentence about a failed allocation that names the process's limits. It does not depend on the current
+/// state.
 pub fn out_of_space() -> String {
     let ProcessLimits { address_space, data } = ProcessLimits::get();
     let limits = [(address_space, "address-space", 'v'), (data, "data", 'd')].into_iter();
@@ -68,7 +72,7 @@ pub fn out_of_space() -> String {
 /// Linux's limit on the number of mappings, if the process has reached it.
 fn exhausted_mappings() -> Option<usize> {
     let most: usize = fs::read_to_string("/proc/sys/vm/max_map_count").ok()?.trim().parse().ok()?;
-    // Line by line, because a buffer for the whole list would need a mapping of its own.
+    // Read line by line, because a buffer for the whole file would itself need a new mapping.
     let used = io::BufReader::new(fs::File::open("/proc/self/maps").ok()?).split(b'\n').map_while(Result::ok);
     (used.count() + MAPPINGS_TOLERANCE >= most).then_some(most)
 }

@@ -1,8 +1,9 @@
 //! Loads a plugin's source into a prebuilt interpreter, and saves the result as a new component.
 //!
-//! The interpreter exports `load-plugin`, which takes the source as an argument, or reads source files through the `read` function
-//! of the plugin interface's disk. The snapshot is the interpreter with the memory that this call leaves. Globals and tables are not
-//! saved, so the call must not change them, and it gets no WASI resources, whose handles would be invalid in the next instance.
+//! The interpreter exports `load-plugin`, which takes the source as an argument, or reads source files
+//! through the `read` function of the plugin interface's disk. The snapshot is the interpreter with the
+//! memory that this call leaves. Globals and tables are not saved, so the call must not change them, and it
+//! gets no WASI resources, whose handles would be invalid in the next instance.
 
 use std::time::{Duration, SystemTime};
 
@@ -15,16 +16,17 @@ use super::memory_image::{MemoryImage, PAGE_BYTES};
 use super::{Cache, Sandbox};
 use crate::guest::DiskError;
 
-/// The exports that a world needs for [`load`]. If `load-plugin` fails, it returns whether the cause is a syntax error, and
-/// `load-error` then returns the message.
+/// The exports that a world needs for [`load`]. If `load-plugin` fails, it returns whether the cause is a
+/// syntax error, and `load-error` then returns the message.
 pub const EXPORTS: &str = "export load-plugin: func() -> option<bool>; export load-error: func() -> string;";
 
-/// The same for [`load_text`].
+/// The exports that a world needs for [`load_text`].
 pub const TEXT_EXPORTS: &str =
     "export load-plugin: func(source: string) -> option<bool>; export load-error: func() -> string;";
 
-/// The memory of a snapshot is rounded up, so that most edits leave its size the same and the cache can reuse its code. The step is a
-/// quarter of the next power of two, and at most this.
+/// The maximum step to which a snapshot's memory size is rounded up. Rounding keeps the size stable across
+/// most edits, so that the cache can reuse the code. Below this maximum, the step is a quarter of the next
+/// power of two.
 const MAX_SIZE_STEP: usize = 4 << 20;
 
 /// Data segments leave out aligned runs of this many zeros.
@@ -33,12 +35,12 @@ const BLOCK: usize = 512;
 /// wasmtime accepts 100,000 data segments. Larger memories get larger blocks.
 const MAX_BLOCKS: usize = 100_000;
 
-/// Returns the contents of a path.
+/// A callback that reads a source file, given its path.
 pub type ReadFile = Box<dyn FnMut(&str) -> Option<Vec<u8>>>;
 
 /// The result of loading a plugin.
 pub enum Outcome {
-    /// The component.
+    /// The new component, with the plugin loaded into its initial memory.
     Snapshot(Vec<u8>),
     /// A module does not parse, with this message.
     SyntaxError(String),
@@ -46,7 +48,8 @@ pub enum Outcome {
     Error(String),
     /// The plugin's top-level code did not end in time.
     Timeout,
-    /// The plugin's top-level code needs something that is not available here, for this reason. It may still be correct.
+    /// The plugin's top-level code needs something that is not available here, for this reason. It may still
+    /// be correct.
     Unsupported(String),
 }
 
@@ -55,7 +58,7 @@ struct Loading {
     has_used_files: bool,
 }
 
-/// `wasi:clocks/wall-clock.datetime`.
+/// The WASI record `wasi:clocks/wall-clock.datetime`.
 #[derive(Clone, Copy, ComponentType, Lower)]
 #[component(record)]
 struct DateTime {
@@ -91,7 +94,8 @@ fn load_with<Arguments: ComponentNamedList + Lower>(
         Outcome::Unsupported(format!("its top-level code trapped ({})", error.root_cause()))
     };
     Ok(match result {
-        // CPython opens a file to quote the line of a syntax error.
+        // Check for a syntax error before checking for file access, because CPython opens a file to quote the
+        // faulty line.
         Ok(Some(true)) => load_error(&instance, &mut store).map_or_else(trapped, Outcome::SyntaxError),
         Err(error) if error.downcast_ref() == Some(&Trap::Interrupt) => Outcome::Timeout,
         _ if store.data().has_used_files => {
@@ -108,13 +112,14 @@ fn load_error(instance: &Instance, store: &mut Store<Loading>) -> wasmtime::Resu
     Ok(message)
 }
 
-/// The interpreter with the instance's current memory.
+/// Returns a copy of the interpreter whose initial memory is the instance's current memory.
 fn save(interpreter: &[u8], instance: &Instance, store: &mut Store<Loading>) -> Result<Vec<u8>> {
-    // A component does not export its memory, but a core dump lists it. This call traps before its first instruction.
+    // A component does not export its memory, but a core dump lists it. This call traps before its first
+    // instruction.
     store.set_epoch_deadline(0);
     let trap = load_error(instance, store).err().context("the interpreter was not interrupted")?;
     let dump = trap.downcast_ref::<WasmCoreDump>().ok_or_else(|| anyhow!("no core dump: {trap}"))?;
-    // componentize-qjs adds stubs with an empty memory of their own.
+    // Use the largest memory, because componentize-qjs adds stub modules that have empty ones.
     let memories = dump.memories().iter().map(|memory| memory.data(&*store));
     let memory = memories.max_by_key(|memory| memory.len()).context("the interpreter has no memory")?;
     let step = (memory.len().next_power_of_two() / 4).clamp(PAGE_BYTES, MAX_SIZE_STEP);

@@ -1,5 +1,5 @@
-//! What a wasmtime store holds for its component, and all that an import can reach. Instances and all linkers need it; it
-//! needs none of them.
+//! The host-side data in a component's wasmtime store, which is all that an import can access. Instances and
+//! linkers depend on this module, and it depends on neither.
 
 use std::mem;
 use std::time::Duration;
@@ -12,22 +12,24 @@ use super::streams::Streams;
 use super::trap::STUBBED_WASI;
 use super::{LastWords, Level, Origin, Surroundings, Toolchain, TrapCause};
 
-/// The state of one instance. `H` may be without a size, for components that are only checked.
+/// The host-side state of one instance. `H` may be unsized, for components that are type-checked but never
+/// run.
 pub struct State<H: ?Sized> {
-    /// Absent only while it is lent out, within one import.
+    /// The host interface. It is `None` only while an import has taken it with `take_host`.
     host: Option<Box<H>>,
     pub(super) meter: Meter,
     pub(super) deadline: Deadline,
     streams: Streams,
-    /// It has been told that it cannot sleep.
+    /// Whether the warning about a blocking sleep has been logged.
     has_warned_of_sleep: bool,
     pub(super) toolchain: Toolchain,
-    /// What WASI's monotonic clock last returned. A wait for an instant is measured from it, because another reading would be an
-    /// event in a recording.
+    /// What WASI's monotonic clock last returned. A wait for an instant is measured from it, because another
+    /// reading would be an event in a recording.
     pub(super) last_monotonic_ns: u64,
 }
 
-/// The longest sleep that is a runtime's own: to let others run, or, in Go, to have them stop before a panic is told.
+/// Sleeps up to this length cause no warning. Language runtimes use them to yield, and Go also sleeps before
+/// it prints a panic.
 const MAX_RUNTIME_SLEEP: Duration = Duration::from_millis(1);
 
 impl<H: Surroundings + ?Sized> State<H> {
@@ -65,7 +67,8 @@ impl<H: Surroundings + ?Sized> State<H> {
         self.meter.is_exceeded.then_some(TrapCause::MemoryLimit).or(timeout)
     }
 
-    /// Lets the instance exceed its memory limit by this many bytes. Memory that it takes meanwhile stays allocated.
+    /// Lets the instance exceed its memory limit by this many bytes. Memory that it takes meanwhile stays
+    /// allocated.
     pub(crate) fn set_memory_headroom(&mut self, bytes: usize) {
         self.meter.headroom = bytes;
     }
@@ -74,22 +77,22 @@ impl<H: Surroundings + ?Sized> State<H> {
         &mut self.meter
     }
 
-    /// What the instance runs on.
+    /// The host interface that serves this instance's imports.
     pub fn host(&mut self) -> &mut H {
         self.host.as_mut().expect("the host is lent out only within one import")
     }
 
-    /// Lends the host out; [`State::put_host`] brings it back.
+    /// Moves the host out of the store. Return it with [`State::put_host`] before the guest continues.
     pub fn take_host(&mut self) -> Box<H> {
         self.host.take().expect("imports do not nest")
     }
 
-    /// Takes back what was lent out.
+    /// Puts back the host that [`State::take_host`] removed.
     pub fn put_host(&mut self, host: Box<H>) {
         self.host = Some(host);
     }
 
-    /// Takes note that the component wants to sleep, which does nothing: within an event no time passes.
+    /// Ignores a blocking sleep, because no time passes within an event. The first long one logs a warning.
     pub(super) fn sleep(&mut self, duration: Duration) {
         if duration <= MAX_RUNTIME_SLEEP || mem::replace(&mut self.has_warned_of_sleep, true) {
             return;
@@ -101,7 +104,7 @@ impl<H: Surroundings + ?Sized> State<H> {
         self.host().log(Level::Warn, Origin::Host, &text);
     }
 
-    /// The same for an instant of WASI's monotonic clock.
+    /// Ignores a blocking sleep until `instant` on WASI's monotonic clock, like [`State::sleep`].
     pub(super) fn sleep_until(&mut self, instant: u64) {
         self.sleep(Duration::from_nanos(instant.saturating_sub(self.last_monotonic_ns)));
     }
@@ -110,7 +113,7 @@ impl<H: Surroundings + ?Sized> State<H> {
         (self.host.as_mut().expect("the host is lent out only within one import"), &mut self.streams)
     }
 
-    /// What the guest has said in the current event. It may turn out to be its last words.
+    /// The guest's output during the current event, which is kept to explain a crash.
     pub fn words(&mut self) -> &mut LastWords {
         &mut self.streams.words
     }

@@ -1,21 +1,21 @@
-//! What a guest prints: cut into lines for the log, and remembered in case it was the guest's last words. None of it
-//! gets among the node's messages.
+//! Splits a guest's standard output and error into log lines, and keeps them to explain a crash. They never
+//! mix with the node's protocol messages.
 
 use super::{LastWords, Level, Origin, Surroundings};
 
 /// Longest line of guest output logged in one piece, in bytes.
 const MAX_LINE: usize = 8 << 10;
 
-/// How WASI's resources stand for the two output streams.
+/// The WASI resource representations of standard output and standard error.
 pub(super) const STDOUT: u32 = 1;
 pub(super) const STDERR: u32 = 2;
 
-/// Output that waits for the end of its line.
+/// Line buffers for a guest's standard output and standard error.
 #[derive(Default)]
 pub(super) struct Streams {
     stdout: Vec<u8>,
     stderr: Vec<u8>,
-    /// What was written to standard error, and logged as an error, in the current event.
+    /// The guest's output and log lines during the current event, which are kept to explain a crash.
     pub words: LastWords,
 }
 

@@ -1,8 +1,8 @@
-//! What every component runs on, whatever its contract: clocks, random numbers, a log. WASI's functions end here.
+//! The host services behind the WASI imports of every component: clocks, random numbers and a log.
 
 use glomers_protocol::interface::{Level, Origin};
 
-/// The few things that a component gets through WASI.
+/// The host services that a component reaches through WASI.
 pub trait Surroundings: 'static {
     /// A monotonic clock: nanoseconds from an arbitrary origin.
     fn now_ns(&mut self) -> u64;
@@ -10,6 +10,6 @@ pub trait Surroundings: 'static {
     fn wall_clock_ns(&mut self) -> u64;
     /// 64 random bits.
     fn random(&mut self) -> u64;
-    /// Takes a line of the component's log, or of its standard streams.
+    /// Receives a line from the component's log or standard streams.
     fn log(&mut self, level: Level, origin: Origin, text: &str);
 }

@@ -1,4 +1,5 @@
-//! How a guest ended: the reason in one line, its own words first, and where in the plugin.
+//! Explains why a guest trapped, with a one-line reason and a backtrace. The guest's own panic message is
+//! preferred as the reason.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,7 +9,7 @@ use wasmtime::{AsContextMut, Mutability, Trap as TrapCode, Val, WasmBacktrace, W
 
 use super::{async_abi, exception, shortage};
 
-/// What built a guest, as far as that explains an abort.
+/// The toolchain that built a guest. It selects the hint for an abort without a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Toolchain {
     /// C or C++.
@@ -25,7 +26,7 @@ pub(super) const STUBBED_WASI: &str = "this plugin's WASI imports were replaced 
 const NO_ASYNC: &str = "the host has no streams, futures or async calls of WASI 0.3, even for printing; use its `log` and \
     `set-timer`, or build for wasm32-wasip2";
 
-/// The guest asked for its end: `exit` of WASI.
+/// The error raised when a guest calls WASI's `exit`.
 #[derive(Debug)]
 pub(super) struct Exited {
     pub is_success: bool,
@@ -43,12 +44,12 @@ impl fmt::Display for Exited {
 
 impl std::error::Error for Exited {}
 
-/// The guest's own refusal, with the frames it may have told of before.
+/// Builds a trap for an error that the guest returned, with any stack trace that it printed.
 pub(super) fn refusal(reason: impl Into<String>, words: &LastWords) -> Trap {
     Trap { reason: reason.into(), frames: words.tell().frames }
 }
 
-/// How a guest ended whose event failed with this error, after it had said this.
+/// Builds a trap from wasmtime's error and the guest's output during the failed event.
 pub(super) fn of_error(
     error: &wasmtime::Error,
     output: &LastWords,
@@ -72,7 +73,8 @@ pub(super) fn of_error(
                 }
             }
         }
-        // With frames it is how the runtime of a language ends its program.
+        // An abort, or a failing exit after a stack trace, is how a runtime ends a panic. Report only the
+        // panic message.
         Some(words) if matches!(termination, Termination::Abort) || is_failure && !frames.is_empty() => words,
         words if is_failure => match words.or_else(|| output.last_remark()) {
             Some(words) => format!("{words}; then the plugin called exit"),
@@ -84,7 +86,7 @@ pub(super) fn of_error(
     Trap { reason, frames }
 }
 
-/// What the host saw of a guest's end.
+/// How a guest terminated, according to wasmtime's error.
 #[derive(Clone, Copy)]
 enum Termination {
     /// A trap instruction, which is how panics and aborts end.
@@ -95,7 +97,7 @@ enum Termination {
     StackOverflow,
     Timeout,
     OtherTrap(TrapCode),
-    /// The host itself refused something.
+    /// A host function or a resource limit returned an error.
     Refusal,
 }
 
@@ -112,7 +114,7 @@ impl Termination {
                 Termination::StackOverflow
             }
             Some(trap) => Termination::OtherTrap(*trap),
-            // It handed over a pointer to its stack.
+            // An import failed because the guest passed it a pointer into an overflowed stack.
             None if is_stack_exhausted(error, &mut store) => Termination::StackOverflow,
             None => Termination::Refusal,
         }
@@ -144,7 +146,7 @@ impl Termination {
     }
 }
 
-/// A trap with what usually leads to it.
+/// Formats a trap code, with a hint about its usual cause.
 fn with_hint(trap: TrapCode) -> String {
     let hint = match trap {
         TrapCode::MemoryOutOfBounds => " (an invalid pointer or index)",
@@ -160,9 +162,9 @@ fn with_hint(trap: TrapCode) -> String {
     format!("{trap}{hint}")
 }
 
-/// Whether an access outside memory was one to a stack that had no room left. Compilers put a guest's stack at the
-/// bottom of its memory, below all data, so that an overflow does no harm: the pointer falls below zero. It is a
-/// mutable global, and nothing else in a guest is a multiple of sixteen so little below zero.
+/// Whether an out-of-bounds access was a stack overflow. Compilers put the stack at the bottom of linear
+/// memory, so an overflow makes the stack pointer negative instead of corrupting data. This looks for that
+/// pointer: a mutable global that is 16-byte aligned and slightly below zero.
 fn is_stack_exhausted(error: &wasmtime::Error, mut store: impl AsContextMut) -> bool {
     const MAX_FRAME_BYTES: i32 = 64 << 20;
     let Some(dump) = error.downcast_ref::<WasmCoreDump>() else { return false };

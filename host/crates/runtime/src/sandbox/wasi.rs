@@ -1,6 +1,6 @@
-//! The small part of WASI 0.2 and 0.3 that a guest gets: clocks, random numbers, standard streams that lead to the log, an
-//! empty environment. Whatever else a component imports is there but traps when called: no file system, no network. All
-//! of it is synchronous, and deterministic as far as the [`Surroundings`] are.
+//! The small part of WASI 0.2 and 0.3 that a guest gets: clocks, random numbers, standard streams that lead
+//! to the log, an empty environment. Whatever else a component imports is there but traps when called: no
+//! file system, no network. All of it is synchronous, and deterministic as far as the [`Surroundings`] are.
 
 use std::time::Duration;
 
@@ -16,12 +16,13 @@ use super::surroundings::Surroundings;
 use super::trap::Exited;
 use super::{Level, Origin};
 
-/// Most random bytes handed out by one call; the guest must have room for them.
+/// The maximum number of random bytes per call. The result must fit in the guest's memory.
 const MAX_RANDOM_BYTES: u64 = 1 << 20;
 
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
 
-// Resources of WASI. Their representations say all there is to them, so they need no table.
+// Marker types for WASI resources. A handle's integer representation is its whole state, so no resource table
+// is needed.
 struct InputStream;
 struct OutputStream;
 struct IoError;
@@ -94,16 +95,17 @@ pub fn link<H: Surroundings + ?Sized>(
     linker.define_unknown_imports_as_traps(component)
 }
 
-/// Whether an import, named as in `wasi:io/streams@0.2.6`, does what it should. The rest traps when it is called.
+/// Whether the sandbox implements an import such as `wasi:io/streams@0.2.6`. Other imports trap when called.
 pub fn is_granted(import: &str) -> bool {
     import.strip_prefix("wasi:").is_some_and(|rest| definition::<dyn Surroundings>(rest).is_some())
 }
 
-/// How an interface such as `io/streams@0.2.6` is defined, if it is one that guests get.
+/// The function that links an interface such as `io/streams@0.2.6`, or `None` if the sandbox does not
+/// implement it.
 fn definition<H: Surroundings + ?Sized>(name: &str) -> Option<Define<H>> {
     let (interface, version) = name.split_once('@').unwrap_or((name, ""));
     Some(match interface {
-        // These take streams, which only an asynchronous export can serve.
+        // In WASI 0.3, standard I/O uses streams, which need an asynchronous export.
         "cli/stdin" | "cli/stdout" | "cli/stderr" if version.starts_with("0.3.") => return None,
         "logging/logging" => link_logging,
         "clocks/system-clock" => link_system_clock,
@@ -116,7 +118,7 @@ fn definition<H: Surroundings + ?Sized>(name: &str) -> Option<Define<H>> {
         "cli/stdin" => link_stdin,
         "cli/stdout" => link_stdout,
         "cli/stderr" => link_stderr,
-        // These two have nothing to call: they only name what the three below never give.
+        // These two interfaces declare only resource types, so there are no functions to link.
         "cli/terminal-input" | "cli/terminal-output" => |_| Ok(()),
         "cli/terminal-stdin" => link_terminal_stdin,
         "cli/terminal-stdout" => link_terminal_stdout,
@@ -136,8 +138,8 @@ type Define<H> = fn(&mut Interface<'_, H>) -> Result<()>;
 type Cx<'a, H> = StoreContextMut<'a, State<H>>;
 type Interface<'a, H> = LinkerInstance<'a, State<H>>;
 
-/// The type of a resource, the same in the interface that defines it and in those that only use it. Those of which no
-/// function is granted are all alike.
+/// The host type of a WASI resource, which must be the same in every interface that uses it. Unsupported
+/// resources share one placeholder type.
 fn resource(name: &str) -> ResourceType {
     match name {
         "input-stream" => ResourceType::host::<InputStream>(),
@@ -243,8 +245,8 @@ fn link_terminal_stderr<H: Surroundings + ?Sized>(terminal: &mut Interface<'_, H
     terminal.func_wrap("get-terminal-stderr", |_: Cx<'_, H>, ()| Ok((None::<Resource<TerminalOutput>>,)))
 }
 
-/// A simulated node starts at zero, which the runtime of Go takes for a clock that does not work. Where this clock begins
-/// is arbitrary, so it begins a second later.
+/// Links the monotonic clock with an offset of one second. Simulated time starts at zero, which Go's runtime
+/// treats as a broken clock.
 fn link_monotonic_clock<H: Surroundings + ?Sized>(clock: &mut Interface<'_, H>) -> Result<()> {
     clock.func_wrap("now", |mut cx: Cx<'_, H>, ()| {
         let state = cx.data_mut();
@@ -342,8 +344,8 @@ fn link_insecure_seed<H: Surroundings + ?Sized>(seed: &mut Interface<'_, H>) -> 
     })
 }
 
-/// No directory is open, so opening a file fails in the guest like a missing one. The type of a descriptor is a stub,
-/// made with the rest of the file system.
+/// Preopens no directory, so every file appears to be missing. The descriptor type is a stub, like the rest
+/// of the file system.
 fn link_preopens<H: Surroundings + ?Sized>(preopens: &mut Interface<'_, H>) -> Result<()> {
     preopens.func_wrap("get-directories", |_: Cx<'_, H>, ()| Ok((Vec::<(Resource<()>, String)>::new(),)))
 }

@@ -1,15 +1,16 @@
-//! The time for which some code has run, which all processes that use the cache add to. It is an ordinary entry whose
-//! artefact holds the number, so it is checked and evicted like any other.
+//! Accumulates a plugin's execution time across all processes that share the cache. The number is stored as
+//! an ordinary entry, so it is verified and evicted like any other.
 
 use wasmtime::Engine;
 
 use super::{Cache, Entry, key};
 
-/// A number in the cache. It is only a hint: one that is missing or damaged reads as zero, and a failed write is ignored.
+/// A number in the cache. It is only a hint: one that is missing or damaged reads as zero, and a failed write
+/// is ignored.
 pub(crate) struct Counter(Entry);
 
 impl Counter {
-    /// The counter of `wasm`. `None` if the cache has no directory.
+    /// The execution-time counter for `wasm`. `None` if the cache has no directory.
     pub fn of(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Counter> {
         Some(Counter(Entry { dir: cache.dir.as_ref()?.join(format!("time-{}", key(engine, wasm))) }))
     }

@@ -1,5 +1,6 @@
-//! Keeps the cache within its size limit. `GLOMERS_CACHE` may name a folder that also holds other files, so eviction counts and
-//! deletes only what the host itself names. It never follows a link, and skips the entries that a process [holds](super::hold).
+//! Keeps the cache within its size limit. `GLOMERS_CACHE` may name a folder that also holds other files, so
+//! eviction counts and deletes only what the host itself names. It never follows a link, and skips the
+//! entries that a process [holds](super::hold).
 
 use std::fs::{self, DirEntry, Metadata};
 use std::io;
@@ -16,7 +17,7 @@ use super::{Cache, lease, record};
 /// The folder of the cache that has a build directory for each source.
 const BUILDS: &str = "programs";
 
-/// The hexadecimal digits in the name of a build directory.
+/// The number of hexadecimal digits in the name of a build directory.
 const BUILD_NAME_LENGTH: usize = 16;
 
 /// A build directory has at least one of these files.
@@ -34,8 +35,8 @@ static DEFERRALS: AtomicUsize = AtomicUsize::new(0);
 /// Whether the user's cache has grown during a deferral.
 static IS_DUE: AtomicBool = AtomicBool::new(false);
 
-/// Postpones evictions from the user's cache until it is dropped. A command that loads many programs would otherwise evict those
-/// that it has not reached yet.
+/// Postpones evictions from the user's cache until it is dropped. A command that loads many programs would
+/// otherwise evict those that it has not reached yet.
 pub struct Deferral(());
 
 impl Deferral {
@@ -54,19 +55,21 @@ impl Drop for Deferral {
     }
 }
 
-/// The host's own data in one entry folder. Entries sort by last use.
+/// The size and last use of the host's own files in one cache entry. Entries sort by last use.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Usage {
     last_use: SystemTime,
     bytes: u64,
     folder: PathBuf,
-    /// `None` for a build directory, which belongs to the host as a whole.
+    /// The files to delete on eviction. `None` for a build directory, which is deleted as a whole.
     files: Option<Vec<PathBuf>>,
 }
 
-/// Removes the least recently used entries, except the folder `keep`, until the rest fits. Call it after the cache has grown.
+/// Removes the least recently used entries, except the folder `keep`, until the rest fits. Call it after the
+/// cache has grown.
 ///
-/// A record is tiny and saves much work, so the newest records stay, up to half of the limit. Any others go first.
+/// A record is tiny and saves much work, so the newest records stay, up to half of the limit. Any others go
+/// first.
 pub fn trim(cache: &Cache, keep: &Path) {
     if cache.is_shared && DEFERRALS.load(SeqCst) > 0 {
         return IS_DUE.store(true, SeqCst);
@@ -89,7 +92,7 @@ pub fn trim(cache: &Cache, keep: &Path) {
     }
 }
 
-/// The bytes that count towards the limit, and the limit.
+/// The cache's current size and its limit, in bytes.
 pub fn size_and_limit(cache: &Cache) -> (u64, u64) {
     (entries(cache).iter().map(|entry| entry.bytes).sum(), cache.max_bytes)
 }
@@ -100,7 +103,7 @@ pub fn build_directory(cache: &Cache, source: &Path) -> Option<PathBuf> {
     Some(cache.directory()?.join(BUILDS).join(&key[..BUILD_NAME_LENGTH]))
 }
 
-/// The bytes that a folder and everything in it take on a disk, without what links point to.
+/// The disk usage of a directory tree in bytes, without following symbolic links.
 pub fn tree_bytes(folder: &Path) -> u64 {
     let entries = WalkDir::new(folder).into_iter().flatten();
     entries.filter_map(|entry| entry.metadata().ok()).map(|metadata| disk_bytes(&metadata)).sum()
@@ -123,14 +126,14 @@ fn entries(cache: &Cache) -> Vec<Usage> {
     entries
 }
 
-/// The folders in a folder, without links.
+/// The subdirectories of `parent`, excluding symbolic links.
 fn folders(parent: &Path) -> impl Iterator<Item = DirEntry> + use<> {
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
     entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))
 }
 
 impl Usage {
-    /// `None` if the cache has no data in the folder.
+    /// Measures a cache entry. Returns `None` if the folder has no files that the cache wrote.
     fn of_files(folder: &DirEntry) -> Option<Usage> {
         let name = folder.file_name().into_string().ok()?;
         (is_key(&name) || Path::new(functions::FILE).starts_with(&name)).then_some(())?;
@@ -154,7 +157,7 @@ impl Usage {
         })
     }
 
-    /// `None` if the host did not create the folder.
+    /// Measures a build directory. Returns `None` if the host did not create it.
     fn of_build(folder: PathBuf) -> Option<Usage> {
         let name = folder.file_stem()?.to_str()?;
         (name.len() == BUILD_NAME_LENGTH && name.bytes().all(|byte| byte.is_ascii_hexdigit()))

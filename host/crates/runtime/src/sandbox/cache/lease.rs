@@ -1,18 +1,21 @@
-//! Marks the cache entries that this process uses, so that no process evicts them. A lease is a shared lock on the entry's folder,
-//! and the operating system ends it with the process. Where folders cannot be locked, only the entry's `lock` file protects it.
+//! Marks the cache entries that this process uses, so that no process evicts them. A lease is a shared lock
+//! on the entry's folder, and the operating system ends it with the process. Where folders cannot be locked,
+//! only the entry's `lock` file protects it.
 
 use std::collections::VecDeque;
 use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-/// Each lease takes a file descriptor. The code of older entries has long been loaded.
+/// Limits the leases, since each takes a file descriptor. The oldest can be dropped, because its code is
+/// already loaded.
 const MAX_LEASES: usize = 64;
 
 /// The leases of this process, with the most recent last.
 static LEASES: Mutex<VecDeque<(PathBuf, File)>> = Mutex::new(VecDeque::new());
 
-/// Creates the folder of an entry, and protects it from eviction until this process ends or calls [`release`].
+/// Creates the folder of an entry, and protects it from eviction until this process ends or calls
+/// [`release`].
 pub fn hold(folder: &Path) {
     // An eviction may remove the folder while this process waits for the lock.
     let Some(lease) = (0..3).find_map(|_| take(folder)) else { return };
@@ -24,7 +27,7 @@ pub fn hold(folder: &Path) {
     }
 }
 
-/// Ends all leases. A command that runs for long calls this before it loads a new version of its code.
+/// Ends all leases. A long-running command calls this before it loads a new version of its code.
 pub fn release() {
     LEASES.lock().unwrap_or_else(PoisonError::into_inner).clear();
 }
@@ -41,7 +44,7 @@ fn take(folder: &Path) -> Option<File> {
     Some(lease)
 }
 
-/// Keeps all processes out of an entry for as long as the result lives. `None` if a process uses the entry.
+/// Locks an entry exclusively until the result is dropped. Returns `None` if any process is using the entry.
 pub(super) fn exclude_users(folder: &Path) -> Option<Vec<File>> {
     let lock =
         Some(folder.join("lock")).filter(|lock| lock.symlink_metadata().is_ok_and(|lock| lock.is_file()));

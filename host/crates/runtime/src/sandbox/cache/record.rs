@@ -1,10 +1,11 @@
-//! Small results that other crates keep in the cache. They have checksums, count towards the limit, and are evicted last.
+//! Small results that other crates keep in the cache. They have checksums, count towards the limit, and are
+//! evicted last.
 
 use std::fs;
 
 use super::{Cache, Entry};
 
-/// Begins the name of a record's folder.
+/// The prefix of a record's folder name.
 pub(super) const PREFIX: &str = "record-";
 
 /// The bytes that were stored under `key`, unless they are damaged.

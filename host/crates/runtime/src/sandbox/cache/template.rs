@@ -1,6 +1,7 @@
-//! Compiles a snapshot without compiling its code again. Two snapshots of one interpreter differ only in their initial memory, which
-//! wasmtime stores verbatim in the compiled artefact. A template is the component with a placeholder as its memory: it is compiled
-//! once, and each snapshot's artefact is a copy of the template's with the placeholder overwritten.
+//! Compiles a snapshot without compiling its code again. Two snapshots of one interpreter differ only in
+//! their initial memory, which wasmtime stores verbatim in the compiled artefact. A template is the component
+//! with a placeholder as its memory: it is compiled once, and each snapshot's artefact is a copy of the
+//! template's with the placeholder overwritten.
 
 use std::fs;
 
@@ -13,10 +14,12 @@ use super::{Cache, Entry, key};
 /// Larger memories are compiled in the ordinary way, so that templates do not fill the cache.
 const MAX_BYTES: usize = 64 << 20;
 
-/// The start of a placeholder. No other byte of it is zero either, because wasmtime omits zeros.
+/// The marker at the start of a placeholder. A placeholder contains no zero bytes, because wasmtime would
+/// omit them.
 const START: &[u8] = b"glomers: the initial memory starts here";
 
-/// The artefact of a snapshot. `None` if `wasm` is no snapshot or anything is unexpected; the caller then compiles it.
+/// Builds a snapshot's artefact from its template. Returns `None` if `wasm` is not a snapshot or a step
+/// fails; the caller then compiles it normally.
 pub(super) fn fill(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Vec<u8>> {
     let dir = cache.dir.as_deref()?;
     let image = MemoryImage::of_snapshot(wasm).filter(|image| image.size() <= MAX_BYTES)?;
@@ -24,7 +27,7 @@ pub(super) fn fill(cache: &Cache, engine: &Engine, wasm: &[u8]) -> Option<Vec<u8
     let mut placeholder = vec![0xa5; contents.len()];
     placeholder.get_mut(..START.len())?.copy_from_slice(START);
     let template = image.replace(placeholder.len(), &[(0, &placeholder)]).ok()?;
-    // The caller holds the lock of its own entry.
+    // The caller already holds the lock of this entry, so locking it again would deadlock.
     if template == wasm {
         return None;
     }

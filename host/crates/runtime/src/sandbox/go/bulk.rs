@@ -1,4 +1,5 @@
-//! Inline code for short copies and fills. wasmtime calls a library function for these, which costs more than the work.
+//! Inline code for short copies and fills. wasmtime calls a library function for these, which costs more than
+//! the work.
 
 use wasm_encoder::{BlockType, InstructionSink, MemArg};
 
@@ -29,11 +30,12 @@ pub(super) fn clear(code: &mut InstructionSink<'_>, length: u32, Operands { dest
     }
 }
 
-/// Replaces `memory.copy` or `memory.fill`. A length of up to 64 bytes is covered by moves from both ends, which may overlap.
+/// Replaces `memory.copy` or `memory.fill`. A length of up to 64 bytes is covered by moves from both ends,
+/// which may overlap.
 pub(super) fn copy_or_fill(code: &mut InstructionSink<'_>, is_copy: bool, operands: Operands) {
     let Operands { destination, source, length } = operands;
     code.local_set(length).local_set(source).local_set(destination).block(BlockType::Empty);
-    // The size of a move, and the number of moves from each end.
+    // Each pair is the width of a load or store, and how many of them to emit from each end of the range.
     for (size, count) in [(8, 1), (4, 1), (8, 2), (1, 1), (2, 1), (8, 4)] {
         let shortest = size * count;
         code.local_get(length).i32_const(shortest).i32_sub().i32_const(shortest).i32_le_u();

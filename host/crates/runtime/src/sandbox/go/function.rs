@@ -1,7 +1,7 @@
 //! Splits a function that Go's compiler wrote into its segments.
 //!
-//! Go wraps each function in a dispatch loop. The first parameter is a program counter, and a table maps it to the segment that
-//! runs next. A jump sets that counter and restarts the loop:
+//! Go wraps each function in a dispatch loop. The first parameter is a program counter, and a table maps it
+//! to the segment that runs next. A jump sets that counter and restarts the loop:
 //!
 //! ```text
 //! block $unwind  loop $dispatch  block … block
@@ -19,7 +19,8 @@ pub(super) const PC: u32 = 0;
 /// The local that holds a copy of the stack pointer, which is global 0.
 pub(super) const SP: u32 = 1;
 
-/// The operators of a call that never returns: `if`, the push of a return address, the call, the unwinding branch and `end`.
+/// The operators of a call that never returns: `if`, the push of a return address, the call, the unwinding
+/// branch and `end`.
 const EXIT_OPERATORS: usize = 15;
 
 /// A part of a segment. Ranges are offsets in the module.
@@ -30,7 +31,8 @@ pub(super) enum Piece {
     Jump { target: usize, depth: u32 },
     /// The conditional branch that unwinds the stack after a call.
     Unwind { depth: u32 },
-    /// A conditional call of the panic for a nil pointer, or of the function that grows the stack. Both always unwind.
+    /// A conditional call of the panic for a nil pointer, or of the function that grows the stack. Both
+    /// always unwind.
     Exit { callee: u32, return_address: i64, depth: u32 },
     /// A `memory.fill` with zeros, of a constant length. The address is on the stack.
     Clear { length: u32 },
@@ -42,12 +44,12 @@ pub(super) enum Piece {
 #[derive(Default)]
 pub(super) struct Segment {
     pub pieces: Vec<Piece>,
-    /// The lowest program counter that selects it.
+    /// The lowest program counter that selects this segment.
     pub first_pc: u32,
     pub falls_through: bool,
-    /// Whether it ends with a call, after which a goroutine can resume.
+    /// Whether the segment ends with a call, after which a goroutine can resume.
     ends_with_call: bool,
-    /// Whether it reads one of Go's registers.
+    /// Whether the segment reads a local that holds one of Go's registers.
     reads_register: bool,
 }
 
@@ -61,7 +63,7 @@ pub(super) struct Function {
 type Located<'a> = (Operator<'a>, usize);
 
 impl Function {
-    /// Returns `None` if the function has any other form.
+    /// Splits a function into segments. Returns `None` if it does not have the form of Go's dispatch loop.
     pub fn parse(body: &FunctionBody<'_>, has_known_runtime: bool) -> Option<Function> {
         let locals = body.get_locals_reader().ok()?.into_iter().collect::<Result<_, _>>().ok()?;
         let mut reader = body.get_operators_reader().ok()?;
@@ -91,8 +93,9 @@ impl Function {
         jumps.chain((segment.falls_through && index + 1 < self.segments.len()).then_some(index + 1))
     }
 
-    /// Whether Go's runtime can enter the function at this segment: at its start, after a call, or at the call that runs the
-    /// deferred functions after a recovered panic. Registers are lost on the way, so that call reads none.
+    /// Whether Go's runtime can enter the function at this segment: at its start, after a call, or at the
+    /// call that runs the deferred functions after a recovered panic. Registers are lost on the way, so that
+    /// call reads none.
     pub fn is_entry(&self, index: usize) -> bool {
         let segment = &self.segments[index];
         !self.has_known_runtime
@@ -102,7 +105,7 @@ impl Function {
     }
 }
 
-/// The blocks and the table at the start of a function.
+/// The nested blocks and the `br_table` that start a Go function's dispatch loop.
 struct Header {
     has_unwind: bool,
     has_loop: bool,
@@ -232,7 +235,8 @@ impl Header {
     }
 }
 
-/// Matches the operators of [`Piece::Exit`], and returns the callee, the return address and the label of the branch.
+/// Matches the operators of [`Piece::Exit`], and returns the callee, the return address and the label of the
+/// branch.
 fn exit(operators: &[Located<'_>]) -> Option<(u32, i64, u32)> {
     use Operator::*;
     match operators.first_chunk::<EXIT_OPERATORS>()?.each_ref().map(|(operator, _)| operator) {

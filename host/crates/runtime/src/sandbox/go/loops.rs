@@ -1,4 +1,5 @@
-//! Finds the loops of a control-flow graph, and an order of its nodes in which every other edge leads forward.
+//! Finds the loops of a control-flow graph, and an order of its nodes in which every other edge leads
+//! forward.
 
 /// The deepest nesting of loops that is handled.
 const MAX_DEPTH: usize = 64;
@@ -6,12 +7,13 @@ const MAX_DEPTH: usize = 64;
 /// A node or a loop, in the order of emission.
 pub(super) enum Item {
     Node(usize),
-    /// The first item is the loop's header. Edges back to it are the only ones that lead backwards at this level.
+    /// The first item is the loop's header. Edges back to it are the only ones that lead backwards at this
+    /// level.
     Loop(Vec<Item>),
 }
 
 impl Item {
-    /// The node that ordinary edges enter.
+    /// The node itself, or the header of a loop.
     pub fn first(&self) -> usize {
         match self {
             Item::Node(node) => *node,
@@ -30,7 +32,7 @@ impl Item {
 
 pub(super) struct Graph {
     successors: Vec<Vec<usize>>,
-    /// Only those that an entry can reach.
+    /// The predecessors of each node, excluding those unreachable from any entry point.
     pub predecessors: Vec<Vec<usize>>,
     /// The reachable nodes in reverse postorder.
     order: Vec<usize>,
@@ -62,8 +64,8 @@ impl Graph {
         self.group(&self.order, 0, &mut vec![None; self.successors.len()])
     }
 
-    /// Groups `nodes`, which are in reverse postorder, into strongly connected components by Kosaraju's algorithm.
-    /// `waiting` holds the depth at which a node still needs a component.
+    /// Groups `nodes`, which are in reverse postorder, into strongly connected components by Kosaraju's
+    /// algorithm. `waiting` holds the depth at which a node still needs a component.
     fn group(&self, nodes: &[usize], depth: usize, waiting: &mut [Option<usize>]) -> Option<Vec<Item>> {
         if depth > MAX_DEPTH {
             return None;

@@ -1,7 +1,7 @@
 //! Rewrites the control flow of modules that Go's compiler wrote, so that they run faster.
 //!
-//! The rewritten module makes the same calls and leaves the same bytes in its memory, so runs and stored schedules do not change.
-//! A function of an unknown form stays as it is.
+//! The rewritten module makes the same calls and leaves the same bytes in its memory, so runs and stored
+//! schedules do not change. A function of an unknown form stays as it is.
 
 mod bulk;
 mod function;
@@ -17,13 +17,15 @@ use wasmparser::{Chunk, CodeSectionReader, KnownCustom, Parser, Payload, TypeRef
 
 use self::function::Function;
 
-/// Part of the cache's keys. Increase it when the output changes.
+/// The optimizer's version, which is part of every cache key. Increase it when the output changes.
 pub(super) const VERSION: u32 = 1;
 
-/// The minor versions of Go 1 whose runtime is known to resume functions only where [`Function::is_entry`] expects it.
+/// The minor versions of Go 1 whose runtime is known to resume functions only where [`Function::is_entry`]
+/// expects it.
 const KNOWN_VERSIONS: RangeInclusive<u32> = 21..=26;
 
-/// Rewrites a Go module, or the Go modules of a component. Returns `None` if there is none, or if the input is malformed.
+/// Rewrites a Go module, or the Go modules of a component. Returns `None` if there is none, or if the input
+/// is malformed.
 pub(super) fn optimize(wasm: &[u8]) -> Option<Vec<u8>> {
     let (mut parser, mut offset) = (Parser::new(0), 0);
     let (mut output, mut is_changed) = (Vec::with_capacity(wasm.len()), false);
@@ -85,7 +87,8 @@ pub(crate) fn go_version(wasm: &[u8]) -> Option<u32> {
     minor.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// The section of branch hints, and the new code section. The functions of an unknown version keep all their entries.
+/// Returns the encoded branch hints and the rewritten code section. For an unknown Go version, every segment
+/// remains an entry point.
 fn rewrite_code(
     wasm: &[u8],
     bodies: CodeSectionReader<'_>,

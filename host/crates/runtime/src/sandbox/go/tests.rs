@@ -1,4 +1,5 @@
-//! Runs generated functions of Go's form before and after the rewrite. Real Go programs run in the integration tests.
+//! Runs generated functions of Go's form before and after the rewrite. Real Go programs run in the
+//! integration tests.
 
 use std::fmt::Write;
 
@@ -9,8 +10,9 @@ use wasmtime::{Engine, Instance, Module, Store};
 use super::optimize;
 use crate::sandbox::Sandbox;
 
-/// A module with one such function, `run`. `$callee` unwinds now and then, and `$panic` always does. Address 0 holds the state of a
-/// generator, which decides the branches and so records the path. Address 8 holds the number of segments that may still run.
+/// Builds a module whose function `run` has Go's dispatch loop. `$callee` unwinds at random, and `$panic`
+/// always does. Address 0 holds the state of a random generator, which decides the branches and so records
+/// the path. Address 8 holds the number of segments that may still run.
 fn module(version: &str, segments: &[String]) -> Vec<u8> {
     let mut body = String::new();
     (0..segments.len()).rev().for_each(|index| write!(body, "block $s{index} ").unwrap());
@@ -105,7 +107,7 @@ fn any_control_flow_takes_the_same_path_from_each_entry() {
 #[test]
 fn copies_and_fills_of_every_short_length_write_the_same_bytes() {
     let sandbox = Sandbox::new().unwrap();
-    // Each call uses the next length.
+    // The length comes from a counter at address 0, so successive calls test 0, 1, 2, … bytes.
     let length = "i32.const 0 i32.const 0 i32.load i32.const 1 i32.add i32.store i32.const 0 i32.load i32.const 1 i32.sub";
     let copies = [100, 101, 99, 93, 300].map(|source| format!("i32.const {source} {length} memory.copy"));
     let fills = [0, 7].map(|value| format!("i32.const {value} {length} memory.fill"));

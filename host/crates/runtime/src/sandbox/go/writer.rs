@@ -1,7 +1,7 @@
 //! Writes a [`Function`] with direct branches and real loops.
 //!
-//! A goroutine can resume in the middle of a loop, and WebAssembly enters a loop only at its top. Such a loop therefore begins with
-//! a test of the program counter, which ordinary branches to the loop set to zero.
+//! A goroutine can resume in the middle of a loop, and WebAssembly enters a loop only at its top. Such a loop
+//! therefore begins with a test of the program counter, which ordinary branches to the loop set to zero.
 
 use wasm_encoder::reencode::{Reencode, RoundtripReencoder};
 use wasm_encoder::{BlockType, BranchHint, Encode, InstructionSink, MemArg, ValType};
@@ -10,19 +10,19 @@ use super::bulk::{self, Operands};
 use super::function::{Function, PC, Piece, SP};
 use super::loops::{Graph, Item};
 
-/// How a branch reaches a segment.
+/// The branch target and program counter that lead to a segment.
 #[derive(Clone, Copy, Default, PartialEq)]
 struct Route {
     /// The block or loop to branch to, counted from the outermost one.
     level: u32,
-    /// The value that the program counter needs there.
+    /// The value to assign to the program counter before branching, if the target tests it.
     pc: Option<u32>,
 }
 
 /// The outermost block, after which the function returns 1 to unwind the stack.
 const UNWIND: u32 = 0;
 
-/// The block after which the function traps.
+/// The nesting level of the block that is followed by `unreachable`. Branching to it traps.
 const TRAP: u32 = 1;
 
 struct Writer<'a> {
@@ -34,10 +34,11 @@ struct Writer<'a> {
     /// The number of open blocks and loops.
     levels: u32,
     routes: Vec<Route>,
-    /// The callees of [`Piece::Exit`]. Each has one call, after a block that follows [`TRAP`].
+    /// The distinct callees of [`Piece::Exit`]. Each gets one shared call site, at the end of its own block
+    /// inside [`TRAP`].
     exits: Vec<u32>,
     operands: Operands,
-    /// The local that holds the return address for those calls.
+    /// The local that passes the return address to the shared call sites in `exits`.
     return_address: u32,
 }
 
@@ -88,7 +89,7 @@ impl Writer<'_> {
         self.levels -= 1;
     }
 
-    /// The label of a level, from inside `depth` further blocks.
+    /// The relative branch depth of the block at `level`, from inside `depth` additional blocks.
     fn label(&self, level: u32, depth: u32) -> u32 {
         self.levels - 1 - level + depth
     }
@@ -186,7 +187,8 @@ impl Writer<'_> {
         self.close();
     }
 
-    /// Branches to `start` if the program counter is zero. Otherwise the last entry that does not exceed it gives the level.
+    /// Emits a branch on the program counter. Zero goes to `start`, and any other value goes to the last of
+    /// the `(pc, level)` entries whose `pc` does not exceed it.
     fn dispatch(&mut self, mut entries: Vec<(u32, u32)>, start: u32) {
         entries.dedup_by_key(|(_, level)| *level);
         self.code().local_get(PC);
@@ -196,7 +198,8 @@ impl Writer<'_> {
         self.code().end().br(label);
     }
 
-    /// A binary search. A branch table would be slow to compile, because each of its entries becomes an edge.
+    /// Emits a binary search on the program counter. A branch table would be slow to compile, because each of
+    /// its entries becomes an edge.
     fn search(&mut self, entries: &[(u32, u32)], depth: u32) {
         let (low, high) = entries.split_at(entries.len() / 2);
         if !low.is_empty() {

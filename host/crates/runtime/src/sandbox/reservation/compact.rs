@@ -1,5 +1,6 @@
-//! Linear memories that take no more address space than their size. They grow with `mremap`, which moves pages without copying or
-//! touching them. wasmtime's own movable memories copy, and that would count against the guest's event timeout.
+//! Linear memories that take no more address space than their size. They grow with `mremap`, which moves
+//! pages without copying or touching them. wasmtime's own movable memories copy, and that would count against
+//! the guest's event timeout.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -16,8 +17,8 @@ const STEP: usize = 256 << 10;
 
 pub(super) struct Creator;
 
-// SAFETY: each memory is a fresh anonymous mapping, so it is zeroed and unaliased. `new_memory` refuses a request for a
-// reservation or a guard, so compiled code checks every access against the current size.
+// SAFETY: each memory is a fresh anonymous mapping, so it is zeroed and unaliased. `new_memory` refuses a
+// request for a reservation or a guard, so compiled code checks every access against the current size.
 unsafe impl MemoryCreator for Creator {
     fn new_memory(
         &self,
@@ -56,8 +57,8 @@ unsafe impl Send for Memory {}
 // SAFETY: the methods that take `&self` only read the fields.
 unsafe impl Sync for Memory {}
 
-// SAFETY: the first `capacity` bytes are always accessible, and the base address changes only when the memory grows beyond
-// `capacity`, after which wasmtime reads it again.
+// SAFETY: the first `capacity` bytes are always accessible, and the base address changes only when the memory
+// grows beyond `capacity`, after which wasmtime reads it again.
 unsafe impl LinearMemory for Memory {
     fn byte_size(&self) -> usize {
         self.len
@@ -70,8 +71,8 @@ unsafe impl LinearMemory for Memory {
     fn grow_to(&mut self, len: usize) -> wasmtime::Result<()> {
         if len > self.capacity {
             let capacity = capacity_for(len, self.capacity)?;
-            // SAFETY: this value owns the whole mapping, and wasmtime holds no reference into a memory while it grows. After an
-            // error, the mapping is unchanged.
+            // SAFETY: this value owns the whole mapping, and wasmtime holds no reference into a memory while
+            // it grows. After an error, the mapping is unchanged.
             self.start = unsafe { mm::mremap(self.start, self.capacity, capacity, MremapFlags::MAYMOVE)? };
             self.capacity = capacity;
         }
