@@ -32,10 +32,10 @@ pub struct Ledger {
     /// would expire the view ends with the plugin.
     #[serde(serialize_with = "serialize_false")]
     is_fresh: bool,
-    /// Notified when a write or a view is requested.
+    /// Notified when a write of this node's total, or a read of the other totals, is requested.
     #[serde(skip)]
     pub work: Notify,
-    /// Notified when a write or a view completes.
+    /// Notified when a write of this node's total, or a read of the other totals, completes.
     #[serde(skip)]
     pub progress: Notify,
 }

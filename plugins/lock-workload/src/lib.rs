@@ -50,8 +50,7 @@ impl Workload for Lock {
     fn begin(&mut self, worker: usize, operation: &Operation) -> Step {
         Step::request(&match operation {
             Operation::Acquire(owner) => json!({"type": "acquire", "owner": owner}),
-            // Do not release a token that this client never got. Shrinking may have removed the matching
-            // acquire.
+            // Shrinking may have removed the matching acquire.
             Operation::Release(token) if self.held[worker].is_none_or(|(held, _)| held != *token) => {
                 return Step::Fail("this client was never given the token".to_owned());
             }

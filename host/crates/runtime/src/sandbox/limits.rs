@@ -35,8 +35,8 @@ pub(super) struct Meter {
     pub(super) is_exceeded: bool,
     /// The size of the latest growth that was allowed.
     last_growth: usize,
-    /// Why the latest growth failed, if it did. A guest survives this if a collection frees enough of its
-    /// heap.
+    /// Why the latest attempt to grow a memory failed, if it did. A guest survives this if garbage collection
+    /// frees enough of its heap.
     refusal: Option<Refusal>,
 }
 
