@@ -1,4 +1,4 @@
-//! `host hunt`: a search for runs that go wrong.
+//! `host hunt`: searches for failing runs with randomized faults and configurations.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -24,7 +24,7 @@ use indicatif::ProgressBar;
 
 use super::code_coverage::CodeCoverage;
 use super::host_test;
-use super::host_test::smaller::ShrinkPrinter;
+use super::host_test::shrinking::ShrinkPrinter;
 use super::junit::{self, Case, Report};
 use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
@@ -103,7 +103,8 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     done.unwrap_or_else(|error| status::failed(INTERNAL_ERROR, &error))
 }
 
-/// The flags with what a hunt adds to them, the plan that they describe, and what measures its code coverage.
+/// Validates the flags and adds a hunt's defaults. Returns them with the plan, the optional coverage
+/// measurement and the JUnit report.
 fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<CodeCoverage>, Report)> {
     let test = &arguments.test;
     ensure!(
@@ -118,7 +119,7 @@ fn prepare(arguments: &Arguments) -> Result<(host_test::Arguments, Plan, Option<
         ("--test-count", test.test_count != 1),
         ("--check-determinism", test.check_determinism),
     ];
-    if let Some((flag, _)) = others.into_iter().find(|(_, is_said)| *is_said) {
+    if let Some((flag, _)) = others.into_iter().find(|(_, is_set)| *is_set) {
         bail!(
             "{flag} applies only to `{HOST} test`: a hunt generates its own runs; limit their number with --runs"
         );
@@ -224,7 +225,7 @@ impl Printer<'_> {
         self.print(event)
     }
 
-    /// With `--json`, standard output holds only the summary.
+    /// Prints a hunt's event. With `--json`, standard output is reserved for the summary.
     fn print(&self, event: Event<'_>) -> Result<()> {
         let note = |text: String| self.bar.suspend(|| note(text));
         let is_quiet = self.flags.quiet || self.flags.json;
@@ -312,12 +313,12 @@ fn json(hunt: &HuntSummary) -> serde_json::Value {
 
 /// A JUnit test case for each problem, or one for the hunt if it has found none.
 fn cases(arguments: &Arguments, hunt: &HuntSummary, mut details: BTreeMap<String, String>) -> Vec<Case> {
-    let (tally, seconds, futility) = (&hunt.tally, hunt.search_time.as_secs_f64(), why_inconclusive(hunt));
+    let (tally, seconds, reasons) = (&hunt.tally, hunt.search_time.as_secs_f64(), why_inconclusive(hunt));
     let shard =
         if arguments.shard == Shard::WHOLE { String::new() } else { format!(" shard {}", arguments.shard) };
     let name = format!("{}{shard}", arguments.test.spec.workload);
     if tally.known.is_empty() {
-        let problem = futility.split_first().map(|(reason, causes)| junit::Problem {
+        let problem = reasons.split_first().map(|(reason, causes)| junit::Problem {
             details: causes.join("\n"),
             ..junit::Problem::error("unknown", reason.clone())
         });
@@ -351,12 +352,12 @@ fn why_inconclusive(hunt: &HuntSummary) -> Vec<String> {
     [inconclusive.reason.clone()].into_iter().chain(causes).collect()
 }
 
-/// The command that does a run of the hunt by itself.
+/// The `host test` command that reruns one seed of the hunt.
 fn one_run(flags: &host_test::Arguments, seed: impl std::fmt::Display) -> String {
     format!("{HOST} test {} --seed {seed}{}", flags.replay_flags(), flags.replay_arguments())
 }
 
-/// The command that repeats a test of the hunt, which other seeds may have continued.
+/// The command that replays a run of the hunt, including the points at which it branched to other seeds.
 fn replay(flags: &host_test::Arguments, test: &Test) -> String {
     let mut flags = flags.clone();
     flags.spec.branch = branches(test);
@@ -367,11 +368,12 @@ fn branches(test: &Test) -> Vec<(u64, u64)> {
     test.variation.branches.iter().map(|branch| (branch.at_ns, branch.seed.0)).collect()
 }
 
-/// What was done, and what it covered: what silence means. All but `runs` and `wall` is of earlier hunts too.
+/// Summarizes the findings and the coverage, so that the user can judge a hunt that found nothing. All
+/// figures except `runs` and `wall` include earlier hunts.
 fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let tried = &trial.test.faults;
     let (tally, runs, wall) = (&hunt.tally, hunt.runs, hunt.search_time.as_secs_f64());
-    let runs_told = |count: u64| counted(count as usize, "run");
+    let format_runs = |count: u64| counted(count as usize, "run");
     let wrong = match hunt.verdict() {
         verdict if verdict.is_pass() => "no violations found".to_owned(),
         verdict if !verdict.is_failure() => "inconclusive".to_owned(),
@@ -381,16 +383,16 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     let events = tally.events as f64 / 1e6;
     let before = match tally.runs == runs {
         true => String::new(),
-        false => format!(" ({} including earlier hunts)", runs_told(tally.runs)),
+        false => format!(" ({} including earlier hunts)", format_runs(tally.runs)),
     };
     let mut lines =
-        vec![format!("{} in {wall:.1} s{before}, {events:.1} million events: {wrong}", runs_told(runs))];
+        vec![format!("{} in {wall:.1} s{before}, {events:.1} million events: {wrong}", format_runs(runs))];
     if hunt.has_hardly_searched() {
         lines.push("  this hunt has hardly searched, because many bugs take hundreds of runs; raise --for, --runs or --events".to_owned());
     }
     lines.extend(tally.known.iter().map(|(problem, runs)| match runs {
         0 => format!("  {problem}: in a corpus scenario"),
-        runs => format!("  {problem}: in {}", runs_told(*runs)),
+        runs => format!("  {problem}: in {}", format_runs(*runs)),
     }));
     lines.extend(why_inconclusive(hunt).iter().map(|line| format!("  {line}")));
     let doubt = hunt.doubt.iter().filter(|_| hunt.verdict() == Verdict::Unproven);
@@ -399,7 +401,8 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
     if !faults.is_empty() {
         lines.push(format!("  runs per fault: {}", faults.join(", ")));
     }
-    // `kill` is harsher than `kill-process`, and few programs other than servers check their files.
+    // Suggest only useful faults. Except for servers, `kill` already covers `kill-process`, and few programs
+    // check their files for corruption.
     let is_relevant = |fault: Fault| match describe(fault).requires {
         Requirement::Servers => false,
         Requirement::Programs => trial.subject.has_sockets(),
@@ -425,13 +428,13 @@ fn summary(hunt: &HuntSummary, trial: &Trial) -> String {
         let example = tally.example_undecided.as_ref().filter(|_| hunt.inconclusive.is_none());
         let example =
             example.map_or_else(String::new, |(seed, reason)| format!("; with --seed {seed}: {reason}"));
-        lines.push(format!("  {} could not be checked{example}", runs_told(tally.undecided)));
+        lines.push(format!("  {} could not be checked{example}", format_runs(tally.undecided)));
     }
     if tally.endless > 0 {
         let seed = tally.example_endless.map_or_else(String::new, |seed| format!(", such as --seed {seed}"));
         lines.push(format!(
             "  {} hit the event limit{seed}: nodes never stop sending messages",
-            runs_told(tally.endless)
+            format_runs(tally.endless)
         ));
     }
     let lines: String = lines.iter().map(|line| findings::line("", line)).collect();

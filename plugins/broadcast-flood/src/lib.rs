@@ -1,21 +1,22 @@
-//! `broadcast-flood`: the textbook broadcast, for comparison with `broadcast`: a node that receives a new value
-//! forwards it to all its neighbours.
+//! `broadcast-flood`: the textbook broadcast, for comparison with `broadcast`: a node that receives a new
+//! value forwards it to all its neighbours.
 //!
-//! **Promises** that an acknowledged value reaches all nodes, once the links are up, despite partitions, message loss,
-//! duplication, reordering, pauses, and crashes of any number of nodes. Links may be down at times, but the topology
-//! must connect all nodes. It does not survive `wipe`: a node that has lost its disk receives only new values. A node
-//! that restarts with data compares it with its neighbours', so it catches up if its disk is an older copy.
+//! **Promises** that an acknowledged value reaches all nodes, once the links are up, despite partitions,
+//! message loss, duplication, reordering, pauses, and crashes of any number of nodes. Links may be down at
+//! times, but the topology must connect all nodes. It does not survive `wipe`: a node that has lost its disk
+//! receives only new values. A node that restarts with data compares it with its neighbours', so it catches
+//! up if its disk is an older copy.
 //!
-//! **How**: reliable broadcast by eager flooding (Cachin, Guerraoui, Rodrigues: "Introduction to reliable and secure
-//! distributed programming", 2011, chapter 3) over stubborn links: a value is sent to every neighbour except the one it
-//! came from, and resent until the neighbour acknowledges it. The `topology` message sets the neighbours; until it
-//! arrives, all other nodes are neighbours. A node acknowledges a value once the value and the list of its pending
-//! recipients are durable.
+//! **How**: reliable broadcast by eager flooding (Cachin, Guerraoui, Rodrigues: "Introduction to reliable and
+//! secure distributed programming", 2011, chapter 3) over stubborn links: a value is sent to every neighbour
+//! except the one it came from, and resent until the neighbour acknowledges it. The `topology` message sets
+//! the neighbours; until it arrives, all other nodes are neighbours. A node acknowledges a value once the
+//! value and the list of its pending recipients are durable.
 //!
-//! **Costs**, for a topology with n nodes and e links, 2e−n+1 messages and as many acknowledgements for each broadcast.
-//! That is 2(n−1) in total on a tree, the minimum for flooding, and 112 on a grid of 25 nodes. If half of the
-//! operations are reads, 25 nodes send 24 and 56 messages per operation respectively. Nothing is batched, so a value
-//! reaches all nodes after as many latencies as the topology's diameter.
+//! **Costs**, for a topology with n nodes and e links, 2e−n+1 messages and as many acknowledgements for each
+//! broadcast. That is 2(n−1) in total on a tree, the minimum for flooding, and 112 on a grid of 25 nodes. If
+//! half of the operations are reads, 25 nodes send 24 and 56 messages per operation respectively. Nothing is
+//! batched, so a value reaches all nodes after as many latencies as the topology's diameter.
 //!
 //! Setting: `max-store-mib` (default 24).
 
@@ -29,10 +30,11 @@ use guest_sdk::{
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
-/// The key prefix of values on the disk. The keys and the format match those of `broadcast`, which a swap may install.
+/// The key prefix of values on the disk. The keys and the format match those of `broadcast`, which a swap may
+/// install.
 const VALUES: &str = "part/";
 /// The disk keys of the unacknowledged sends and of the neighbours.
-const UNTOLD: &str = "untold/";
+const UNACKED: &str = "untold/";
 const NEIGHBOURS: &str = "neighbours";
 /// The key prefix of the neighbours that have yet to catch up.
 const BEHIND: &str = "behind/";
@@ -41,7 +43,7 @@ const BEHIND: &str = "behind/";
 const CAPACITY: &str = "max-store-mib";
 const CAPACITY_MIB: u64 = 24;
 const VALUE_BYTES: usize = 64;
-/// What an unacknowledged send counts besides its value, for its task and its call.
+/// The memory that an unacknowledged send needs for its task and its RPC, in addition to its value.
 const SEND_BYTES: usize = 512;
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +55,8 @@ struct Flood {
     /// The neighbours that may lack any value, after their restart or a swap from `broadcast`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     behind: BTreeSet<String>,
-    /// The neighbours that have not checked this node's values since it restarted. The `~` lets an older build drop it.
+    /// The neighbours that have not checked this node's values since it restarted. The `~` lets an older
+    /// build drop it.
     #[serde(rename = "~unasked", default, skip_serializing_if = "BTreeSet::is_empty")]
     unasked: BTreeSet<String>,
     /// The size of the values and the unacknowledged sends.
@@ -171,7 +174,8 @@ impl Handler for Flood {
 impl Migrate for Flood {
     const VERSION: u32 = 1;
 
-    /// `broadcast` has no topology after a restart, nor in its older builds. All other nodes are then neighbours.
+    /// `broadcast` has no topology after a restart, nor in its older builds. All other nodes are then
+    /// neighbours.
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
@@ -223,7 +227,7 @@ impl Migrate for Flood {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'n> {
+struct Summary<'n> {
     values: usize,
     /// How many values each neighbour has not acknowledged.
     unconfirmed: BTreeMap<&'n str, usize>,
@@ -234,7 +238,7 @@ impl Inspect for Flood {
         let mut unconfirmed: BTreeMap<_, _> = self.neighbours.iter().map(|name| (name.as_str(), 0)).collect();
         self.untold.iter().for_each(|(name, _)| *unconfirmed.entry(name).or_default() += 1);
         unconfirmed.extend(self.behind.iter().map(|name| (name.as_str(), self.values.len())));
-        Picture { values: self.values.len(), unconfirmed }
+        Summary { values: self.values.len(), unconfirmed }
     }
 }
 
@@ -261,7 +265,7 @@ impl Flood {
 
     fn restore(&mut self, disk: &Disk) -> Result<(), DiskError> {
         self.values = disk.scan(VALUES)?.into_iter().map(|(_, value)| value).collect();
-        self.untold = disk.scan(UNTOLD)?.into_iter().map(|(_, untold)| untold).collect();
+        self.untold = disk.scan(UNACKED)?.into_iter().map(|(_, untold)| untold).collect();
         self.behind = disk.scan(BEHIND)?.into_iter().map(|(_, name)| name).collect();
         match disk.read(NEIGHBOURS)? {
             Some(neighbours) => self.neighbours = neighbours,
@@ -273,8 +277,8 @@ impl Flood {
     }
 }
 
-fn untold_key(neighbour: &str, message: &JsonKey) -> String {
-    format!("{UNTOLD}{neighbour}/{}", message.canonical())
+fn unacked_key(neighbour: &str, message: &JsonKey) -> String {
+    format!("{UNACKED}{neighbour}/{}", message.canonical())
 }
 
 fn value_bytes(value: &JsonKey) -> usize {
@@ -291,7 +295,7 @@ fn check_capacity(node: &Node<Flood>, value: &JsonKey) -> Result<()> {
     Err(Error::new(ErrorCode::Abort, text))
 }
 
-/// Floods a value, and counts it while it waits for the disk.
+/// Floods a value. Its size counts towards the capacity while it waits for the disk.
 async fn add(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()> {
     let bytes = value_bytes(&message) * node.state().neighbours.len().max(1);
     node.state().bytes += bytes;
@@ -300,20 +304,21 @@ async fn add(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()>
     outcome
 }
 
-/// Stores a value durably, then adds it to the state and starts sending it to every neighbour except `known_to`.
+/// Stores a value durably, then adds it to the state and starts sending it to every neighbour except
+/// `known_to`.
 async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<()> {
     let neighbours = node.state().neighbours.clone();
     let others: Vec<String> = neighbours.into_iter().filter(|name| name != known_to).collect();
     let mut batch = node.disk().batch();
     batch.write(format!("{VALUES}{message}"), &message);
-    others.iter().for_each(|name| batch.write(untold_key(name, &message), &(name, &message)));
+    others.iter().for_each(|name| batch.write(unacked_key(name, &message), &(name, &message)));
     batch.write_all()?;
     node.disk().sync().await;
-    // It may have come from another neighbour meanwhile.
+    // Another neighbour may have delivered the same value during the sync.
     if node.state().insert(message.clone()) {
         for neighbour in others {
             node.state().untold.insert((neighbour.clone(), message.clone()));
-            node.spawn_resident(tell(node.clone(), neighbour, message.clone()));
+            node.spawn_resident(send_until_acked(node.clone(), neighbour, message.clone()));
         }
     }
     Ok(())
@@ -324,35 +329,36 @@ fn resume_work(node: &Node<Flood>) {
     let bytes = node.state().values.iter().map(value_bytes).sum();
     node.state().bytes = bytes;
     for (neighbour, message) in node.state().untold.clone() {
-        node.spawn_resident(tell(node.clone(), neighbour, message));
+        node.spawn_resident(send_until_acked(node.clone(), neighbour, message));
     }
     for neighbour in node.state().behind.clone() {
         node.spawn_resident(catch_up::catch_up(node.clone(), neighbour));
     }
     for neighbour in node.state().unasked.clone() {
-        node.spawn_resident(catch_up::ask(node.clone(), neighbour));
+        node.spawn_resident(catch_up::request_backlog(node.clone(), neighbour));
     }
 }
 
 /// Sends a value to a neighbour, and retries until it is acknowledged.
-async fn tell(node: Node<Flood>, neighbour: String, message: JsonKey) {
+async fn send_until_acked(node: Node<Flood>, neighbour: String, message: JsonKey) {
     let bytes = size::json_bytes(&message) + SEND_BYTES;
     node.state().bytes += bytes;
     node.writable().await;
-    let told = node.call::<IgnoredAny, _>(&neighbour, &Forward::Broadcast { message: message.clone() });
-    if let Err(error) = told.retry(Backoff::default()).await {
+    let call = node.call::<IgnoredAny, _>(&neighbour, &Forward::Broadcast { message: message.clone() });
+    if let Err(error) = call.retry(Backoff::default()).await {
         warn!(node, "{neighbour} does not take {message}: {error}");
     }
     // If a crash undoes this removal, the value is only sent once more.
-    node.disk().remove(untold_key(&neighbour, &message));
+    node.disk().remove(unacked_key(&neighbour, &message));
     node.state().untold.remove(&(neighbour, message));
     node.state().bytes -= bytes;
 }
 
-/// Brings a neighbour up to date when its values are unknown: after its restart, or after a swap from `broadcast`.
+/// Brings a neighbour up to date when its values are unknown: after its restart, or after a swap from
+/// `broadcast`.
 ///
-/// The values are split into buckets by their hashes. A node sends the checksum of each bucket, and then only the buckets
-/// whose checksums differ at the neighbour.
+/// The values are split into buckets by their hashes. A node sends the checksum of each bucket, and then only
+/// the buckets whose checksums differ at the neighbour.
 mod catch_up {
     use std::collections::BTreeSet;
     use std::hash::{DefaultHasher, Hasher};
@@ -362,13 +368,13 @@ mod catch_up {
     use guest_sdk::{Error, ErrorCode, JsonKey, Node, Result};
     use serde::Deserialize;
 
-    use super::{BEHIND, Flood, Forward, tell, untold_key};
+    use super::{BEHIND, Flood, Forward, send_until_acked, unacked_key};
 
     const RETRY_PAUSE: Duration = Duration::from_millis(500);
     const VALUES_PER_BUCKET: usize = 16;
     const MAX_BUCKETS: usize = 4096;
 
-    /// The receiver syncs each new value of a message separately, and all of them at once.
+    /// Bounds the receiver's concurrent syncs, since it starts one for each new value in a message.
     const MAX_VALUES_PER_MESSAGE: usize = 256;
 
     #[derive(Deserialize)]
@@ -377,7 +383,7 @@ mod catch_up {
     }
 
     /// Asks a neighbour to send the values that this node lacks. Older builds send none.
-    pub(super) async fn ask(node: Node<Flood>, neighbour: String) {
+    pub(super) async fn request_backlog(node: Node<Flood>, neighbour: String) {
         while compare(&node, &neighbour, true).await.is_err_and(|error| error.code != ErrorCode::NotSupported)
         {
             node.sleep(RETRY_PAUSE).await;
@@ -399,7 +405,8 @@ mod catch_up {
 
     /// Makes sure that a neighbour has every value that this node has now. Later values reach it by flooding.
     pub(super) async fn catch_up(node: Node<Flood>, neighbour: String) {
-        // Each attempt starts again from the state, as a successor would, so a swap need not wait for this task.
+        // Each attempt starts again from the state, as a successor would, so a swap need not wait for this
+        // task.
         loop {
             match send_differences(&node, &neighbour).await {
                 // If a crash undoes this removal, the nodes only compare once more.
@@ -452,12 +459,12 @@ mod catch_up {
     fn send_each(node: &Node<Flood>, neighbour: &str) {
         let values = node.state().values.clone();
         let mut batch = node.disk().batch();
-        values.iter().for_each(|value| batch.write(untold_key(neighbour, value), &(neighbour, value)));
+        values.iter().for_each(|value| batch.write(unacked_key(neighbour, value), &(neighbour, value)));
         batch.remove(format!("{BEHIND}{neighbour}"));
         batch.write_all().unwrap_or_else(|error| panic!("the backlog cannot be stored: {error}"));
         for value in values {
             if node.state().untold.insert((neighbour.to_owned(), value.clone())) {
-                node.spawn_resident(tell(node.clone(), neighbour.to_owned(), value));
+                node.spawn_resident(send_until_acked(node.clone(), neighbour.to_owned(), value));
             }
         }
     }
@@ -473,7 +480,7 @@ mod catch_up {
         (hash % buckets as u64) as usize
     }
 
-    /// If two builds disagree on this function, they only send more.
+    /// The hash that selects a value's bucket. If two builds hash differently, they only resend more values.
     fn hash(value: &JsonKey) -> u64 {
         let mut hasher = DefaultHasher::new();
         hasher.write(value.canonical().text().as_bytes());
@@ -489,7 +496,7 @@ mod tests {
     use guest_sdk::testing::{Cluster, Config, QUIESCENCE};
     use serde_json::{Value, json};
 
-    /// Five nodes in a line, 100 ms from each other.
+    /// Starts five nodes in a line topology, with 100 ms of latency.
     fn line() -> Cluster<Flood> {
         let latency = Duration::from_millis(100);
         let mut cluster = Cluster::start(Config { nodes: 5, latency, ..Config::default() }).expect("a start");
@@ -553,7 +560,7 @@ mod tests {
     }
 
     #[test]
-    fn crashes_of_all_nodes_take_nothing_back() {
+    fn crashes_of_all_nodes_lose_no_value() {
         for seed in 0..10 {
             let mut cluster = line();
             cluster.set_sync_latency(Duration::from_millis(5));

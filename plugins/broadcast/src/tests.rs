@@ -1,4 +1,4 @@
-//! The algorithm's promises, and its price, on the SDK's cluster in memory.
+//! Tests the guarantees and costs of `broadcast` on the SDK's in-memory cluster.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ fn broadcast(cluster: &mut Cluster<Broadcast>, node: &str, message: i64) {
     assert_eq!(answer, Ok(json!({"type": "broadcast_ok"})));
 }
 
-/// What a `read` of a node returns, sorted.
+/// Reads a node's values, and sorts them.
 fn read(cluster: &mut Cluster<Broadcast>, node: &str) -> Vec<i64> {
     let mut answer = cluster.request(node, json!({"type": "read"})).expect("an answer");
     let Value::Array(messages) = answer["messages"].take() else { panic!("no messages in {answer}") };
@@ -65,7 +65,7 @@ fn a_broadcast_and_a_read_are_answered_without_a_message() {
 }
 
 #[test]
-fn a_cluster_at_rest_only_makes_sure_that_the_hub_lives() {
+fn an_idle_cluster_sends_only_keepalives() {
     let mut cluster = cluster(25, 100);
     broadcast(&mut cluster, "n4", 7);
     cluster.advance(QUIESCENCE);
@@ -128,7 +128,7 @@ fn values_flow_while_the_hub_is_dead() {
 }
 
 #[test]
-fn a_link_that_works_one_way_only_keeps_nothing_from_anyone() {
+fn values_reach_all_nodes_despite_a_one_way_link() {
     for (from, to) in [("n4", "n1"), ("n1", "n4")] {
         let mut cluster = cluster(5, 100);
         cluster.cut(from, to);
@@ -189,7 +189,7 @@ fn loss_duplication_and_reordering_do_no_harm() {
 }
 
 #[test]
-fn crashes_under_loss_and_partition_take_nothing_back() {
+fn crashes_under_loss_and_partition_lose_no_value() {
     for seed in 0..20 {
         let mut cluster = with_interval(5, 50, None, seed);
         cluster.set_loss(0.2);
@@ -214,7 +214,7 @@ fn crashes_under_loss_and_partition_take_nothing_back() {
 }
 
 #[test]
-fn a_batch_from_a_stranger_is_refused() {
+fn a_batch_from_an_unknown_sender_is_refused() {
     let mut cluster = cluster(2, 0);
     let batch = json!({"type": "batch", "incarnation": 1, "from": 0, "upto": 1, "parts": [9], "ack": null,
         "child": false, "confirm": true, "at": 0, "echo": null, "next_flush_in": 0});
@@ -222,29 +222,29 @@ fn a_batch_from_a_stranger_is_refused() {
     assert_eq!(read(&mut cluster, "n1"), [0; 0]);
 }
 
-/// Gossip Glomers 3d and 3e: 25 nodes, 100 ms latency, 100 operations a second for 20 s, every other one a read; nodes are
-/// late by up to `late_ms`, at every message and every timer. Returns messages per operation, and the median and the
-/// longest time in which a value reached all nodes, in milliseconds.
+/// Runs Gossip Glomers 3d or 3e: 25 nodes, 100 ms latency, and 100 operations per second for 20 s, half of
+/// them reads. Each message and timer is delayed by up to `late_ms`. Returns the messages per operation, and
+/// the median and maximum propagation times in milliseconds.
 fn challenge(interval_ms: Option<u64>, late_ms: u64, seed: u64) -> (f64, u128, u128) {
     const OPERATIONS: i64 = 2000;
     let mut cluster = with_interval(25, 100, interval_ms, seed);
     cluster.set_scheduling_delay(Duration::from_millis(late_ms));
     let mut random = Random::new(7);
-    let mut born = Vec::new();
-    let mut spread = Vec::new();
+    let mut sent_at = Vec::new();
+    let mut latencies = Vec::new();
     for step in 0..OPERATIONS + 300 {
         if step < OPERATIONS && step % 2 == 0 {
             broadcast(&mut cluster, &format!("n{}", random.below(25) + 1), step / 2);
-            born.push(cluster.now());
+            sent_at.push(cluster.now());
         }
         cluster.advance(Duration::from_millis(10));
-        let everywhere = known_everywhere(&cluster, spread.len());
-        let arrived = born.iter().take(everywhere).skip(spread.len());
-        spread.extend(arrived.map(|born| (cluster.now() - *born).as_millis()));
+        let everywhere = known_everywhere(&cluster, latencies.len());
+        let arrived = sent_at.iter().take(everywhere).skip(latencies.len());
+        latencies.extend(arrived.map(|sent_at| (cluster.now() - *sent_at).as_millis()));
     }
-    assert_eq!(spread.len(), 1000);
-    spread.sort_unstable();
-    (cluster.messages_sent() as f64 / OPERATIONS as f64, spread[500], spread[999])
+    assert_eq!(latencies.len(), 1000);
+    latencies.sort_unstable();
+    (cluster.messages_sent() as f64 / OPERATIONS as f64, latencies[500], latencies[999])
 }
 
 /// How many of the values 0, 1, 2, … every node knows, given that it knows the first `known`.

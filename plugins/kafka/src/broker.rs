@@ -1,4 +1,5 @@
-//! One node's logs: clients' requests and peers' changes go in, answers and changes come out.
+//! One node's logs, as a state machine. It handles client requests and peers' changes, and produces replies
+//! and changes to replicate.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
@@ -15,14 +16,15 @@ use thresholds::piece_size;
 use crate::usage::{self, Usage};
 
 /// The most messages that a poll returns from one log; the next poll returns more.
-const MOST_POLLED: usize = 1000;
+const MAX_POLL_MESSAGES: usize = 1000;
 
 thresholds::define! {
-    /// The thresholds of a poll. Lower ones still let it return half of the messages and three quarters of their bytes.
+    /// The limits of a poll. Even with lower settings, a poll returns half of the available messages and
+    /// three quarters of their bytes.
     pub struct Limits {
-        /// The most messages from one log.
-        poll_messages: "poll-messages" = MOST_POLLED, hunt [DEFAULT, DEFAULT, 1];
-        /// The most bytes from all logs.
+        /// The maximum number of messages that a poll returns from one log.
+        poll_messages: "poll-messages" = MAX_POLL_MESSAGES, hunt [DEFAULT, DEFAULT, 1];
+        /// The maximum number of bytes that a poll returns from all logs together.
         poll_bytes: "poll-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 16];
     }
 }
@@ -34,7 +36,7 @@ const TICKETS: &str = "tickets";
 const CONFLICTS: &str = "conflict/";
 
 /// The maximum number of logs that inspection lists.
-const MOST_SHOWN: usize = 20;
+const MAX_SHOWN_LOGS: usize = 20;
 /// Logs with longer keys are only counted, since inspection is limited to 1 MiB.
 const MAX_SHOWN_KEY_BYTES: usize = 1024;
 
@@ -55,7 +57,7 @@ pub enum Placement {
 pub enum Item {
     /// A message in a log that this node owns, or that it returns to an owner that has lost data.
     Message { key: Arc<str>, offset: usize },
-    /// How far a log has been processed.
+    /// A log's committed offset has increased.
     Committed { key: Arc<str> },
     /// A message for a log that a peer owns.
     Send { ticket: Ticket, key: Arc<str>, message: JsonKey },
@@ -77,15 +79,17 @@ pub enum Change {
 #[derive(Serialize, Deserialize)]
 pub struct Broker {
     me: usize,
-    /// How many nodes own logs, counted from the first.
+    /// The number of nodes that own logs. They are the first ones in the node list.
     owners: NonZeroU32,
-    /// A message's offset is its index. For a log that another node owns, this is a prefix of the owner's copy.
+    /// A message's offset is its index. For a log that another node owns, this is a prefix of the owner's
+    /// copy.
     logs: BTreeMap<Arc<str>, Vec<Json>>,
     committed: BTreeMap<Arc<str>, u64>,
     next_ticket: Ticket,
-    /// For each node the lowest ticket that it has not used.
+    /// The next ticket expected from each node. A lower one marks a duplicate message.
     unused_tickets: Vec<Ticket>,
-    /// Forwarded messages that wait until this node may append, by sender and ticket. A crash drops them unacknowledged.
+    /// Forwarded messages that wait until this node may append, by sender and ticket. A crash drops them
+    /// unacknowledged.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     held: BTreeMap<usize, BTreeMap<Ticket, (String, Json)>>,
     /// For each key, the peers whose copies have another message at some offset.
@@ -100,14 +104,14 @@ pub struct Broker {
 
 /// A summary of a node's logs, for inspection and invariants.
 #[derive(Serialize)]
-pub struct Standing<'b> {
+pub struct Status<'b> {
     keys: usize,
-    /// The first logs, in key order.
-    logs: BTreeMap<&'b str, LogStanding>,
+    /// The status of up to `MAX_SHOWN_LOGS` logs, in key order.
+    logs: BTreeMap<&'b str, LogStatus>,
 }
 
 #[derive(Serialize)]
-struct LogStanding {
+struct LogStatus {
     length: usize,
     committed: Option<u64>,
 }
@@ -131,8 +135,8 @@ impl Broker {
     }
 
     /// Summarizes the logs for inspection.
-    pub fn standing(&self) -> Standing<'_> {
-        let log = |(key, log): (&'_ Arc<str>, &Vec<Json>)| LogStanding {
+    pub fn status(&self) -> Status<'_> {
+        let log = |(key, log): (&'_ Arc<str>, &Vec<Json>)| LogStatus {
             length: log.len(),
             committed: self.committed.get(key).copied(),
         };
@@ -140,9 +144,9 @@ impl Broker {
             .logs
             .iter()
             .filter(|(key, _)| key.len() <= MAX_SHOWN_KEY_BYTES)
-            .take(MOST_SHOWN)
+            .take(MAX_SHOWN_LOGS)
             .map(|entry| (&**entry.0, log(entry)));
-        Standing { keys: self.logs.len(), logs: logs.collect() }
+        Status { keys: self.logs.len(), logs: logs.collect() }
     }
 
     /// Counts the memory of a state that was restored or migrated.
@@ -168,7 +172,8 @@ impl Broker {
         self.owner(key) == self.me
     }
 
-    /// A peer that may have messages that this node's own logs lack. An append could then assign an offset twice.
+    /// A peer that may have messages that this node's own logs lack. An append could then assign an offset
+    /// twice.
     pub fn awaited_peer(&self) -> Option<usize> {
         let exchange = &self.exchange;
         if exchange.is_starting() || exchange.has_lost_data() {
@@ -195,7 +200,7 @@ impl Broker {
         self.usage.check(offsets.keys().map(String::as_str).filter(is_unknown).map(usage::entry_bytes).sum())
     }
 
-    /// Takes a message from a client.
+    /// Appends a client's message, or forwards it to the owner of its log.
     pub fn send(&mut self, key: &str, message: JsonKey) -> Placement {
         let owner = self.owner(key);
         if owner == self.me {
@@ -209,13 +214,13 @@ impl Broker {
         Placement::Forwarded { owner, ticket }
     }
 
-    /// The ticket of the next message that goes to a foreign owner.
+    /// The ticket that the next forwarded message will get.
     pub fn next_ticket(&self) -> Ticket {
         self.next_ticket
     }
 
-    /// For each key the messages from an offset on, as far as this node has them. Keys without any are left out.
-    /// The reply holds at most one batch; the next poll returns more.
+    /// For each key the messages from an offset on, as far as this node has them. Keys without any are left
+    /// out. The reply holds at most one batch; the next poll returns more.
     pub fn poll(&self, offsets: BTreeMap<String, u64>) -> BTreeMap<String, Vec<(u64, Json)>> {
         let mut budget = Budget::new(piece_size(self.limits.poll_bytes, MAX_BATCH_BYTES, || {
             let entries = offsets.iter().flat_map(|(key, from)| self.pollable(key, *from));
@@ -239,7 +244,7 @@ impl Broker {
         let log = self.logs.get(key).map_or(&[][..], Vec::as_slice);
         let skipped = usize::try_from(from).unwrap_or(usize::MAX);
         let remaining = log.len().saturating_sub(skipped);
-        let most = piece_size(self.limits.poll_messages, MOST_POLLED, || remaining.div_ceil(2));
+        let most = piece_size(self.limits.poll_messages, MAX_POLL_MESSAGES, || remaining.div_ceil(2));
         assert::sometimes!(remaining > most, "a poll leaves messages out for their number");
         (0..).zip(log).skip(skipped).take(most)
     }
@@ -269,8 +274,8 @@ impl Broker {
         self.exchange.content(peer).map(|item| self.change(item)).collect()
     }
 
-    /// Applies a peer's change, if it is new. If it reports the offset of a message that this node forwarded, returns
-    /// the ticket and the offset.
+    /// Applies a peer's change, if it is new. If it reports the offset of a message that this node forwarded,
+    /// returns the ticket and the offset.
     pub fn apply(&mut self, peer: usize, change: Change) -> Option<(Ticket, u64)> {
         match change {
             Change::Message { key, offset, message } => self.copy(peer, &key, offset, message),
@@ -294,7 +299,8 @@ impl Broker {
         }
     }
 
-    /// Returns its logs and the committed offsets to a peer that may have lost them, and resets its tickets.
+    /// Handles a peer that may have lost data: sends it the logs that it owns and all committed offsets, and
+    /// resets its tickets.
     pub fn forget(&mut self, peer: usize) {
         let owners = self.owners();
         for (key, log) in self.logs.iter().filter(|(key, _)| owner(key, owners) == peer) {
@@ -352,12 +358,13 @@ impl Broker {
         let offset = log.len();
         self.usage.stored += usage::message_bytes(&key, &message);
         log.push(message.clone());
-        self.exchange.storage.write(place_of(&key, offset), &(&key, offset, message));
+        self.exchange.storage.write(message_key(&key, offset), &(&key, offset, message));
         self.exchange.push(Item::Message { key, offset }, Audience::All);
         offset as u64
     }
 
-    /// Copies a message of a peer's log, or recovers one of this node's own, unless its offset shows that it is already here.
+    /// Copies a message of a peer's log, or recovers one of this node's own, unless its offset shows that it
+    /// is already here.
     fn copy(&mut self, peer: usize, key: &str, offset: usize, message: Json) {
         let owner = self.owner(key);
         let is_conflicting = self.conflicts.get(key).is_some_and(|peers| peers.contains(&peer));
@@ -374,7 +381,7 @@ impl Broker {
         } else if log.len() == offset {
             self.usage.stored += usage::message_bytes(key, &message);
             log.push(message.clone());
-            self.exchange.storage.write(place_of(key, offset), &(key, offset, message));
+            self.exchange.storage.write(message_key(key, offset), &(key, offset, message));
         }
     }
 
@@ -393,7 +400,7 @@ impl Broker {
         }
     }
 
-    /// Places a forwarded message, or holds it while this node may not append.
+    /// Appends a forwarded message, or holds it until this node has caught up with its peers.
     fn accept(&mut self, peer: usize, ticket: Ticket, key: String, message: Json) {
         if self.held.is_empty() && self.awaited_peer().is_none() {
             return self.place(peer, ticket, &key, message);
@@ -450,12 +457,12 @@ impl Broker {
 }
 
 /// The disk key of a message. The keys of one log sort by offset.
-fn place_of(key: &str, offset: usize) -> String {
+fn message_key(key: &str, offset: usize) -> String {
     format!("{LOGS}{key}/{offset:016x}")
 }
 
-/// The index of the node that owns a key's log. The hash is FNV-1a followed by MurmurHash3's finalizer, because FNV-1a
-/// alone gives similar hashes for short, similar keys.
+/// The index of the node that owns a key's log. The hash is FNV-1a followed by MurmurHash3's finalizer,
+/// because FNV-1a alone gives similar hashes for short, similar keys.
 pub fn owner(key: &str, owners: usize) -> usize {
     let hash = key.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)

@@ -1,39 +1,41 @@
 //! `kafka`: append-only logs, one for each key, with offsets 0, 1, 2, … and no gaps.
 //!
-//! **Promises** one order of messages for each key, the same on all nodes. A node's copy of a log is always a prefix of
-//! that order, so a poll never skips or retracts a message. A message gets one offset, however often the network loses
-//! or duplicates it. Committed offsets only grow. This holds under partitions (one-way ones too), message loss,
-//! duplication, slow links, pauses, clock jumps, and crashes of any number of nodes. A node replies to polls and
-//! commits as soon as the data behind the reply is durable on its own disk, whatever the state of the network. A `send`
-//! needs the owner of its key. If the owner is unreachable, the client waits for at most 4 s and then gets error 0
-//! (outcome unknown); its message may still appear.
+//! **Promises** one order of messages for each key, the same on all nodes. A node's copy of a log is always a
+//! prefix of that order, so a poll never skips or retracts a message. A message gets one offset, however
+//! often the network loses or duplicates it. Committed offsets only grow. This holds under partitions
+//! (one-way ones too), message loss, duplication, slow links, pauses, clock jumps, and crashes of any number
+//! of nodes. A node replies to polls and commits as soon as the data behind the reply is durable on its own
+//! disk, whatever the state of the network. A `send` needs the owner of its key. If the owner is unreachable,
+//! the client waits for at most 4 s and then gets error 0 (outcome unknown); its message may still appear.
 //!
-//! **After the loss or restore of its disk**, an owner takes its logs back from its peers. So a node that starts appends
-//! nothing until all peers have replied, or two seconds have passed with no sign of lost data. Messages that no peer had
-//! are lost, and their offsets are assigned a second time. Where that matters, use `kafka-lin-kv`, which costs far more.
-//! A node whose disk is damaged stops with an error.
+//! **After the loss or restore of its disk**, an owner takes its logs back from its peers. So a node that
+//! starts appends nothing until all peers have replied, or two seconds have passed with no sign of lost data.
+//! Messages that no peer had are lost, and their offsets are assigned a second time. Where that matters, use
+//! `kafka-lin-kv`, which costs far more. A node whose disk is damaged stops with an error.
 //!
-//! **How**: each key has an owner, chosen by a hash of its name, which alone appends to its log. `broker.rs` is the
-//! whole algorithm.
+//! **How**: each key has an owner, chosen by a hash of its name, which alone appends to its log. `broker.rs`
+//! is the whole algorithm.
 //!
-//! * A node forwards a `send` for a foreign log (one that another node owns) to the owner, with a sequence number
-//!   called a ticket. It replies to the client when the owner has reported the offset. An owner accepts each node's
-//!   tickets in order, and each only once.
-//! * An owner replicates its appends to all nodes, in order. Every node keeps a copy of every log, and answers polls
-//!   from these copies.
+//! * A node forwards a `send` for a foreign log (one that another node owns) to the owner, with a sequence
+//!   number called a ticket. It replies to the client when the owner has reported the offset. An owner
+//!   accepts each node's tickets in order, and each only once.
+//! * An owner replicates its appends to all nodes, in order. Every node keeps a copy of every log, and
+//!   answers polls from these copies.
 //! * A commit is acknowledged at once and replicated to all nodes. The highest offset wins.
-//! * All of this travels in batches. A node sends each peer at most one batch per interval; see `anti_entropy::mesh`.
+//! * All of this travels in batches. A node sends each peer at most one batch per interval; see
+//!   `anti_entropy::mesh`.
 //!
-//! **Costs**, with n nodes and an interval T, at most n·(n−1) messages per interval, and none when there is nothing
-//! new. A `send` to a foreign log takes up to two network latencies if its owner is idle. If both nodes are busy, it
-//! takes up to 2 T more, T on average. Other operations do not wait for the network. A longer T saves messages, but Maelstrom's
-//! clients then wait longer and send fewer operations.
+//! **Costs**, with n nodes and an interval T, at most n·(n−1) messages per interval, and none when there is
+//! nothing new. A `send` to a foreign log takes up to two network latencies if its owner is idle. If both
+//! nodes are busy, it takes up to 2 T more, T on average. Other operations do not wait for the network. A
+//! longer T saves messages, but Maelstrom's clients then wait longer and send fewer operations.
 //!
-//! Settings: `interval-ms`, the T above (default 5 for each pair of nodes, and at most 50); `owners`, how many nodes own
-//! logs, counted from the first (default all); `max-store-mib` (default 64); the thresholds in `plugins/README.md`.
+//! Settings: `interval-ms`, the T above (default 5 for each pair of nodes, and at most 50); `owners`, how
+//! many nodes own logs, counted from the first (default all); `max-store-mib` (default 64); the thresholds in
+//! `plugins/README.md`.
 
 mod broker;
-mod patience;
+mod timeout;
 mod usage;
 
 use std::collections::BTreeMap;
@@ -51,9 +53,10 @@ use serde::{Deserialize, Serialize};
 use thresholds::{Capacity, Table};
 
 use broker::{Broker, Change, Item, Limits, Placement, Ticket};
-use patience::Patience;
+use timeout::ForwardTimeout;
 
-/// A busy cluster of up to five nodes sends 400 batches per second, so a small one answers sooner.
+/// The default batch interval. It keeps a busy cluster of up to five nodes at 400 batches per second, so
+/// smaller clusters get lower latency.
 fn default_interval_ms(nodes: usize) -> NonZeroU32 {
     let pairs = (nodes * nodes.saturating_sub(1) / 2).clamp(1, 10);
     NonZeroU32::new(5 * pairs as u32).expect("there is at least one pair")
@@ -66,7 +69,7 @@ struct Kafka {
     waiting: BTreeMap<Ticket, (usize, Deferred<Response>)>,
     /// Notified when `waiting` stops being empty.
     #[serde(skip)]
-    first_waits: Notify,
+    has_waiters: Notify,
     interval: Duration,
 }
 
@@ -109,7 +112,7 @@ impl Handler for Kafka {
         let interval = Duration::from_millis(interval_ms.get().into());
         let owners = context.settings.get_or("owners", NonZeroU32::MAX)?;
         let broker = Broker::new(context, owners, interval);
-        Ok(Kafka { broker, waiting: BTreeMap::new(), first_waits: Notify::default(), interval })
+        Ok(Kafka { broker, waiting: BTreeMap::new(), has_waiters: Notify::default(), interval })
     }
 
     fn start(node: &Node<Self>) {
@@ -118,7 +121,7 @@ impl Handler for Kafka {
         mesh::start(node, interval);
         node.state().broker.usage.capacity = Capacity::expect(node.settings(), usage::CAPACITY_MIB);
         node.state().broker.measure();
-        node.spawn(answer_in_time(node.clone()));
+        node.spawn(expire_forwarded_sends(node.clone()));
     }
 
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Option<Response>> {
@@ -156,7 +159,8 @@ impl Handler for Kafka {
         Ok(response)
     }
 
-    /// A request stays open this long only if the plugin was swapped meanwhile.
+    /// Forgets a client whose request the host has expired. That happens only if a hot swap restarted the
+    /// forwarding timeout.
     fn expired(node: &Node<Self>, request: RequestId) {
         node.state().waiting.retain(|_, (_, client)| client.request() != Some(request));
     }
@@ -168,9 +172,9 @@ impl Migrate for Kafka {
 
 /// The summary of the state that `inspect` returns.
 #[derive(Serialize)]
-struct Picture<'b, 'n> {
+struct Summary<'b, 'n> {
     #[serde(flatten)]
-    logs: broker::Standing<'b>,
+    logs: broker::Status<'b>,
     /// How many forwarded messages are waiting for an offset.
     waiting: usize,
     unconfirmed: Unconfirmed<'n>,
@@ -179,7 +183,7 @@ struct Picture<'b, 'n> {
 impl Inspect for Kafka {
     fn inspect(&self, context: &Context) -> impl Serialize {
         let unconfirmed = self.broker.exchange.unconfirmed(&context.node_ids);
-        Picture { logs: self.broker.standing(), waiting: self.waiting.len(), unconfirmed }
+        Summary { logs: self.broker.status(), waiting: self.waiting.len(), unconfirmed }
     }
 }
 
@@ -191,7 +195,7 @@ impl Kafka {
             Placement::Here { offset } => Some(Response::SendOk { offset }),
             Placement::Forwarded { owner, ticket } => {
                 if self.waiting.is_empty() {
-                    self.first_waits.notify();
+                    self.has_waiters.notify();
                 }
                 self.waiting.insert(ticket, (owner, origin.defer()));
                 None
@@ -244,25 +248,26 @@ impl Replicated for Kafka {
     }
 }
 
-/// Replies with a timeout to clients that have waited too long for an offset. Runs for as long as the node does.
-async fn answer_in_time(node: Node<Kafka>) {
-    let first_waits = node.state().first_waits.clone();
-    let mut patience = Patience::default();
+/// Replies with a timeout to clients that have waited too long for an offset. Runs for as long as the node
+/// does.
+async fn expire_forwarded_sends(node: Node<Kafka>) {
+    let has_waiters = node.state().has_waiters.clone();
+    let mut timeout = ForwardTimeout::default();
     loop {
-        let waits = first_waits.changed();
+        let waits = has_waiters.changed();
         if node.state().waiting.is_empty() {
-            patience = Patience::default();
+            timeout = ForwardTimeout::default();
             waits.await;
         }
-        node.sleep(Patience::step()).await;
+        node.sleep(ForwardTimeout::step()).await;
         let mut state = node.state();
-        let first_in_time = patience.first_in_time(state.broker.next_ticket());
-        let late = state.waiting.extract_if(..first_in_time, |_, _| true);
-        late.for_each(|(_, (_, client))| client.answer(Err(no_offset_in_time())));
+        let first_unexpired = timeout.first_unexpired(state.broker.next_ticket());
+        let late = state.waiting.extract_if(..first_unexpired, |_, _| true);
+        late.for_each(|(_, (_, client))| client.answer(Err(forward_timed_out())));
     }
 }
 
-fn no_offset_in_time() -> Error {
+fn forward_timed_out() -> Error {
     Error::new(
         ErrorCode::Timeout,
         "the key's owner did not return an offset in time; the message may still be appended",

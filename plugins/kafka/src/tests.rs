@@ -1,6 +1,6 @@
-//! The algorithm's promises on the SDK's cluster in memory.
+//! Tests the guarantees of `kafka` on the SDK's in-memory cluster.
 
-mod price;
+mod cost;
 mod restores;
 
 use std::collections::BTreeMap;
@@ -33,7 +33,7 @@ fn send(cluster: &mut Cluster<Kafka>, node: &str, key: &str, message: i64) -> u6
     answer.expect("an answer")["offset"].as_u64().expect("an offset")
 }
 
-/// What a node shows of a log from an offset on: `[[offset, message], …]`.
+/// Polls a log on one node from offset `from`. Returns `[[offset, message], …]`.
 fn poll(cluster: &mut Cluster<Kafka>, node: &str, key: &str, from: u64) -> Value {
     let answer = cluster.request(node, json!({"type": "poll", "offsets": {key: from}}));
     let mut msgs = answer.expect("an answer")["msgs"].take();
@@ -93,7 +93,7 @@ fn a_long_log_is_polled_in_pieces() {
 }
 
 #[test]
-fn a_send_to_an_owner_that_rests_is_answered_at_once() {
+fn a_send_to_an_idle_owner_is_answered_at_once() {
     let mut cluster = cluster(2, 1);
     cluster.advance(SECOND);
     let (before, key) = (cluster.now(), key_of("n2", 2));
@@ -130,11 +130,11 @@ fn a_message_reaches_its_owner_when_the_partition_ends() {
 }
 
 #[test]
-fn whoever_sends_to_an_owner_out_of_reach_learns_in_time_that_the_outcome_is_not_known() {
+fn a_send_to_an_unreachable_owner_times_out_with_an_unknown_outcome() {
     let mut cluster = cluster(2, 1);
     let key = key_of("n2", 2);
     cluster.partition(&[&["n1"], &["n2"]]);
-    // From waiting for nobody, and while others wait; in every part of a step.
+    // Cover sends with and without other waiting clients, at varying times within a timeout step.
     let (least, most) = (Duration::from_millis(3800), Duration::from_secs(4));
     for message in 0..30 {
         let sent = submit(&mut cluster, "n1", &key, message);
@@ -169,9 +169,9 @@ fn committed_offsets_reach_all_nodes_and_never_fall() {
     assert_eq!(["n1", "n2", "n3"].map(|node| committed(&mut cluster, node, "9")), [Some(5); 3]);
 }
 
-/// Sends messages from all nodes to a few keys under faults, and checks all along that every node shows a beginning of
-/// one log, no shorter than before. At the end everything that was acknowledged must be there once, at its offset, and nothing
-/// else twice. Returns how many of the 200 messages were acknowledged.
+/// Sends 200 messages from all nodes under faults, and checks throughout that every node has a growing prefix
+/// of the same log. Finally, each acknowledged message must be at its offset, and no message may appear
+/// twice. Returns the number of acknowledged messages.
 fn logs_agree_under(nodes: usize, seed: u64, fault: impl Fn(&mut Cluster<Kafka>, i64)) -> usize {
     let mut cluster = cluster(nodes, seed);
     let mut sent: BTreeMap<(String, i64), Ticket> = BTreeMap::new();
@@ -181,7 +181,7 @@ fn logs_agree_under(nodes: usize, seed: u64, fault: impl Fn(&mut Cluster<Kafka>,
         let (node, key) = (format!("n{}", message as usize % nodes + 1), (message * message % 7).to_string());
         sent.insert((key.clone(), message), submit(&mut cluster, &node, &key, message));
         cluster.advance(Duration::from_millis(20));
-        check_beginnings(&mut cluster, &key, logs.entry(key.clone()).or_default());
+        check_prefixes(&mut cluster, &key, logs.entry(key.clone()).or_default());
     }
     cluster.heal();
     cluster.set_loss(0.0);
@@ -197,21 +197,21 @@ fn logs_agree_under(nodes: usize, seed: u64, fault: impl Fn(&mut Cluster<Kafka>,
             acknowledged += 1;
         }
         assert!(places.len() <= 1, "seed {seed}: {message} is in the log twice: {places:?}");
-        check_beginnings(&mut cluster, &key, logs.entry(key.clone()).or_default());
+        check_prefixes(&mut cluster, &key, logs.entry(key.clone()).or_default());
     }
     acknowledged
 }
 
-/// What has been seen of a log.
+/// The results of all polls of one log so far.
 #[derive(Default)]
 struct Log {
     longest: Vec<Value>,
-    /// How much of it each node has shown.
+    /// The length of the prefix that each node last returned.
     shown: BTreeMap<String, usize>,
 }
 
-/// Checks that all nodes show beginnings of one log, and no node less than before.
-fn check_beginnings(cluster: &mut Cluster<Kafka>, key: &str, Log { longest, shown }: &mut Log) {
+/// Checks that all nodes return prefixes of the same log, and that no node's prefix has shrunk.
+fn check_prefixes(cluster: &mut Cluster<Kafka>, key: &str, Log { longest, shown }: &mut Log) {
     for node in cluster.names().to_vec() {
         let Value::Array(log) = poll(cluster, &node, key, 0) else { panic!("no log") };
         let before = shown.insert(node.clone(), log.len()).unwrap_or_default();
@@ -253,7 +253,8 @@ fn logs_agree_when_nodes_are_killed_alone_and_all_at_once() {
                 }
                 7 => cluster.restart(&names[message as usize / 20 % nodes]),
                 19 => {
-                    // A restarted owner appends only after its handshakes. Every other round is long enough for them.
+                    // A restarted owner appends only after its handshakes. Every other round is long enough
+                    // for them.
                     if message % 40 == 19 {
                         cluster.advance(3 * SECOND);
                     }
@@ -320,7 +321,7 @@ fn a_replicated_log_survives_the_disk_of_a_replica_or_of_its_owner() {
 }
 
 #[test]
-fn who_waits_for_an_owner_that_crashes_gets_the_offset_from_its_next_life() {
+fn a_pending_send_gets_its_offset_after_the_owner_restarts() {
     let mut cluster = cluster(2, 1);
     let key = key_of("n1", 2);
     cluster.cut("n1", "n2");
@@ -334,7 +335,7 @@ fn who_waits_for_an_owner_that_crashes_gets_the_offset_from_its_next_life() {
 }
 
 #[test]
-fn who_waits_for_an_owner_that_loses_its_disk_is_told() {
+fn a_pending_send_fails_when_the_owner_loses_its_disk() {
     let mut cluster = cluster(2, 1);
     cluster.advance(SECOND);
     let key = key_of("n1", 2);
@@ -369,7 +370,7 @@ fn with_one_owner_all_logs_are_on_the_first_node() {
 }
 
 #[test]
-fn a_batch_from_a_stranger_is_refused() {
+fn a_batch_from_an_unknown_sender_is_refused() {
     let mut cluster = cluster(2, 1);
     let header = json!({"incarnation": 1, "from": 0, "upto": 1, "ack": null, "confirm": true});
     let changes = json!([{"committed": {"key": "9", "offset": 5}}]);

@@ -1,20 +1,21 @@
-//! Replication (§5.3 of the paper): what the leader sends, what a follower does with it, and when an entry is committed
-//! (§5.4.2). Memberships change here too (dissertation, chapter 4).
+//! Log replication (§5.3 of the paper), the commit rule (§5.4.2), and membership changes (dissertation,
+//! chapter 4).
 
 use guest_sdk::assert;
 
 use crate::core::{Raft, Role};
-use crate::leader::{Follower, Leadership};
+use crate::leader::{Follower, LeaderState};
 use crate::log::{Entry, Index, Log, Payload, Position, Term};
 use crate::machine::StateMachine;
 use crate::members::{Incarnation, Slot};
 use crate::message::{Ack, Append, Body, Grant, Lead, Outcome, Snapshot};
 use crate::timing::smoothed;
 
-// The leader's side.
+// These methods run on the leader.
 impl<M: StateMachine> Raft<M> {
-    /// What a leader does after every input: commits, confirms, and sends what is due.
-    pub(crate) fn lead(&mut self) {
+    /// Runs after every input. A leader advances its commit index, confirms reads, and sends the messages
+    /// that are due.
+    pub(crate) fn step_leader(&mut self) {
         if !self.is_leader() {
             return;
         }
@@ -22,23 +23,23 @@ impl<M: StateMachine> Raft<M> {
         self.change_members();
         self.confirm_reads();
         self.send_batch();
-        self.send_news();
+        self.send_commit_updates();
     }
 
-    /// What a leader does at every tick before that: resigns without a majority, repeats what is overdue, and lets
-    /// nobody wait longer than a heartbeat.
-    pub(crate) fn check_on_followers(&mut self) {
-        let (now, me, election) = (self.now, self.me, self.timing.election());
-        let (last, commit, overdue) = (self.log.last().index, self.commit, self.timing.overdue());
+    /// Handles a leader's timeouts: steps down without a quorum, retransmits overdue entries, and sends
+    /// heartbeats.
+    pub(crate) fn tick_leader(&mut self) {
+        let (now, me, election) = (self.now, self.me, self.timing.election_timeout());
+        let (last, commit, overdue) = (self.log.last().index, self.commit, self.timing.retransmit_timeout());
         let (quorum, absent_ms) = (self.log.members().quorum(), self.absent_ms());
         let Role::Leader(leadership) = &mut self.role else { return };
         let is_heard = |(slot, follower): (Slot, &Follower)| {
-            slot == me || now - follower.heard_at < self.timing.resignation()
+            slot == me || now - follower.heard_at < self.timing.check_quorum_timeout()
         };
         let heard = leadership.followers.iter().enumerate().map(is_heard).filter(|heard| *heard).count();
         if heard < quorum {
             self.leader_heard_at = None;
-            self.follow(None);
+            self.become_follower(None);
             return;
         }
         for follower in leadership.followers.iter_mut().filter(|follower| follower.is_absent(now, absent_ms))
@@ -51,21 +52,21 @@ impl<M: StateMachine> Raft<M> {
         } else if now - leadership.progress_at >= overdue {
             leadership.progress_at = now;
             leadership.generous_until = now + election;
-            self.repeat_everything();
+            self.retransmit();
         }
-        self.learn_round_trip();
+        self.update_rtt();
         self.send_heartbeats();
     }
 
-    fn learn_round_trip(&mut self) {
+    fn update_rtt(&mut self) {
         let Role::Leader(leadership) = &self.role else { return };
         if let Some(rtt_ms) = self.quorum_rtt(leadership) {
-            self.timing.learn(rtt_ms);
+            self.timing.set_rtt(rtt_ms);
         }
     }
 
     /// The round trip to the nearest majority.
-    pub(crate) fn quorum_rtt(&self, leadership: &Leadership) -> Option<u64> {
+    pub(crate) fn quorum_rtt(&self, leadership: &LeaderState) -> Option<u64> {
         let mut measured: Vec<u64> =
             leadership.followers.iter().filter_map(|follower| follower.rtt_ms).collect();
         measured.sort_unstable();
@@ -73,12 +74,12 @@ impl<M: StateMachine> Raft<M> {
     }
 
     fn send_heartbeats(&mut self) {
-        let (now, heartbeat) = (self.now, self.timing.heartbeat());
+        let (now, heartbeat) = (self.now, self.timing.heartbeat_interval());
         self.send_to_all(|leadership, slot| now - leadership.followers[slot].asked_at >= heartbeat);
     }
 
-    /// Sends from the first entry that is not known to have arrived.
-    fn repeat_everything(&mut self) {
+    /// Resends each follower's entries from the first unacknowledged one.
+    fn retransmit(&mut self) {
         assert::reachable!("a leader sends again what was not confirmed");
         let Role::Leader(leadership) = &mut self.role else { return };
         for follower in &mut leadership.followers {
@@ -91,15 +92,15 @@ impl<M: StateMachine> Raft<M> {
             follower.next = follower.matched + 1;
             follower.rewound_in = leadership.round + 1;
         }
-        self.tell_everyone();
+        self.broadcast_append();
     }
 
-    /// Sends to all followers what they lack, and wants their answers.
-    pub(crate) fn tell_everyone(&mut self) {
+    /// Sends `AppendEntries` to every follower, and requests a reply.
+    pub(crate) fn broadcast_append(&mut self) {
         self.send_to_all(|_, _| true);
     }
 
-    fn send_to_all(&mut self, wanted: impl Fn(&Leadership, Slot) -> bool) {
+    fn send_to_all(&mut self, wanted: impl Fn(&LeaderState, Slot) -> bool) {
         for slot in 0..self.slots() {
             let Role::Leader(leadership) = &self.role else { return };
             if slot != self.me && wanted(leadership, slot) {
@@ -108,32 +109,34 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Sends what a majority has to hear of, unless the last batch was sent just before.
+    /// Replicates new entries and confirms pending reads with a majority, at most once per batch interval.
     fn send_batch(&mut self) {
         let Role::Leader(leadership) = &mut self.role else { return };
         if !leadership.dirty || self.now < leadership.next_batch_at {
             return;
         }
         leadership.dirty = false;
-        leadership.next_batch_at = self.now + self.timing.pace();
+        leadership.next_batch_at = self.now + self.timing.batch_interval();
         if self.now < leadership.generous_until {
-            return self.tell_everyone();
+            return self.broadcast_append();
         }
         for slot in self.nearest_majority() {
             self.send_append(slot, true);
         }
     }
 
-    /// The members that together with the leader are a bare majority and probably answer first.
+    /// The fastest responsive followers that form a bare majority together with the leader.
     fn nearest_majority(&self) -> Vec<Slot> {
         let Role::Leader(leadership) = &self.role else { return Vec::new() };
         let members = self.log.members();
         let is_member = |slot: Slot| {
-            leadership.followers[slot].incarnation.is_none_or(|life| members.contains(slot, life))
+            leadership.followers[slot]
+                .incarnation
+                .is_none_or(|incarnation| members.contains(slot, incarnation))
         };
         let mut slots: Vec<Slot> =
             (0..members.slots()).filter(|&slot| slot != self.me && is_member(slot)).collect();
-        let silent_after = 2 * self.timing.heartbeat();
+        let silent_after = 2 * self.timing.heartbeat_interval();
         slots.sort_by_key(|&slot| {
             let follower = &leadership.followers[slot];
             (self.now - follower.heard_at > silent_after, follower.rtt_ms.unwrap_or(u64::MAX))
@@ -142,8 +145,8 @@ impl<M: StateMachine> Raft<M> {
         slots
     }
 
-    /// Tells those who wait for it how far the log is committed, and what they may read.
-    fn send_news(&mut self) {
+    /// Sends the commit index and any read index to the followers whose clients are waiting for them.
+    fn send_commit_updates(&mut self) {
         for slot in 0..self.slots() {
             let Role::Leader(leadership) = &self.role else { return };
             if leadership.followers[slot].wants_news {
@@ -152,8 +155,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Sends entries from the follower's next one on, or the state if that is no longer kept. What is sent is taken to
-    /// arrive, so that the next batch need not wait for an answer.
+    /// Sends entries from the follower's next index, or a snapshot if they are compacted. The next index
+    /// advances without waiting for the reply, so that batches are pipelined.
     fn send_append(&mut self, slot: Slot, ack: bool) {
         let (last, is_state_large) = (self.log.last().index, self.is_state_large());
         let Role::Leader(leadership) = &mut self.role else { return };
@@ -215,18 +218,23 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Takes a follower's answer. One of another life than before is of a node that has started anew, unless it answers
-    /// an earlier round: then it is an old message.
-    pub(crate) fn acknowledge(&mut self, (slot, life): (Slot, Incarnation), term: Term, ack: Ack) {
+    /// Handles a follower's response. A different incarnation means that the follower has lost its disk,
+    /// unless the response is for an earlier round and so merely delayed.
+    pub(crate) fn handle_append_response(
+        &mut self,
+        (slot, incarnation): (Slot, Incarnation),
+        term: Term,
+        ack: Ack,
+    ) {
         let (now, last) = (self.now, self.log.last().index);
         let Role::Leader(leadership) = &mut self.role else { return };
         let follower = &mut leadership.followers[slot];
-        let is_new = follower.incarnation != Some(life);
+        let is_new = follower.incarnation != Some(incarnation);
         if term != self.term || ack.round > leadership.round || (is_new && ack.round < follower.acked) {
             return;
         }
         if is_new {
-            follower.meet(life, ack.round);
+            follower.reset_for(incarnation, ack.round);
         }
         follower.acked = follower.acked.max(ack.round);
         follower.heard_at = now;
@@ -270,29 +278,32 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Commits what a majority has, if it is of this term; what is older is committed with it.
+    /// Commits the highest index that a majority stores, if its entry is from the current term. Older entries
+    /// commit only indirectly, because a later leader could still overwrite them (figure 8 of the paper).
     fn advance_commit(&mut self) {
         let Role::Leader(leadership) = &self.role else { return };
         let members = self.log.members();
         let matched = |slot: Slot| match &leadership.followers[slot] {
             _ if slot == self.me => self.log.last().index,
-            follower if follower.incarnation.is_some_and(|life| members.contains(slot, life)) => {
+            follower
+                if follower.incarnation.is_some_and(|incarnation| members.contains(slot, incarnation)) =>
+            {
                 follower.matched
             }
             _ => 0,
         };
-        let mut everywhere: Vec<Index> = (0..members.slots()).map(matched).collect();
-        everywhere.sort_unstable_by(|a, b| b.cmp(a));
-        let majority_has = everywhere[members.quorum() - 1];
-        let is_own = self.log.term(majority_has) == Some(self.term);
+        let mut match_indexes: Vec<Index> = (0..members.slots()).map(matched).collect();
+        match_indexes.sort_unstable_by(|a, b| b.cmp(a));
+        let quorum_index = match_indexes[members.quorum() - 1];
+        let is_current_term = self.log.term(quorum_index) == Some(self.term);
         assert::sometimes!(
-            majority_has > self.commit && !is_own,
+            quorum_index > self.commit && !is_current_term,
             "an entry of an earlier term is not committed by itself"
         );
-        if majority_has <= self.commit || !is_own {
+        if quorum_index <= self.commit || !is_current_term {
             return;
         }
-        let origins = self.commit_to(majority_has);
+        let origins = self.commit_to(quorum_index);
         let Role::Leader(leadership) = &mut self.role else { return };
         leadership.progress_at = self.now;
         for slot in origins.into_keys() {
@@ -300,8 +311,9 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Lets members follow the lives that answer: one change at a time, and none before an entry of this term is
-    /// committed (Ongaro's correction to the dissertation's §4.1).
+    /// Moves the membership towards the incarnations that are replying. Only one change may be uncommitted,
+    /// and none starts before an entry of this term commits (Ongaro's correction to §4.1 of the
+    /// dissertation).
     fn change_members(&mut self) {
         let Role::Leader(leadership) = &mut self.role else { return };
         if self.commit < leadership.first || self.commit < self.log.members_since() {
@@ -317,7 +329,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Lets reads go whose round a majority has answered: then nobody else led when they came.
+    /// Grants the reads whose round a majority has acknowledged. That proves that no newer leader existed
+    /// when they arrived.
     fn confirm_reads(&mut self) {
         loop {
             let Role::Leader(leadership) = &mut self.role else { return };
@@ -334,7 +347,7 @@ impl<M: StateMachine> Raft<M> {
             leadership.progress_at = self.now;
             let Some(reads) = leadership.reads.pop_front() else { return };
             if reads.slot == self.me {
-                self.take_grant(Some(reads.grant));
+                self.handle_read_grant(Some(reads.grant));
             } else {
                 let follower = &mut leadership.followers[reads.slot];
                 follower.grant = Some(reads.grant);
@@ -344,27 +357,27 @@ impl<M: StateMachine> Raft<M> {
     }
 }
 
-// The follower's side.
+// These methods run on a follower.
 impl<M: StateMachine> Raft<M> {
-    /// Takes the leader's entries.
-    pub(crate) fn append(&mut self, from: Slot, term: Term, append: Append<M::Command>) {
+    /// Handles `AppendEntries` (figure 2 of the paper).
+    pub(crate) fn handle_append_entries(&mut self, from: Slot, term: Term, append: Append<M::Command>) {
         let Append { lead, prev, entries, ack } = append;
-        if !self.hear_leader(from, term, &lead) {
+        if !self.accept_leader(from, term, &lead) {
             return;
         }
-        let Some(outcome) = self.accept(prev, entries) else { return };
+        let Some(outcome) = self.try_append(prev, entries) else { return };
         if let Outcome::Matched(index) = outcome {
             self.commit_to(lead.commit.min(index));
         }
         if ack || matches!(outcome, Outcome::Conflict(_)) {
             self.send(from, Body::Ack(Ack::new(&lead, outcome)));
         }
-        self.take_grant(lead.grant);
+        self.handle_read_grant(lead.grant);
     }
 
-    /// Appends entries after `prev`, if that is in the log. Entries already there stay: a message may be old. `None` for
-    /// what no leader sends.
-    fn accept(&mut self, prev: Position, entries: Vec<Entry<M::Command>>) -> Option<Outcome> {
+    /// Appends `entries` if the log contains `prev`. Only a conflict truncates the log, because the message
+    /// may be a delayed one. Returns `None` for a message that no correct leader sends.
+    fn try_append(&mut self, prev: Position, entries: Vec<Entry<M::Command>>) -> Option<Outcome> {
         let base = self.log.base();
         if prev.index >= base.index && self.log.term(prev.index) != Some(prev.term) {
             assert::always!(prev.index > self.commit, "a leader has all that is committed", {"prev": prev});
@@ -375,14 +388,14 @@ impl<M: StateMachine> Raft<M> {
         for entry in entries {
             matched += 1;
             if matched > base.index {
-                self.accept_entry(matched, entry)?;
+                self.append_entry(matched, entry)?;
             }
         }
         Some(Outcome::Matched(matched))
     }
 
-    fn accept_entry(&mut self, index: Index, entry: Entry<M::Command>) -> Option<()> {
-        let is_sound = match &entry.payload {
+    fn append_entry(&mut self, index: Index, entry: Entry<M::Command>) -> Option<()> {
+        let is_valid = match &entry.payload {
             Payload::Members(members) => members.slots() == self.slots(),
             _ => true,
         };
@@ -402,13 +415,14 @@ impl<M: StateMachine> Raft<M> {
             }
             None => {}
         }
-        is_sound.then(|| self.log.push(entry))
+        is_valid.then(|| self.log.push(entry))
     }
 
-    /// Takes the leader's state in place of a log that ends too early.
-    pub(crate) fn install(&mut self, from: Slot, term: Term, snapshot: Snapshot<M>) {
+    /// Handles `InstallSnapshot` (§7 of the paper). The snapshot replaces the log, unless the log already
+    /// contains its last entry.
+    pub(crate) fn handle_install_snapshot(&mut self, from: Slot, term: Term, snapshot: Snapshot<M>) {
         let Snapshot { lead, last, state } = snapshot;
-        if !state.fits(self.slots()) || !self.hear_leader(from, term, &lead) {
+        if !state.fits(self.slots()) || !self.accept_leader(from, term, &lead) {
             return;
         }
         if self.log.term(last.index) == Some(last.term) {
@@ -420,15 +434,16 @@ impl<M: StateMachine> Raft<M> {
             self.commit = last.index;
             self.measure_state();
             self.skip_used_numbers();
-            self.give_up_settled();
+            self.fail_settled_commands();
         }
         let outcome = Outcome::Matched(last.index.max(self.commit));
         self.send(from, Body::Ack(Ack::new(&lead, outcome)));
-        self.take_grant(lead.grant);
+        self.handle_read_grant(lead.grant);
     }
 
-    /// Whether the sender leads. One from an earlier term is told that its term is over.
-    pub(crate) fn hear_leader(&mut self, from: Slot, term: Term, lead: &Lead) -> bool {
+    /// Follows the sender and resets the election timer, or returns false if it cannot be the leader. A stale
+    /// leader gets a reply with the current term, so that it steps down.
+    pub(crate) fn accept_leader(&mut self, from: Slot, term: Term, lead: &Lead) -> bool {
         if term < self.term {
             let outcome = Outcome::Matched(0);
             self.send(from, Body::Ack(Ack::new(lead, outcome)));
@@ -443,14 +458,14 @@ impl<M: StateMachine> Raft<M> {
         if self.is_leader() {
             return false;
         }
-        self.follow(Some(from));
-        self.postpone_election();
+        self.become_follower(Some(from));
+        self.reset_election_timer();
         self.leader_heard_at = Some(self.now);
-        self.timing.learn(lead.rtt);
+        self.timing.set_rtt(lead.rtt);
         true
     }
 
-    fn take_grant(&mut self, grant: Option<Grant>) {
+    fn handle_read_grant(&mut self, grant: Option<Grant>) {
         let Some(grant) = grant else { return };
         if grant.incarnation == self.incarnation {
             self.requests.grant(grant.upto, grant.index);

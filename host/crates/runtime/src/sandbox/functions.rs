@@ -1,9 +1,9 @@
-//! Caches the machine code of single functions. Most of a Python, JavaScript or Go plugin is its language's runtime, whose functions
-//! are the same after an edit, and in other plugins.
+//! Caches the machine code of single functions. Most of a Python, JavaScript or Go plugin is its language's
+//! runtime, whose functions are the same after an edit, and in other plugins.
 //!
-//! The cache is one file of records, to which every process appends what it had to compile. A record has the compiler's key for a
-//! function, and a checksum. Opening the file reads only the records' headers. A process removes an incomplete last record before
-//! it appends.
+//! The cache is one file of records, to which every process appends what it had to compile. A record has the
+//! compiler's key for a function, and a checksum. Opening the file reads only the records' headers. A process
+//! removes an incomplete last record before it appends.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -17,10 +17,10 @@ use std::time::SystemTime;
 use rustc_hash::FxHashMap;
 use wasmtime::CacheStore;
 
-/// The file, in a directory of its own like all entries of the cache.
+/// The path of the function cache. Like every cache entry, it has its own directory.
 pub(super) const FILE: &str = "glomers-functions/code";
 
-/// The bytes of a key, and of a checksum.
+/// The length in bytes of a key or a checksum.
 const HASH: usize = 32;
 
 type Hash = [u8; HASH];
@@ -30,7 +30,7 @@ pub(super) struct Functions {
     path: PathBuf,
     file: Option<Mutex<File>>,
     /// The position of each key's checksum and code. A later record replaces an earlier one.
-    places: FxHashMap<Hash, Range<u64>>,
+    index: FxHashMap<Hash, Range<u64>>,
     added: Mutex<FxHashMap<Hash, Vec<u8>>>,
 }
 
@@ -39,8 +39,8 @@ impl Functions {
     pub(super) fn open(cache: &Path) -> Functions {
         let path = cache.join(FILE);
         let file = File::open(&path).ok();
-        let places = file.iter().flat_map(Records::of).collect();
-        Functions { path, file: file.map(Mutex::new), places, added: Mutex::default() }
+        let index = file.iter().flat_map(Records::of).collect();
+        Functions { path, file: file.map(Mutex::new), index, added: Mutex::default() }
     }
 
     /// Appends the new functions. A file that would exceed `max_bytes` is emptied first.
@@ -49,7 +49,7 @@ impl Functions {
         fs::create_dir_all(self.path.parent().expect("it is in a directory"))?;
         let mut file =
             File::options().read(true).write(true).create(true).truncate(false).open(&self.path)?;
-        // The least recently used entry is evicted first.
+        // Mark the file as recently used, because eviction goes by modification time.
         file.set_modified(SystemTime::now())?;
         if added.is_empty() {
             return Ok(());
@@ -58,8 +58,9 @@ impl Functions {
         // Another process may have appended to the file, or emptied it, since it was indexed.
         let mut records = Records::of(&file);
         for (key, _) in &mut records {
-            // A function that was indexed and still had to be compiled has a damaged record, which the new one replaces.
-            if !self.places.contains_key(&key) {
+            // A function that was indexed and still had to be compiled has a damaged record, which the new
+            // one replaces.
+            if !self.index.contains_key(&key) {
                 added.remove(&key);
             }
         }
@@ -73,16 +74,16 @@ impl Functions {
 
 impl CacheStore for Functions {
     fn get(&self, key: &[u8]) -> Option<Cow<'_, [u8]>> {
-        let place = self.places.get(key)?;
-        let mut record = vec![0; usize::try_from(place.end - place.start).ok()?];
+        let range = self.index.get(key)?;
+        let mut record = vec![0; usize::try_from(range.end - range.start).ok()?];
         read_at(
             &self.file.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner),
-            place.start,
+            range.start,
             &mut record,
         )?;
         let code = record.split_off(HASH);
-        let is_whole = checksum_of(key.try_into().ok()?, &code).as_bytes()[..] == record;
-        is_whole.then_some(Cow::Owned(code))
+        let is_intact = checksum_of(key.try_into().ok()?, &code).as_bytes()[..] == record;
+        is_intact.then_some(Cow::Owned(code))
     }
 
     fn insert(&self, key: &[u8], code: Vec<u8>) -> bool {
@@ -94,16 +95,17 @@ impl CacheStore for Functions {
 
 impl fmt::Debug for Functions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} functions of {}", self.places.len(), self.path.display())
+        write!(f, "{} functions of {}", self.index.len(), self.path.display())
     }
 }
 
-/// Length, key, checksum, code.
+/// Encodes a record as the code's length, the key, the checksum and the code.
 fn record(key: &Hash, code: &[u8]) -> Vec<u8> {
     [&(code.len() as u32).to_le_bytes()[..], key, checksum_of(key, code).as_bytes(), code].concat()
 }
 
-/// It covers the key as well: another process may write while this one reads.
+/// A record's checksum. It also covers the key, because another process may overwrite the record after this
+/// one has indexed it.
 fn checksum_of(key: &Hash, code: &[u8]) -> blake3::Hash {
     blake3::keyed_hash(key, code)
 }
@@ -168,19 +170,20 @@ mod tests {
     }
 
     #[test]
-    fn a_component_compiled_from_what_is_known_is_the_same() {
+    fn cached_functions_give_the_same_artefact() {
         let (cache, sandbox) = (tempfile::tempdir().unwrap(), Sandbox::new().unwrap());
         let wasm = wat::parse_bytes(SUM).unwrap();
         let plain = sandbox.engine().precompile_component(&wasm).unwrap();
-        // Keys can depend on what the same thread has compiled before: side by side, some functions are not found again.
-        let alone = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
+        // Use one thread. Cache keys can depend on what a thread compiled earlier, so parallel compilation
+        // causes misses.
+        let single_thread = rayon::ThreadPoolBuilder::new().num_threads(1).build().unwrap();
         for is_known in [false, true] {
             let functions = Arc::new(Functions::open(cache.path()));
-            assert_eq!(functions.places.is_empty(), !is_known);
+            assert_eq!(functions.index.is_empty(), !is_known);
             let compiled = || {
                 compiler(sandbox.engine(), functions.clone()).unwrap().precompile_component(&wasm).unwrap()
             };
-            assert!(alone.install(compiled) == plain);
+            assert!(single_thread.install(compiled) == plain);
             let functions = Arc::into_inner(functions).expect("the engine is gone");
             assert_eq!(functions.added.lock().unwrap().is_empty(), is_known);
             functions.save(u64::MAX).unwrap();
@@ -221,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_grows_too_long_begins_anew() {
+    fn a_file_that_exceeds_its_limit_is_emptied() {
         let cache = tempfile::tempdir().unwrap();
         keep(cache.path(), &KEYS[..2]);
         let functions = Functions::open(cache.path());

@@ -1,4 +1,5 @@
-//! One node's part of the algorithm, as a state machine: intervals, changes and headers go in, headers come out.
+//! The mesh protocol for one node, as a sans-I/O state machine. It takes ticks, changes and received headers,
+//! and returns headers to send.
 
 use std::time::Duration;
 
@@ -6,48 +7,49 @@ use guest_sdk::{Context, Notify};
 use serde::{Deserialize, Serialize};
 
 use super::handshake::{Phase, Recovery};
+use super::items::{Audience, Item, ItemLog};
 use super::limits::Limits;
-use super::link::{Header, Link, Patience};
-use super::news::{Audience, Item, News};
+use super::link::{Header, Link, Timeouts};
 use super::saved;
 use crate::changes::Unconfirmed;
 use crate::progress::Ack;
 use crate::storage::Storage;
 
-/// What one node has to tell its peers, and what it has been told.
+/// One node's change log, and its replication progress with each peer.
 #[derive(Serialize, Deserialize)]
 pub struct Exchange<T: Ord + Clone> {
     pub(super) me: usize,
     pub(super) incarnation: u64,
-    pub(super) changes: News<T>,
-    /// One for each node, this one included.
+    pub(super) changes: ItemLog<T>,
+    /// One link per node, indexed like the node list. This node's own link is unused.
     pub(super) links: Vec<Link>,
-    pub(super) patience: Patience,
+    pub(super) patience: Timeouts,
     #[serde(skip)]
     limits: Limits,
-    /// How many intervals have passed; the rests do not count.
+    /// The number of intervals that have passed, excluding idle time.
     pub(super) now: u64,
-    /// The `~` lets a swap to an older version drop it.
+    /// The state of the startup handshake. The `~` lets a swap to an older version drop this field.
     #[serde(rename = "~recovery", default)]
     pub(super) recovery: Recovery,
     #[serde(skip)]
-    pub(crate) news: Notify,
-    /// Where the plugin writes what has to last, too.
+    pub(crate) wakeup: Notify,
+    /// The pending disk writes. The plugin adds its own here, so that they are atomic with the change log.
     #[serde(skip)]
     pub storage: Storage,
 }
 
-/// What to do with a batch that came.
+/// The result of checking a received batch's header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Receipt {
-    /// The peer has lost its memory since it was heard last.
-    pub is_reborn: bool,
-    /// This life of the node has everything that the batch relies on. Only then may its content be taken.
+    /// Whether the peer has a new incarnation, which means that it has lost data.
+    pub is_new_incarnation: bool,
+    /// Whether this node has every change that precedes the batch. Only then may the batch be applied.
     pub is_next: bool,
 }
 
 impl<T: Ord + Clone + Serialize> Exchange<T> {
-    /// For a node that sends each peer at most one batch an interval, which is no shorter than a millisecond.
+    /// Creates an exchange that sends each peer at most one batch per `interval`, which must be at least a
+    /// millisecond.
     pub fn new(context: &Context, interval: Duration) -> Self {
         Exchange::of(context.index(), context.node_ids.len(), interval)
     }
@@ -56,29 +58,29 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         Exchange {
             me,
             incarnation: 0,
-            changes: News::default(),
+            changes: ItemLog::default(),
             links: (0..nodes).map(|_| Link::default()).collect(),
-            patience: Patience::of(interval, &Limits::default()),
+            patience: Timeouts::of(interval, &Limits::default()),
             limits: Limits::default(),
             now: 0,
             recovery: Recovery::default(),
-            news: Notify::default(),
+            wakeup: Notify::default(),
             storage: Storage::default(),
         }
     }
 
     pub(super) fn set_limits(&mut self, limits: Limits, interval: Duration) {
-        (self.patience, self.limits) = (Patience::of(interval, &limits), limits);
+        (self.patience, self.limits) = (Timeouts::of(interval, &limits), limits);
     }
 
-    /// Begins a new life of the node.
+    /// Starts a new incarnation, for a node with an empty disk.
     pub(crate) fn start(&mut self, incarnation: u64) {
         self.incarnation = incarnation;
         self.links.iter_mut().for_each(|link| link.recovery.phase = Phase::Waiting);
         self.save();
     }
 
-    /// The number of this life of the node.
+    /// A random ID that this node keeps until its disk loses data.
     pub fn incarnation(&self) -> u64 {
         self.incarnation
     }
@@ -95,12 +97,13 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.changes.unconfirmed(peers.filter(|(peer, _)| *peer != self.me), names)
     }
 
-    /// An item has changed. What concerns one peer alone is dropped once that has confirmed it.
+    /// Records that an item has changed. A change for a single peer is dropped once that peer acknowledges
+    /// it.
     pub fn push(&mut self, item: T, audience: Audience) {
         self.extend([item], audience);
     }
 
-    /// The same for several items.
+    /// Records that several items have changed, like [`push`](Self::push).
     pub fn extend(&mut self, items: impl IntoIterator<Item = T>, audience: Audience) {
         for item in items {
             let change = Item(item, audience);
@@ -108,10 +111,10 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             self.changes.push(change);
         }
         self.save();
-        self.news.notify();
+        self.wakeup.notify();
     }
 
-    /// An interval has passed, or a rest has ended: the peers to whom a batch must go now.
+    /// Advances time by one interval, and returns the peers that are due a batch.
     pub(crate) fn due(&mut self) -> Vec<usize> {
         if self.is_starting() {
             self.recovery.progress.notify();
@@ -126,8 +129,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         due.collect()
     }
 
-    /// Whether [`due`](Self::due) will find nothing before something changes or comes.
-    pub(crate) fn is_at_rest(&self) -> bool {
+    /// Whether there is nothing to send until a local change occurs or a batch arrives.
+    pub(crate) fn is_idle(&self) -> bool {
         self.peers().all(|peer| self.has_nothing_for(peer))
     }
 
@@ -148,7 +151,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.changes.since(self.links[peer].progress.settled, peer).map(|Item(item, _)| item)
     }
 
-    /// Where a batch to a peer must end to stay within the byte limit, given each item's size. `None` if all items fit.
+    /// Where a batch to a peer must end to stay within the byte limit, given each item's size. `None` if all
+    /// items fit.
     pub fn cut(&self, peer: usize, bytes: impl Fn(&T) -> usize) -> Option<u64> {
         self.changes.cut(self.batch_start(peer), peer, self.limits.batch_bytes, |Item(item, _)| bytes(item))
     }
@@ -176,7 +180,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             link.cut = Some(link.progress.acked);
         }
         let confirm = link.progress.settled < end || link.needs_reply();
-        link.note_sent(end, self.now);
+        link.record_sent(end, self.now);
         Header {
             incarnation: self.incarnation,
             from: link.progress.acked,
@@ -187,24 +191,25 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
     }
 
-    /// Takes note of the header of a batch from a peer.
+    /// Updates the replication progress from a peer's batch header, and decides whether the batch may be
+    /// applied.
     pub(crate) fn receive(&mut self, peer: usize, header: &Header) -> Receipt {
         if !self.admit(peer, header) {
-            return Receipt { is_reborn: false, is_next: false };
+            return Receipt { is_new_incarnation: false, is_next: false };
         }
         let link = &mut self.links[peer];
         let known = link.heard.filter(|heard| heard.incarnation == header.incarnation);
-        let is_reborn = known.is_none() && link.heard.is_some();
-        if is_reborn {
+        let is_new_incarnation = known.is_none() && link.heard.is_some();
+        if is_new_incarnation {
             link.reset();
             self.forget(peer);
         }
         let link = &mut self.links[peer];
         let own = header.ack.filter(|ack| ack.incarnation == self.incarnation);
-        // A batch for a former life of this node leaves out what that one knew.
-        let is_for_this_life = own.is_some() || header.ack.is_none();
+        // A batch for an earlier incarnation of this node omits changes that only that incarnation had.
+        let is_for_this_incarnation = own.is_some() || header.ack.is_none();
         let position = known.map_or(0, |heard| heard.upto);
-        let is_next = is_for_this_life && header.from <= position;
+        let is_next = is_for_this_incarnation && header.from <= position;
         let upto = if is_next { position.max(header.upto) } else { position };
         link.heard = Some(Ack { incarnation: header.incarnation, upto });
         let confirmed = own.map_or(0, |ack| ack.upto.min(self.changes.end()));
@@ -213,22 +218,23 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
                 self.storage.remove(saved::key_of(&change));
             }
         }
-        link.progress.note_ack(confirmed, self.now);
+        link.progress.record_ack(confirmed, self.now);
         if link.cut.take_if(|cut| confirmed >= *cut).is_some() {
-            // The rest of the backlog is due in the next interval.
+            // The peer has acknowledged a partial batch, so send the rest of the backlog in the next
+            // interval.
             link.progress.sent = link.progress.settled;
         }
         if header.confirm || own.is_none() {
             link.owes_ack = true;
         }
         if is_next {
-            self.note_backlog(peer, header);
+            self.record_backlog(peer, header);
         }
         self.save();
         if !self.has_nothing_for(peer) {
-            self.news.notify();
+            self.wakeup.notify();
         }
-        Receipt { is_reborn, is_next }
+        Receipt { is_new_incarnation, is_next }
     }
 }
 
@@ -239,7 +245,7 @@ mod tests {
     const INTERVAL_MS: u64 = 50;
     const SECOND: u64 = 1000 / INTERVAL_MS;
 
-    /// Two nodes that tell each other letters, and what each has heard.
+    /// Two nodes that replicate letters, with the letters that each has received.
     struct Pair {
         nodes: [Exchange<char>; 2],
         heard: [String; 2],
@@ -252,7 +258,7 @@ mod tests {
             Pair { nodes, heard: Default::default(), batches: 0 }
         }
 
-        /// Lets intervals pass; `arrives` says of each batch, given its sender, whether it does.
+        /// Runs for `intervals`. A batch is delivered only if `arrives` returns true for its sender.
         fn run(&mut self, intervals: u64, arrives: impl Fn(usize) -> bool) {
             for _ in 0..intervals {
                 for (from, to) in [(0, 1), (1, 0)] {
@@ -274,11 +280,11 @@ mod tests {
             }
         }
 
-        fn tell(&mut self, from: usize, items: &str) {
+        fn submit(&mut self, from: usize, items: &str) {
             items.chars().for_each(|item| self.nodes[from].push(item, Audience::All));
         }
 
-        /// How many batches are sent while intervals pass.
+        /// Runs for `intervals`, and returns the number of batches sent.
         fn batches_in(&mut self, intervals: u64, arrives: impl Fn(usize) -> bool) -> u64 {
             let before = self.batches;
             self.run(intervals, arrives);
@@ -293,47 +299,47 @@ mod tests {
     }
 
     #[test]
-    fn what_is_told_is_heard_in_order_within_an_interval() {
+    fn changes_arrive_in_order_within_an_interval() {
         let mut pair = Pair::new();
         pair.run(3, |_| true);
-        pair.tell(0, "abc");
-        pair.tell(1, "xy");
+        pair.submit(0, "abc");
+        pair.submit(1, "xy");
         pair.run(1, |_| true);
         assert_eq!(pair.heard, ["xy", "abc"]);
     }
 
     #[test]
-    fn nodes_with_nothing_to_say_are_silent() {
+    fn idle_nodes_send_nothing() {
         let mut pair = Pair::new();
-        pair.tell(0, "abc");
+        pair.submit(0, "abc");
         pair.run(10, |_| true);
-        assert!(pair.nodes.iter().all(Exchange::is_at_rest));
+        assert!(pair.nodes.iter().all(Exchange::is_idle));
         assert_eq!(pair.batches_in(60 * SECOND, |_| true), 0);
-        pair.tell(0, "d");
-        assert!(!pair.nodes[0].is_at_rest());
+        pair.submit(0, "d");
+        assert!(!pair.nodes[0].is_idle());
         assert_eq!(pair.batches_in(60 * SECOND, |_| true), 2, "one batch and its acknowledgement");
     }
 
     #[test]
-    fn while_both_talk_acknowledgements_cost_nothing() {
+    fn acknowledgements_are_piggybacked_on_batches() {
         let mut pair = Pair::new();
         pair.run(3, |_| true);
         let before = pair.batches;
         for item in 'a'..='z' {
-            pair.tell(0, &item.to_string());
-            pair.tell(1, &item.to_string());
+            pair.submit(0, &item.to_string());
+            pair.submit(1, &item.to_string());
             pair.run(1, |_| true);
         }
         assert_eq!(pair.batches - before, 2 * 26);
     }
 
     #[test]
-    fn a_lost_batch_is_made_good_by_the_next() {
+    fn the_next_batch_covers_a_lost_one() {
         let mut pair = Pair::new();
         pair.run(3, |_| true);
-        pair.tell(0, "abc");
+        pair.submit(0, "abc");
         pair.run(1, |_| false);
-        pair.tell(0, "d");
+        pair.submit(0, "d");
         pair.run(1, |_| true);
         assert_eq!(pair.heard[1], "abcd");
     }
@@ -342,11 +348,11 @@ mod tests {
     fn a_peer_that_confirms_nothing_gets_one_batch_a_second() {
         for deaf in [0, 1] {
             let mut pair = Pair::new();
-            pair.tell(0, "a");
-            pair.tell(1, "b");
+            pair.submit(0, "a");
+            pair.submit(1, "b");
             pair.run(5 * SECOND, |from| from == deaf);
-            pair.tell(0, "c");
-            pair.tell(1, "d");
+            pair.submit(0, "c");
+            pair.submit(1, "d");
             let batches = pair.batches_in(60 * SECOND, |from| from == deaf);
             assert!(batches <= 3 * 60, "{batches}: one each, and answers from the one that hears");
             pair.run(2 * SECOND, |_| true);
@@ -355,23 +361,23 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_taken_past_a_gap() {
+    fn a_batch_after_a_gap_is_rejected() {
         let mut pair = Pair::new();
-        pair.tell(0, "ab");
+        pair.submit(0, "ab");
         pair.run(5, |_| true);
         pair.nodes[1] = node(1, 102);
         pair.heard[1].clear();
-        pair.tell(0, "c");
+        pair.submit(0, "c");
         let header = pair.nodes[0].header(1);
-        assert_eq!(pair.nodes[1].receive(0, &header), Receipt { is_reborn: false, is_next: false });
+        assert_eq!(pair.nodes[1].receive(0, &header), Receipt { is_new_incarnation: false, is_next: false });
         pair.run(5, |_| true);
         assert_eq!(pair.heard[1], "abc");
     }
 
     #[test]
-    fn a_peer_that_lost_its_memory_is_recognised_and_told_everything() {
+    fn a_wiped_peer_is_detected_and_sent_everything() {
         let mut pair = Pair::new();
-        pair.tell(0, "ab");
+        pair.submit(0, "ab");
         pair.nodes[0].push('x', Audience::Only(1));
         pair.nodes[0].push('y', Audience::AllBut(1));
         pair.run(5, |_| true);
@@ -380,13 +386,13 @@ mod tests {
         pair.heard[1].clear();
         pair.nodes[1].due();
         let hello = pair.nodes[1].header(0);
-        assert_eq!(pair.nodes[0].receive(1, &hello), Receipt { is_reborn: true, is_next: true });
+        assert_eq!(pair.nodes[0].receive(1, &hello), Receipt { is_new_incarnation: true, is_next: true });
         pair.run(5, |_| true);
         assert_eq!(pair.heard[1], "aby");
     }
 
     #[test]
-    fn a_batch_for_a_former_life_is_not_taken() {
+    fn a_batch_for_an_earlier_incarnation_is_rejected() {
         let mut pair = Pair::new();
         pair.run(1, |from| from == 1);
         pair.nodes[0].push('y', Audience::AllBut(1));
@@ -400,16 +406,16 @@ mod tests {
     }
 
     #[test]
-    fn a_header_that_claims_nonsense_does_no_harm() {
-        const MOST: u64 = u64::MAX;
-        for (from, upto) in [(0, MOST), (MOST, 0), (MOST, MOST)] {
+    fn a_malformed_header_does_no_harm() {
+        const MAX: u64 = u64::MAX;
+        for (from, upto) in [(0, MAX), (MAX, 0), (MAX, MAX)] {
             let mut pair = Pair::new();
-            pair.tell(0, "ab");
-            let ack = Some(Ack { incarnation: 100, upto: MOST });
+            pair.submit(0, "ab");
+            let ack = Some(Ack { incarnation: 100, upto: MAX });
             let nonsense = Header { incarnation: 7, from, upto, ack, confirm: true, handshake: None };
             pair.nodes[0].receive(1, &nonsense);
             pair.run(5 * SECOND, |_| true);
-            pair.tell(0, "c");
+            pair.submit(0, "c");
             pair.run(1, |_| true);
             assert!(pair.heard[1].ends_with('c'), "{:?}", pair.heard);
         }

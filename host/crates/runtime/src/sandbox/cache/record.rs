@@ -1,10 +1,11 @@
-//! Small results that other crates keep in the cache. They have checksums, count towards the limit, and are evicted last.
+//! Small results that other crates keep in the cache. They have checksums, count towards the limit, and are
+//! evicted last.
 
 use std::fs;
 
 use super::{Cache, Entry};
 
-/// Begins the name of a record's folder.
+/// The prefix of a record's folder name.
 pub(super) const PREFIX: &str = "record-";
 
 /// The bytes that were stored under `key`, unless they are damaged.
@@ -17,7 +18,7 @@ pub fn store(cache: &Cache, key: &blake3::Hash, bytes: Option<&[u8]>) {
     let Some(entry) = entry(cache, key) else { return };
     entry.clear();
     match bytes {
-        Some(bytes) if fs::create_dir_all(&entry.dir).is_ok() => cache.keep(&entry, bytes),
+        Some(bytes) if fs::create_dir_all(&entry.dir).is_ok() => cache.store_and_trim(&entry, bytes),
         _ => _ = fs::remove_dir(&entry.dir),
     }
 }

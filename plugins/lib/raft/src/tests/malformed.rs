@@ -1,4 +1,5 @@
-//! Messages that no server sends: they must do no harm beyond being believed. Some of them break promises, of course.
+//! Tests with messages that no correct server sends. They may violate a safety assertion, but must cause no
+//! other panic.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
@@ -9,9 +10,9 @@ use crate::replicated::Replicated;
 use crate::tests::simulation::Journal;
 use crate::{Input, Raft};
 
-/// The largest number that is let in.
+/// The largest term or index that a server accepts.
 const LARGE: u64 = 1 << 53;
-const MOST: u64 = u64::MAX;
+const MAX: u64 = u64::MAX;
 
 fn leader() -> Raft<Journal> {
     let mut server = Raft::new(0, 1);
@@ -32,11 +33,11 @@ fn lead(round: u64) -> Lead {
     Lead { round, at: round, commit: round, rtt: round, grant }
 }
 
-fn nonsense() -> Vec<Body<Journal>> {
+fn malformed_bodies() -> Vec<Body<Journal>> {
     let mut bodies = Vec::new();
-    let numbered = Numbered { slot: 99, incarnation: MOST, seq: MOST, low: MOST, command: 7 };
+    let numbered = Numbered { slot: 99, incarnation: MAX, seq: MAX, low: MAX, command: 7 };
     let payloads = [Payload::Command(numbered), Payload::Members(Members::nobody(9)), Payload::Noop];
-    for extreme in [0, 1, LARGE, MOST] {
+    for extreme in [0, 1, LARGE, MAX] {
         let position = Position { term: extreme, index: extreme };
         bodies.push(Body::AskVote { pre: true, last: position, at: extreme });
         bodies.push(Body::AskVote { pre: false, last: position, at: extreme });
@@ -63,7 +64,7 @@ fn nonsense() -> Vec<Body<Journal>> {
     bodies
 }
 
-/// An assertion that breaks is a panic only here.
+/// Steps the server and ignores failed safety assertions, which panic only in native tests.
 fn step(server: &mut Raft<Journal>, now: u64, input: Input<Journal>) {
     let Err(panic) = catch_unwind(AssertUnwindSafe(|| drop(server.step(now, input)))) else { return };
     if !panic.downcast_ref::<String>().is_some_and(|reason| reason.starts_with("broken assertion")) {
@@ -72,11 +73,11 @@ fn step(server: &mut Raft<Journal>, now: u64, input: Input<Journal>) {
 }
 
 #[test]
-fn nonsense_never_panics() {
+fn malformed_messages_never_panic() {
     for make in [leader, follower] {
-        for term in [0, 1, 2, LARGE, MOST] {
+        for term in [0, 1, 2, LARGE, MAX] {
             let mut server = make();
-            for (number, payload) in nonsense().into_iter().enumerate() {
+            for (number, payload) in malformed_bodies().into_iter().enumerate() {
                 let message = Message { incarnation: 9, term, payload, term_ids: Default::default() };
                 let now = 100 * number as u64;
                 step(&mut server, now, Input::Receive(1 + number % 3, message));
