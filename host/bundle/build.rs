@@ -1,11 +1,12 @@
-//! Compiles the plugins for a build for release, just as `host build` does. It stands in a crate of its own so that the host
-//! needs no build script, and so that plugins are compiled while wasmtime is.
+//! Records the commit, and compiles the plugins for a release build. This is a separate crate so that Cargo
+//! compiles the plugins in parallel with wasmtime.
 
 use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
+mod commit;
 #[path = "../crates/toolchains/src/wasm32.rs"]
 mod wasm32;
 
@@ -15,8 +16,22 @@ const COMPRESSION_LEVEL: i32 = 9;
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=build.rs");
     let out = PathBuf::from(env::var("OUT_DIR")?);
-    let components = match env::var("PROFILE")?.as_str() {
-        "release" => compile(&out).unwrap_or_else(|error| {
+    // On Windows, `canonicalize` would give a verbatim path, which Cargo does not fully support.
+    let manifest_dir = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
+    let root = manifest_dir.ancestors().nth(2).ok_or("this crate is not in its workspace")?;
+    let profile = env::var("PROFILE")?;
+
+    let mut version = env::var("CARGO_PKG_VERSION")?;
+    if let Some(commit) = commit::find(root, profile == "release") {
+        version += &format!(" ({})", commit.name);
+        for input in commit.inputs {
+            println!("cargo::rerun-if-changed={}", input.display());
+        }
+    }
+    println!("cargo::rustc-env=LONG_VERSION={version}");
+
+    let components = match profile.as_str() {
+        "release" => compile(root, &out).unwrap_or_else(|error| {
             // `cargo install` must work without rustup. `package.py --release` refuses such an executable.
             println!("cargo::warning=this executable will have no bundled plugins: {error}");
             Vec::new()
@@ -34,15 +49,12 @@ fn main() -> Result<(), Box<dyn Error>> {
 }
 
 /// Compiles every plugin crate of the workspace. Returns their names and components.
-fn compile(out: &Path) -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
-    // On Windows, `canonicalize` would give a verbatim path, which Cargo does not fully support.
-    let manifest_dir = PathBuf::from(env::var("CARGO_MANIFEST_DIR")?);
-    let root = manifest_dir.ancestors().nth(2).ok_or("this crate is not in its workspace")?;
+fn compile(root: &Path, out: &Path) -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
     let mut names = Vec::new();
     for entry in fs::read_dir(root.join("plugins"))? {
         let entry = entry?;
         if entry.path().join("Cargo.toml").is_file() {
-            names.push(entry.file_name().into_string().map_err(|name| format!("{name:?} is no name"))?);
+            names.push(entry.file_name().into_string().map_err(|name| format!("{name:?} is not UTF-8"))?);
         }
     }
     names.sort();
@@ -58,7 +70,7 @@ fn compile(out: &Path) -> Result<Vec<(String, PathBuf)>, Box<dyn Error>> {
     cargo.arg("--config").arg(format!("target.{}.rustflags={:?}", wasm32::TARGET, wasm32::FLAGS));
     cargo.arg("--target-dir").arg(&target_dir);
     cargo.args(names.iter().flat_map(|name| ["--package", name]));
-    // Those of the host.
+    // The host's compiler flags are for another target.
     cargo.env_remove("CARGO_ENCODED_RUSTFLAGS").env_remove("RUSTFLAGS");
     if !cargo.status()?.success() {
         return Err("they do not compile; `cargo build --release -vv` shows why".into());

@@ -67,7 +67,7 @@ class Executable:
             output = subprocess.check_output([path.absolute(), "--version"], text=True)
         except (OSError, subprocess.CalledProcessError) as error:
             sys.exit(f"cannot run {path}: {error}; package an executable on the platform that it is for")
-        version = re.fullmatch(r"\S+ (\d+\.\d+\.\d+)\s*", output)
+        version = re.fullmatch(r"\S+ (\d+\.\d+\.\d+)(?: \(\S+\))?\s*", output)
         if not version:
             sys.exit(f"`{path} --version` printed {output!r}; expected a name and a version such as 1.2.3")
         contents = path.read_bytes()

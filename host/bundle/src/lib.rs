@@ -1,7 +1,10 @@
-//! The plugins of this repository as components, for a host that is installed somewhere without them. Only a build for release
-//! has them, as `cargo install` makes it: in a checkout they lie in `plugins`, and nobody there wants to wait for them twice.
+//! The data that the host embeds when it is built: its commit, and the components of the bundled plugins.
+//! Only a release build has the components. A debug build runs in a checkout, and uses those in `plugins`.
 
 use std::io;
+
+/// The version, followed by the commit if it is known, as in `1.2.3 (0123abcd)` or `1.2.3 (0123abcd-dirty)`.
+pub const LONG_VERSION: &str = env!("LONG_VERSION");
 
 /// The name of each plugin, and its component, compressed with zstd.
 static PLUGINS: &[(&str, &[u8])] = include!(concat!(env!("OUT_DIR"), "/plugins.rs"));

@@ -1,4 +1,4 @@
-//! `host build`: plugins to components in place.
+//! `host build`: compiles plugins to components, and writes them to `plugins`.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -67,13 +67,13 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 /// Builds the plugin at `path`, or the plugins of the Go module there.
 fn build_at(path: &Path, profile: Profile) -> Result<()> {
     match &glomers_toolchains::go_plugins_below(path)[..] {
-        [] => report(one(path, profile)?),
-        plugins => plugins.iter().try_for_each(|plugin| report(one(plugin, profile)?)),
+        [] => report(build_plugin(path, profile)?),
+        plugins => plugins.iter().try_for_each(|plugin| report(build_plugin(plugin, profile)?)),
     }
 }
 
 /// Builds one plugin. Cargo prints its own progress.
-fn one(dir: &Path, profile: Profile) -> Result<Built> {
+fn build_plugin(dir: &Path, profile: Profile) -> Result<Built> {
     if is_module(dir) {
         return from_module(dir, &std::path::absolute("plugins")?);
     }
@@ -86,10 +86,10 @@ fn one(dir: &Path, profile: Profile) -> Result<Built> {
     if is_crate { build() } else { while_saying(&format!("building {}", dir.display()), build) }
 }
 
-/// A language that is not installed is skipped; a plugin that does not compile is an error.
+/// Builds the workspace's plugins that are not in Rust, and skips those whose toolchain is not installed.
 fn build_other_languages(here: &Path, profile: Profile) -> Result<()> {
     for (dir, language) in glomers_toolchains::other_languages(here)? {
-        match one(&dir, profile) {
+        match build_plugin(&dir, profile) {
             Ok(built) => report(built)?,
             Err(error) if error.is::<Missing>() => {
                 note(format_args!("skipped {}: {error:#}", dir.display()));

@@ -1,5 +1,7 @@
-//! The plugins that an installed host carries, for those who have no others yet. They come last: what lies in a project goes
-//! before.
+//! The bundled plugins and workloads. A release executable carries their components, and uses one only if the
+//! search path has no plugin of that name. `checkout` builds them from source.
+
+mod checkout;
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -8,14 +10,14 @@ use std::{env, fs};
 use anyhow::{Context, Result};
 use glomers_runtime::sandbox::{Cache, cache};
 
-use super::terminal::note;
+pub(super) use self::checkout::Source;
 
-/// Their names.
+/// The names of the plugins that this executable carries.
 pub(super) fn names() -> Vec<String> {
     bundled_plugins::names().map(str::to_owned).collect()
 }
 
-/// The plugin of this name as a file, if this host carries it.
+/// Unpacks a plugin into the cache and returns its path, if this executable carries it.
 pub(super) fn find(name: &str) -> Result<Option<PathBuf>> {
     let wasm = bundled_plugins::component(name).context("this executable is damaged; reinstall it")?;
     let Some(wasm) = &wasm else { return Ok(None) };
@@ -27,28 +29,12 @@ pub(super) fn find(name: &str) -> Result<Option<PathBuf>> {
     })
 }
 
-/// The component of the plugin in `source`, if that is a bundled plugin in the checkout that this executable was built from.
-/// `cargo demo` builds only a few of them, and a debug build carries none, so the others are built on first use.
-pub(super) fn from_checkout(source: &Path) -> Result<Option<PathBuf>> {
-    let plugins = dunce::canonicalize(Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins"));
-    let (Ok(plugins), Ok(source)) = (plugins, dunce::canonicalize(source)) else { return Ok(None) };
-    if source.parent() != Some(&plugins) || !source.join("Cargo.toml").is_file() {
-        return Ok(None);
-    }
-    let name = source.file_name().unwrap_or_default().to_string_lossy();
-    if let Some(carried) = find(&name)? {
-        return Ok(Some(carried));
-    }
-    note(format_args!("building the plugin {name} for its first use"));
-    Ok(Some(glomers_toolchains::draft(&source)?.wasm))
-}
-
-/// Writes a component below a directory, unless it is there.
-fn unpack(place: &Path, name: &str, wasm: &[u8]) -> io::Result<PathBuf> {
-    let dir = place.join(format!("plugin-{}", blake3::hash(wasm).to_hex()));
+/// Writes a component to a subdirectory that is named after its hash, unless an intact copy is there.
+fn unpack(parent: &Path, name: &str, wasm: &[u8]) -> io::Result<PathBuf> {
+    let dir = parent.join(format!("plugin-{}", blake3::hash(wasm).to_hex()));
     let path = dir.join(format!("{name}.wasm"));
     cache::hold(&dir);
-    if fs::read(&path).is_ok_and(|there| there == wasm) {
+    if fs::read(&path).is_ok_and(|existing| existing == wasm) {
         return Ok(path);
     }
     fs::create_dir_all(&dir)?;

@@ -1,5 +1,5 @@
-//! Parses the command line. Beyond the declared arguments, it accepts what scripts written for Maelstrom pass: repeated
-//! flags, Jepsen's flags for remote machines, and node arguments without `--`.
+//! Parses the command line. Beyond the declared arguments, it accepts those of scripts written for Maelstrom:
+//! repeated flags, Jepsen's flags for remote machines, and node arguments without `--`.
 
 use clap::{Arg, ArgAction, Command, Error, FromArgMatches};
 use glomers_protocol::with_command_name;
@@ -36,7 +36,7 @@ pub(super) fn parse() -> Result<Arguments, Error> {
     let mut command = command_name::command().args_override_self(true);
     let test = words.first().filter(|name| command.find_subcommand(name).is_some_and(takes_test_flags));
     if let Some(name) = test {
-        command = command.mut_subcommand(name, |test| like_maelstrom(test, &words));
+        command = command.mut_subcommand(name, |test| with_maelstrom_syntax(test, &words));
     }
     let matches = command.try_get_matches_from_mut(std::env::args_os())?;
     if let Some(given) = test.and_then(|name| matches.subcommand_matches(name)) {
@@ -65,8 +65,8 @@ fn takes_test_flags(subcommand: &Command) -> bool {
     has(NODE_ARGUMENTS) && has("nodes")
 }
 
-/// Extends a subcommand that takes the flags of `host test`, for a command line of these words.
-fn like_maelstrom(test: Command, words: &[String]) -> Command {
+/// Adds Maelstrom's syntax to a subcommand that takes the flags of `host test`. `words` is the command line.
+fn with_maelstrom_syntax(test: Command, words: &[String]) -> Command {
     let jepsen = JEPSEN_FLAGS.map(|(name, takes_value)| {
         let flag = Arg::new(name).long(name).hide(true).action(ArgAction::Set);
         if takes_value { flag } else { flag.num_args(0).default_missing_value("true") }

@@ -1,4 +1,4 @@
-//! The command line: what can be said, and who does it. One file a subcommand.
+//! The command line: parses the arguments and runs a subcommand. Each subcommand has its own module.
 
 mod advice;
 mod browse;
@@ -63,7 +63,7 @@ use glomers_campaign::trial::spec::units;
 /// or a signal arrives.
 #[derive(Parser)]
 #[command(version, args_conflicts_with_subcommands = true, arg_required_else_help = true)]
-#[command(subcommand_precedence_over_arg = true)]
+#[command(long_version = bundled_plugins::LONG_VERSION, subcommand_precedence_over_arg = true)]
 #[command(mut_arg("plugin", |plugin| plugin.required(false).required_unless_present("program")))]
 struct Arguments {
     #[command(subcommand)]
@@ -101,7 +101,7 @@ enum Command {
     Why(why::Arguments),
 }
 
-/// Parses the command line, does what it says, and reports an error in one line.
+/// Parses the command line, runs the command, and reports an error in one line.
 pub fn main() -> ExitCode {
     glomers_protocol::HOST.set(&std::env::args_os().next().unwrap_or_default());
     #[cfg(target_os = "linux")]
@@ -114,11 +114,11 @@ pub fn main() -> ExitCode {
         terminal::note(error);
         return ExitCode::from(status::BAD_ARGUMENTS);
     }
-    let done = match browse::requested() {
+    let result = match browse::requested() {
         Some(browsing) => browsing.map(|browsing| browse::run(&browsing)),
         None => command_line::parse().map(run),
     };
-    match done {
+    match result {
         Ok(Ok(status)) => status,
         Ok(Err(error)) => {
             terminal::note(format_args!("{error:#}"));
@@ -130,7 +130,8 @@ pub fn main() -> ExitCode {
 
 /// Prints help, the version, or what is wrong with the command line.
 fn usage(mut error: clap::Error) -> ExitCode {
-    // Where 2 is a verdict, or an error has Maelstrom's status, so have bad arguments.
+    // Clap exits with 2 on bad arguments, but Maelstrom uses 2 for an unknown verdict. These commands follow
+    // Maelstrom, so they need another status.
     const LIKE_MAELSTROM: [&str; 7] = ["test", "check", "challenges", "hunt", "shrink", "why", "report"];
     let words = command_line::own_words();
     advice::advise(&mut error, &words);

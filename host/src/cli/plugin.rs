@@ -1,5 +1,5 @@
-//! Where a plugin is, and what it takes to run it in virtual time. Maelstrom starts nodes in the system's temp directory, so a relative path is looked up in more
-//! places than the working directory.
+//! Finds and loads the plugin that `--plugin` names. Maelstrom starts nodes in the system's temporary
+//! directory, so a relative path is resolved against more than the working directory.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -20,10 +20,10 @@ use serde::{Deserialize, Serialize};
 use super::terminal::{note_once, while_saying};
 use super::{bundled, program};
 
-/// Plugins that are named where the one that is wanted is not there.
-const NAMED: usize = 12;
+/// The maximum number of available plugins that the error for an unknown name lists.
+const MAX_LISTED: usize = 12;
 
-/// A plugin of which only the source is where it was looked for.
+/// The error for a user's plugin whose source is in the search path, but whose component is not.
 #[derive(Debug)]
 pub(super) struct NotBuilt {
     plugin: String,
@@ -75,8 +75,8 @@ fn plugins_dir() -> Option<PathBuf> {
     env::var_os("GLOMERS_PLUGINS").map(PathBuf::from)
 }
 
-/// Where a plugin of this name can be, the nearest place first.
-pub(super) fn places(plugin: &str) -> Vec<PathBuf> {
+/// The paths at which a plugin may be, in search order.
+pub(super) fn candidate_paths(plugin: &str) -> Vec<PathBuf> {
     search_path(plugin, None).concat()
 }
 
@@ -86,13 +86,35 @@ fn search_path(plugin: &str, shell_dir: Option<&Path>) -> [Vec<PathBuf>; 2] {
     candidates(plugin, plugins_dir().as_deref(), shell_dir.filter(|dir| *dir != here), &here, &executable)
 }
 
-/// Finds the file that `--plugin` means. The error says how to get it.
+/// The result of a search for a plugin.
+pub(super) enum Location {
+    File(PathBuf),
+    /// A bundled plugin that has not been built in its checkout.
+    Unbuilt(bundled::Source),
+}
+
+impl Location {
+    /// Returns the component's path, and builds a bundled plugin if necessary.
+    pub fn into_file(self) -> Result<PathBuf> {
+        match self {
+            Location::File(path) => Ok(path),
+            Location::Unbuilt(source) => source.component(),
+        }
+    }
+}
+
+/// Finds the component that `--plugin` names, and builds a bundled plugin on its first use.
 pub(super) fn find(plugin: &str) -> Result<PathBuf> {
     find_from(plugin, None)
 }
 
 /// Like [`find`], but looks in the directory of the user's shell before the working directory.
 pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBuf> {
+    locate(plugin, shell_dir)?.into_file()
+}
+
+/// Searches for a plugin without building it. The error says how to get a missing plugin.
+pub(super) fn locate(plugin: &str, shell_dir: Option<&Path>) -> Result<Location> {
     let groups = search_path(plugin, shell_dir);
     if !is_bare_name(plugin) && !plugin.ends_with(".wasm") {
         program::refuse_as_plugin(Path::new(plugin))?;
@@ -117,50 +139,55 @@ pub(super) fn find_from(plugin: &str, shell_dir: Option<&Path>) -> Result<PathBu
         };
         if let Some(found) = group.iter().find(|path| path.is_file()) {
             announce(found);
-            return Ok(found.clone());
+            return Ok(Location::File(found.clone()));
         }
         if let Some(source) = group.iter().find_map(|path| glomers_toolchains::source_of(path)) {
-            let built = bundled::from_checkout(&source)?.inspect(|found| announce(found));
-            return built.ok_or_else(|| NotBuilt { plugin: plugin.to_owned(), source }.into());
+            let Some(bundled) = bundled::Source::at(&source) else {
+                bail!(NotBuilt { plugin: plugin.to_owned(), source });
+            };
+            announce(&source.with_extension("wasm"));
+            return Ok(Location::Unbuilt(bundled));
         }
     }
     let tried = groups.concat();
     if let Some(found) = bundled::find(plugin)? {
-        return Ok(found);
+        return Ok(Location::File(found));
     }
     if !is_bare_name(plugin) {
         let mut seen = BTreeSet::new();
         let places =
             tried.iter().filter(|path| !path.is_file() && seen.insert(std::path::absolute(path).ok()));
         let places: Vec<_> = places.map(|path| path.display().to_string()).collect();
-        let advice = advice_for_path(Path::new(plugin), &own_names(plugin));
+        let advice = advice_for_path(Path::new(plugin), &bundled_names(plugin));
         bail!("no plugin {plugin}{advice}; tried {}", places.join(", "));
     }
     program::refuse_as_plugin(Path::new(plugin))?;
-    let set = plugins_dir().map(|dir| format!(" {} ($GLOMERS_PLUGINS),", dir.display())).unwrap_or_default();
-    let places =
-        format!("searched `plugins` here and in each parent directory,{set} and above the {HOST} executable");
-    let there = tried.iter().map(|path| names_beside(path)).find(|names| !names.is_empty());
-    let there = there.unwrap_or_else(bundled::names);
-    let there = match there.len() {
+    let configured =
+        plugins_dir().map(|dir| format!(" {} ($GLOMERS_PLUGINS),", dir.display())).unwrap_or_default();
+    let places = format!(
+        "searched `plugins` here and in each parent directory,{configured} and above the {HOST} executable"
+    );
+    let available = tried.iter().map(|path| names_beside(path)).find(|names| !names.is_empty());
+    let available = available.unwrap_or_else(bundled::names);
+    let available = match available.len() {
         0 => String::new(),
         count => format!(
             "; available: {}{}",
-            there[..count.min(NAMED)].join(", "),
-            if count > NAMED { ", …" } else { "" }
+            available[..count.min(MAX_LISTED)].join(", "),
+            if count > MAX_LISTED { ", …" } else { "" }
         ),
     };
-    bail!("no plugin {plugin}{there}; {places}; to create it, run: {HOST} new {}", quoted_path(plugin));
+    bail!("no plugin {plugin}{available}; {places}; to create it, run: {HOST} new {}", quoted_path(plugin));
 }
 
-/// The names of the plugins that come with this executable, whether it carries them or lies in their checkout.
-fn own_names(plugin: &str) -> Vec<String> {
+/// The names of the plugins that this executable carries, and of those in the checkout that contains it.
+fn bundled_names(plugin: &str) -> Vec<String> {
     let name = Path::new(plugin).file_stem().unwrap_or_default().to_string_lossy();
     let [_, above_executable] = search_path(&name, None);
     above_executable.iter().flat_map(|path| names_beside(path)).chain(bundled::names()).collect()
 }
 
-/// The next step if a path is missing that may have meant a bundled plugin.
+/// Advice for a missing path, if the user may have meant a bundled plugin.
 fn advice_for_path(path: &Path, bundled: &[String]) -> String {
     let name = path.file_stem().unwrap_or_default().to_string_lossy();
     if bundled.iter().any(|bundled| *bundled == name) {
@@ -175,7 +202,7 @@ fn advice_for_path(path: &Path, bundled: &[String]) -> String {
     }
 }
 
-/// Warns if what was built is older than its sources: after a change, or after a build that failed.
+/// Warns if a component is older than its sources, as it is after an edit or a failed build.
 pub(super) fn warn_if_stale(wasm: &Path) {
     let (Some(newer), Some(source)) =
         (glomers_toolchains::newer_source(wasm), glomers_toolchains::source_of(wasm))
@@ -189,27 +216,29 @@ pub(super) fn warn_if_stale(wasm: &Path) {
     ));
 }
 
-/// All plugins that a bare name leads to.
+/// The names that `--plugin` accepts in the working directory, for shell completion.
 pub(super) fn known() -> BTreeSet<String> {
-    places("any").iter().flat_map(|path| names_beside(path)).chain(bundled::names()).collect()
+    candidate_paths("any").iter().flat_map(|path| names_beside(path)).chain(bundled::names()).collect()
 }
 
-/// The names of the plugins that lie where this one is looked for.
+/// The names of the components and bundled plugins in the directory of `wasm`, in alphabetical order.
 fn names_beside(wasm: &Path) -> Vec<String> {
     let entries = wasm.parent().and_then(|dir| std::fs::read_dir(dir).ok()).into_iter().flatten().flatten();
-    let plugins =
-        entries.map(|entry| entry.path()).filter(|path| path.extension().is_some_and(|end| end == "wasm"));
+    let plugins = entries.map(|entry| entry.path()).filter(|path| {
+        path.extension().is_some_and(|end| end == "wasm") || bundled::Source::at(path).is_some()
+    });
     let mut names: Vec<_> =
         plugins.filter_map(|path| Some(path.file_stem()?.to_string_lossy().into_owned())).collect();
     names.sort();
+    names.dedup();
     names
 }
 
-/// What one says here to mean a component that is there: its bare name, if that leads to it.
+/// The value of `--plugin` that selects this component: its name if the search finds it, or else its path.
 pub(super) fn name_from_here(wasm: &Path) -> String {
     let name = wasm.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-    let found = find(&name).ok().and_then(|path| dunce::canonicalize(path).ok());
-    if found.is_some_and(|found| found == wasm) { name } else { from_here(wasm) }
+    let Ok(Location::File(found)) = locate(&name, None) else { return from_here(wasm) };
+    if dunce::canonicalize(found).is_ok_and(|found| found == wasm) { name } else { from_here(wasm) }
 }
 
 /// Puts a plugin's optimized code in the cache.
@@ -225,7 +254,7 @@ pub(super) fn load_for_node(path: &Path) -> Result<Plugin> {
         .with_context(|| format!("cannot use {}", path.display()))
 }
 
-/// Compiles the bytes of a plugin for a simulation of so many nodes.
+/// Compiles a plugin for a simulation with the given number of nodes.
 pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> {
     while_compiling(path, || load::tiered_plugin(path, wasm, nodes))
 }
@@ -234,7 +263,7 @@ fn while_compiling(path: &Path, compile: impl FnOnce() -> Result<Plugin>) -> Res
     while_saying(&format!("compiling {}", path.display()), compile)
 }
 
-/// The user's places, and then those above the host's executable.
+/// The paths to try, in two groups: those in the user's directories, and those above the executable.
 fn candidates(
     plugin: &str,
     plugins_dir: Option<&Path>,
@@ -257,11 +286,11 @@ fn candidates(
     let mut candidates: Vec<_> = resolve(&path).collect();
     for dir in plugins_dir.into_iter().flat_map(resolve) {
         candidates.push(dir.join(&path));
-        // `plugins/x.wasm` in a directory that is itself the plugins directory.
+        // $GLOMERS_PLUGINS may name the `plugins` directory itself, instead of its parent.
         candidates.extend(path.strip_prefix("plugins").ok().map(|rest| dir.join(rest)));
     }
     if path.starts_with("plugins") {
-        // Somewhere inside a project.
+        // The command may have been run in a subdirectory of the project.
         let above = shell_dir.into_iter().chain([here]).flat_map(|dir| dir.ancestors().skip(1));
         candidates.extend(above.map(|dir| dir.join(&path)));
     }

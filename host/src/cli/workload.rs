@@ -1,4 +1,4 @@
-//! Which workload is meant: one that is compiled in, or a component, found as plugins are.
+//! Resolves `--workload` to a built-in workload, or to a component in the plugins' search path.
 
 use std::ffi::OsStr;
 use std::path::PathBuf;
@@ -12,44 +12,45 @@ use glomers_runtime::sandbox::Limits;
 use glomers_simulator::workload::component::Component;
 use glomers_simulator::workload::{Definition, Descriptor};
 
-use super::plugin::{self, NotBuilt};
+use super::plugin::{self, Location, NotBuilt};
 
-/// The workload of this name, or the component that it leads to: `lock` to `plugins/lock-workload.wasm`.
+/// Loads a built-in workload or a component. For example, `lock` selects `plugins/lock-workload.wasm`.
 pub(super) fn load(name: &str, limits: Limits) -> Result<Definition> {
     if let Ok(definition) = Definition::named(name) {
         return Ok(definition);
     }
-    let path = find(name).with_context(|| format!("cannot find the workload {name}"))?;
-    load::workload(&path, limits)
+    let location = locate(name).with_context(|| format!("cannot find the workload {name}"))?;
+    load::workload(&location.into_file()?, limits)
 }
 
-fn find(name: &str) -> Result<PathBuf> {
+fn locate(name: &str) -> Result<Location> {
     if !plugin::is_bare_name(name) {
-        return plugin::find(name);
+        return plugin::locate(name, None);
     }
-    let own = format!("{name}{WORKLOAD_SUFFIX}");
-    // A project's own workload goes before one that comes with this program, whichever of the two names it has.
+    let suffixed = format!("{name}{WORKLOAD_SUFFIX}");
+    // Try both names in each directory, so that a project's workload takes precedence over a bundled one.
     let is_workload = |path: &PathBuf| plugin::read(path).is_ok_and(|wasm| Component::is_meant(&wasm));
-    let near = plugin::places(&own).into_iter().zip(plugin::places(name)).find_map(|(own, plain)| {
-        Some(own).filter(|own| own.is_file()).or_else(|| Some(plain).filter(is_workload))
+    let mut candidates = plugin::candidate_paths(&suffixed).into_iter().zip(plugin::candidate_paths(name));
+    let nearest = candidates.find_map(|(suffixed, plain)| {
+        Some(suffixed).filter(|path| path.is_file()).or_else(|| Some(plain).filter(is_workload))
     });
-    if let Some(near) = near {
-        return Ok(near);
+    if let Some(nearest) = nearest {
+        return Ok(Location::File(nearest));
     }
-    let own = plugin::find(&own);
-    if is_there(&own) { own } else { plugin::find(name) }
+    let found = plugin::locate(&suffixed, None);
+    if exists(&found) { found } else { plugin::locate(name, None) }
 }
 
-/// Whether there is a component, built or not.
-fn is_there(found: &Result<PathBuf>) -> bool {
+/// Whether the search found a component or its source.
+fn exists(found: &Result<Location>) -> bool {
     found.as_ref().err().is_none_or(|error| error.is::<NotBuilt>())
 }
 
-/// Takes names of workloads that are compiled in, and whatever leads to a component.
+/// Parses the name of a built-in workload, or the name or path of a workload component.
 #[derive(Clone)]
 pub(super) struct WorkloadName;
 
-/// Takes those, and the names of checkers.
+/// Parses the same values as [`WorkloadName`], and also the names of checkers.
 #[derive(Clone)]
 pub(super) struct Judges;
 
@@ -69,15 +70,15 @@ impl TypedValueParser for Judges {
     type Value = String;
 
     fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<String, clap::Error> {
-        parse(judges(), command, arg, value)
+        parse(workloads_and_checkers(), command, arg, value)
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new(judges().map(PossibleValue::new)))
+        Some(Box::new(workloads_and_checkers().map(PossibleValue::new)))
     }
 }
 
-fn judges() -> impl Iterator<Item = &'static str> {
+fn workloads_and_checkers() -> impl Iterator<Item = &'static str> {
     Descriptor::names().chain(catalog::ALL.iter().map(|checker| checker.name))
 }
 
@@ -88,7 +89,7 @@ fn parse(
     value: &OsStr,
 ) -> Result<String, clap::Error> {
     // A wrong path is reported later, with all the places that were tried.
-    let is_component = |name: &&str| !plugin::is_bare_name(name) || is_there(&find(name));
+    let is_component = |name: &&str| !plugin::is_bare_name(name) || exists(&locate(name));
     let parser = PossibleValuesParser::new(known.into_iter().map(PossibleValue::new));
     let built_in = parser.parse_ref(command, arg, value);
     built_in.or_else(|error| value.to_str().filter(is_component).map(str::to_owned).ok_or(error))

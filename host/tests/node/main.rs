@@ -10,6 +10,7 @@ mod contract;
 mod conversation;
 mod crowd;
 mod disk;
+mod first_use;
 mod health;
 mod input;
 mod large_messages;
@@ -27,5 +28,6 @@ mod startup;
 mod swap;
 mod terminal;
 mod upgrade;
+mod version;
 
 glomers_test_support::prepare_process!();

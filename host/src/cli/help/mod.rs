@@ -1,6 +1,7 @@
 //! Lays out the help: groups the commands by task, adds examples, and limits `-h` to the common flags.
 //!
-//! Descriptions are the doc comments of each command's arguments. Everything else is in the tables of `pages`.
+//! Descriptions are the doc comments of each command's arguments. The groups, examples and common flags are
+//! in `pages`.
 
 mod pages;
 #[cfg(all(test, unix))]
@@ -41,14 +42,15 @@ fn command_list(root: &Command) -> String {
     lines.join("\n")
 }
 
-/// `path` is the words that select `command`, such as `cluster status`.
+/// Applies the layout of `PAGES` to a command and its subcommands. `path` is the words that select the
+/// command, such as `cluster status`.
 fn apply_pages(command: Command, path: &str) -> Command {
     let command = command.mut_subcommands(|subcommand| {
         let path = format!("{path} {}", subcommand.get_name());
         apply_pages(subcommand, path.trim_start())
     });
     let Some(page) = PAGES.iter().find(|page| page.command == path) else { return command };
-    // The list of commands leaves room for one example.
+    // The top-level `-h` also lists the commands, so only one example fits on the screen.
     let short_examples = if path.is_empty() { &page.examples[..1] } else { page.examples };
     let (short, long) = (examples(&command, short_examples), examples(&command, page.examples));
     command.after_help(short).after_long_help(long).mut_args(|flag| place(flag, page))
