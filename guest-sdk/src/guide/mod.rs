@@ -1,5 +1,5 @@
-// The chapters as modules, for `cargo doc`. They can be read as files, too: then a link goes to a file, at the end of the page; here
-// `links.txt` comes first, where it goes to a module, and the first counts.
+// Each chapter is a module for `cargo doc`. A chapter defines its links as files, for readers of the source.
+// `links.txt` defines them as modules, and takes precedence here because it comes first.
 #![doc = include_str!("links.txt")]
 #![doc = include_str!("README.md")]
 
@@ -12,7 +12,7 @@ macro_rules! chapters {
 }
 
 chapters!(
-    challenge_1 challenge_2 challenge_3a challenge_3b challenge_3c challenge_3d challenge_3e challenge_4 challenge_5a challenge_5b
+    challenge_1 challenge_2 hot_swap challenge_3a challenge_3b challenge_3c challenge_3d challenge_3e challenge_4 challenge_5a challenge_5b
     challenge_5c challenge_6a challenge_6b challenge_6c faults storage hunting libraries servers workloads cluster for_c for_go for_javascript
     for_python for_zig
 );

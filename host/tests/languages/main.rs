@@ -48,6 +48,7 @@ mod script_swaps;
 mod starters;
 mod state_edits;
 mod support;
+mod swap_docs;
 mod swap_sweep;
 mod swaps;
 mod values;
