@@ -30,12 +30,18 @@ fn locate(name: &str) -> Result<Location> {
     let suffixed = format!("{name}{WORKLOAD_SUFFIX}");
     // Try both names in each directory, so that a project's workload takes precedence over a bundled one.
     let is_workload = |path: &PathBuf| plugin::read(path).is_ok_and(|wasm| Component::is_meant(&wasm));
-    let mut candidates = plugin::candidate_paths(&suffixed).into_iter().zip(plugin::candidate_paths(name));
-    let nearest = candidates.find_map(|(suffixed, plain)| {
-        Some(suffixed).filter(|path| path.is_file()).or_else(|| Some(plain).filter(is_workload))
-    });
-    if let Some(nearest) = nearest {
-        return Ok(Location::File(nearest));
+    let has_source = |path: &PathBuf| glomers_toolchains::source_of(path).is_some();
+    for (long, short) in plugin::candidate_paths(&suffixed).into_iter().zip(plugin::candidate_paths(name)) {
+        if long.is_file() {
+            return Ok(Location::File(long));
+        }
+        if is_workload(&short) {
+            return Ok(Location::File(short));
+        }
+        // A workload that is not built yet must not fall back to the host's workload of the same name.
+        if has_source(if name.ends_with(WORKLOAD_SUFFIX) { &short } else { &long }) {
+            break;
+        }
     }
     let found = plugin::locate(&suffixed, None);
     if exists(&found) { found } else { plugin::locate(name, None) }

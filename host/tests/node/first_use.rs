@@ -115,3 +115,12 @@ fn a_users_plugin_is_not_built() {
         assert_eq!((place.error_of(&format!("--plugin {name}")), place.builds()), (expected, 0));
     }
 }
+
+#[test]
+fn a_users_unbuilt_workload_is_not_replaced_by_ours() {
+    assert!(plugin("g-set-workload").is_file());
+    let project = Checkout::new("g-set-workload", None);
+    fs::remove_dir_all(project.path("host")).unwrap();
+    let error = project.error_of("test -w g-set-workload --plugin g-set");
+    assert!(error.contains("g-set-workload is not built yet"), "{error}");
+}
