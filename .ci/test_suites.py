@@ -56,7 +56,7 @@ class Selection(unittest.TestCase):
         self.assertEqual(self.due_after("host/tests/languages/nats_tests/input.json", ""), {"nats"})
 
     def test_other_files_select_nothing(self):
-        for name in ["README.md", "guest-sdk/gopher.txt", "guest-sdk/python/__pycache__/a.pyc", ".ci/passes.toml"]:
+        for name in ["CHANGELOG.md", "guest-sdk/gopher.txt", "guest-sdk/python/__pycache__/a.pyc", ".ci/passes.toml"]:
             self.assertEqual(self.due_after(name, "changed"), set(), name)
 
     def test_the_code_of_every_language_is_an_input_of_a_suite(self):

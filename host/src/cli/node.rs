@@ -59,8 +59,10 @@ pub(super) struct Running {
     /// Plugin to run: a path, or a name such as `broadcast`.
     ///
     /// The name `broadcast` stands for `plugins/broadcast.wasm`. The search order is $PWD (except for `host
-    /// serve`), the working directory, $GLOMERS_PLUGINS, and each directory above this executable. Only a name
-    /// can select one of the plugins that an installed executable carries.
+    /// serve`), the working directory, $GLOMERS_PLUGINS, the parent directories of the first two (only for a
+    /// name, or a path that starts with `plugins`), and each directory above this executable. A path into
+    /// your own `plugins` directory skips the last step. Finally, a name selects a plugin that an installed
+    /// executable carries. In a checkout, a bundled plugin is built on its first use.
     #[arg(long, value_name = "FILE", required = true)]
     plugin: Option<String>,
 

@@ -1,7 +1,7 @@
 //! How Rust becomes a component. The build script of `bundle` reads this file too, so it needs nothing but the standard library.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 /// The target whose output is a component.
 pub const TARGET: &str = "wasm32-wasip2";
@@ -27,7 +27,10 @@ pub fn add_target(root: &Path, target: &str) -> Result<(), String> {
         return Ok(());
     }
     eprintln!("adding the target {target} through rustup");
-    let added = Command::new("rustup").args(["target", "add", target]).current_dir(root).status();
+    let mut rustup = Command::new("rustup");
+    // The caller may be a node, whose standard input and output carry messages.
+    rustup.stdin(Stdio::null()).stdout(std::io::stderr());
+    let added = rustup.args(["target", "add", target]).current_dir(root).status();
     if added.is_ok_and(|status| status.success()) {
         return Ok(());
     }
