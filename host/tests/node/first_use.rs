@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use glomers_test_support::host_executable;
 use glomers_test_support::plugins::plugin;
 use glomers_test_support::process::{Process, output};
 use serde_json::json;
@@ -15,7 +16,7 @@ const INIT: &str =
     r#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
 const INIT_OK: &str = r#"{"src":"n1","dest":"c1","body":{"type":"init_ok","in_reply_to":1}}"#;
 
-/// A checkout with one plugin crate, at another path than the one that the host was built in.
+/// A checkout with one plugin crate, which was moved after the host was built in it.
 struct Checkout(TempDir);
 
 impl Checkout {
@@ -24,6 +25,12 @@ impl Checkout {
         let checkout = Checkout(tempfile::tempdir().unwrap());
         let manifest = format!("plugins/{name}/Cargo.toml");
         checkout.write("host/bundle/Cargo.toml", "");
+        fs::create_dir(checkout.path("target")).unwrap();
+        if fs::hard_link(host_executable(), checkout.path("target/host")).is_err() {
+            // If this process wrote the copy, another test's child could keep it open, and it would not start.
+            let copied = output(Command::new("cp").arg(host_executable()).arg(checkout.path("target/host")));
+            assert!(copied.status.success(), "{copied:?}");
+        }
         checkout.write("Cargo.toml", "[workspace]");
         checkout.write(&manifest, &format!("[package]\nname = '{name}'\n[lib]\ncrate-type = ['cdylib']"));
         // With CARGO=sh, each subcommand is a script in the working directory.
@@ -50,7 +57,9 @@ impl Checkout {
 
     /// Runs the host as Maelstrom does: in the temporary directory, with the checkout as `$PWD`.
     fn host(&self, arguments: &str) -> Command {
-        let mut command = host();
+        let own = self.path("target/host");
+        let mut command = if own.exists() { Command::new(own) } else { host() };
+        command.current_dir(std::env::temp_dir());
         command.args(arguments.split(' ')).env("PWD", self.0.path()).env("CARGO", "sh");
         command
     }
@@ -102,14 +111,15 @@ fn a_workload_is_built_when_it_is_loaded_and_not_when_its_name_is_parsed() {
 
 #[test]
 fn a_failed_build_names_the_plugin() {
-    let error = Checkout::new("echo", None).error_of("--plugin echo");
-    assert!(error.contains("cannot build the bundled plugin echo (`host build plugins/echo`)"), "{error}");
+    let error = Checkout::new("mine", None).error_of("--plugin mine");
+    assert!(error.contains("cannot build the plugin mine (`host build plugins/mine`)"), "{error}");
 }
 
 #[test]
-fn a_users_plugin_is_not_built() {
+fn a_plugin_outside_the_executables_checkout_is_not_built() {
     let (checkout, project) = (Checkout::new("mine", None), Checkout::new("echo", None));
     fs::remove_dir_all(project.path("host")).unwrap();
+    fs::remove_dir_all(checkout.path("target")).unwrap();
     for (place, name) in [(checkout, "mine"), (project, "echo")] {
         let expected = format!("host: the plugin {name} is not built yet; run: host build plugins/{name}\n");
         assert_eq!((place.error_of(&format!("--plugin {name}")), place.builds()), (expected, 0));
@@ -120,7 +130,7 @@ fn a_users_plugin_is_not_built() {
 fn a_users_unbuilt_workload_is_not_replaced_by_ours() {
     assert!(plugin("g-set-workload").is_file());
     let project = Checkout::new("g-set-workload", None);
-    fs::remove_dir_all(project.path("host")).unwrap();
+    fs::remove_dir_all(project.path("target")).unwrap();
     let error = project.error_of("test -w g-set-workload --plugin g-set");
     assert!(error.contains("g-set-workload is not built yet"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! Builds a bundled plugin on its first use in a checkout of this project. `cargo demo` builds only the
+//! Builds a bundled plugin on its first use in this executable's checkout. `cargo demo` builds only the
 //! plugins that it runs, and a debug executable carries none.
 
 use std::fs::{self, File, TryLockError};
@@ -12,57 +12,33 @@ use glomers_toolchains::from_here;
 
 use crate::cli::terminal::{note, note_once};
 
-/// The project's own crates in `plugins`. In a checkout, `host new` puts a user's crates there too.
-const NAMES: &[&str] = &[
-    "bank-workload",
-    "broadcast",
-    "broadcast-flood",
-    "echo",
-    "g-counter",
-    "g-counter-crdt",
-    "g-set",
-    "g-set-workload",
-    "kafka",
-    "kafka-lin-kv",
-    "lin-kv",
-    "lin-kv-workload",
-    "lock-workload",
-    "objects",
-    "or-set",
-    "or-set-workload",
-    "pn-counter",
-    "txn-list-append",
-    "txn-rw-register",
-    "unique-ids",
-];
-
 /// The source of a bundled plugin or workload in a checkout.
 pub(in crate::cli) struct Source {
     root: PathBuf,
-    name: &'static str,
+    name: String,
 }
 
 impl Source {
-    /// Recognizes the directory of a bundled plugin. Returns `None` for a user's plugin, whatever its name.
+    /// Recognizes a crate in the `plugins` directory of this executable's checkout.
     pub fn at(dir: &Path) -> Option<Source> {
         let dir = dunce::canonicalize(dir).ok()?;
-        let name = NAMES.iter().find(|name| dir.ends_with(Path::new("plugins").join(name)))?;
-        let root = dir.ancestors().nth(2)?;
-        let is_checkout = root.join("host/bundle/Cargo.toml").is_file();
-        (is_checkout && is_trusted(root)).then(|| Source { root: root.to_owned(), name })
+        let root = dir.parent().filter(|parent| parent.ends_with("plugins"))?.parent()?;
+        let name = dir.file_name()?.to_str()?.to_owned();
+        (dir.join("Cargo.toml").is_file() && is_own_checkout(root))
+            .then(|| Source { root: root.to_owned(), name })
     }
 
     /// Returns the copy that this executable carries, or else builds the plugin. Progress goes to standard
     /// error, because a node's standard output carries its messages.
     pub fn component(&self) -> Result<PathBuf> {
-        let name = self.name;
+        let name = &self.name;
         let dir = self.root.join("plugins").join(name);
         let command = format!("{HOST} build {}", quoted_path(from_here(&dir)));
         if let Some(carried) = super::find(name)? {
             note_once(format!("using this executable's copy of {name}; to use its source, run: {command}"));
             return Ok(carried);
         }
-        self.build(&dir).with_context(|| format!("cannot build the bundled plugin {name} (`{command}`)"))
+        self.build(&dir).with_context(|| format!("cannot build the plugin {name} (`{command}`)"))
     }
 
     fn build(&self, dir: &Path) -> Result<PathBuf> {
@@ -92,40 +68,11 @@ fn lock(target: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-/// Whether this executable was built in the checkout, or has the same owner. A build runs code outside the
-/// sandbox, and the search for a plugin includes shared directories such as `/tmp`.
-fn is_trusted(root: &Path) -> bool {
+/// Whether this executable was built in `root`, even if the checkout has moved since. A build runs code
+/// outside the sandbox, so `--plugin` must not start one in any other directory.
+fn is_own_checkout(root: &Path) -> bool {
     let origin = dunce::canonicalize(Path::new(env!("CARGO_MANIFEST_DIR")).join(".."));
-    origin.is_ok_and(|origin| origin == root) || has_owner_of_executable(root).unwrap_or(false)
-}
-
-#[cfg(unix)]
-fn has_owner_of_executable(root: &Path) -> io::Result<bool> {
-    use std::os::unix::fs::MetadataExt;
-
-    let owner = std::env::current_exe()?.metadata()?.uid();
-    Ok(root.metadata()?.uid() == owner && root.join("plugins").metadata()?.uid() == owner)
-}
-
-#[cfg(not(unix))]
-fn has_owner_of_executable(_: &Path) -> io::Result<bool> {
-    Err(io::ErrorKind::Unsupported.into())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_list_has_every_documented_plugin_and_workload() {
-        let plugins = Path::new(env!("CARGO_MANIFEST_DIR")).join("../plugins");
-        let readme = fs::read_to_string(plugins.join("README.md")).unwrap();
-        for name in readme.split('`').skip(1).step_by(2).filter(|name| !name.contains('/')) {
-            let is_crate = plugins.join(name).join("Cargo.toml").is_file();
-            assert!(!is_crate || NAMES.contains(&name), "add {name} to NAMES");
-        }
-        for name in NAMES {
-            assert!(Source::at(&plugins.join(name)).is_some(), "remove {name} from NAMES");
-        }
-    }
+    let executable = std::env::current_exe().and_then(dunce::canonicalize);
+    origin.is_ok_and(|origin| origin == root)
+        || root.join("host/bundle").is_dir() && executable.is_ok_and(|it| it.starts_with(root.join("target")))
 }
