@@ -11,6 +11,7 @@ mod conversation;
 mod crowd;
 mod disk;
 mod embedding;
+mod first_use;
 mod health;
 mod input;
 mod large_messages;
@@ -28,5 +29,6 @@ mod startup;
 mod swap;
 mod terminal;
 mod upgrade;
+mod version;
 
 glomers_test_support::prepare_process!();
