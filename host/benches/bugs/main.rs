@@ -3,7 +3,7 @@
 //!     cargo bench --profile dev --bench bugs
 //!
 //! A campaign is a hunt with seeds of its own, on one core, that ends with its first finding. The output is the table in
-//! `host/docs/speed.md`.
+//! `README.md` beside this file.
 
 #[allow(dead_code, reason = "the proofs are for the tests")]
 use std::process::Command;
