@@ -1,6 +1,9 @@
 //! Checks every Markdown page of the repository: its links, their anchors, and the flags in its commands.
 //! External links are not followed. `simulator/guide.rs` runs the commands whose output a page quotes.
 
+#[path = "docs/unsafe_code.rs"]
+mod unsafe_code;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -79,21 +82,29 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..").canonicalize().unwrap()
 }
 
-fn pages_below(directory: &Path) -> BTreeMap<PathBuf, Page> {
-    let mut pages = BTreeMap::new();
+/// The files with this extension, except for hidden and generated ones.
+fn files_below(directory: &Path, extension: &str) -> Vec<PathBuf> {
+    // A Rust module may have the name of a generated directory, such as `store`.
+    let is_source = directory.strip_prefix(root()).is_ok_and(|path| path.iter().any(|part| part == "src"));
+    let mut files = Vec::new();
     for entry in fs::read_dir(directory).unwrap() {
         let entry = entry.unwrap();
         let name = entry.file_name().to_string_lossy().into_owned();
-        if name.starts_with('.') || GENERATED.contains(&name.as_str()) {
+        if name.starts_with('.') || (!is_source && GENERATED.contains(&name.as_str())) {
             continue;
         }
         if entry.file_type().unwrap().is_dir() {
-            pages.extend(pages_below(&entry.path()));
-        } else if name.ends_with(".md") {
-            pages.insert(entry.path(), Page::parse(&fs::read_to_string(entry.path()).unwrap()));
+            files.extend(files_below(&entry.path(), extension));
+        } else if entry.path().extension().is_some_and(|found| found == extension) {
+            files.push(entry.path());
         }
     }
-    pages
+    files
+}
+
+fn pages_below(directory: &Path) -> BTreeMap<PathBuf, Page> {
+    let read = |path: &PathBuf| (path.clone(), Page::parse(&fs::read_to_string(path).unwrap()));
+    files_below(directory, "md").iter().map(read).collect()
 }
 
 fn broken_links(pages: &BTreeMap<PathBuf, Page>) -> Vec<String> {
