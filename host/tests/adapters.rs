@@ -122,7 +122,7 @@ fn the_plain_tests_of_raft_rs_and_omnipaxos_reproduce_their_bugs() {
 
 #[test]
 fn every_bug_on_the_page_has_a_scenario_that_expects_an_anomaly() {
-    let page = fs::read_to_string(root().join("host/docs/bugs-found.md")).unwrap();
+    let page = fs::read_to_string(adapters().join("diagnoses.md")).unwrap();
     let sections: Vec<_> = page.split("\n### ").skip(1).collect();
     assert!(!sections.is_empty());
     for section in sections {
@@ -138,7 +138,7 @@ fn every_bug_on_the_page_has_a_scenario_that_expects_an_anomaly() {
 
 #[test]
 fn every_safety_bug_in_a_current_release_links_to_a_plain_test() {
-    let page = fs::read_to_string(root().join("host/docs/bugs-found.md")).unwrap();
+    let page = fs::read_to_string(adapters().join("diagnoses.md")).unwrap();
     let is_safety_bug = |section: &&str| {
         let violates = section.lines().find(|line| line.starts_with("- **Violates:**")).expect(section);
         ["linearizability", "agreement", "durability", "convergence", "log matching"]
@@ -150,6 +150,6 @@ fn every_safety_bug_in_a_current_release_links_to_a_plain_test() {
     for section in sections.iter().filter(|section| !section.contains("old-release/scenarios")) {
         let line = section.lines().find(|line| line.starts_with("- **Plain test:**")).expect(section);
         let target = line.split(['(', ')']).nth(1).expect(line);
-        assert!(root().join("host/docs").join(target).is_file(), "{line}");
+        assert!(adapters().join(target).is_file(), "{line}");
     }
 }
