@@ -17,6 +17,7 @@ mod quick_start;
 mod rebuilds;
 mod refusals;
 mod rust;
+mod rust_dependencies;
 mod servers;
 mod sockets;
 mod startup;

@@ -63,6 +63,6 @@ fn a_long_line_spans_reads_and_a_schedule_replays_under_its_own_model() {
             expect(&session, 1, "test --time-limit 5", "complete-lines").contains("a line spanned two reads")
         );
         replay(1, "");
-        replay(0, "--process-model 3");
+        replay(0, "--process-model 4");
     });
 }

@@ -11,15 +11,17 @@ pub enum ProcessModel {
     V2 = 2,
     /// Adds short reads, timeouts and half-open connections to TCP, and a fast disk while a server starts and recovers.
     V3 = 3,
+    /// Adds patches to the Rust crates `tokio`, `blocking` and `fastrand`.
+    V4 = 4,
 }
 
 impl ProcessModel {
     /// The model of new runs.
-    pub const LATEST: ProcessModel = ProcessModel::V3;
+    pub const LATEST: ProcessModel = ProcessModel::V4;
 
     /// The model with this number.
     pub fn numbered(number: u8) -> Option<ProcessModel> {
-        [ProcessModel::V1, ProcessModel::V2, ProcessModel::V3]
+        [ProcessModel::V1, ProcessModel::V2, ProcessModel::V3, ProcessModel::V4]
             .into_iter()
             .find(|model| model.number() == number)
     }

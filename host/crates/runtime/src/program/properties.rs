@@ -64,6 +64,10 @@ pub struct Properties {
     pub parses_lines_leniently: bool,
     /// A server that exits while it starts is restarted, even if its table does not say how the nodes start.
     pub supervises_servers: bool,
+    /// Rust is built with patches that let `tokio` and `blocking` use threads as they do natively.
+    pub patches_async_runtimes: bool,
+    /// Rust is built with a `fastrand` whose seed differs between nodes that start at the same time.
+    pub seeds_fastrand: bool,
 }
 
 const V1: Properties = Properties {
@@ -96,6 +100,8 @@ const V1: Properties = Properties {
     reports_go_stub_errors: false,
     parses_lines_leniently: false,
     supervises_servers: false,
+    patches_async_runtimes: false,
+    seeds_fastrand: false,
 };
 
 const V2: Properties = Properties {
@@ -128,6 +134,8 @@ const V2: Properties = Properties {
     reports_go_stub_errors: false,
     parses_lines_leniently: false,
     supervises_servers: false,
+    patches_async_runtimes: false,
+    seeds_fastrand: false,
 };
 
 const V3: Properties = Properties {
@@ -141,6 +149,8 @@ const V3: Properties = Properties {
     ..V2
 };
 
+const V4: Properties = Properties { patches_async_runtimes: true, seeds_fastrand: true, ..V3 };
+
 /// The behaviours of a model. It is not a method, which would become part of the released API.
 #[inline]
 pub const fn properties(model: ProcessModel) -> &'static Properties {
@@ -148,5 +158,6 @@ pub const fn properties(model: ProcessModel) -> &'static Properties {
         ProcessModel::V1 => &V1,
         ProcessModel::V2 => &V2,
         ProcessModel::V3 => &V3,
+        ProcessModel::V4 => &V4,
     }
 }

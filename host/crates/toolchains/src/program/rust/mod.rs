@@ -3,7 +3,7 @@
 mod dependencies;
 mod features;
 mod gaps;
-mod parking_lot;
+mod patches;
 mod portability;
 
 use std::fs;
@@ -213,10 +213,10 @@ fn build_target(
     }
     ensure_target(&project.directory)?;
     project.update_tokio()?;
-    if properties(model).patches_parking_lot {
-        project.settings.extend(parking_lot::patch(&project.dependencies(&features), &cache.path)?);
-    }
-    let (mut notes, mut paths) = (Vec::new(), None);
+    let packages = if patches::are_enabled(model) { project.dependencies(&features) } else { Vec::new() };
+    let patched = patches::apply(&packages, model, &cache.path)?;
+    project.settings.extend(patched.settings);
+    let (mut notes, mut paths) = (patched.notes, None);
     let wasm = match probes {
         Some(probes) => {
             let mut build = instrumentation::rust::Build::new(&cache.path, TARGET, probes);
@@ -228,7 +228,7 @@ fn build_target(
                 let artefact = cache.path.join(&project.artefact);
                 let inputs = inputs::cargo::of(&artefact, &project.root, |copy| mirror.original(copy))?
                     .without(&cache.path);
-                notes = portability::notes(&inputs);
+                notes.extend(portability::notes(&inputs));
                 notes.extend(features::note(executable, &inputs));
                 let read = dep_info::prerequisites(&fs::read_to_string(artefact.with_extension("d"))?);
                 let read = read.iter().map(|path| mirror.original(&project.root.join(path)));

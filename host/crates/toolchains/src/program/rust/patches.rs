@@ -1,0 +1,142 @@
+//! Patches the crates that compile for WebAssembly, but would not behave as they do natively. The build uses
+//! copies of them in the cache.
+//!
+//! Most of them assume that WebAssembly has no threads, because stable Rust does not report the target feature
+//! `atomics`. Setting that feature for the whole build would enable code that needs a nightly compiler.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Result;
+use glomers_runtime::program::{ProcessModel, Properties, properties};
+
+use super::Package;
+use crate::files::update;
+
+const CRATES_IO: &str = "registry+https://github.com/rust-lang/crates.io-index";
+
+/// A change to one file of a crate.
+struct Patch {
+    package: &'static str,
+    file: &'static str,
+    /// A version of the crate needs the patch only if the file contains this text.
+    marker: &'static str,
+    edit: Edit,
+    /// A patch changes runs, so the process models of older schedules must not get it.
+    is_enabled: fn(&Properties) -> bool,
+}
+
+enum Edit {
+    ReplaceFile(&'static str),
+    ReplaceMarker(&'static str),
+}
+
+const IS_WASM: &str = r#"target_family = "wasm""#;
+
+/// A `cfg` predicate that is always false.
+const NEVER: &str = "any()";
+
+const PATCHES: [Patch; 4] = [
+    // It panics when a thread must wait. `parking_lot` and `dashmap` depend on it.
+    Patch {
+        package: "parking_lot_core",
+        file: "src/thread_parker/wasm.rs",
+        marker: "Parking not supported",
+        edit: Edit::ReplaceFile(include_str!("parker.rs.txt")),
+        is_enabled: |model| model.patches_parking_lot,
+    },
+    // A runtime without an I/O driver sleeps until its next timer, and input cannot wake it.
+    Patch {
+        package: "tokio",
+        file: "src/runtime/park.rs",
+        marker: IS_WASM,
+        edit: Edit::ReplaceMarker(NEVER),
+        is_enabled: |model| model.patches_async_runtimes,
+    },
+    // smol's thread pool panics instead of starting a thread.
+    Patch {
+        package: "blocking",
+        file: "src/lib.rs",
+        marker: IS_WASM,
+        edit: Edit::ReplaceMarker(NEVER),
+        is_enabled: |model| model.patches_async_runtimes,
+    },
+    // Its seed is a hash of the monotonic clock, so nodes that start at the same virtual time would draw the
+    // same numbers.
+    Patch {
+        package: "fastrand",
+        file: "src/global_rng.rs",
+        marker: "DefaultHasher::new()",
+        edit: Edit::ReplaceMarker(
+            "std::hash::BuildHasher::build_hasher(&std::collections::hash_map::RandomState::new())",
+        ),
+        is_enabled: |model| model.seeds_fastrand,
+    },
+];
+
+/// The patched crates of one build.
+#[derive(Default)]
+pub(super) struct Patched {
+    /// The Cargo settings that select the copies.
+    pub settings: Vec<String>,
+    /// A warning for each crate that needs a patch and cannot get it.
+    pub notes: Vec<String>,
+}
+
+/// Whether the model patches any crate.
+pub(super) fn are_enabled(model: ProcessModel) -> bool {
+    PATCHES.iter().any(|patch| (patch.is_enabled)(properties(model)))
+}
+
+/// Writes a patched copy of each affected package to `cache`.
+pub(super) fn apply(packages: &[Package], model: ProcessModel, cache: &Path) -> Result<Patched> {
+    let mut patched = Patched::default();
+    for patch in PATCHES.iter().filter(|patch| (patch.is_enabled)(properties(model))) {
+        let name = patch.package;
+        for package in packages.iter().filter(|package| package.name == name) {
+            let original = package.manifest_path.with_file_name("");
+            let Some(text) = patch.edited_file(&original) else { continue };
+            if package.source.as_deref() != Some(CRATES_IO) {
+                patched.notes.push(format!(
+                    "{name} does not come from crates.io, so the host cannot patch it for the simulator; \
+                     confirm a failure with --bin"
+                ));
+                continue;
+            }
+            let key = format!("{name}-{}", package.version.replace(['.', '+'], "-"));
+            let copy = cache.join("patches").join(&key);
+            copy_except(&original, &copy, Path::new(patch.file))?;
+            update(&copy.join(patch.file), text.as_bytes())?;
+            let path = toml::Value::from(&*copy.to_string_lossy());
+            patched.settings.extend([
+                format!("patch.crates-io.{key}.path={path}"),
+                format!("patch.crates-io.{key}.package='{name}'"),
+            ]);
+        }
+    }
+    Ok(patched)
+}
+
+impl Patch {
+    /// The new contents of the file, if the crate in `directory` needs this patch.
+    fn edited_file(&self, directory: &Path) -> Option<String> {
+        let text = fs::read_to_string(directory.join(self.file)).ok()?;
+        text.contains(self.marker).then(|| match self.edit {
+            Edit::ReplaceFile(contents) => contents.to_owned(),
+            Edit::ReplaceMarker(replacement) => text.replace(self.marker, replacement),
+        })
+    }
+}
+
+/// Copies a directory. Unchanged files keep their times, so that Cargo does not compile them again.
+fn copy_except(original: &Path, copy: &Path, excluded: &Path) -> Result<()> {
+    let mut pending = vec![PathBuf::new()];
+    while let Some(path) = pending.pop() {
+        if let Ok(entries) = fs::read_dir(original.join(&path)) {
+            pending.extend(entries.flatten().map(|entry| path.join(entry.file_name())));
+        } else if path != excluded {
+            update(&copy.join(&path), &fs::read(original.join(&path))?)?;
+        }
+    }
+    Ok(())
+}
