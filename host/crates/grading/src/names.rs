@@ -35,6 +35,9 @@ const AIDS: [&str; 8] = ["debug", "trace", "tracing", "verbose", "test", "bench"
 const PREFIXES: [&str; 12] =
     ["", "c", "ch", "chal", "chall", "challenge", "p", "part", "problem", "task", "ex", "exercise"];
 
+/// Words that introduce the letter or the position of a part, as in `part-b` and `part2`.
+const PART_LABELS: [&str; 5] = ["part", "parts", "pt", "step", "stage"];
+
 /// What a path says about a program.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Hint {
@@ -53,6 +56,8 @@ struct Token {
     text: String,
     /// Whether no separator precedes it.
     is_attached: bool,
+    /// Whether it begins the name of a file or directory.
+    starts_name: bool,
 }
 
 impl Hint {
@@ -60,7 +65,9 @@ impl Hint {
     pub fn of(path: &Path) -> Hint {
         let tokens = tokens(path);
         let word = tokens.iter().rev().find_map(|token| workload_of(&token.text));
-        let numbers = (0..tokens.len()).filter_map(|at| Some((at, number_at(&tokens, at)?)));
+        let numbers = (0..tokens.len())
+            .filter(|at| numbered_part(&tokens, *at).is_none())
+            .filter_map(|at| Some((at, number_at(&tokens, at)?)));
         let numbers: Vec<_> = numbers.filter(|(_, number)| word.is_none_or(|word| word == *number)).collect();
         let is_tutorial = names_tutorial(&tokens);
         let Some(number) = word.or(numbers.last().map(|(_, number)| *number)) else {
@@ -73,7 +80,15 @@ impl Hint {
             (1..tokens.len()).filter(|at| is_anchor(at - 1)).flat_map(|at| letters(&tokens[at], number));
         let mut parts: Vec<char> = letters.collect();
         if parts.is_empty() {
-            parts = described(&tokens, number);
+            let anchor = (0..tokens.len()).find(|at| is_anchor(*at)).unwrap_or_default();
+            let numbered = (anchor..tokens.len()).filter_map(|at| numbered_part(&tokens, at)).collect();
+            let readings = [
+                labelled(&tokens, number),
+                described(&tokens, number),
+                leading(&tokens[anchor..], number),
+                numbered,
+            ];
+            parts = readings.into_iter().find(|parts| !parts.is_empty()).unwrap_or_default();
         }
         parts.sort_unstable();
         parts.dedup();
@@ -114,6 +129,8 @@ fn tokens(path: &Path) -> Vec<Token> {
     let is_extension = |text: &std::ffi::OsStr| {
         text.len() > 1 && text.as_encoded_bytes().iter().all(u8::is_ascii_alphabetic)
     };
+    // The default name of a compiler's output does not mean part a.
+    let path = path.parent().filter(|_| path.ends_with("a.out")).unwrap_or(path);
     let path =
         if path.extension().is_some_and(is_extension) { path.with_extension("") } else { path.to_owned() };
     let mut previous = '/';
@@ -124,7 +141,11 @@ fn tokens(path: &Path) -> Vec<Token> {
         match tokens.last_mut() {
             _ if !next.is_alphanumeric() => {}
             Some(token) if continues => token.text.extend(next.to_lowercase()),
-            _ => tokens.push(Token { text: next.to_lowercase().collect(), is_attached }),
+            _ => tokens.push(Token {
+                text: next.to_lowercase().collect(),
+                is_attached,
+                starts_name: std::path::is_separator(previous),
+            }),
         }
         previous = next;
     }
@@ -153,23 +174,56 @@ fn number_at(tokens: &[Token], at: usize) -> Option<u8> {
 
 /// The parts that a token lists: `b`, or `de` directly after a number.
 fn letters(token: &Token, number: u8) -> Vec<char> {
-    let is_part =
-        |letter| CHALLENGES.iter().any(|known| known.number() == number && known.part() == Some(letter));
-    let is_list = (token.is_attached || token.text.len() == 1) && token.text.chars().all(is_part);
-    if is_list { token.text.chars().collect() } else { Vec::new() }
+    if token.is_attached || token.text.len() == 1 { as_parts(&token.text, number) } else { Vec::new() }
+}
+
+fn parts_of(number: u8) -> impl Iterator<Item = char> {
+    CHALLENGES.iter().filter(move |known| known.number() == number).filter_map(Challenge::part)
+}
+
+/// The letters of `text`, if they are parts of the workload in alphabetical order.
+fn as_parts(text: &str, number: u8) -> Vec<char> {
+    let is_list = text.chars().is_sorted() && text.chars().all(|c| parts_of(number).any(|part| part == c));
+    if is_list { text.chars().collect() } else { Vec::new() }
+}
+
+/// The parts that follow the innermost label: `part-b`, `partb` or `parts-d-and-e`.
+fn labelled(tokens: &[Token], number: u8) -> Vec<char> {
+    let parts_at = |at: usize| {
+        if !PART_LABELS.contains(&&*tokens[at].text) {
+            return as_parts(tokens[at].text.strip_prefix("part").unwrap_or_default(), number);
+        }
+        let rest = tokens[at + 1..].iter().take_while(|token| !token.starts_name);
+        let lists = rest.filter(|token| token.text != "and").map(|token| as_parts(&token.text, number));
+        lists.take_while(|parts| !parts.is_empty()).flatten().collect()
+    };
+    (0..tokens.len()).rev().map(parts_at).find(|parts| !parts.is_empty()).unwrap_or_default()
+}
+
+/// The parts whose letter begins the name of a file or directory: `kafka-log/b`.
+fn leading(tokens: &[Token], number: u8) -> Vec<char> {
+    tokens.iter().filter(|token| token.starts_name).flat_map(|token| letters(token, number)).collect()
+}
+
+/// The part whose position is the token at `at`, if a workload precedes it: `broadcast/part2` is 3b.
+fn numbered_part(tokens: &[Token], at: usize) -> Option<char> {
+    let label = at.checked_sub(1).filter(|label| PART_LABELS.contains(&&*tokens[*label].text))?;
+    let word = tokens[..label].iter().rev().find_map(|token| workload_of(&token.text));
+    let number = word.or_else(|| (0..label).rev().find_map(|before| number_at(tokens, before)))?;
+    parts_of(number).nth(tokens[at].text.parse::<usize>().ok()?.checked_sub(1)?)
 }
 
 /// The parts that words such as `single` describe.
 fn described(tokens: &[Token], number: u8) -> Vec<char> {
     let ids_of =
         |token: &Token| PARTS.iter().find(|(word, _)| token.text.starts_with(word)).map(|(_, ids)| *ids);
-    let parts_of = |ids: &[&str]| -> Vec<char> {
+    let parts_in = |ids: &[&str]| -> Vec<char> {
         let of_workload =
             CHALLENGES.iter().filter(|known| known.number() == number && ids.contains(&known.id));
         of_workload.filter_map(Challenge::part).collect()
     };
     // `efficient-multi-node` is a later part than `multi-node`.
-    let parts = tokens.iter().filter_map(ids_of).map(parts_of).max().unwrap_or_default();
+    let parts = tokens.iter().filter_map(ids_of).map(parts_in).max().unwrap_or_default();
     // A numeral distinguishes the two efficient broadcasts.
     let is_numeral = |numerals: [&str; 3]| tokens.iter().any(|token| numerals.contains(&&*token.text));
     match parts[..] {
@@ -208,6 +262,21 @@ mod tests {
             ("efficient-multi-node-broadcast-part-2", "3e"),
             ("txn-read-uncommitted", "6b"),
             ("txn-read-committed", "6c"),
+            ("challenge-3/part-b/main.js", "3b"),
+            ("Challenge5/PartC", "5c"),
+            ("part-3/partd", "3d"),
+            ("06-txn-store/src/part_a.rs", "6a"),
+            ("broadcast/parts-d-and-e", "3de"),
+            ("kafka-style-log/b/main.go", "5b"),
+            ("challenge-3/part-2", "3b"),
+            ("tasks/broadcast/part5", "3e"),
+            ("3d-broadcast-part-1", "3d"),
+            ("part-2", "2"),
+            ("part-1/broadcast", "3"),
+            ("kafka/part-e", "5"),
+            ("broadcast/parted", "3"),
+            ("broadcast/build/a.out", "3"),
+            ("broadcast-with-a-tree", "3"),
             // The author's own numbering.
             ("02-broadcast", "3"),
             ("broadcast2", "3"),
