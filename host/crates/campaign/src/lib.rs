@@ -6,6 +6,7 @@
 mod checks;
 pub mod code_coverage;
 pub mod compat;
+pub mod confirmation;
 mod corpus;
 pub mod counterexample;
 mod deadline;

@@ -1,4 +1,4 @@
-//! What `host test` says: progress, verdict, where the files are, how to do the same again, and what else was asked for.
+//! The output of `host test`: progress, the verdict, the paths of stored files, and requested logs and traces.
 
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::Path;
@@ -9,7 +9,7 @@ use glomers_campaign::targets::{self, Target};
 use glomers_campaign::trial::Kept;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::verdict::{RunResult, Verdict};
-use glomers_campaign::{Campaign, Plan};
+use glomers_campaign::{Campaign, Plan, confirmation};
 use glomers_checker::checker::Valid;
 use glomers_protocol::{HOST, printable};
 use glomers_report::findings::{self, counted};
@@ -37,7 +37,10 @@ pub(super) fn keep_and_tell(
     let Plan { trial, criteria, keeping, .. } = plan;
     while_saying("capturing node state", || trial.look_inside(test, &mut outcome));
     let (valid, aborted) = (outcome.results.valid, outcome.results.aborted.clone());
-    let can_be_small = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
+    let can_shrink = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
+    let confirmation = confirmation::advice(plan, &outcome)
+        .filter(|_| scenario.is_none() && (valid == Valid::False || aborted.is_some()))
+        .map_or_else(String::new, |advice| format!("  {}\n", printable(&advice)));
     let measured = targets::measure(&criteria.targets, &outcome.results);
     let missed = if verdict == Verdict::Missed { criteria.missed(&outcome.results) } else { Vec::new() };
     let json = arguments.json.then(|| results_json(&outcome.results, verdict, &measured)).transpose()?;
@@ -45,8 +48,9 @@ pub(super) fn keep_and_tell(
         (Some(results), Some(path)) => Some(scenario_json(path, &results)),
         (json, _) => json,
     };
-    // A death has been told in the node's last words.
-    let is_open = (valid != Valid::True || outcome.results.doubt.is_some()) && outcome.run.crashes.is_empty();
+    // The report of a crash already quotes the node's log.
+    let quotes_log =
+        (valid != Valid::True || outcome.results.doubt.is_some()) && outcome.run.crashes.is_empty();
     let occasion = verdict::Occasion {
         workload: test.workload.name(),
         nodes: test.options.nodes.len(),
@@ -55,28 +59,29 @@ pub(super) fn keep_and_tell(
         is_real_time: arguments.is_real_time(),
         wanted: test.script.is_none().then(|| test.rate * test.time_limit_ns as f64 / 1e9),
         latency_ms: test.options.latency_ms,
-        complaint: is_open.then(|| log::complaint(&outcome.run.logs)).flatten(),
+        complaint: quotes_log.then(|| log::complaint(&outcome.run.logs)).flatten(),
         replay,
     };
-    let told = verdict::describe(&occasion, &outcome.results, Some(&outcome.run.history));
-    let last_words = verdict::last_words(valid, outcome.results.doubt.as_deref());
-    let (told, last_words) = match missed[..] {
-        [] => (told, last_words),
-        _ if arguments.quiet || arguments.json => (told, last_words_of_miss(&missed)),
-        _ => {
-            (with_explanation(&told, &targets::explain(&missed, test, &outcome)), last_words_of_miss(&missed))
-        }
+    let description = verdict::describe(&occasion, &outcome.results, Some(&outcome.run.history));
+    let conclusion = verdict::last_words(valid, outcome.results.doubt.as_deref());
+    let (description, conclusion) = match missed[..] {
+        [] => (description, conclusion),
+        _ if arguments.quiet || arguments.json => (description, last_words_of_miss(&missed)),
+        _ => (
+            with_explanation(&description, &targets::explain(&missed, test, &outcome)),
+            last_words_of_miss(&missed),
+        ),
     };
-    let keep =
+    let store =
         || RunResult { outcome, verdict }.store(keeping, test, test.seed, replay.to_owned(), &measured);
-    let kept = match while_saying("storing the run", keep) {
+    let kept = match while_saying("storing the run", store) {
         Ok(kept) => kept,
         Err(error) => {
-            // A run may have taken long, and what came of it does not depend on a disk.
+            // Print the verdict anyway, because the run may be expensive to repeat.
             match (&json, &aborted) {
                 (Some(json), _) => say(json)?,
                 (None, Some(aborted)) => note(abort::headline(aborted)),
-                (None, None) => say(&(told + &last_words))?,
+                (None, None) => say(&(description + &conclusion))?,
             }
             return Err(error.context("the run finished, but its files could not be saved"));
         }
@@ -85,7 +90,7 @@ pub(super) fn keep_and_tell(
         note(format_args!("{} does not point to this run: {error}", keeping.store.join("latest").display()));
     }
     if let Some(recording) = &kept.recording {
-        show(arguments, recording)?;
+        print_logs(arguments, recording)?;
     }
     if let Some(page) = kept.page.as_deref().filter(|_| arguments.open) {
         report::open(page);
@@ -96,19 +101,19 @@ pub(super) fn keep_and_tell(
     if let Some(aborted) = &aborted {
         note(format_args!("{}", abort::headline(aborted)));
         if !arguments.quiet && !arguments.json {
-            let _ = write!(io::stderr(), "{}{}", abort::details(aborted), places(&kept));
+            let _ = write!(io::stderr(), "{}{}{confirmation}", abort::details(aborted), stored_paths(&kept));
         }
         return Ok(());
     }
     if !arguments.json {
         let next = match valid {
-            // Real time decides again each time, and a schedule does not hold all of it.
+            // A schedule cannot reproduce the timing of a real-time run, so the shrinker cannot use it.
             Valid::False if arguments.real_time && !arguments.shrink => {
                 "  next: to shrink this failure, reproduce it in virtual time: replace --real-time \
                  with --latency 1 --latency-dist exponential\n"
                     .to_owned()
             }
-            Valid::False if !arguments.shrink && can_be_small => {
+            Valid::False if !arguments.shrink && can_shrink => {
                 format!("  next: {HOST} shrink {}\n", quoted(&kept.folder.to_string_lossy()))
             }
             _ if arguments.shrink && !missed.is_empty() => {
@@ -116,9 +121,12 @@ pub(super) fn keep_and_tell(
             }
             _ => String::new(),
         };
-        let details =
-            if arguments.quiet { String::new() } else { format!("{told}{}{next}\n", places(&kept)) };
-        say(&(details + &last_words))?;
+        let details = if arguments.quiet {
+            String::new()
+        } else {
+            format!("{description}{}{confirmation}{next}\n", stored_paths(&kept))
+        };
+        say(&(details + &conclusion))?;
     }
     Ok(())
 }
@@ -148,14 +156,14 @@ pub(super) fn indented(prefix: &str, explanation: &[String]) -> String {
     explanation.iter().enumerate().map(line).collect()
 }
 
-/// Where the files and the report of a run are.
-fn places(kept: &Kept) -> String {
+/// The lines with the paths of a run's files and report.
+fn stored_paths(kept: &Kept) -> String {
     let page = kept.page.as_ref().map(|page| format!("  report: {}\n", page.display()));
     format!("  files: {}\n{}", kept.folder.display(), page.unwrap_or_default())
 }
 
-/// Says that a signal has ended the test; a bar that stands in the line gives way.
-pub(in crate::cli) fn tell_end(signal: &str) {
+/// Clears the progress bar, and reports that a signal has ended the test.
+pub(super) fn tell_end(signal: &str) {
     let clear = if io::stderr().is_terminal() { "\r\x1b[K" } else { "" };
     let _ = write!(io::stderr(), "{clear}");
     note(format_args!("interrupted by {signal} before a verdict; all nodes have been killed"));
@@ -169,13 +177,13 @@ pub(super) fn run_with_progress(arguments: &Arguments, plan: &Plan, test: &Test)
     run
 }
 
-/// A bar over the main phase on a terminal, and nothing elsewhere.
+/// A progress bar for the load phase. It is hidden unless standard error is a terminal.
 fn progress_bar(arguments: &Arguments, test: &Test) -> ProgressBar {
     let is_quiet = arguments.quiet || arguments.json;
     let seconds = test.time_limit_ns / 1_000_000_000;
     if arguments.is_real_time() && !is_quiet && !io::stderr().is_terminal() {
         let nodes = counted(test.options.nodes.len(), "node");
-        // Whoever reads may be gone, which is no reason to stop.
+        // A closed standard error must not stop the test.
         let _ = writeln!(
             io::stderr(),
             "{} on {nodes} in real time: {seconds} s of load, then up to 15 s more, or longer if \
@@ -189,17 +197,17 @@ fn progress_bar(arguments: &Arguments, test: &Test) -> ProgressBar {
 fn advance(bar: &ProgressBar, progress: Progress) {
     let time_ms = progress.time_ns / 1_000_000;
     bar.set_position(time_ms);
-    let what = match time_ms < bar.length().unwrap_or_default() {
+    let phase = match time_ms < bar.length().unwrap_or_default() {
         _ if progress.time_ns == 0 => return bar.set_message("starting the nodes"),
         true => "under load",
-        // The last requests, the quiet time, the final reads and the judgement.
+        // This covers the open requests, the recovery period, the final reads and the checker.
         false => "load finished, waiting for the run to end",
     };
-    bar.set_message(format!("{what}, {} operations, {} faults active", progress.ops, progress.faults));
+    bar.set_message(format!("{phase}, {} operations, {} faults active", progress.ops, progress.faults));
 }
 
-/// Shows what nodes logged and which messages there were, as far as it is wanted.
-fn show(arguments: &Arguments, recording: &Recording) -> Result<()> {
+/// Prints the node logs and message traces that the flags request.
+fn print_logs(arguments: &Arguments, recording: &Recording) -> Result<()> {
     if arguments.log_stderr && !arguments.is_real_time() {
         let mut out = BufWriter::new(io::stderr().lock());
         let _ = recording

@@ -1,4 +1,4 @@
-//! What nodes run that are processes: somebody's program, or this one with a plugin.
+//! Builds the command line of real-time nodes: the executable of `--bin`, or the host itself with a plugin.
 
 use std::path::Path;
 use std::{fs, io};
@@ -11,7 +11,7 @@ use super::Arguments;
 use crate::cli::plugin;
 
 impl Arguments {
-    /// Somebody's program.
+    /// The command that starts the executable of `--bin`.
     pub(super) fn program(&self, file: &Path) -> Result<Program> {
         let file = dunce::canonicalize(file).map_err(|error| anyhow!(self.not_found(file, &error)))?;
         let arguments = self.program_arguments.clone();
@@ -20,25 +20,25 @@ impl Arguments {
         Ok(program)
     }
 
-    /// Why there is no such program, and what may have been meant.
+    /// The error for a `--bin` path that does not exist, with a corrected flag where possible.
     fn not_found(&self, file: &Path, error: &io::Error) -> String {
         let name = file.to_string_lossy();
-        let cannot = format!("cannot find {name}");
+        let problem = format!("cannot find {name}");
         let target = fs::read_link(file).ok().filter(|_| error.kind() == io::ErrorKind::NotFound);
         if let Some(target) = target {
-            return format!("{cannot}: it is a link to {}, which does not exist", target.display());
+            return format!("{problem}: it is a link to {}, which does not exist", target.display());
         }
         if name.starts_with('~') {
             return format!(
-                "{cannot}: the shell does not expand `~` in quotes; remove the quotes or use \"$HOME\""
+                "{problem}: the shell does not expand `~` in quotes; remove the quotes or use \"$HOME\""
             );
         }
         let (program, rest) = name.split_once(' ').unwrap_or((&name, ""));
-        // Nodes run elsewhere, where a path from here leads nowhere.
+        // Nodes run in another directory, so relative paths would not resolve.
         let absolute = |word: &str| Some(dunce::canonicalize(word).ok()?.display().to_string());
         let in_path = || in_path(program).filter(|_| !program.contains('/'));
         let Some(found) = absolute(program).or_else(|| Some(in_path()?.display().to_string())) else {
-            return format!("{cannot}: {error}");
+            return format!("{problem}: {error}");
         };
         let given = self.program_arguments.iter().map(|word| word.to_string_lossy().into_owned());
         let arguments = shlex::split(rest).unwrap_or_default().into_iter().chain(given);
@@ -47,12 +47,12 @@ impl Arguments {
         let words =
             ["--bin", &found].into_iter().chain(separator).chain(arguments.iter().map(String::as_str));
         let why = if rest.is_empty() { "--bin does not search PATH" } else { "arguments come after `--`" };
-        format!("{cannot}: {why}; try: {}", shlex::try_join(words).unwrap_or_default())
+        format!("{problem}: {why}; try: {}", shlex::try_join(words).unwrap_or_default())
     }
 
-    /// This program as a node that runs the plugin.
+    /// The command that starts this host executable as a node with the given plugin.
     pub(super) fn own_program(&self, plugin: &Path) -> Result<Program> {
-        // All nodes take what is compiled from the cache. Each for itself they would take too long to start.
+        // Compile the plugin into the cache first. If each node compiled it, they would start too slowly.
         plugin::optimize(plugin)?;
         let plugin = dunce::canonicalize(plugin)?;
         let mut arguments = vec!["--plugin".into(), plugin.into_os_string()];
@@ -77,7 +77,7 @@ impl Arguments {
         Ok(Program { file: std::env::current_exe()?, arguments, echo_stderr: self.log_stderr, engine })
     }
 
-    /// The servers of a run over NATS.
+    /// The NATS servers for `--on nats`: those of `--nats`, or else servers that the test starts.
     fn engine(&self) -> Result<Engine> {
         if !self.nats.is_empty() {
             return Ok(Engine::Elsewhere(self.nats.clone()));

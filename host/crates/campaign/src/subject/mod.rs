@@ -84,6 +84,11 @@ pub trait Subject: Send + Sync + 'static {
         None
     }
 
+    /// A sentence with the command that runs the same test on native processes, if there is one.
+    fn native_advice(&self) -> Option<&str> {
+        None
+    }
+
     /// The error for a test that reads node state, if the nodes expose none.
     fn why_no_state(&self) -> String {
         "--inspect, invariants and workloads that watch node state need a plugin, or a program that sends its \

@@ -149,6 +149,10 @@ impl Subject for ProgramSubject {
         self.server.is_none().then(|| code_hash(&self.program.executable).to_string())
     }
 
+    fn native_advice(&self) -> Option<&str> {
+        self.server.is_none().then_some(&self.program.fallback)
+    }
+
     fn has_sockets(&self) -> bool {
         self.program.executable.has_sockets()
     }
@@ -229,6 +233,8 @@ fn native_test(native: &Native, spec: &TestSpec, arguments: &[OsString]) -> Stri
 fn for_processes(spec: &TestSpec) -> TestSpec {
     let (mut options, default) = (TestOptions::clone(spec), TestOptions::default());
     (options.env, options.scheduling_jitter, options.swarm, options.process_model) = Default::default();
+    (options.invariant, options.invariants, options.final_invariant) = Default::default();
+    (options.strategies, options.vary, options.slow_timers) = Default::default();
     (options.max_memory, options.event_timeout) = (default.max_memory, default.event_timeout);
     (options.max_disk, options.sync_latency) = (default.max_disk, default.sync_latency);
     let is_possible =
