@@ -1,18 +1,19 @@
-//! What to type instead of a command line that cannot be read, where clap does not know it.
+//! Adds suggestions to clap's errors for common mistakes in a command line.
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Args, Command, Error};
 
 use super::{challenges, host_test};
 
-/// Puts the advice in the place of clap's, which is to pass any unknown flag as a value. `own` are the words before `--`.
-pub(super) fn advise(error: &mut Error, own: &[String]) {
-    let advice = own.iter().find_map(|word| with_hyphens(word)).or_else(|| unknown_argument(error, own));
+/// Replaces clap's tip to pass an unknown flag as a value, which is rarely what the user wants. `words` are
+/// the arguments before `--`.
+pub(super) fn advise(error: &mut Error, words: &[String]) {
+    let advice = words.iter().find_map(|word| with_hyphens(word)).or_else(|| unknown_argument(error, words));
     if let Some(advice) = advice {
         error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![advice.into()]));
     } else if let Some(ContextValue::StyledStrs(tips)) = error.remove(ContextKind::Suggested) {
-        // What comes after `--` in `host dev` are flags.
-        let takes_flags = own.first().is_some_and(|word| word == "dev");
+        // `host dev` does take flags after `--`, so clap's tip is correct there.
+        let takes_flags = words.first().is_some_and(|word| word == "dev");
         let tips: Vec<_> =
             tips.into_iter().filter(|tip| takes_flags || !tip.to_string().contains("as a value")).collect();
         if !tips.is_empty() {
@@ -21,7 +22,7 @@ pub(super) fn advise(error: &mut Error, own: &[String]) {
     }
 }
 
-/// A flag as it was meant. Web pages and word processors make dashes of hyphens.
+/// Suggests the correct spelling of a flag whose hyphens a web page or word processor has turned into dashes.
 pub(super) fn with_hyphens(word: &str) -> Option<String> {
     let name_of = |dash| match dash {
         '–' => Some("an en dash"),
@@ -33,13 +34,15 @@ pub(super) fn with_hyphens(word: &str) -> Option<String> {
     let is_dash = |c| c == '-' || name_of(c).is_some();
     let (flag, value) = word.split_at(word.find('=').unwrap_or(word.len()));
     let name = flag.trim_start_matches(is_dash);
-    let (dash, what) = flag.chars().find_map(|c| Some((c, name_of(c)?)))?;
+    let (dash, dash_name) = flag.chars().find_map(|c| Some((c, name_of(c)?)))?;
     if name.len() == flag.len() || name.starts_with(|first: char| first.is_ascii_digit()) {
         return None;
     }
     let hyphens = if name.chars().count() == 1 { "-" } else { "--" };
-    let meant = name.replace(is_dash, "-");
-    Some(format!("'{word}' contains {what} ({dash}) instead of a hyphen; type {hyphens}{meant}{value}"))
+    let corrected = name.replace(is_dash, "-");
+    Some(format!(
+        "'{word}' contains {dash_name} ({dash}) instead of a hyphen; type {hyphens}{corrected}{value}"
+    ))
 }
 
 fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
@@ -61,13 +64,13 @@ fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
             let command = host_test::Arguments::augment_args(Command::new("test"));
             let mut known = command.get_arguments().filter_map(|flag| flag.get_long());
             let flag = unknown.strip_prefix("--")?;
-            known.any(|known| known == flag).then(|| challenges::instead(words))
+            known.any(|known| known == flag).then(|| challenges::suggest_test_command(words))
         }
         _ => None,
     }
 }
 
-/// What stands behind a flag.
+/// The value of a flag, given as `--flag VALUE` or `--flag=VALUE`.
 pub(super) fn value_of<'w>(words: &'w [String], flag: &str) -> Option<&'w str> {
     let value = |(at, word): (usize, &'w String)| match word.strip_prefix(flag)? {
         "" => words.get(at + 1).map(String::as_str),
@@ -81,8 +84,8 @@ mod tests {
     use super::with_hyphens;
 
     #[test]
-    fn dashes_are_told_from_hyphens_and_numbers() {
-        for (word, meant) in [
+    fn dashes_are_distinguished_from_hyphens_and_numbers() {
+        for (word, corrected) in [
             ("–-nemesis", "--nemesis"),
             ("—nemesis=partition", "--nemesis=partition"),
             ("--node–count", "--node-count"),
@@ -90,7 +93,7 @@ mod tests {
             ("—", "--"),
         ] {
             let advice = with_hyphens(word).unwrap_or_default();
-            assert!(advice.ends_with(&format!("type {meant}")), "{word}: {advice}");
+            assert!(advice.ends_with(&format!("type {corrected}")), "{word}: {advice}");
         }
         for word in ["--nemesis", "-w", "−5", "a–b", "--invariant=a–b", ""] {
             assert_eq!(with_hyphens(word), None, "{word}");

@@ -1,6 +1,7 @@
 //! `host challenges`: grades solutions to the Gossip Glomers challenges, and prints one table.
 
 mod frontend;
+mod interrupt;
 mod output;
 
 use std::ffi::OsString;
@@ -155,8 +156,8 @@ impl Arguments {
     }
 }
 
-/// The command that does what `host challenges` was asked for with a flag that only `host test` has.
-pub(super) fn instead(words: &[String]) -> String {
+/// Suggests the equivalent `host test` command, for a user who passed one of its flags to `host challenges`.
+pub(super) fn suggest_test_command(words: &[String]) -> String {
     let challenge = words.iter().find_map(|word| CHALLENGES.iter().find(|challenge| challenge.id == word));
     let challenge = challenge.unwrap_or(&CHALLENGES[0]);
     let given =
@@ -216,19 +217,19 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 fn grade(arguments: &Arguments) -> Result<Summary> {
     let requested = arguments.requested();
-    // Probes start the nodes of --bin already.
-    if !arguments.bin.is_empty() {
-        glomers_processes::end_on_signals(host_test::tell_end)?;
-    }
     let mut console = Console::new(arguments.json);
     console.announces_rows = !arguments.json && requested.len() != 1;
     console.reads_cache = !arguments.no_cache;
-    console.installs_signal_handlers = arguments.bin.is_empty();
+    // A script could mistake a partial JSON list for a complete one.
+    console.handle_signals(!arguments.json)?;
     let pipeline = Pipeline { seeds: arguments.seeds, frontend: &console, interrupt: Arc::default() };
-    pipeline.grade(&arguments.origin(), &requested)
+    let summary = pipeline.grade(&arguments.origin(), &requested);
+    interrupt::halt_if_signalled();
+    summary
 }
 
-/// Grades challenges for `host dev`: on `program` if it is given, and otherwise on the solutions in the working directory.
+/// Grades challenges for `host dev`: on `program` if it is given, and otherwise on the solutions in the
+/// working directory.
 pub(super) fn grade_own(
     requested: &[&'static Challenge],
     program: Option<&Path>,

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use glomers_test_support::host_executable;
-use glomers_test_support::process::Process;
+use glomers_test_support::process::{Process, eventually};
 use glomers_test_support::tools::with_language;
 use rustix::process::Signal;
 use serde_json::Value;
@@ -302,6 +302,7 @@ fn a_wrong_pin_is_named_and_its_file_is_left_alone() {
         ("7 = 'a.js'", "host.toml, challenge 7: there is no such challenge"),
         ("1 = { comand = 'a' }", "host.toml, line 2: unknown field `comand`"),
         ("1 = { command = 'a', program = 'b' }", "challenge 1: give exactly one of"),
+        ("1 = { command = '<TODO: start a>' }", "challenge 1: replace the placeholder"),
         ("1 = { program = 'a', build = 'make' }", "`build` needs `command`"),
         ("1 = 5", "line 2: invalid type: integer `5`, expected the path of a program"),
     ] {
@@ -379,5 +380,76 @@ fn dev_grades_a_challenge_after_each_save() {
         assert!(passed.contains("| pass ") && !passed.contains("timeline:"), "{passed}");
         dev.signal(Signal::INT);
         assert!(dev.wait().status.success());
+    });
+}
+
+#[test]
+fn an_interrupt_prints_the_finished_rows() {
+    let pins = "[challenges]
+        1 = { plugin = './echo.wasm' }
+        4 = { command = './node', build = 'echo > started; sleep 3600' }";
+    let repository = Repository::with(&[("lib/node.js", ""), ("host.toml", pins)]);
+    fs::copy(guest("echo"), repository.path().join("echo.wasm")).unwrap();
+    let mut grading =
+        Process::start(Command::new(host_executable()).arg("challenges").current_dir(repository.path()));
+    grading.expect_logged("): pass");
+    eventually("the build starts", || repository.path().join("started").exists());
+    grading.signal(Signal::INT);
+    let ending = grading.wait();
+    assert_eq!(ending.status.code(), Some(130));
+    assert!(matches!(&ending.stdout[..], [_, _, row] if row.contains("| pass ")), "{:?}", ending.stdout);
+    assert!(
+        ending.stderr.contains("interrupted by SIGINT") && !ending.stderr.contains("not run"),
+        "{}",
+        ending.stderr
+    );
+}
+
+#[test]
+fn a_missing_toolchain_is_reported_once() {
+    let count = |files: &[(&str, &str)]| {
+        let repository = Repository::with(&[files, &[("lib/node.js", "")]].concat());
+        let (table, notes) = repository.run_in(".", "", 1);
+        assert_eq!(format!("{table}{notes}").matches("not installed").count(), 1, "{table}{notes}");
+    };
+    // This test does not declare Go, so the host cannot find it.
+    let (node, tool) = ("package main\nfunc main() { println(\"init_ok\") }", "package main\nfunc main() {}");
+    count(&[("echo/main.go", node), ("kafka/main.go", node), ("x/main.go", tool), ("y/main.go", tool)]);
+    let pins = "[challenges]
+        1 = { command = './a', build = 'absent-compiler a' }
+        2 = { command = './b', build = 'absent-compiler b' }";
+    count(&[("host.toml", pins)]);
+}
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_challenge_with_a_solution_is_not_also_listed_as_not_started() {
+    with_language("js", |_| {
+        let repository = Repository::with(&[("broadcast-old.js", BROADCAST), ("broadcast-new.js", &flood())]);
+        let (table, _) = repository.run_in(".", "", 1);
+        let rows: Vec<_> = table.lines().filter(|line| line.starts_with("| 3b ")).collect();
+        assert!(matches!(rows[..], [row] if row.contains("| pass ")), "{table}");
+    });
+}
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn only_a_failure_without_faults_gets_a_native_command() {
+    with_language("js", |_| {
+        let repository = Repository::with(&[("alone.js", BROADCAST), ("flood.js", &flood())]);
+        let test = "test -w broadcast --time-limit 2 --seed 1 --no-report";
+        for (command, status, is_offered) in [
+            ("challenges 3b --program alone.js".to_owned(), 1, true),
+            ("challenges 3c --program flood.js".to_owned(), 1, false),
+            (format!("{test} --program alone.js"), 1, true),
+            (format!("{test} --program alone.js --loss 0.5"), 1, false),
+            (format!("{test} --program flood.js"), 0, false),
+        ] {
+            let output = host(repository.path(), &command.split(' ').collect::<Vec<_>>());
+            let text = String::from_utf8_lossy(&output.stdout);
+            let has_command =
+                text.lines().any(|line| line.starts_with("  confirm: ") && line.contains("--bin "));
+            assert_eq!((output.status.code(), has_command), (Some(status), is_offered), "{command}\n{text}");
+        }
     });
 }

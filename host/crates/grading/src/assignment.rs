@@ -8,7 +8,7 @@ use super::list::Challenge;
 use super::pins::Pinned;
 use super::probe::Probes;
 use super::slots::Slots;
-use super::solution::Solution;
+use super::solution::{BuildError, Solution};
 use crate::Frontend;
 
 /// How certain it is that a solution is meant for a challenge.
@@ -34,6 +34,13 @@ pub(super) struct Entry {
 }
 
 impl Entry {
+    pub fn build_error(&self) -> Option<&BuildError> {
+        match &self.obstacle {
+            Some(Obstacle::Build(error)) => Some(error),
+            _ => None,
+        }
+    }
+
     /// Its solution, if that can run.
     pub fn runnable(&self) -> Option<&Solution> {
         self.solution.as_ref().filter(|_| self.obstacle.is_none())
@@ -43,8 +50,8 @@ impl Entry {
 /// Why a solution cannot run.
 #[derive(Clone)]
 pub(super) enum Obstacle {
-    /// Its build failed with this message.
-    Build(String),
+    /// Its build failed.
+    Build(BuildError),
     /// It is written in this language, and `host.toml` does not name it yet.
     Foreign(&'static str),
 }
@@ -54,7 +61,7 @@ pub(super) struct Assignment<'s> {
     pinned: Vec<Pinned>,
     candidates: Vec<Contender>,
     /// The solutions that have been built, with their errors.
-    builds: RefCell<Vec<(Solution, Option<String>)>>,
+    builds: RefCell<Vec<(Solution, Option<BuildError>)>>,
     slots: &'s Slots,
     frontend: &'s dyn Frontend,
 }
@@ -147,8 +154,9 @@ impl<'s> Assignment<'s> {
         placed
     }
 
-    /// The candidates that no entry has, each with the reason.
-    pub fn unused(&self, entries: &[Entry]) -> Vec<(&Solution, String)> {
+    /// The names of the candidates that no entry has, with the reason. Those with the same build error, such as a
+    /// missing toolchain, share an item.
+    pub fn unused(&self, entries: &[Entry]) -> Vec<(String, String)> {
         let used: Vec<_> = entries.iter().filter_map(|entry| entry.solution.as_ref()).collect();
         let is_used = |solution: &Solution| used.iter().any(|used| used.is_same_code(solution));
         let reason = |contender: &Contender| {
@@ -158,7 +166,10 @@ impl<'s> Assignment<'s> {
                 _ if *standing == Standing::Fallback => {
                     "it is a part of other programs, and does not run as a node by itself".to_owned()
                 }
-                (Some(error), _) => error,
+                (Some(error), _) => match entries.iter().find(|entry| entry.build_error() == Some(&error)) {
+                    Some(entry) => format!("the build fails as it does for challenge {}", entry.challenge.id),
+                    None => error.text,
+                },
                 (_, Some(Some(probes))) if probes.handled().is_empty() => {
                     format!("it does not handle the requests of any challenge; echo: {}", probes.first_reason)
                 }
@@ -178,11 +189,20 @@ impl<'s> Assignment<'s> {
             .iter()
             .filter(is_notable)
             .filter(|contender| !is_used(&contender.candidate.solution));
-        unused.map(|contender| (&contender.candidate.solution, reason(contender))).collect()
+        let mut items: Vec<(String, String)> = Vec::new();
+        for contender in unused {
+            let (solution, reason) = (&contender.candidate.solution, reason(contender));
+            let is_broken = self.build_result(solution).flatten().is_some();
+            match items.iter_mut().find(|(_, known)| is_broken && *known == reason) {
+                Some((names, _)) => *names = format!("{names}, {solution}"),
+                None => items.push((solution.to_string(), reason)),
+            }
+        }
+        items
     }
 
     /// The error of a solution's build, if it has been built.
-    pub fn build_result(&self, solution: &Solution) -> Option<Option<String>> {
+    pub fn build_result(&self, solution: &Solution) -> Option<Option<BuildError>> {
         self.builds
             .borrow()
             .iter()
@@ -308,11 +328,11 @@ impl<'s> Assignment<'s> {
     }
 
     /// Builds a solution unless that has been done, and returns the error.
-    fn build(&self, solution: &Solution, challenge: &Challenge) -> Option<String> {
+    fn build(&self, solution: &Solution, challenge: &Challenge) -> Option<BuildError> {
         if let Some(error) = self.build_result(solution) {
             return error;
         }
-        let error = solution.build(challenge, self.frontend).err().map(|error| format!("{error:#}"));
+        let error = solution.build(challenge, self.frontend).err().map(|error| BuildError::new(&error));
         self.builds.borrow_mut().push((solution.clone(), error.clone()));
         error
     }

@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use anyhow::Result;
 use glomers_campaign::Loader;
 use glomers_simulator::Progress;
 
@@ -35,13 +34,12 @@ pub trait Frontend: Sync {
     fn on_queued(&self) {}
 
     /// All solutions are selected and built. `has_native` says whether some will run as processes; their graded runs start only
-    /// after this call. An error ends the grading.
-    fn on_selected(&self, _has_native: bool) -> Result<()> {
-        Ok(())
-    }
+    /// after this call.
+    fn on_selected(&self, _has_native: bool) {}
 
-    /// A solution of the repository cannot run. The summary has the same row.
-    fn on_blocked(&self, _row: &Row) {}
+    /// A solution of the repository cannot run. The summary has the same row. A setup problem is a missing
+    /// tool or file, as opposed to an error in the code.
+    fn on_blocked(&self, _row: &Row, _is_setup_problem: bool) {}
 
     /// A run has advanced.
     fn on_progress(&self, _challenge: &Challenge, _solution: &Solution, _progress: &Progress) {}

@@ -17,6 +17,9 @@ use super::list::{self, Challenge};
 use super::solution::Solution;
 use super::toml_update;
 
+/// The start of a part of a suggested command that the user must replace. It ends with `>`.
+pub(super) const PLACEHOLDER: &str = "<TODO:";
+
 /// A challenge and its solutions. Without any, the challenge is not started.
 pub(super) type Pinned = (&'static Challenge, Vec<Solution>);
 
@@ -48,6 +51,9 @@ fn solution(pin: Pin, directory: &Path) -> Result<Solution> {
     ensure!(program.is_some() || args.is_empty() && env.is_empty(), "`args` and `env` need `program`");
     ensure!(plugin.is_some() || set.is_empty(), "`set` needs `plugin`");
     ensure!(command.is_some() || build.is_none(), "`build` needs `command`");
+    if let Some(line) = command.iter().chain(&build).find(|line| line.contains(PLACEHOLDER)) {
+        bail!("replace the placeholder in `{line}`");
+    }
     // A missing path fails its own challenge when it is built, and not the others.
     let resolved = |path: &str| {
         let path = directory.join(path);

@@ -91,7 +91,8 @@ impl Pipeline<'_> {
                 if let (Origin::Repository, Some(solution), Some(obstacle)) =
                     (origin, &entry.solution, &entry.obstacle)
                 {
-                    frontend.on_blocked(&Row::blocked(entry.challenge, solution, obstacle));
+                    let is_setup_problem = entry.build_error().is_some_and(|error| error.is_setup_problem);
+                    frontend.on_blocked(&Row::blocked(entry.challenge, solution, obstacle), is_setup_problem);
                 }
                 let Some(solution) = entry.runnable().cloned() else { return };
                 let mut started = started.borrow_mut();
@@ -111,7 +112,7 @@ impl Pipeline<'_> {
                 drop(free_core());
             };
             let selection = select(Work { slots, frontend, submit: &submit })?;
-            frontend.on_selected(selection.has_native())?;
+            frontend.on_selected(selection.has_native());
             builds.keep(());
             let mut started = started.into_inner();
             started.sort_by_key(|(entry, ..)| entry.challenge.id);

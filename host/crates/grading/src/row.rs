@@ -46,7 +46,7 @@ pub enum Grade {
 }
 
 /// One line of the table.
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub struct Row {
     #[serde(skip)]
@@ -203,7 +203,7 @@ impl Row {
     /// The row of a solution that cannot run.
     pub(crate) fn blocked(challenge: &'static Challenge, solution: &Solution, obstacle: &Obstacle) -> Row {
         let text = match obstacle {
-            Obstacle::Build(error) => error.clone(),
+            Obstacle::Build(error) => error.text.clone(),
             Obstacle::Foreign(language) => format!(
                 "the simulator cannot run {language}. `{HOST} challenges --save` writes these commands to {}, and from then on \
                  they run in real time, without a sandbox",
@@ -357,7 +357,19 @@ impl Row {
             text.extend(self.warnings.iter().map(|warning| findings::line("  ", warning)));
         }
         text.extend(self.shown.as_ref().map(|_| format!("  replay: {}", self.replay)));
+        let is_offered = |other: &Row| other.solution == self.solution && other.confirmation().is_some();
+        let confirmation = self.confirmation().filter(|_| !earlier.iter().any(is_offered));
+        text.extend(confirmation.map(|advice| format!("\n  {advice}")));
         Some(text.trim_end().to_owned())
+    }
+
+    /// The texts below a table of these rows.
+    pub fn remarks_of(rows: &[Row]) -> Vec<String> {
+        remarks(rows, None)
+    }
+
+    fn confirmation(&self) -> Option<&str> {
+        self.shown.as_ref()?.confirmation.as_deref()
     }
 
     /// The circumstances of its failure and the run's other findings, without the violation itself.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use glomers_campaign::targets::{self, Figure, Target};
 use glomers_campaign::trial::Outcome;
-use glomers_campaign::{Campaign, Plan};
+use glomers_campaign::{Campaign, Plan, confirmation};
 use glomers_checker::checker::verdict::{Finding, seconds};
 use glomers_checker::checker::{Anomaly, Valid};
 use glomers_checker::history::Kind;
@@ -43,6 +43,8 @@ pub(super) struct Run {
     pub wall_seconds: f64,
     /// The lines that support the reason why it is not valid.
     pub evidence: Vec<String>,
+    /// How to repeat its failure natively, if it had no faults.
+    pub confirmation: Option<String>,
     /// Why it misses the targets of a challenge, by the challenge's ID.
     pub misses: BTreeMap<&'static str, Vec<String>>,
     /// Whether it has several nodes, which never tried to send a message to each other or to a service, and did not fail either.
@@ -110,6 +112,7 @@ impl Run {
             && !log::has_exception(&run.logs);
         Run {
             series,
+            confirmation: confirmation::advice(plan, &outcome).filter(|_| verdict > Grade::Missed),
             test: arguments,
             verdict,
             evidence: if verdict > Grade::Missed { evidence(&outcome) } else { Vec::new() },

@@ -103,7 +103,7 @@ impl Selection {
     fn require_built(self) -> Result<Selection> {
         for Entry { challenge, obstacle, .. } in &self.entries {
             if let Some(Obstacle::Build(error)) = obstacle {
-                bail!("challenge {}: {error}", challenge.id);
+                bail!("challenge {}: {}", challenge.id, error.text);
             }
         }
         Ok(self)
@@ -151,7 +151,7 @@ fn given(solutions: &[Solution], requested: &[&'static Challenge], work: Work<'_
     let assignment = Assignment::new(Vec::new(), candidates, work.slots, work.frontend);
     let mut selection = Selection::assigned(&assignment, requested, work);
     if let Some(error) = assignment.build_result(&solution).flatten() {
-        bail!(error);
+        bail!(error.text);
     }
     selection.entries.retain(|entry| entry.solution.is_some());
     Ok(selection)
@@ -225,11 +225,12 @@ fn repository(requested: &[&'static Challenge], work: Work<'_>) -> Result<Option
     let advice = unknown.filter(|_| !has_commands).map(|project| {
         format!(
             "{} is a node in {}, which the simulator cannot run. To grade it in real time, pass --bin, or give each challenge \
-             its command in {}:\n\n[challenges]\n1 = {}",
+             its command in {}{}:\n\n[challenges]\n{}",
             project.file,
             project.language,
             project_file::NAME,
-            project.example
+            if project.pins.contains(pins::PLACEHOLDER) { ". Replace the placeholders in this draft" } else { "" },
+            project.pins
         )
     });
     if let Some(advice) = advice.as_ref().filter(|_| candidates.is_empty() && pinned.is_empty()) {

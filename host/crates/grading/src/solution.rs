@@ -1,9 +1,9 @@
 //! What a challenge is run on, how it is built, and how a test names it.
 
 use std::ffi::OsString;
-use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::{fmt, io};
 
 use anyhow::{Context, Result, ensure};
 use glomers_campaign::Loader;
@@ -11,7 +11,7 @@ use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::spec::{TestSpec, setting};
 use glomers_toolchains::program::Variant;
-use glomers_toolchains::{Profile, from_here};
+use glomers_toolchains::{Missing, Profile, from_here};
 
 use super::list::Challenge;
 use crate::{Code, Frontend, Invocation};
@@ -21,6 +21,24 @@ const SHELL: &str = "/bin/sh";
 
 /// Lines of a failed build command that are shown. Build tools print the error last.
 const BUILD_LINES: usize = 20;
+
+/// The exit status of a shell that cannot find a command.
+const COMMAND_NOT_FOUND: i32 = 127;
+
+/// Why a solution could not be built.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct BuildError {
+    pub text: String,
+    /// Whether a tool or a file is missing, as opposed to an error in the code.
+    pub is_setup_problem: bool,
+}
+
+impl BuildError {
+    pub fn new(error: &anyhow::Error) -> BuildError {
+        let is_not_found = error.downcast_ref().map(io::Error::kind) == Some(io::ErrorKind::NotFound);
+        BuildError { text: format!("{error:#}"), is_setup_problem: is_not_found || error.is::<Missing>() }
+    }
+}
 
 /// A node to grade. Paths are absolute, or relative to the working directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -196,6 +214,11 @@ fn run_build(line: &str, directory: &Path, loader: &dyn Loader) -> Result<()> {
     let output = output.with_context(|| format!("cannot run `{line}` with {SHELL}"))?;
     let text = String::from_utf8_lossy(&output.stdout);
     let lines: Vec<_> = text.trim_end().lines().collect();
+    if let Some(message) = lines.last().filter(|_| output.status.code() == Some(COMMAND_NOT_FOUND)) {
+        // The text omits the command, so that all builds which lack this tool share one report.
+        return Err(io::Error::new(io::ErrorKind::NotFound, *message))
+            .context("the build command needs a tool that is not installed");
+    }
     let tail = lines[lines.len().saturating_sub(BUILD_LINES)..].join("\n");
     ensure!(output.status.success(), "the build command `{line}` failed ({}):\n{tail}", output.status);
     Ok(())

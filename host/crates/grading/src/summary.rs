@@ -22,7 +22,14 @@ pub struct Summary {
 }
 
 impl Summary {
-    pub(super) fn new(selection: Selection, rows: Vec<Row>, is_requested: bool) -> Summary {
+    pub(super) fn new(mut selection: Selection, mut rows: Vec<Row>, is_requested: bool) -> Summary {
+        // Of several programs for one workload, some may not attempt a part that another one solves.
+        while let Some(at) =
+            rows.iter().position(|row| row.verdict == Grade::NotStarted && row.has_rivals(&rows))
+        {
+            rows.remove(at);
+            selection.entries.remove(at);
+        }
         Summary { selection, rows, is_requested }
     }
 
@@ -43,7 +50,7 @@ impl Summary {
 
     /// The reason for each failure, and the warnings of rows that pass.
     pub fn remarks(&self) -> Vec<String> {
-        row::remarks(&self.rows, None)
+        Row::remarks_of(&self.rows)
     }
 
     /// The same, if the caller goes on to show a shrunk run of [`Summary::shown_test`]. That failure comes last, without its evidence.

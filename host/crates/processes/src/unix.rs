@@ -34,7 +34,7 @@ use self::pipes::Log;
 pub use self::cluster::cluster;
 pub use self::descent::is_ignored;
 pub use self::files::most_nodes;
-pub use self::kin::end_on_signals;
+pub use self::kin::{end_on_signals, is_ending};
 pub use self::program::{CannotRun, Engine, Program, in_path};
 
 /// Lines that wait to be written to one process. One that stops reading loses what comes after.

@@ -33,3 +33,8 @@ pub fn most_nodes() -> Option<u64> {
 pub fn end_on_signals(_: impl FnOnce(&str) + Send + 'static) -> io::Result<()> {
     Ok(())
 }
+
+/// Always false, because Ctrl-C ends this process at once.
+pub fn is_ending() -> bool {
+    false
+}

@@ -13,23 +13,23 @@ use glomers_protocol::HOST;
 use glomers_simulator::Progress;
 use indicatif::ProgressBar;
 
+use super::interrupt::{FinishedRows, halt_if_signalled};
 use super::output;
 use crate::cli::terminal::{self, note};
 use crate::cli::{host_test, plugin};
 
-/// The front end of one grading. It shows a progress bar until it is dropped.
+/// Reports the progress of grading on the terminal. It shows a progress bar until it is dropped.
 pub(super) struct Console {
-    /// Whether each row is announced on standard error when it is finished, and the first failure with its cause.
+    /// Whether to print each finished row, and the cause of the first failure, to standard error.
     pub announces_rows: bool,
-    /// Whether to install the signal handlers that end native nodes, if the selection has any.
-    pub installs_signal_handlers: bool,
     /// Whether cached passes replace runs.
     pub reads_cache: bool,
     bar: ProgressBar,
+    finished: FinishedRows,
     first_cause: Once,
-    /// The rows that are graded or in progress.
+    /// The number of rows that are graded or in progress.
     queued: AtomicU64,
-    /// The defaults of `host test`, which load what belongs to no test.
+    /// The default flags of `host test`. They are the loader for builds that happen outside any test.
     defaults: host_test::Arguments,
 }
 
@@ -38,7 +38,7 @@ impl Console {
     pub fn new(is_quiet: bool) -> Console {
         Console {
             announces_rows: false,
-            installs_signal_handlers: false,
+            finished: FinishedRows::default(),
             reads_cache: true,
             first_cause: Once::new(),
             queued: AtomicU64::new(0),
@@ -47,7 +47,12 @@ impl Console {
         }
     }
 
-    /// Prints the cause of the first failure, so that the user can start on it while the other challenges run.
+    /// Makes a signal end the command, optionally with a table of the finished rows.
+    pub fn handle_signals(&self, prints_table: bool) -> Result<()> {
+        self.finished.clone().handle_signals(self.bar.clone(), prints_table)
+    }
+
+    /// Prints the cause of the first failure, so that the user can work on it while other challenges run.
     fn announce_cause(&self, row: &Row) {
         if let Some(cause) = row.cause().filter(|_| self.announces_rows) {
             self.first_cause.call_once(|| note(cause));
@@ -84,8 +89,13 @@ impl Frontend for Console {
         self.reads_cache
     }
 
-    fn on_blocked(&self, row: &Row) {
-        self.announce_cause(row);
+    fn on_blocked(&self, row: &Row, is_setup_problem: bool) {
+        halt_if_signalled();
+        self.finished.add(row);
+        // A missing toolchain is reported only once, below the table.
+        if !is_setup_problem {
+            self.announce_cause(row);
+        }
     }
 
     fn on_selecting(&self, remaining: usize) {
@@ -97,14 +107,10 @@ impl Frontend for Console {
         self.bar.inc_length(1);
     }
 
-    fn on_selected(&self, has_native: bool) -> Result<()> {
-        if has_native && self.installs_signal_handlers {
-            glomers_processes::end_on_signals(host_test::tell_end)?;
-        }
+    fn on_selected(&self, has_native: bool) {
         if has_native && self.bar.is_hidden() {
             note("native programs run in real time, so a challenge can take a few minutes");
         }
-        Ok(())
     }
 
     fn on_progress(&self, challenge: &Challenge, solution: &Solution, progress: &Progress) {
@@ -116,6 +122,8 @@ impl Frontend for Console {
     }
 
     fn on_graded(&self, row: &Row) {
+        halt_if_signalled();
+        self.finished.add(row);
         self.bar.inc(1);
         if self.announces_rows && row.verdict.is_graded() {
             note(output::headline(row));

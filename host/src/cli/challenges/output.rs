@@ -14,10 +14,14 @@ pub(in crate::cli) fn print(summary: &Summary) -> Result<()> {
 
 /// Prints the table, and these remarks below it.
 pub(in crate::cli) fn print_with(summary: &Summary, remarks: Vec<String>) -> Result<()> {
-    if summary.rows().is_empty() {
+    print_rows(summary.rows(), &remarks)
+}
+
+pub(super) fn print_rows(rows: &[Row], remarks: &[String]) -> Result<()> {
+    if rows.is_empty() {
         return Ok(());
     }
-    say(&fitted(table(summary.rows())))?;
+    say(&fitted(table(rows)))?;
     remarks.iter().try_for_each(say)
 }
 
@@ -25,16 +29,16 @@ pub(in crate::cli) fn print_with(summary: &Summary, remarks: Vec<String>) -> Res
 pub(super) fn headline(row: &Row) -> String {
     let metrics: String = measured(row).map(|metric| format!(", {metric}")).collect();
     let cached = if row.cached { " (cached)" } else { "" };
-    format!("{} ({}): {}{metrics}{cached}", row.challenge, row.plugin, word(row.verdict).0)
+    format!("{} ({}): {}{metrics}{cached}", row.challenge, row.plugin, label(row.verdict).0)
 }
 
-/// A JUnit test case for each row that counts.
+/// A JUnit test case for each row that affects the exit status.
 pub(super) fn cases(summary: &Summary) -> Vec<Case> {
     summary.counted().map(|row| case(row, row.has_rivals(summary.rows()))).collect()
 }
 
-/// `has_rivals`: whether the challenge has other solutions.
-fn case(row: &Row, has_rivals: bool) -> Case {
+/// The JUnit test case of a row. Its name includes the solution if the challenge has several.
+fn case(row: &Row, has_other_solutions: bool) -> Case {
     let replay = Some(format!("replay: {}", row.replay)).filter(|_| row.has_run());
     let lines = row
         .evidence
@@ -45,12 +49,12 @@ fn case(row: &Row, has_rivals: bool) -> Case {
     let details = lines.collect::<Vec<_>>().join("\n");
     let problem = row.reason.as_ref().map(|reason| Problem {
         is_failure: matches!(row.verdict, Grade::Invalid | Grade::Missed),
-        kind: word(row.verdict).0.to_lowercase().replace(' ', "-"),
+        kind: label(row.verdict).0.to_lowercase().replace(' ', "-"),
         message: reason.clone(),
         details,
     });
     let missing = || Problem::error("not-started", "found no solution to this challenge".to_owned());
-    let solution = if has_rivals { format!(" ({})", row.plugin) } else { String::new() };
+    let solution = if has_other_solutions { format!(" ({})", row.plugin) } else { String::new() };
     Case {
         name: format!("{} {}{solution}", row.challenge, row.title),
         seconds: row.wall_seconds,
@@ -63,7 +67,7 @@ fn measured(row: &Row) -> impl Iterator<Item = &str> {
     row.figures.iter().filter(|metric| metric.value.is_some()).map(|metric| metric.text.as_str())
 }
 
-fn word(grade: Grade) -> (&'static str, Color) {
+fn label(grade: Grade) -> (&'static str, Color) {
     match grade {
         Grade::NotStarted => ("not started", Color::DarkGrey),
         Grade::Skipped => ("skipped", Color::DarkGrey),
@@ -91,7 +95,7 @@ fn table(rows: &[Row]) -> Table {
         "wall",
     ]);
     for row in rows {
-        let (verdict, color) = word(row.verdict);
+        let (verdict, color) = label(row.verdict);
         let figures: Vec<_> = measured(row).collect();
         let wall = row
             .has_run()

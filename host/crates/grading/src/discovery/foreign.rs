@@ -2,10 +2,9 @@
 
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_toolchains::from_here;
-use toml_edit::InlineTable;
 
 use super::tree::{Source, Tree};
-use super::{Program, build_files, is_node, mentions_reply, repository_of};
+use super::{Program, is_node, mentions_reply, repository_of, suggestions};
 
 /// A language that runs only natively.
 struct Language {
@@ -13,59 +12,53 @@ struct Language {
     extensions: &'static [&'static str],
     /// The interpreter, if a program can be a single script with a `#!` line.
     interpreter: Option<&'static str>,
-    /// The commands for a source `{file}` without a build file. The second one builds it, or is empty.
-    commands: (&'static str, &'static str),
 }
 
-const fn compiled(name: &'static str, extensions: &'static [&'static str], build: &'static str) -> Language {
-    Language { name, extensions, interpreter: None, commands: ("./node", build) }
+const fn compiled(name: &'static str, extensions: &'static [&'static str]) -> Language {
+    Language { name, extensions, interpreter: None }
 }
 
 const fn interpreted(
     name: &'static str,
     extensions: &'static [&'static str],
     interpreter: &'static str,
-    command: &'static str,
 ) -> Language {
-    Language { name, extensions, interpreter: Some(interpreter), commands: (command, "") }
+    Language { name, extensions, interpreter: Some(interpreter) }
 }
 
 const LANGUAGES: &[Language] = &[
-    Language { commands: ("java {file}", ""), ..compiled("Java", &["java"], "") },
-    Language {
-        commands: ("java -jar node.jar", "kotlinc {file} -include-runtime -d node.jar"),
-        ..compiled("Kotlin", &["kt"], "")
-    },
-    compiled("Scala", &["scala"], "scala-cli --power package {file} -f -o node --assembly"),
-    Language { commands: ("dotnet run {file}", ""), ..compiled(".NET", &["cs", "fs"], "") },
-    compiled("C", &["c"], "cc -O2 -o node {file}"),
-    compiled("C++", &["cc", "cpp", "cxx"], "c++ -O2 -o node {file}"),
-    compiled("Zig", &["zig"], "zig build-exe --name node {file}"),
-    compiled("Haskell", &["hs"], "ghc -o node {file}"),
-    compiled("OCaml", &["ml"], "ocamlopt -o node {file}"),
-    compiled("Swift", &["swift"], "swiftc -o node {file}"),
-    Language { commands: ("gleam run", ""), ..compiled("Gleam", &["gleam"], "") },
-    compiled("Crystal", &["cr"], "crystal build -o node {file}"),
-    compiled("Nim", &["nim"], "nim c -o:node {file}"),
-    compiled("Dart", &["dart"], "dart compile exe -o node {file}"),
-    interpreted("Elixir", &["ex", "exs"], "elixir", "elixir {file}"),
-    interpreted("Erlang", &["erl", "escript"], "escript", "escript {file}"),
-    interpreted("Clojure", &["clj", "bb"], "bb", "bb {file}"),
-    interpreted("Groovy", &["groovy"], "groovy", "groovy {file}"),
-    interpreted("Ruby", &["rb"], "ruby", "ruby {file}"),
-    interpreted("PHP", &["php"], "php", "php {file}"),
-    interpreted("Perl", &["pl"], "perl", "perl {file}"),
-    interpreted("Lua", &["lua"], "lua", "lua {file}"),
-    interpreted("Julia", &["jl"], "julia", "julia {file}"),
+    compiled("Java", &["java"]),
+    compiled("Kotlin", &["kt"]),
+    compiled("Scala", &["scala"]),
+    compiled(".NET", &["cs", "fs"]),
+    compiled("C", &["c"]),
+    compiled("C++", &["cc", "cpp", "cxx"]),
+    compiled("Zig", &["zig"]),
+    compiled("Haskell", &["hs"]),
+    compiled("OCaml", &["ml"]),
+    compiled("Swift", &["swift"]),
+    compiled("Gleam", &["gleam"]),
+    compiled("Crystal", &["cr"]),
+    compiled("Nim", &["nim"]),
+    compiled("Dart", &["dart"]),
+    interpreted("Elixir", &["ex", "exs"], "elixir"),
+    interpreted("Erlang", &["erl", "escript"], "escript"),
+    interpreted("Clojure", &["clj", "bb"], "bb"),
+    interpreted("Groovy", &["groovy"], "groovy"),
+    interpreted("Ruby", &["rb"], "ruby"),
+    interpreted("PHP", &["php"], "php"),
+    interpreted("Perl", &["pl"], "perl"),
+    interpreted("Lua", &["lua"], "lua"),
+    interpreted("Julia", &["jl"], "julia"),
 ];
 
-/// Source code of a node that has no obvious command.
+/// Source code of a node that needs commands in `host.toml`.
 pub(crate) struct Project {
     pub language: &'static str,
     /// A file that speaks the protocol.
     pub file: String,
-    /// A likely value for `host.toml`.
-    pub example: String,
+    /// The suggested lines for the `[challenges]` table of `host.toml`.
+    pub pins: String,
 }
 
 /// The extensions of source files in these languages.
@@ -101,12 +94,8 @@ pub(super) fn project(tree: &Tree, programs: &[Program<'_>]) -> Option<Project> 
         let source = nodes().find(|source| mentions_reply(&[source])).or_else(|| nodes().next())?;
         let file = from_here(&source.path);
         let root = repository_of(&tree.root).unwrap_or(&tree.root);
-        let (command, build) = build_files::commands(&source.path, root).unwrap_or_else(|| {
-            let filled = |line: &str| line.replace("{file}", &quoted_path(&file));
-            (filled(language.commands.0), filled(language.commands.1))
-        });
-        let entries =
-            [("command", command), ("build", build)].into_iter().filter(|(_, line)| !line.is_empty());
-        Some(Project { language: language.name, file, example: InlineTable::from_iter(entries).to_string() })
+        let sources: Vec<_> = tree.with_extension(language.extensions).collect();
+        let pins = suggestions::table(&sources, language.interpreter, root);
+        Some(Project { language: language.name, file, pins })
     })
 }

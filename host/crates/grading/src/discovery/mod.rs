@@ -7,6 +7,7 @@ mod maelstrom;
 mod omissions;
 mod rust;
 mod scripts;
+mod suggestions;
 mod tree;
 
 use std::path::{Path, PathBuf};

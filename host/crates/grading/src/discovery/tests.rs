@@ -245,23 +245,90 @@ fn an_imported_script_may_be_a_program() {
     assert_eq!(found(&[files[0], files[1], ("ids.py", "import node")]), ["echo.py?", "ids.py"]);
 }
 
+/// The entry point of a node in any compiled language.
+const NATIVE_MAIN: &str = "int main() { init_ok }";
+
+/// The suggested lines of `host.toml` for a repository with these files.
+fn suggested(files: &[(&str, &str)]) -> String {
+    let files = [files, &[(".git/HEAD", "")]].concat();
+    let pins = search(&files, |found| vec![found.unknown.unwrap().pins]).concat();
+    pins.parse::<toml::Table>().unwrap();
+    pins
+}
+
 #[test]
-fn the_advice_for_another_language_follows_its_build_file() {
-    for (source, others, expected) in [
-        ("a/src/N.java", &[("a/build.gradle", "")][..], "cd a && gradle -q jar"),
-        (
-            "a/src/N.kt",
-            &[("a/build.gradle.kts", "application"), ("gradlew", "")],
-            "cd a && ../gradlew -q installDist",
-        ),
-        ("a/src/N.kt", &[("a/pom.xml", ""), ("a/mvnw", ""), ("b/gradlew", "")], "cd a && ./mvnw -q package"),
-        ("a/src/N.java", &[("a/build.sbt", ""), ("pom.xml", "")], "cd a && sbt assembly"),
-        ("a/n.cpp", &[("a/CMakeLists.txt", ""), ("a/Makefile", "")], "cmake --build"),
-        ("a/N.cs", &[("a/Echo.csproj", "")], "dotnet out/Echo.dll"),
-        ("a/N.java", &[("b/pom.xml", "")], "{ command = \"java a/N.java\" }"),
+fn a_command_is_suggested_if_a_build_file_declares_the_program() {
+    let pom =
+        "<artifactId>x</artifactId><version>2</version><build><goal>shade</goal><mainClass>N</mainClass>";
+    let zig = r#"const e = b.addExecutable(.{ .name = "x", .root_source_file = b.path("n.zig") }); b.installArtifact(e);"#;
+    for (source, file, text, command) in [
+        ("N.kt", "build.gradle.kts", "application { mainClass = \"NKt\" }", "build/install/a/bin/a"),
+        ("N.java", "pom.xml", pom, "java -jar target/x-2.jar"),
+        ("n.cpp", "CMakeLists.txt", "project(x)\nADD_EXECUTABLE(${PROJECT_NAME}\n n.cpp)", "build/x"),
+        ("n.c", "Makefile", "all: x\nx: n.c\n\t$(CC) -o $@ $^\n", "./x"),
+        ("N.cs", "X.csproj", "<OutputType>Exe</OutputType>", "dotnet bin/node/X.dll"),
+        ("n.ex", "mix.exs", "[app: :x, escript: [main_module: N]]", "./x"),
+        ("N.hs", "p.cabal", "\nexecutable y\n main-is: Y.hs\nexecutable x\n main-is: N.hs", "exe:x"),
+        ("n.ml", "dune", "(executables (names m n))", "_build/default/n.exe"),
+        ("n.zig", "build.zig", zig, "zig-out/bin/x"),
     ] {
-        let files = [&[(source, "init_ok")], others].concat();
-        let advice = search(&files, |found| vec![found.unknown.unwrap().example]).concat();
-        assert!(advice.contains(expected), "{advice}");
+        let (source, file) = (format!("a/{source}"), format!("a/{file}"));
+        let with = |text| suggested(&[(&source, NATIVE_MAIN), (&file, text), ("a/dune-project", "")]);
+        let pins = with(text);
+        assert!(pins.contains("cd a && ") && pins.contains(command) && !pins.contains("TODO"), "{pins}");
+        assert_eq!(
+            with(""),
+            format!(r#"1 = {{ command = "<TODO: start {source}>", build = "<TODO: build it>" }}"#)
+        );
     }
+}
+
+#[test]
+fn a_build_file_that_computes_its_output_gets_a_placeholder() {
+    for (file, text) in [
+        ("CMakeLists.txt", "project(p)\nadd_executable(${name} n.c)"),
+        ("CMakeLists.txt", "project(p)\nadd_executable(x other.c)\n# add_executable(y n.c)"),
+        ("CMakeLists.txt", "project(p)\nif(ALL)\nadd_executable(x n.c)\nendif()"),
+        ("CMakeLists.txt", "project(p)\nset(CMAKE_RUNTIME_OUTPUT_DIRECTORY bin)\nadd_executable(x n.c)"),
+        ("CMakeLists.txt", "project(p)\nadd_executable(`x` n.c)"),
+        ("Makefile", "$(OUT)/x: n.c\n\tcc -o $@ n.c"),
+        ("Makefile", "n.o: n.c\n\tcc -c -o $@ n.c"),
+        ("Makefile", "all: n.c\n\tcc n.c"),
+    ] {
+        assert!(suggested(&[("n.c", NATIVE_MAIN), (file, text)]).contains("<TODO: start n.c>"), "{text}");
+    }
+}
+
+#[test]
+fn each_program_is_suggested_for_its_own_challenge() {
+    let pins = suggested(&[
+        ("p/CMakeLists.txt", "project(p)\nadd_subdirectory(kafka/part-b)\nadd_executable(sum sum.cpp)"),
+        ("p/kafka/part-b/CMakeLists.txt", "add_executable(log main.cpp)"),
+        ("p/kafka/part-b/main.cpp", NATIVE_MAIN),
+        ("p/sum.cpp", "int main() { add_ok }"),
+        ("p/messages.cpp", "echo_ok txn_ok"),
+        ("p/tests/echo.cpp", NATIVE_MAIN),
+    ]);
+    let starts: Vec<_> = pins.lines().map(|line| line.split_once(", build").unwrap().0).collect();
+    assert_eq!(
+        starts,
+        [r#"4 = { command = "cd p && build/sum""#, r#"5b = { command = "cd p && build/kafka/part-b/log""#]
+    );
+    assert_eq!(
+        suggested(&[("ids.rb", "generate_ok"), ("node.rb", "init_ok")]),
+        r#"2 = { command = "ruby ids.rb" }"#
+    );
+}
+
+#[test]
+fn a_main_class_serves_only_its_own_challenges() {
+    let gradle = [("a/build.gradle", "application { mainClass = 'Echo' }"), ("gradlew", "")];
+    let with = |sources: &[_]| suggested(&[sources, &gradle].concat());
+    let pins = with(&[("a/Echo.java", NATIVE_MAIN), ("a/Kafka.java", NATIVE_MAIN)]);
+    assert!(
+        pins.contains("../gradlew -q installDist\" }\n5 = { command = \"<TODO: start a/Kafka.java>"),
+        "{pins}"
+    );
+    let pins = with(&[("a/App.java", NATIVE_MAIN), ("a/Echo.java", ""), ("a/Kafka.java", "")]);
+    assert_eq!(pins.matches("bin/a <TODO: arguments, if any>").count(), 2, "{pins}");
 }

@@ -5,8 +5,8 @@
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
@@ -27,6 +27,9 @@ static NODES: Mutex<Nodes> = Mutex::new(Nodes { leaders: Vec::new(), guard: None
 
 /// What else a signal leads to, when all nodes are dead.
 static AT_END: Mutex<Vec<Box<dyn Fn() + Send>>> = Mutex::new(Vec::new());
+
+/// The signal handler sets this itself, because a terminal sends Ctrl-C to child processes at the same time.
+static IS_ENDING: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 
 struct Nodes {
     /// The processes that the bench has started, each the leader of its session.
@@ -129,9 +132,14 @@ fn kill_descendants(nodes: &Nodes) {
 pub fn end_on_signals(say: impl FnOnce(&str) + Send + 'static) -> io::Result<()> {
     let wanted =
         [SIGINT, SIGTERM, SIGHUP, SIGQUIT].into_iter().filter(|signal| !descent::is_ignored(*signal));
-    let mut signals = Signals::new(wanted)?;
+    let mut signals = Signals::new(wanted.clone())?;
+    for signal in wanted {
+        signal_hook::flag::register(signal, IS_ENDING.clone())?;
+    }
     thread::Builder::new().name("signals".into()).spawn(move || {
         let Some(signal) = signals.forever().next() else { return };
+        // The handler may wake this thread before it has set the flag.
+        IS_ENDING.store(true, Relaxed);
         let nodes = nodes();
         kill_descendants(&nodes);
         AT_END.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|work| work());
@@ -139,6 +147,11 @@ pub fn end_on_signals(say: impl FnOnce(&str) + Send + 'static) -> io::Result<()>
         signal_hook::low_level::exit(128 + signal);
     })?;
     Ok(())
+}
+
+/// Whether [`end_on_signals`] has received a signal, and is about to end this process.
+pub fn is_ending() -> bool {
+    IS_ENDING.load(Relaxed)
 }
 
 /// Has something done when a signal ends the process, after all nodes are killed.
