@@ -24,7 +24,6 @@ use super::junit::{Case, Report};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
 
 pub(super) use self::flags::Arguments;
-pub(super) use self::output::tell_end;
 
 /// The name of the JUnit test suite.
 const SUITE: &str = "host test";

@@ -61,6 +61,10 @@ pub(super) fn run(
                 collect().cases.extend(case);
                 if is_new {
                     bar.suspend(|| say(describe(plan, test, run).trim_end()))?;
+                    let advice = glomers_campaign::confirmation::advice(plan, &run.outcome);
+                    if let Some(advice) = advice.filter(|_| run.verdict == Verdict::Invalid) {
+                        bar.suspend(|| say(&format!("  {advice}")))?;
+                    }
                 }
             }
             Event::NotStored(seed, error) => {
