@@ -1,4 +1,4 @@
-//! `host check`: checks histories made elsewhere, and prints the results.
+//! `host check`: checks recorded histories and prints the results.
 
 mod flags;
 pub(super) mod page;
@@ -19,7 +19,7 @@ use glomers_protocol::printable;
 use glomers_report::findings::Groups;
 use glomers_report::{store, verdict};
 use glomers_runtime::sandbox::Limits;
-use glomers_simulator::results::{StoredVerdict, Verdict};
+use glomers_simulator::results::{StoredVerdict, Verdict, partial_check};
 use glomers_simulator::workload::{Definition, Errors};
 use serde::Serialize;
 
@@ -74,12 +74,12 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     };
     let options = arguments.options.resolve();
     let check = |input: Input<'_>| {
-        // Some doubts need more than the history, so they come from the run that recorded it.
+        // The history alone does not show every reason for an unproven verdict, so read the stored one.
         let results = input.file.with_file_name(store::RESULTS);
         let stored = options.workload.is_none().then(|| store::file::read_json(&results).ok()).flatten();
         let doubt = stored.and_then(|text| StoredVerdict::parse(&text)?.doubt);
         input.check_each(judge, |recorded, judge, checked| {
-            print(&told(arguments, &recorded, &judge.name, &checked, doubt.as_deref())?)
+            print(&format_result(arguments, &recorded, &judge.name, &checked, doubt.as_deref())?)
         })
     };
     match Input::find(&arguments.history, &options, &CheckLoader).and_then(check) {
@@ -90,7 +90,7 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
 
 fn print(text: &str) -> Result<()> {
     match io::stdout().lock().write_all(text.as_bytes()) {
-        // The reader has gone, but the exit status still matters.
+        // The pipe is closed, but checking continues because the exit status still matters.
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
         written => Ok(written?),
     }
@@ -99,7 +99,7 @@ fn print(text: &str) -> Result<()> {
 /// One line of `--json`.
 #[derive(Serialize)]
 #[serde(rename_all = "kebab-case")]
-struct Line<'a> {
+struct JsonLine<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     id: Option<&'a str>,
     workload: &'a str,
@@ -109,10 +109,10 @@ struct Line<'a> {
     unjudged: &'a [Finding],
     errors: &'a Errors,
     warnings: &'a [Finding],
-    /// By their numbers here, the operations of findings that have another index in the file.
+    /// Maps the operation numbers in findings to the indices in the file, where they differ.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     file_indices: BTreeMap<usize, usize>,
-    /// By their numbers here, the processes of those operations that have a name in the file.
+    /// Maps the process numbers in findings to the process names in the file.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     process_names: BTreeMap<u64, &'a str>,
     #[serde(rename = "valid?")]
@@ -120,15 +120,17 @@ struct Line<'a> {
     verdict: Verdict,
 }
 
-fn told(
+/// Formats the result for one history as text or JSON. `doubt` is why its stored run was unproven.
+fn format_result(
     arguments: &Arguments,
     recorded: &Recorded,
     workload: &str,
     checked: &Checked,
     doubt: Option<&str>,
 ) -> Result<String> {
+    let partial = partial_check(&checked.warnings).filter(|_| arguments.options.strict);
     let is_unchecked = checked.warnings.iter().any(Finding::says_that_nothing_was_judged);
-    let verdict = Verdict::of_check(checked.valid, doubt.is_some() || is_unchecked);
+    let verdict = Verdict::of_check(checked.valid, doubt.or(partial).is_some() || is_unchecked);
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
     let id = recorded.id.as_deref();
     let Checked { valid, violations, unjudged, warnings, .. } = checked;
@@ -138,7 +140,7 @@ fn told(
     let process_names = process_names(&recorded.history, &ops);
     if arguments.json {
         let (result, errors, valid) = (checked, &errors, *valid);
-        let line = Line {
+        let line = JsonLine {
             id,
             workload,
             result,
@@ -154,7 +156,12 @@ fn told(
         return Ok(serde_json::to_string(&line)? + "\n");
     }
     let id = id.map(|id| format!("{id} ")).unwrap_or_default();
-    let mut text = format!("{id}{workload}: {}\n", verdict::word(*valid));
+    let word = if partial.is_some() && verdict == Verdict::Unproven {
+        verdict.word()
+    } else {
+        verdict::word(*valid)
+    };
+    let mut text = format!("{id}{workload}: {word}\n");
     text.extend(doubt.filter(|_| verdict == Verdict::Unproven).map(|doubt| format!("  unproven: {doubt}\n")));
     let groups = Groups {
         violations,
@@ -178,7 +185,7 @@ fn told(
 /// How many entries a legend shows.
 const LEGEND_ENTRIES: usize = 16;
 
-/// A line that maps the numbers in findings to the file's; nothing if there are no entries.
+/// Formats a line that maps the numbers in findings to those in the file. It is empty without entries.
 fn legend(title: &str, entries: impl ExactSizeIterator<Item = String>) -> String {
     let more = entries.len().saturating_sub(LEGEND_ENTRIES);
     let entries: Vec<String> =
@@ -186,7 +193,7 @@ fn legend(title: &str, entries: impl ExactSizeIterator<Item = String>) -> String
     if entries.is_empty() { String::new() } else { format!("  {title}, {}\n", entries.join(", ")) }
 }
 
-/// The operations that findings name.
+/// The indices of all operations that the findings refer to.
 fn named_ops<'f>(findings: impl Iterator<Item = &'f Finding>) -> BTreeSet<usize> {
     let ops = |finding: &'f Finding| {
         finding.op_index.into_iter().chain(finding.involved.iter().map(|part| part.op_index))
@@ -194,7 +201,7 @@ fn named_ops<'f>(findings: impl Iterator<Item = &'f Finding>) -> BTreeSet<usize>
     findings.flat_map(ops).collect()
 }
 
-/// The names that the processes of these operations have in the file, by their numbers.
+/// Maps the process number of each of these operations to its name in the file, if it has one.
 fn process_names<'h>(history: &'h History, ops: &BTreeSet<usize>) -> BTreeMap<u64, &'h str> {
     let named = |op: &usize| {
         let Process::Client(number) = history.outline(*op)?.process else { return None };

@@ -5,6 +5,7 @@ mod doubts;
 mod files;
 mod limits;
 mod misread;
+mod models;
 mod order;
 mod others;
 mod stores;

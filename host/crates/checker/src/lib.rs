@@ -24,6 +24,18 @@
 //! | Fail a test and print the findings | [`Checked::assert_valid`] |
 //!
 //! The modules [`checker`] and [`history`] are the lower-level interface, with each checker's detailed result.
+//!
+//! # Coming from Porcupine
+//!
+//! | task | `glomers-checker` | Porcupine |
+//! |---|---|---|
+//! | record a history | `Recorder`, `Checker::check_reader` | build `[]Operation` or `[]Event` |
+//! | define a model | `Model::step` returns the expected result | `Model.Step` accepts or rejects a result |
+//! | check keys separately | `Model::partition` | `Model.Partition` |
+//! | define a nondeterministic model | `checker::linear::object::Model` | `NondeterministicModel` |
+//! | check linearizability | `check_model` | `CheckOperations`, `CheckEvents` |
+//! | limit the search | `check_model_within` | `CheckOperationsTimeout` |
+//! | explain a failure | `Finding` | `Visualize` |
 
 #![forbid(unsafe_code)]
 

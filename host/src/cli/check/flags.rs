@@ -1,4 +1,4 @@
-//! The flags that say how to check a history.
+//! The flags that select and configure the checker for a history.
 
 use anyhow::Result;
 use clap::Args;
@@ -48,15 +48,16 @@ pub(in crate::cli) struct CheckOptions {
     ///
     /// These are a read of a value that no client wrote, an empty read after an acknowledged write, set
     /// elements that no client added or that only some final reads contain, a counter without a final
-    /// read, a duplicate or phantom dequeue, and an echo that timed out without a fault.
+    /// read, a duplicate or phantom dequeue, an echo that timed out without a fault, a fractured read, and a
+    /// violation of causal consistency. A model that is checked only in part gives the verdict `unproven`.
     #[arg(long)]
-    strict: bool,
+    pub(super) strict: bool,
 
     #[command(flatten)]
     checker: CheckerFlags,
 }
 
-/// What only some checkers want to know.
+/// The flags that apply only to some checkers.
 #[derive(Args)]
 #[command(next_help_heading = "Single checkers")]
 struct CheckerFlags {
@@ -109,7 +110,7 @@ struct CheckerFlags {
 }
 
 impl CheckOptions {
-    /// The options that these flags stand for.
+    /// Converts the flags to the options of the history check.
     pub(super) fn resolve(&self) -> Options {
         let flags = &self.checker;
         Options {
@@ -131,12 +132,12 @@ impl CheckOptions {
         }
     }
 
-    /// The judge that `-w` names, if it is given.
+    /// Loads the checker or workload that `-w` names, if the flag is set.
     pub(in crate::cli) fn named_judge(&self) -> Result<Option<Judge>> {
         self.resolve().named_judge(&CheckLoader)
     }
 
-    /// The options that are set, as words of a command line.
+    /// Formats the flags that are set as command-line arguments.
     pub(in crate::cli) fn words(&self) -> Vec<String> {
         let flags = &self.checker;
         let anomalies = flags.anomalies.map(|set| {

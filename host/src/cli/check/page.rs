@@ -1,4 +1,4 @@
-//! `host report` for a history that `host test` did not write: checks it, and draws what there is.
+//! `host report` for a history that `host test` did not write: checks it and writes an HTML report.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ const FORMAT: Format = Format {
     flag: "--output",
     name: "an HTML page",
     extensions: &["html", "htm"],
-    // Every report begins with the same policy, and a title that ends alike.
+    // An existing report is recognized by its content security policy and the end of its title.
     matches: |head| {
         head.starts_with("<!doctype html")
             && head.contains("content=\"default-src 'none';")
@@ -22,7 +22,8 @@ const FORMAT: Format = Format {
     },
 };
 
-/// Writes the report of the history at `path`, and returns where it is. `judge` is the one that `-w` names.
+/// Writes the report of the history at `path`, and returns the report's path. `judge` is the checker that
+/// `-w` names.
 pub(in crate::cli) fn write(
     path: &Path,
     options: &CheckOptions,
@@ -33,12 +34,13 @@ pub(in crate::cli) fn write(
     let resolved = options.resolve();
     let input = Input::find(path, &resolved, &CheckLoader)?;
     let recording = input.recording(judge, &options.words())?;
-    let beside = || if path.is_dir() { path.join(page::NAME) } else { path.with_added_extension("html") };
-    let file = output.map_or_else(beside, Path::to_owned);
+    let default_file =
+        || if path.is_dir() { path.join(page::NAME) } else { path.with_added_extension("html") };
+    let file = output.map_or_else(default_file, Path::to_owned);
     write_page(&recording, &file, &|| vec![input.file.clone()])
 }
 
-/// Writes only the page of a recording, and returns its full path.
+/// Writes a recording as one HTML file, and returns its absolute path.
 pub(in crate::cli) fn write_page(recording: &Recording, file: &Path, inputs: Inputs<'_>) -> Result<PathBuf> {
     let (output, mut page) = (OutputFile::open(file, &FORMAT)?, Vec::new());
     page::write_to(recording, &mut page)?;

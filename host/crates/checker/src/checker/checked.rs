@@ -10,6 +10,13 @@ use super::verdict::{Explain, Finding};
 use super::{Anomaly, Valid};
 use crate::history::Lacks;
 
+/// The [`Finding::which`] of a warning that a consistency model is checked in part or not at all. The
+/// simulator recognizes this name.
+pub(super) const PARTIAL_CHECK: &str = "partial-check";
+
+/// The [`Finding::which`] of a warning that only a strict verdict takes a consistency model into account.
+pub(super) const NEEDS_STRICT: &str = "needs-strict";
+
 /// What a checker found, in the form all workloads share. It serializes as its `result`.
 #[derive(Debug, Serialize)]
 #[serde(transparent)]
@@ -183,7 +190,11 @@ impl Checked {
     /// What `--strict` asks for: warnings of what the system should never have shown become violations, and a history
     /// with any is invalid. The result map stays what Maelstrom says.
     pub fn hold_strictly(&mut self) {
-        let strict = self.warnings.extract_if(.., |warning| warning.is_strict);
+        self.warnings.retain(|warning| warning.which.as_deref() != Some(NEEDS_STRICT));
+        // A gap in the checker is not a fault of the system.
+        let is_violation =
+            |warning: &mut Finding| warning.is_strict && warning.which.as_deref() != Some(PARTIAL_CHECK);
+        let strict = self.warnings.extract_if(.., is_violation);
         self.violations.extend(strict);
         if !self.violations.is_empty() {
             self.valid = Valid::False;

@@ -29,6 +29,16 @@
 //! |---|---|
 //! | txn, kafka | A cycle may have two names, because an edge has several reasons. It has the stronger name here; Elle's search is incomplete and may find only a weaker one, such as a `-realtime` variant, or only as `X-cycle-exists`. |
 //! | all | Warnings report what the originals let pass. `--strict` treats some of them as violations: see [`Finding::is_strict`](verdict::Finding::is_strict). |
+//!
+//! The manual lists the main differences from the original checkers. These are the minor ones:
+//!
+//! - An edge with two dependency types gets the stronger name.
+//! - Only the first 1,000 cases of G1a and G1b are listed. The others are counted.
+//! - `kafka` accepts any 64-bit offset. A negative one makes the verdict unknown.
+//! - `bank` infers its accounts from the first correct read and the transfers.
+//! - `set` and `bank` results have lists instead of strings, and `first` and `last` instead of `worst`,
+//!   `lowest` and `highest`.
+//! - After a crashed drain, `total-queue` still rejects a dequeued value that was never enqueued.
 
 pub mod anomaly;
 pub mod availability;

@@ -1,6 +1,7 @@
 //! Maps a run's results to its verdict. No other module does: commands store this verdict, fold it or translate it.
 
 use glomers_checker::checker::Valid;
+use glomers_checker::checker::verdict::Finding;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
@@ -109,6 +110,12 @@ impl Verdict {
 pub fn is_limitation(results: &Results) -> bool {
     let failure = results.aborted.as_ref().map(|aborted| &aborted.failure);
     matches!(failure, Some(Failure::Unsupported { .. } | Failure::Workload { .. }))
+}
+
+/// The checker's warning that it covers a consistency model only in part. A strict verdict is then unproven.
+pub fn partial_check(warnings: &[Finding]) -> Option<&str> {
+    let warning = warnings.iter().find(|warning| warning.which.as_deref() == Some("partial-check"))?;
+    Some(&warning.text)
 }
 
 /// The verdict in a `results.json`.

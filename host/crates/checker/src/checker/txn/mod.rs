@@ -2,6 +2,7 @@
 //! Elle with its two workloads, [`list_append`] and [`rw_register`]. A history becomes transactions, and these a graph of
 //! dependencies, in which [`cycles`](super::cycles) looks for contradictions.
 
+mod causality;
 #[cfg(test)]
 mod judge;
 pub mod list_append;
@@ -11,6 +12,7 @@ pub mod predicates;
 #[cfg(test)]
 mod properties;
 pub mod rw_register;
+mod strict;
 mod transaction;
 mod visibility;
 
@@ -72,7 +74,7 @@ impl Options {
         Options { consistency_models, anomalies: AnomalySet::default(), registers: Assumptions::default() }
     }
 
-    /// Whether no history of transactions can violate these options.
+    /// Whether Elle accepts every history of transactions under these options.
     pub fn forbids_nothing(&self) -> bool {
         self.forbidden() == AnomalySet::default()
     }
@@ -177,9 +179,12 @@ impl TxnResult {
     }
 
     /// Keeps what the models forbid of the anomalies found, and what leaves the question open.
-    fn of(anomalies: Anomalies, forbidden: AnomalySet, history: &History) -> TxnResult {
-        let present = anomalies.kinds();
-        let warnings = anomalies.permitted_contradictions(forbidden, history);
+    fn of(anomalies: Anomalies, options: &Options, history: &History) -> TxnResult {
+        let (present, forbidden) = (anomalies.kinds(), options.forbidden());
+        let warnings = match strict::wrong_read(&anomalies, options, history) {
+            Some(warning) => vec![warning],
+            None => anomalies.permitted_contradictions(forbidden, history),
+        };
         let Anomalies { found: mut reported, others } = anomalies;
         reported.retain(|anomaly, _| forbidden.contains(*anomaly) || anomaly.is_inconclusive());
         let named = reported.keys().copied().filter(|anomaly| !anomaly.is_cycle_exists()).collect();
@@ -211,11 +216,6 @@ impl TxnResult {
             unjudged: Vec::new(),
             warnings,
         };
-        if forbidden == AnomalySet::default() {
-            let text = "the requested consistency models forbid no anomaly that transactions can show, so \
-             nothing was checked";
-            result.warnings.push(Finding::nothing_judged(text));
-        }
         result.summarize(history, Anomaly::is_inconclusive);
         result
     }

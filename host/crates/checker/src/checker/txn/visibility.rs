@@ -7,63 +7,15 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::transaction::{Action, Key, Transactions, Version};
-use super::{Options, phenomena};
+use super::phenomena;
+use super::transaction::{Action, Key, Shape, Transactions, Version};
 use crate::checker::Anomaly;
 use crate::checker::cycles::evidence::named;
 use crate::checker::cycles::graph::Graph;
-use crate::checker::cycles::model::Model;
 use crate::checker::verdict::Finding;
 
 /// The most transactions that a finding names.
 const MAX_NAMED: usize = 8;
-
-/// The models that forbid more than the checks here and in Elle look for.
-const CHECKED_IN_PART: [Model; 18] = {
-    use Model::*;
-    [
-        MonotonicView,
-        MonotonicSnapshotRead,
-        ForwardConsistentView,
-        UpdateSerializable,
-        CausalCerone,
-        Prefix,
-        ParallelSnapshotIsolation,
-        ViewSerializable,
-        SessionSerializable,
-        OneCopySerializable,
-        Linearizable,
-        Sequential,
-        Causal,
-        WritesFollowReads,
-        Pram,
-        MonotonicReads,
-        MonotonicWrites,
-        ReadYourWrites,
-    ]
-};
-
-/// A strict warning about the first fractured read, and a warning about models that are checked only in part.
-pub(super) fn warnings(transactions: &Transactions, options: &Options) -> impl Iterator<Item = Finding> {
-    let models = &options.consistency_models;
-    let demands = |weaker: Model| models.iter().any(|model| model.weaker().contains(weaker));
-    let fractured =
-        demands(Model::MonotonicAtomicView).then(|| fractured_read(transactions, demands(Model::ReadAtomic)));
-    let is_covered = |weaker: &Model| {
-        models.iter().any(|model| !CHECKED_IN_PART.contains(model) && model.weaker().contains(*weaker))
-    };
-    let partial: Vec<_> =
-        models.iter().filter(|model| !is_covered(model)).map(|model| model.name()).collect();
-    let text = || {
-        format!(
-            "{} is checked only in part: the anomalies that distinguish it from weaker models are not detected",
-            partial.join(", ")
-        )
-    };
-    let partial = (!partial.is_empty() && !options.forbids_nothing())
-        .then(|| Finding::overall(Anomaly::NothingJudged, text()));
-    fractured.flatten().into_iter().chain(partial)
-}
 
 /// A transaction's read of a key that it has not written.
 #[derive(Clone, Copy)]
@@ -81,8 +33,9 @@ struct Constraint {
     read: Read,
 }
 
-fn fractured_read(transactions: &Transactions, includes_earlier_reads: bool) -> Option<Finding> {
-    let writers = writers(transactions);
+/// A strict warning about the first fractured read.
+pub(super) fn fractured_read(transactions: &Transactions, includes_earlier_reads: bool) -> Option<Finding> {
+    let (writers, nullable) = (writers(transactions), keys_with_null_writes(transactions));
     let (mut edges, mut constraints) = (FxHashSet::default(), Vec::new());
     for (reader, _) in transactions.committed() {
         let reads = external_reads(transactions, reader, &writers, &mut edges);
@@ -100,6 +53,7 @@ fn fractured_read(transactions: &Transactions, includes_earlier_reads: bool) -> 
             {
                 let constraint = Constraint { reader, seen, witness, read };
                 match read.writer {
+                    None if nullable.contains(&read.key) => {}
                     None => return Some(constraint.finding(transactions)),
                     Some(writer) if writer != seen => {
                         edges.insert((seen, writer));
@@ -130,7 +84,7 @@ fn fractured_read(transactions: &Transactions, includes_earlier_reads: bool) -> 
 }
 
 /// A cycle of reads and writes alone. Elle misses one if a transaction reads a key twice.
-fn circular_flow(transactions: &Transactions, members: &[u32]) -> Finding {
+pub(super) fn circular_flow(transactions: &Transactions, members: &[u32]) -> Finding {
     let history = transactions.history;
     let ops: Vec<_> =
         members.iter().take(MAX_NAMED).map(|member| transactions.get(*member as usize).op).collect();
@@ -143,7 +97,7 @@ fn circular_flow(transactions: &Transactions, members: &[u32]) -> Finding {
 }
 
 /// The transaction that wrote each version, if exactly one did, and that may have committed.
-fn writers(transactions: &Transactions) -> Vec<Option<u32>> {
+pub(super) fn writers(transactions: &Transactions) -> Vec<Option<u32>> {
     let (mut writers, mut counts) =
         (vec![None; transactions.version_count()], vec![0u32; transactions.version_count()]);
     for (number, transaction) in transactions.iter() {
@@ -155,6 +109,14 @@ fn writers(transactions: &Transactions) -> Vec<Option<u32>> {
         }
     }
     writers
+}
+
+/// The registers to which a transaction wrote `null`. An empty read of one need not show its initial state.
+pub(super) fn keys_with_null_writes(transactions: &Transactions) -> FxHashSet<Key> {
+    let is_null =
+        |version: &Version| transactions.shape == Shape::Register && transactions.value(*version).is_null();
+    let versions = 0..transactions.version_count() as Version;
+    versions.filter(is_null).map(|version| transactions.key_of_version(version)).collect()
 }
 
 /// The reads of a transaction whose writers are known. Adds to `edges` the order of writers that a list shows.
@@ -212,4 +174,4 @@ impl Constraint {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

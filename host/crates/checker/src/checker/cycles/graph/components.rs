@@ -20,7 +20,7 @@ impl Graph {
     /// A place for each node such that every edge leads to a higher one, or within a component to the same. Among
     /// nodes that could come next the one with the lowest number does; so the order is roughly that of time, and places
     /// tell early that one node cannot reach another.
-    pub(in super::super) fn places(&self) -> Vec<u32> {
+    pub(in crate::checker) fn places(&self) -> Vec<u32> {
         let component_of = self.component_of();
         let name_of = |node: u32| match component_of[node as usize] {
             ACYCLIC => node,

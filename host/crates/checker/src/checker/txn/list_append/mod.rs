@@ -7,7 +7,7 @@ mod within;
 use rustc_hash::FxHashMap;
 
 use super::transaction::{Action, Key, MicroOp, Outcome, Shape, Transactions, Version};
-use super::{Anomalies, Options, TxnResult, phenomena, visibility};
+use super::{Anomalies, Options, TxnResult, phenomena, strict};
 use crate::checker::cycles::evidence::{Case, DataStep, Evidence, Explainer, Field, named};
 use crate::checker::cycles::graph::{Dependency, GraphBuilder};
 use crate::checker::cycles::search::{Naming, WRITES_FIRST};
@@ -47,9 +47,9 @@ pub fn check(history: &History, options: &Options) -> TxnResult {
     }
     let appends = Appends { transactions: &transactions, orders: &orders };
     anomalies.add_cycles(appends.dependencies(), false, forbidden, &appends);
-    let mut result = TxnResult::of(anomalies, forbidden, history).beside(obstacles, history);
+    let mut result = TxnResult::of(anomalies, options, history).beside(obstacles, history);
     if result.valid != Valid::False {
-        result.warnings.extend(visibility::warnings(&transactions, options));
+        result.warnings.extend(strict::warnings(&transactions, options));
     }
     result.warnings.extend(altered);
     result.warnings.extend(phenomena::blindness(&transactions));

@@ -13,7 +13,7 @@ mod universe;
 use rustc_hash::FxHashMap;
 
 use super::transaction::micro_ops_of;
-use super::{Anomalies, Options, TxnResult};
+use super::{Anomalies, Options, TxnResult, strict};
 use crate::checker::Anomaly;
 use crate::checker::cycles::evidence::{Case, DataStep, Explainer, Field, named};
 use crate::checker::cycles::graph::{Dependency, GraphBuilder};
@@ -45,7 +45,8 @@ pub fn check(history: &History, options: &Options) -> TxnResult {
     anomalies.add_all(Anomaly::PredicateReadMiss, missed);
     anomalies.add_cycles(steps.graph(false), !steps.of.is_empty(), forbidden, &steps);
     anomalies.add_predicate_cycles(steps.graph(true), forbidden, &steps);
-    let mut result = TxnResult::of(anomalies, forbidden, history).beside(obstacles, history);
+    let mut result = TxnResult::of(anomalies, options, history).beside(obstacles, history);
+    result.warnings.extend(strict::predicate_warnings(options));
     keep_first(&mut steps.unwritten, UNWRITTEN_TOLD);
     result.warnings.extend(steps.unwritten);
     result

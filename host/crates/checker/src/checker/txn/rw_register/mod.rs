@@ -9,7 +9,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::super::Valid;
 use super::super::verdict::{Finding, Unjudgeable};
 use super::transaction::{Action, Attempts, Key, MicroOp, Shape, Transaction, Transactions, Version};
-use super::{Anomalies, Options, TxnResult, phenomena, visibility};
+use super::{Anomalies, Options, TxnResult, phenomena, strict};
 use crate::checker::Anomaly;
 use crate::checker::cycles::evidence::{Case, DataStep, Explainer, named};
 use crate::checker::cycles::graph::{Dependency, GraphBuilder};
@@ -45,7 +45,7 @@ pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
     let registers = Registers { transactions: &transactions, externals: &externals, versions: &versions };
     let (dependencies, is_linked) = registers.dependencies();
     anomalies.add_cycles(dependencies, is_linked, forbidden, &registers);
-    let mut result = TxnResult::of(anomalies, forbidden, history).beside(obstacles, history);
+    let mut result = TxnResult::of(anomalies, options, history).beside(obstacles, history);
     let misses_stale_reads =
         forbidden.contains(Anomaly::GSingleItemRealtime) && !options.registers.are_linearizable;
     if misses_stale_reads && result.valid != Valid::False {
@@ -57,7 +57,7 @@ pub fn check_as_elle(history: &History, options: &Options) -> TxnResult {
         result.warnings.extend(future_reads(&transactions));
     }
     if result.valid != Valid::False {
-        result.warnings.extend(visibility::warnings(&transactions, options));
+        result.warnings.extend(strict::warnings(&transactions, options));
     }
     result.warnings.extend(altered);
     result.warnings.extend(phenomena::blindness(&transactions));

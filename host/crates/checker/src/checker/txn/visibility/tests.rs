@@ -8,7 +8,7 @@ use crate::checker::verdict::Explain;
 use crate::history::{History, written};
 
 /// Each transaction is a process and its steps, such as `0 w1=5 r2=`. They run one after the other. A list's elements have commas.
-fn history(transactions: &[impl AsRef<str>], has_lists: bool) -> History {
+pub fn history(transactions: &[impl AsRef<str>], has_lists: bool) -> History {
     let lines = transactions.iter().flat_map(|transaction| {
         let (process, steps) = transaction.as_ref().split_once(' ').unwrap();
         let json = |has_results: bool| {
@@ -27,7 +27,7 @@ fn history(transactions: &[impl AsRef<str>], has_lists: bool) -> History {
     written(&lines.collect::<Vec<_>>().iter().map(String::as_str).collect::<Vec<_>>())
 }
 
-fn is_rejected(result: &TxnResult) -> bool {
+pub fn is_rejected(result: &TxnResult) -> bool {
     result.valid == Valid::False
         || result
             .warnings()
@@ -40,6 +40,7 @@ const INTERMEDIATE_READ: &[&str] = &["0 w1=1 w1=2", "1 r1=1"];
 const LOST_UPDATE: &[&str] = &["0 w1=1", "1 r1=1 w1=2", "2 r1=1 w1=3"];
 const VANISHING_WRITE: &[&str] = &["0 w1=1 w2=1", "1 r1=1 r2="];
 const FRACTURED_READ: &[&str] = &["0 w1=1 w2=1", "1 r2= r1=1"];
+const REPLY_WITHOUT_POST: &[&str] = &["0 w1=1", "1 r1=1 w2=1", "2 r2=1 r1="];
 const LONG_FORK: &[&str] = &["0 w1=1", "1 w2=1", "2 r1=1 r2=", "3 r1= r2=1"];
 const WRITE_SKEW: &[&str] = &["0 r1= w2=1", "1 r2= w1=1"];
 const REORDERED_SESSION: &[&str] = &["0 w1=1", "0 w1=2", "1 r1=2,1"];
@@ -61,6 +62,8 @@ fn every_model_rejects_its_defining_anomaly_or_says_that_it_is_checked_in_part()
             UpdateAtomic => (LOST_UPDATE, Some(ReadAtomic)),
             MonotonicAtomicView => (VANISHING_WRITE, Some(ReadCommitted)),
             ReadAtomic => (FRACTURED_READ, Some(MonotonicAtomicView)),
+            CausalCerone => (REPLY_WITHOUT_POST, Some(ReadAtomic)),
+            Causal => (STALE_SESSION, Some(CausalCerone)),
             ConsistentView => (FRACTURED_READ, Some(CursorStability)),
             SnapshotIsolation => (LONG_FORK, Some(UpdateAtomic)),
             RepeatableRead | Serializable => (WRITE_SKEW, Some(SnapshotIsolation)),

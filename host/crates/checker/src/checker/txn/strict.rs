@@ -1,0 +1,156 @@
+//! Selects the checks that go beyond Elle's, and reports the models that even these do not cover. All results
+//! are warnings, so that the verdict is Elle's unless the caller asks for a strict one.
+
+use super::causality::{self, OverBudget, Sessions};
+use super::transaction::{Shape, Transactions};
+use super::{Anomalies, Options, visibility};
+use crate::checker::Anomaly;
+use crate::checker::checked::{NEEDS_STRICT, PARTIAL_CHECK};
+use crate::checker::cycles::model::Model;
+use crate::checker::verdict::Finding;
+use crate::history::History;
+
+/// The steps of the causal check if the verdict depends on it.
+const MAX_STEPS: usize = 2_000_000_000;
+
+/// Its steps if it only supplements Elle's search for cycles.
+const MAX_SUPPLEMENTARY_STEPS: usize = 20_000_000;
+
+/// The models that forbid more than the checks here and in Elle look for.
+const CHECKED_IN_PART: &[Model] = {
+    use Model::*;
+    &[
+        MonotonicView,
+        MonotonicSnapshotRead,
+        ForwardConsistentView,
+        UpdateSerializable,
+        Prefix,
+        ParallelSnapshotIsolation,
+        ViewSerializable,
+        SessionSerializable,
+        OneCopySerializable,
+        Linearizable,
+        Sequential,
+        WritesFollowReads,
+        Pram,
+        MonotonicReads,
+        MonotonicWrites,
+        ReadYourWrites,
+    ]
+};
+
+/// The models that are covered only for lists and registers, because they need a check from this module.
+const BEYOND_ELLE: &[Model] = {
+    use Model::*;
+    &[MonotonicAtomicView, ReadAtomic, UpdateAtomic, CausalCerone, Causal]
+};
+
+/// The anomalies of single reads that causal consistency forbids. The causal check assumes their absence.
+const WRONG_READS: &[Anomaly] = {
+    use Anomaly::*;
+    &[G1a, G1b, Internal, FutureRead, DuplicateElements, UnwrittenRead]
+};
+
+impl Options {
+    /// Whether one of the models implies this one.
+    fn demands(&self, weaker: Model) -> bool {
+        self.consistency_models.iter().any(|model| model.weaker().contains(weaker))
+    }
+
+    /// The kind of causal consistency that the models imply, if any.
+    fn causality(&self) -> Option<Sessions> {
+        use Model::*;
+        let demands_any = |models: &[Model]| models.iter().any(|model| self.demands(*model));
+        if demands_any(&[Causal, StrongSessionSnapshotIsolation]) {
+            return Some(Sessions::Ordered);
+        }
+        demands_any(&[CausalCerone, ViewSerializable, OneCopySerializable]).then_some(Sessions::Ignored)
+    }
+}
+
+/// The warnings for a history of lists or registers in which Elle found no violation.
+pub(super) fn warnings(transactions: &Transactions, options: &Options) -> Vec<Finding> {
+    let fractured = options
+        .demands(Model::MonotonicAtomicView)
+        .then(|| visibility::fractured_read(transactions, options.demands(Model::ReadAtomic)));
+    let finding = fractured.flatten().or_else(|| check_causality(transactions, options));
+    finding.into_iter().chain(coverage(options, options.causality().is_some(), &[])).collect()
+}
+
+/// The warnings for a history with predicate reads, which gets only Elle's checks.
+pub(super) fn predicate_warnings(options: &Options) -> Vec<Finding> {
+    coverage(options, false, BEYOND_ELLE)
+}
+
+/// A strict warning about a wrong read that Elle permits although the models imply causal consistency.
+pub(super) fn wrong_read(anomalies: &Anomalies, options: &Options, history: &History) -> Option<Finding> {
+    options.causality()?;
+    let forbidden = options.forbidden();
+    let mut permitted = WRONG_READS.iter().filter(|kind| !forbidden.contains(**kind));
+    permitted.find_map(|kind| Some(anomalies.found.get(kind)?.first()?.finding(*kind, history).strictly()))
+}
+
+fn check_causality(transactions: &Transactions, options: &Options) -> Option<Finding> {
+    let sessions = options.causality()?;
+    let is_supplementary = options.forbidden().contains(match sessions {
+        Sessions::Ignored => Anomaly::GSingleItem,
+        Sessions::Ordered => Anomaly::GSingleItemProcess,
+    });
+    if is_supplementary {
+        // Lists reveal their version order, so Elle finds such a violation as a cycle. Registers can hide it.
+        let has_registers = transactions.shape == Shape::Register;
+        return has_registers
+            .then(|| causality::check(transactions, sessions, MAX_SUPPLEMENTARY_STEPS))?
+            .ok()?;
+    }
+    match causality::check(transactions, sessions, MAX_STEPS) {
+        Ok(None) if sessions == Sessions::Ignored && options.consistency_models.contains(&Model::CausalCerone) => {
+            session_doubt(transactions)
+        }
+        Ok(violation) => violation,
+        Err(OverBudget) => Some(partial_check(
+            "causal consistency is checked only in part: the check reached its step limit; use a shorter history"
+                .to_owned(),
+        )),
+    }
+}
+
+/// Elle's `causal-cerone` has no sessions, since `serializable` implies it, but most definitions of causal
+/// consistency have them. A history on which the two disagree is therefore neither passed nor failed.
+fn session_doubt(transactions: &Transactions) -> Option<Finding> {
+    let violation = causality::check(transactions, Sessions::Ordered, MAX_STEPS).ok()??;
+    let text = "the history is causally consistent only if the order within each process is ignored, as \
+                causal-cerone does; pass --consistency-models causal to require that order";
+    Some(Finding { details: vec![violation.text], ..partial_check(text.to_owned()) })
+}
+
+/// The warnings about models that are not checked in full. `uncovered` adds to the usual ones.
+fn coverage(options: &Options, has_strict_check: bool, uncovered: &[Model]) -> Vec<Finding> {
+    let mut warnings = Vec::new();
+    if options.forbids_nothing() {
+        if !has_strict_check {
+            let text = "the requested consistency models forbid no anomaly that this checker detects, so \
+                        nothing was checked";
+            return vec![partial_check(text.to_owned()).strictly()];
+        }
+        let text = "the requested consistency models forbid no anomaly in Elle, so nothing was checked for the \
+                    verdict; pass --strict to check them";
+        warnings.push(Finding { which: Some(NEEDS_STRICT.to_owned()), ..Finding::nothing_judged(text) });
+    }
+    let models = &options.consistency_models;
+    let complete =
+        || models.iter().filter(|model| !CHECKED_IN_PART.contains(model) && !uncovered.contains(model));
+    let partial = models.iter().filter(|model| !complete().any(|other| other.weaker().contains(**model)));
+    let names: Vec<_> = partial.map(|model| model.name()).collect();
+    if !names.is_empty() {
+        warnings.push(partial_check(format!(
+            "{} is checked only in part: the anomalies that distinguish it from weaker models are not detected",
+            names.join(", ")
+        )));
+    }
+    warnings
+}
+
+fn partial_check(text: String) -> Finding {
+    Finding { which: Some(PARTIAL_CHECK.to_owned()), ..Finding::overall(Anomaly::NothingJudged, text) }
+}

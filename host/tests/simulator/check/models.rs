@@ -1,0 +1,62 @@
+//! A strict verdict on transactions claims only what the checker covers.
+
+use glomers_test_support::runs::test;
+
+use super::judged;
+
+/// A post, a reply to it, and a transaction of `process` with these reads.
+fn history(process: u8, reads: &str) -> String {
+    [(0, "[:append 1 1]"), (1, "[:r 1 [1]] [:append 2 1]"), (process, reads)]
+        .map(|(process, steps)| format!("{{:type :ok :process {process} :f :txn :value [{steps}]}}\n"))
+        .concat()
+}
+
+/// The exit status and the verdict.
+fn verdict(workload: &str, flags: &str, history: &str) -> String {
+    let words = format!("- --json -w {workload} --consistency-models {flags}");
+    let (status, line) = judged(&words.split(' ').collect::<Vec<_>>(), history);
+    let line: serde_json::Value = serde_json::from_str(&line).unwrap();
+    format!("{status} {}", line["verdict"].as_str().unwrap())
+}
+
+#[test]
+fn a_strict_verdict_is_valid_only_for_a_model_that_is_checked_in_full() {
+    let histories =
+        [history(2, "[:r 2 [1]] [:r 1 [1]]"), history(2, "[:r 2 [1]] [:r 1 []]"), history(0, "[:r 1 []]")];
+    for (flags, expected) in [
+        ("causal --strict", ["0 valid", "1 invalid", "1 invalid"]),
+        ("causal,PRAM --strict", ["0 valid", "1 invalid", "1 invalid"]),
+        ("causal-cerone --strict", ["0 valid", "1 invalid", "0 unproven"]),
+        ("prefix --strict", ["0 unproven", "1 invalid", "0 unproven"]),
+        ("sequential --strict", ["0 unproven", "1 invalid", "1 invalid"]),
+        ("serializable,prefix --strict", ["0 valid", "1 invalid", "0 valid"]),
+        ("causal-cerone", ["0 valid"; 3]),
+        ("prefix", ["0 valid"; 3]),
+    ] {
+        for workload in ["list-append", "txn-list-append"] {
+            let verdicts = histories.each_ref().map(|history| verdict(workload, flags, history));
+            assert_eq!(verdicts, expected, "{workload} {flags}");
+        }
+    }
+}
+
+#[test]
+fn a_model_without_any_check_is_neither_valid_nor_invalid() {
+    let history = history(2, "[:r 1 [1]]");
+    for flags in ["PRAM", "PRAM --strict", "causal"] {
+        assert_eq!(verdict("list-append", flags, &history), "2 unknown", "{flags}");
+        assert_eq!(verdict("txn-list-append", flags, &history), "0 unproven", "{flags}");
+    }
+}
+
+#[test]
+fn a_simulated_run_gets_the_same_verdicts() {
+    for (flags, verdict) in
+        [("causal --strict", "valid"), ("prefix --strict", "unproven"), ("prefix", "valid")]
+    {
+        let run = test(&format!(
+            "-w txn-list-append --plugin txn-list-append --time-limit 5 --seed 1 --no-report --consistency-models {flags}"
+        ));
+        assert_eq!((run.status(), run.results()["verdict"].as_str()), (0, Some(verdict)), "{}", run.stdout());
+    }
+}
