@@ -259,6 +259,22 @@ fn an_accepted_write_is_done_only_if_the_table_says_so() {
 
 #[test]
 #[ignore = "suite: go-servers"]
+fn slow_reads_and_a_slow_cas_raise_the_timeout_of_every_client() {
+    with_language("go", |_| {
+        let session = store("", RESP);
+        for time in ["GET_TIME=1.5s", "CAS_TIME=1.5s"] {
+            let flags = format!("--time-limit 20 --liveness --env {time}");
+            test(&session, 0, "refuses", &flags);
+            assert!(!session.latest("history.jsonl").contains("timeout"), "{time}");
+        }
+        test(&session, 1, "forgets", "--node-count 1 --time-limit 60 --env GET_TIME=1.5s");
+        let text = test(&session, 255, "refuses", "--env GET_TIME=4s");
+        assert!(text.contains("raise `timeout`") && !text.contains("check `write_ok`"), "{text}");
+    });
+}
+
+#[test]
+#[ignore = "suite: go-servers"]
 fn the_timeout_follows_a_slow_server_unless_the_table_sets_it() {
     with_language("go", |_| {
         let flags = |time: &str| format!("--node-count 1 --time-limit 20 --liveness --env WRITE_TIME={time}");

@@ -74,6 +74,9 @@ func execute(c command) result {
 	if delay, err := time.ParseDuration(os.Getenv("WRITE_TIME")); err == nil && c.Op == "set" {
 		time.Sleep(delay)
 	}
+	if delay, err := time.ParseDuration(os.Getenv(strings.ToUpper(c.Op) + "_TIME")); err == nil && isPrimary {
+		time.Sleep(delay)
+	}
 	switch {
 	case isPrimary:
 		return apply(c)

@@ -14,7 +14,7 @@ use toml::Value;
 
 use super::check_placeholders;
 
-const SOURCES: [(&str, &str); 10] = [
+const SOURCES: [(&str, &str); 11] = [
     ("go.mod", include_str!("client/go.mod")),
     // The cache may lie inside the user's own workspace.
     ("go.work", "go 1.21\n\nuse .\n"),
@@ -26,6 +26,7 @@ const SOURCES: [(&str, &str); 10] = [
     ("protocols.go", include_str!("client/protocols.go")),
     ("start.go", include_str!("client/start.go")),
     ("template.go", include_str!("client/template.go")),
+    ("timeout.go", include_str!("client/timeout.go")),
 ];
 
 /// The placeholders that the client fills in for each request. Each may have the suffix `:base64`.

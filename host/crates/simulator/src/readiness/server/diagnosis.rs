@@ -14,6 +14,9 @@ use crate::machines::Ports;
 const LOCALHOST_PEERS: &str = "Each node has a machine of its own, so pass the other nodes' names, as with \
      {peers}. Clusters that hard-code localhost ports are out of scope";
 
+/// What to do if a server's replies come after its client has given up.
+const SLOW_SERVER: &str = "If the server is only slow, raise the client's `timeout`";
+
 /// Words with which flag parsers reject a command line.
 const COMPLAINTS: [&str; 7] = ["flag", "error", "invalid", "unknown", "required", "missing", "must"];
 
@@ -131,7 +134,10 @@ fn unanswered(route: &Route) -> Option<String> {
     let recent = route.exchanges.iter().rev().skip(1).take(RECENT_EXCHANGES);
     let repeated = recent.filter(|exchange| exchange.reply.is_empty()).nth(1)?;
     let (target, request) = (route.target(), excerpt_of(&repeated.request));
-    Some(format!("{target} leaves requests unanswered, such as {request}; see the log of {}", route.to))
+    Some(format!(
+        "{target} leaves requests unanswered, such as {request}; see the log of {}. {SLOW_SERVER}",
+        route.to
+    ))
 }
 
 /// What the client and a server said to each other.
@@ -152,7 +158,7 @@ fn conversation(route: &Route) -> String {
                 "{target} accepts connections and closes them without an answer; check that the client speaks its protocol"
             )
         }
-        None => format!("{target} accepts connections, but has answered no request"),
+        None => format!("{target} accepts connections, but has answered no request. {SLOW_SERVER}"),
     }
 }
 

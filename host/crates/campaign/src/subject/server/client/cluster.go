@@ -14,7 +14,7 @@ type cluster struct {
 	own int
 	// A little less than the workload waits.
 	timeout time.Duration
-	// Whether `init` is answered, after which neither this nor the timeout changes.
+	// Whether `init` is answered.
 	isReady bool
 
 	lock          sync.Mutex
@@ -43,20 +43,6 @@ func newCluster() *cluster {
 		writes:    route{next: own},
 		logged:    map[string]bool{},
 	}
-}
-
-// margin is how much longer than this client the workload waits.
-const margin = 50 * time.Millisecond
-
-func usualTimeout() time.Duration {
-	return time.Duration(max(1000, 10*table.number("latency")))*time.Millisecond - margin
-}
-
-func configuredTimeout() time.Duration {
-	if table["timeout"] == nil {
-		return usualTimeout()
-	}
-	return time.Duration(table.number("timeout")) * time.Millisecond
 }
 
 // perform tries the nodes until one serves the operation, or until another attempt would be unsafe or late.

@@ -3,6 +3,9 @@
 //
 // Stored schedules depend on the segments that it sends, so a release must not change them for an existing table. It avoids
 // net/http, which repeats requests by itself and would triple the time to compile it.
+//
+// The times of those segments depend on every clock reading, and Go reads the clock when its heap grows. A change
+// must therefore add no reading and no allocation to existing runs.
 package main
 
 import (
@@ -54,11 +57,16 @@ func failure(code int, text string) body {
 
 func (c *cluster) handle(r request) body {
 	if r.Type == "init" {
-		c.awaitService()
+		if c.awaitService() {
+			return body{"type": "init_ok", "timeout_ms": (c.timeout + margin).Milliseconds(), "share_timeout": true}
+		}
 		if c.timeout != usualTimeout() {
 			return body{"type": "init_ok", "timeout_ms": (c.timeout + margin).Milliseconds()}
 		}
 		return body{"type": "init_ok"}
+	}
+	if r.Type == "set_timeout" {
+		return c.adoptTimeout(string(r.Value))
 	}
 	isKnown := r.Type == "read" || r.Type == "write" || r.Type == "cas"
 	if !isKnown || table[r.Type] == nil || r.Key == nil {

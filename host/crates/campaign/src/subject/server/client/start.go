@@ -31,7 +31,9 @@ var (
 	readProbe  = operation{kind: "read", key: probeKey}
 )
 
-func (c *cluster) awaitService() {
+// awaitService reports whether the other clients need this one's timeout. Every client measures a write, but
+// only the first tries a cas, and the time of a read may depend on the node.
+func (c *cluster) awaitService() (sharesTimeout bool) {
 	retry(forever, c.isListening)
 	if c.own == 0 {
 		c.checkTable()
@@ -50,12 +52,11 @@ func (c *cluster) awaitService() {
 		began = time.Now()
 		return c.perform(writeProbe, c.probeLimit()).outcome == done
 	})
-	// If a write without faults hardly fits the default timeout, every write of the load would fail.
-	if took := time.Since(began); table["timeout"] == nil && took > c.timeout*9/10 {
-		c.timeout = (4 * took).Round(time.Second)
-		log.Printf("a write took %v, so the timeout is %v; `timeout` in [server.client] sets it", took.Round(time.Millisecond), c.timeout)
-	}
+	c.allowFor("write", time.Since(began))
+	hasSlowReads := c.allowFor("read", readTiming.typical)
+	hasSlowCas := c.allowFor("cas", casTiming.typical)
 	c.isReady = true
+	return hasSlowReads || hasSlowCas
 }
 
 func (c *cluster) isListening() bool {
@@ -83,7 +84,7 @@ func (c *cluster) join() {
 		return isDone(last)
 	})
 	if !hasJoined {
-		log.Fatalf("no reply to `join` matches `join_ok`: %s", last.text)
+		c.failCheck("join", "no reply to `join` matches `join_ok`", last)
 	}
 }
 
@@ -119,10 +120,9 @@ func (c *cluster) checkRoundTrip(write operation) {
 	switch {
 	case isWritten && isRead || retry(patience, attempt):
 	case isWritten:
-		log.Fatalf("a write of %s was acknowledged, but no read returns it; check `write_ok`, `read_ok` and `missing`: %s",
-			write.value, read.text)
+		c.failCheck("read", "a write of "+write.value+" was acknowledged, but no read returns it; check `write_ok`, `read_ok` and `missing`", read)
 	default:
-		log.Fatalf("a write took effect, but no reply matches `write_ok`: %s", written.text)
+		c.failCheck("write", "a write took effect, but no reply matches `write_ok`", written)
 	}
 }
 
@@ -183,7 +183,7 @@ func (c *cluster) require(op operation, isWanted func(result) bool, problem stri
 		return isFound
 	})
 	if !isMet {
-		log.Fatalf("%s: %s", problem, last.text)
+		c.failCheck(op.kind, problem, last)
 	}
 }
 
@@ -203,7 +203,10 @@ func (c *cluster) find(first int, op operation, isWanted func(result) bool) (nod
 
 func (c *cluster) probe(node int, op operation) result {
 	op.id = c.newID()
-	return c.call(node, op, time.Now().Add(c.probeLimit()))
+	began := now()
+	r := c.call(node, op, began.Add(c.probeLimit()))
+	lastProbe = sample{timingOf(op.kind), r, began, c.probeLimit()}
+	return r
 }
 
 func (c *cluster) probeLimit() time.Duration {
@@ -223,9 +226,9 @@ const forever = time.Hour
 
 // retry repeats an attempt, with pauses that grow, until it succeeds or the limit has passed.
 func retry(limit time.Duration, attempt func() bool) bool {
-	deadline := time.Now().Add(limit)
+	deadline := now().Add(limit)
 	for pause := 50 * time.Millisecond; !attempt(); pause = min(pause*3/2, time.Second) {
-		if time.Now().After(deadline) {
+		if now().After(deadline) {
 			return false
 		}
 		time.Sleep(pause)
