@@ -22,6 +22,7 @@ mod hunting;
 mod inspection;
 #[cfg(target_os = "linux")]
 mod kin;
+mod late_values;
 mod library;
 mod livelocks;
 mod liveness;

@@ -101,12 +101,22 @@ impl Plan {
         checks::check(&request, goal, loader)?;
         let mut spec = request.spec.clone();
         request.source.complete(&mut spec, matches!(goal, Goal::Replay(_)));
-        // A recorded schedule has the hash of its plugin. If it names no swap model, it has the first.
+        // A recorded schedule has the hash of its plugin. If it names no version of a model, it has the
+        // first.
         if let Goal::Replay(scenario) = goal
             && scenario.header.plugin.as_ref().is_some_and(|plugin| plugin.hash.is_some())
-            && spec.successor().is_some()
         {
-            spec.swap_model.get_or_insert(1);
+            if spec.successor().is_some() {
+                spec.swap_model.get_or_insert(1);
+            }
+            if scenario
+                .header
+                .test
+                .split(' ')
+                .any(|word| matches!(word, "--liveness=all" | "--liveness=majority"))
+            {
+                spec.liveness_model.get_or_insert(1);
+            }
         }
         if matches!(goal, Goal::Hunt) {
             hunt_defaults::add_flags(&mut spec);

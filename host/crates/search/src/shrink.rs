@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use glomers_checker::checker::{Anomaly, Problem};
 use glomers_simulator::Test;
 use glomers_simulator::livelock;
+use glomers_simulator::liveness::may_be_late;
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Schedule, Scripted};
 use rayon::iter::{IndexedParallelIterator, IntoParallelIterator, ParallelIterator};
@@ -216,7 +217,7 @@ impl<'a> Shrinker<'a> {
         if matches!(self.problem.kind, Anomaly::NoProgress | Anomaly::NotConverged) {
             self.reduce_impatiently();
         }
-        let mut is_minimal = self.reduce();
+        let mut is_minimal = self.reduce_without_liveness();
         self.best.test.inspection = first.test.inspection.clone();
         // `inspect` may have a side effect.
         if skips_invariants && !self.is_shown_by_best() {
@@ -233,12 +234,36 @@ impl<'a> Shrinker<'a> {
             return;
         }
         self.best.test.liveness.recovery_time_ns = SHORT_RECOVERY_NS;
-        self.reduce();
+        self.reduce_without_liveness();
         self.best.test.liveness.recovery_time_ns = recovery_time_ns;
         self.counted = Counted::default();
         if self.best.is(&first) || !self.is_shown_by_best() {
             self.best = first;
         }
+    }
+
+    /// Shrinks without the liveness check if the anomaly does not need it, because runs are then much
+    /// shorter.
+    fn reduce_without_liveness(&mut self) -> bool {
+        if self.attempts.are_parallel() {
+            self.take(self.best.clone());
+        }
+        let first = self.best.clone();
+        self.take_if_possible(self.best.without_liveness());
+        let is_minimal = self.reduce();
+        let scope = first.test.liveness.scope;
+        if !may_be_late(self.problem.kind) || self.best.test.liveness.scope == scope || self.best.is(&first) {
+            return is_minimal;
+        }
+        // Only the liveness check shows whether the smaller run still loses a value, or merely delays one.
+        self.best.test.liveness.scope = scope;
+        if self.is_shown_by_best() {
+            self.best.test.liveness.scope = None;
+            return is_minimal;
+        }
+        (self.best, self.counted) = (first.clone(), Counted::default());
+        self.take(first);
+        self.reduce()
     }
 
     /// Runs the best candidate once more. That run is not cancelled, because the result so far depends on it.
@@ -250,10 +275,6 @@ impl<'a> Shrinker<'a> {
 
     /// Applies every reduction until none helps. Returns whether no single entry can be taken out.
     fn reduce(&mut self) -> bool {
-        if self.attempts.are_parallel() {
-            self.take(self.best.clone());
-        }
-        self.take_if_possible(self.best.without_liveness());
         self.shorten();
         self.plain_network();
         loop {

@@ -8,6 +8,7 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::quote;
 use serde::{Deserialize, Serialize};
 
+use super::Run;
 use super::inspection::{Breach, Invariant};
 use super::journal::MessageId;
 use super::server_profile::Baselines;
@@ -34,6 +35,8 @@ pub struct Liveness {
     pub invariants: Arc<[Invariant]>,
     /// Which nodes of a server serve requests without faults.
     pub(crate) baselines: Baselines,
+    /// Whether wrong final reads are never repeated.
+    pub(crate) keeps_first_final_reads: bool,
 }
 
 impl Liveness {
@@ -41,6 +44,16 @@ impl Liveness {
     pub fn is_checked(&self) -> bool {
         self.scope.is_some() || !self.invariants.is_empty()
     }
+}
+
+/// Turns off the wait for late values, so that a schedule that was recorded without it replays exactly.
+pub fn keep_first_final_reads(liveness: &mut Liveness) {
+    liveness.keeps_first_final_reads = true;
+}
+
+/// Whether wrong final reads are repeated.
+pub fn awaits_late_values(liveness: &Liveness) -> bool {
+    liveness.scope.is_some() && !liveness.keeps_first_final_reads
 }
 
 /// What the check observed. Times are in nanoseconds since the load began.
@@ -53,6 +66,36 @@ pub struct Recovery {
     pub ended_ns: u64,
     /// Why the cluster did not recover.
     pub failure: Option<Failure>,
+}
+
+/// Whether final reads can show this anomaly merely because a value has not arrived yet.
+pub fn may_be_late(kind: Anomaly) -> bool {
+    matches!(kind, Anomaly::LostElement | Anomaly::ImpossibleSum | Anomaly::Unseen | Anomaly::BrokenRule)
+}
+
+/// Where the history of a run has repeated final reads. Each field is the index of an invocation.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Repetition {
+    /// The start of the original final reads.
+    pub first_final: usize,
+    /// The start of the first repetition.
+    pub first_repeated: usize,
+    /// The start of the repetition that had the right results, if one did.
+    pub accepted: Option<usize>,
+}
+
+/// The warning that the final reads were right only when they were repeated.
+pub(crate) fn lateness(run: &Run) -> Option<Finding> {
+    let repetition = run.journal.repetition.filter(|repetition| repetition.accepted.is_some())?;
+    let (first, last) =
+        (run.history.op(repetition.first_final)?, run.history.outline(run.history.len() - 1)?);
+    let text = format!(
+        "values were late, but not lost: the final reads at {} were out of date, and the replicas had converged \
+         by {}; without --liveness, this run fails",
+        seconds(first.time_ns),
+        seconds(last.time_ns)
+    );
+    Some(Finding { which: Some("convergence".to_owned()), ..Finding::at(Anomaly::Late, &first, text) })
 }
 
 /// How a cluster failed to recover.

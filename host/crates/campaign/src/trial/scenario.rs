@@ -9,8 +9,10 @@ use glomers_checker::checker::{Anomaly, Valid};
 use glomers_protocol::excerpt;
 use glomers_report::store;
 use glomers_simulator::Test;
+use glomers_simulator::liveness::awaits_late_values;
 use glomers_simulator::results::Results;
 use glomers_simulator::schedule::{Entry, Names, Schedule, complaint};
+use glomers_simulator::workload::Workload;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -72,6 +74,13 @@ impl Header {
     /// The path and the arguments of the program, if the run was made with `--program`.
     pub fn simulated_program(&self) -> Option<(&String, &[String])> {
         self.program.split_first().filter(|_| self.plugin.is_some())
+    }
+
+    /// Adds the version of the liveness check to the flags, if a replay can depend on it.
+    pub(crate) fn record_liveness_model(&mut self, test: &Test, workload: &dyn Workload) {
+        if awaits_late_values(&test.liveness) && workload.has_final_phase() {
+            self.test.push_str(" --liveness-model 2");
+        }
     }
 
     /// Whether a run came out as expected; without an expectation, whether it is valid. Where nothing wrong is expected, nodes may

@@ -151,6 +151,8 @@ pub(super) struct Loop<'t> {
     phase: Phase,
     /// Whether `--slow-timers` still applies. It ends with the other faults.
     has_slow_timers: bool,
+    /// Whether a built-in client has measured a timeout that the others need too.
+    shares_timeout: bool,
     world: World,
     nodes: Nodes<'t>,
     supervisor: Supervisor,
@@ -186,6 +188,7 @@ impl<'t> Loop<'t> {
             is_abandoned: false,
             phase: Phase::Preparation,
             has_slow_timers: !test.variation.slow_timers.is_empty(),
+            shares_timeout: false,
             world,
             nodes: Nodes::new(&test.options.nodes, cluster),
             supervisor: Supervisor::new(startup, test.options.nodes.len()),
@@ -226,6 +229,7 @@ impl<'t> Loop<'t> {
             self.world.on_throttle(|throttle| throttle.begin_phase(Some(RECOVERY_ALLOWANCE)));
             recovery = self.check_recovery(&lasting);
             self.await_joins();
+            self.apply_repetition();
         }
         self.world.journal.server =
             self.world.has_clients.then(|| ServerProfile { lacking: self.support.lacking(), refusals });
@@ -335,7 +339,10 @@ impl<'t> Loop<'t> {
         // One at a time: a topology is as long as the cluster is large.
         for (node, name) in self.test.options.nodes.iter().enumerate() {
             let client = self.clients.open(Owner::Setup(node));
-            let Some(body) = self.operations.workload.setup(name) else { continue };
+            let timeout_ms = self.operations.least_timeout_ms;
+            let set_timeout =
+                self.shares_timeout.then(|| format!(r#"{{"type":"set_timeout","value":{timeout_ms}}}"#));
+            let Some(body) = self.operations.workload.setup(name).or(set_timeout) else { continue };
             self.nodes.all[node].is_ready = false;
             self.request(client, node, &body, SETUP_TIMEOUT_NS);
         }
@@ -424,8 +431,15 @@ impl<'t> Loop<'t> {
     fn finish(&mut self) {
         self.heal();
         self.stay_quiet();
+        let workers = self.world.decisions.final_order(self.operations.workers.len());
+        self.run_final_operations(workers);
+    }
+
+    /// Starts the workers in this order, and waits until none has a final operation left.
+    fn run_final_operations(&mut self, workers: impl IntoIterator<Item = usize>) {
         self.phase = Phase::Final { since_ns: self.world.now_ns };
-        for worker in self.world.decisions.final_order(self.operations.workers.len()) {
+        for worker in workers {
+            self.operations.workers[worker].is_done = false;
             self.world.plan_after(0, Event::Final { worker });
         }
         self.advance(u64::MAX, |this| {

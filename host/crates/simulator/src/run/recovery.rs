@@ -6,6 +6,7 @@
 
 mod failover;
 mod final_reads;
+mod late_values;
 mod refusals;
 
 use std::mem;
@@ -201,7 +202,9 @@ impl Loop<'_> {
         let scope = self.test.liveness.scope;
         self.calm_network();
         // After a removal, a majority of all nodes need not be a quorum.
-        if scope == Some(Scope::Majority) && self.removed_nodes().is_empty() {
+        let probes_majority = scope == Some(Scope::Majority) && self.removed_nodes().is_empty();
+        if probes_majority {
+            self.await_late_values(check);
             self.probe_majority(check, lasting)?;
         }
         self.end_faults();
@@ -221,6 +224,9 @@ impl Loop<'_> {
             self.leave_history();
             // Before the probes too, because a new write often carries the missing ones along.
             self.await_convergence(check)?;
+            if !probes_majority {
+                self.await_late_values(check);
+            }
             self.probe_nodes(check)?;
             self.await_convergence(check)?;
         }

@@ -1,5 +1,7 @@
 //! The loop with nodes that are functions: what each of its files makes of a cluster, in virtual time.
 
+mod late_polls;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 

@@ -86,6 +86,10 @@ impl Probes for LogProbes {
         invocation.f != "crash"
     }
 
+    fn resumes_final_phase(&self) -> bool {
+        true
+    }
+
     /// The result of a poll depends on the client's offsets, so no read is comparable between nodes.
     fn reads(&self, _: &[Value]) -> Vec<Invocation> {
         Vec::new()

@@ -84,6 +84,11 @@ pub(crate) trait Probes: Sync {
         false
     }
 
+    /// Whether the final phase continues where it stopped if it is run again. If not, its reads are repeated.
+    fn resumes_final_phase(&self) -> bool {
+        false
+    }
+
     /// Whether every run ends with reads of the [unsettled keys](Probes::unsettled_keys).
     fn has_final_reads(&self) -> bool {
         false

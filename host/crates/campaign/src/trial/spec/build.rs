@@ -9,7 +9,7 @@ use glomers_runtime::guest::{Level, Limits};
 use glomers_runtime::node::disk::DiskLimits;
 use glomers_runtime::node::{Otherwise, Timeouts};
 use glomers_simulator::inspection::Inspection;
-use glomers_simulator::liveness::{Liveness, Scope};
+use glomers_simulator::liveness::{Liveness, Scope, keep_first_final_reads};
 use glomers_simulator::network::{self, Latency, LinkMode};
 use glomers_simulator::operator::{self, Declaration, NO_ACTIONS};
 use glomers_simulator::random::Seed;
@@ -142,6 +142,9 @@ impl TestSpec {
         liveness.recovery_time_ns = self.recovery_time.as_nanos() as u64;
         let invariants = self.final_invariant.iter().map(|expression| invariant(expression, expression));
         liveness.invariants = invariants.collect::<Result<_>>()?;
+        if self.liveness_model == Some(1) {
+            keep_first_final_reads(&mut liveness);
+        }
         Ok(liveness)
     }
 

@@ -366,7 +366,8 @@ pub struct TestOptions {
     /// Check that the cluster recovers after the faults end.
     ///
     /// After the load, ends all faults, and requires that every node completes requests again and that
-    /// replicas converge. `host hunt` enables this check unless you pass `--liveness=off`.
+    /// replicas converge. A value that arrives after the final reads is then late, and not lost. `host hunt`
+    /// enables this check unless you pass `--liveness=off`.
     #[arg(long, value_enum, value_name = "MODE", num_args = 0..=1, require_equals = true, default_missing_value = "all",
         help_heading = "Verdict")]
     pub liveness: Option<LivenessMode>,
@@ -375,6 +376,10 @@ pub struct TestOptions {
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = duration, help_heading = "Verdict")]
     #[serde(with = "notation")]
     pub recovery_time: Duration,
+
+    /// Version of the liveness check. Schedules record it; version 1 does not wait for late values.
+    #[arg(long, hide = true, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=2))]
+    pub(crate) liveness_model: Option<u8>,
 
     /// How long the cluster takes to serve requests again after it loses a node.
     ///

@@ -41,6 +41,7 @@ impl TestSpec {
             swarm: None,
             strategies: None,
             crash_failover: None,
+            liveness_model: None,
             vary: Vec::new(),
             branch: Vec::new(),
             settings: [&self.settings[..], &test.variation.settings].concat(),

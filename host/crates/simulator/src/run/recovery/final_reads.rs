@@ -3,7 +3,7 @@
 
 use std::slice;
 
-use glomers_checker::history::{Contacts, History, Value};
+use glomers_checker::history::Value;
 
 use super::{Check, Deadline, LONGEST_PAUSE_NS, Loop, Probe};
 use crate::liveness::Failure;
@@ -80,7 +80,7 @@ impl Loop<'_> {
         Ok(())
     }
 
-    fn pause_until(&mut self, until_ns: u64, deadline: Deadline) {
+    pub(super) fn pause_until(&mut self, until_ns: u64, deadline: Deadline) {
         let until_ns = until_ns.min(deadline.at_ns);
         for _ in 0..until_ns.saturating_sub(self.world.now_ns).div_ceil(LONGEST_PAUSE_NS) {
             if !self.has_passed(deadline) {
@@ -90,11 +90,6 @@ impl Loop<'_> {
     }
 
     fn unsettled_keys(&self, check: &Check) -> Vec<Value> {
-        let records = &self.operations.records;
-        let history = History::new((0..records.len()).filter_map(|index| records.op(index)).collect());
-        let contacts = Contacts { nodes: self.nodes.names.to_vec(), workers: self.test.options.concurrency };
-        check
-            .data
-            .unsettled_keys(&history.expect("the run loop records operations in pairs").between(contacts))
+        check.data.unsettled_keys(&self.history_with_final_reads_from(0))
     }
 }
