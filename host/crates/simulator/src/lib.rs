@@ -307,7 +307,10 @@ impl Run {
             _ => None,
         });
         let mut next_fault = faults.next();
-        let mut operations = self.history.requests().filter(|op| !op.is_final).peekable();
+        // Final reads that were repeated have lost their mark, but do not belong to the load.
+        let end = self.journal.repetition.map_or(usize::MAX, |repetition| repetition.first_final);
+        let mut operations =
+            self.history.requests().filter(move |op| !op.is_final && op.index < end).peekable();
         let middle = std::iter::from_fn(move || {
             if let Some(fault) =
                 next_fault.take_if(|fault| operations.peek().is_none_or(|op| fault.from_ns < op.time_ns))

@@ -35,7 +35,7 @@ pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 use self::nodes::offence_findings;
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
-pub use self::verdict::{Conditions, StoredVerdict, Verdict, is_limitation};
+pub use self::verdict::{Conditions, StoredVerdict, Verdict, is_limitation, partial_check};
 
 /// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
 const MIN_TRIES: usize = 30;
@@ -192,6 +192,12 @@ impl Results {
             Some(reason) => Checked { unjudged: vec![reason], ..Checked::unknown() },
             None => workload.check(history),
         };
+        if run.journal.repetition.is_some() {
+            // A workload may remember a reply to a repeated read that is no longer in the history.
+            for findings in [&mut checked.violations, &mut checked.warnings] {
+                findings.retain(|finding| finding.op_index.is_none_or(|index| index < history.len()));
+            }
+        }
         let wanted = workload.watches();
         if is_complete && wanted != Watched::default() {
             let nodes = &test.options.nodes;
@@ -240,6 +246,7 @@ impl Results {
             .chain(swaps::unverified(run))
             .chain(server::local_refusal(run))
             .chain(crate::livelock::warning(run))
+            .chain(crate::liveness::lateness(run))
             .chain(fault_coverage::warning(test, run));
         let mut warnings: Vec<Finding> =
             offences.chain(malformed).chain(checked.warnings.iter().cloned()).collect();

@@ -55,6 +55,8 @@ pub struct Journal {
     pub(super) server: Option<crate::server_profile::ServerProfile>,
     /// Whether the run ended while wrong final reads were still to be repeated.
     pub(super) are_final_reads_unfinished: bool,
+    /// Where the liveness check repeated the final reads, if it did.
+    pub(super) repetition: Option<crate::liveness::Repetition>,
     /// What Maelstrom would have missed because of output that it rejects.
     pub(super) rejections: Rejections,
     /// The situations that the run reached during its load, if it measured coverage.

@@ -137,6 +137,7 @@ impl Loop<'_> {
                 body.get("timeout_ms").and_then(Value::as_i64).filter(|_| self.world.has_clients);
             let timeout_ms = timeout_ms.map_or(0, |timeout_ms| timeout_ms.clamp(0, MAX_TIMEOUT_MS) as u64);
             self.operations.least_timeout_ms = self.operations.least_timeout_ms.max(timeout_ms);
+            self.shares_timeout |= timeout_ms > 0 && body.get("share_timeout") == Some(&Value::Bool(true));
             if let Some(again) = self.nodes.all[node].open_swap {
                 self.swap(node, again);
             }
