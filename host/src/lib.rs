@@ -22,7 +22,7 @@
 //!
 //! The other paths of earlier releases still work, but are hidden from this documentation.
 
-// A comment that cites "spec §5.1" means that section of `host/docs/maelstrom.md`.
+// A comment that cites "spec §5.1" means that section of `host/crates/simulator/maelstrom.md`.
 
 #[deprecated(note = "use `host::toolchains`")]
 pub mod build;
