@@ -19,7 +19,7 @@ use glomers_protocol::printable;
 use glomers_report::findings::Groups;
 use glomers_report::{store, verdict};
 use glomers_runtime::sandbox::Limits;
-use glomers_simulator::results::{StoredVerdict, Verdict, partial_check};
+use glomers_simulator::results::{StoredVerdict, Verdict, checker_doubt, partial_check};
 use glomers_simulator::workload::{Definition, Errors};
 use serde::Serialize;
 
@@ -129,8 +129,8 @@ fn format_result(
     doubt: Option<&str>,
 ) -> Result<String> {
     let partial = partial_check(&checked.warnings).filter(|_| arguments.options.strict);
-    let is_unchecked = checked.warnings.iter().any(Finding::says_that_nothing_was_judged);
-    let verdict = Verdict::of_check(checked.valid, doubt.or(partial).is_some() || is_unchecked);
+    let is_doubtful = doubt.or(checker_doubt(&checked.warnings, arguments.options.strict)).is_some();
+    let verdict = Verdict::of_check(checked.valid, is_doubtful);
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
     let id = recorded.id.as_deref();
     let Checked { valid, violations, unjudged, warnings, .. } = checked;

@@ -13,7 +13,7 @@ use glomers_checker::history::{Contacts, History, Op, Process, Value};
 use glomers_simulator::journal::Journal;
 use glomers_simulator::log::Log;
 use glomers_simulator::nemesis::Span;
-use glomers_simulator::results::Perf;
+use glomers_simulator::results::{Perf, checker_doubt};
 use serde::Serialize;
 
 use super::recording::{About, Recording, read_log};
@@ -59,6 +59,8 @@ pub struct Imported {
 struct Results<'a> {
     #[serde(rename = "valid?")]
     valid: Valid,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    doubt: Option<&'a str>,
     imported: Traits,
     stats: &'a StatsResult,
     availability: &'a AvailabilityResult,
@@ -139,8 +141,10 @@ impl Imported {
         let process_names = history.file_notes().process_names.clone();
         let has_count =
             |net: &Value, part: &str| net.get(part).and_then(|it| it.get("msg-count")?.as_i64()).is_some();
+        let is_strict = self.options.get("strict").is_some_and(|strict| strict == true);
         Results {
             valid: *valid,
+            doubt: checker_doubt(warnings, is_strict).filter(|_| *valid == Valid::True),
             imported: Traits { has_times, requires_success: self.requires_success, process_names },
             stats: &self.stats,
             availability: &self.availability,

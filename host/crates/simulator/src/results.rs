@@ -35,7 +35,7 @@ pub use self::fault_coverage::is_harmless;
 pub use self::inside::{Assertions, BreachReport, BrokenReport, Invariants};
 use self::nodes::offence_findings;
 pub use self::nodes::{CrashReport, Nodes, OffenceReport, SwapReport};
-pub use self::verdict::{Conditions, StoredVerdict, Verdict, is_limitation, partial_check};
+pub use self::verdict::{Conditions, StoredVerdict, Verdict, checker_doubt, is_limitation, partial_check};
 
 /// Next to another violation, an operation that never succeeded is reported only if the load tried it this often.
 const MIN_TRIES: usize = 30;

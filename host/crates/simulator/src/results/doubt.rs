@@ -8,7 +8,7 @@ use glomers_checker::checker::stats::StatsResult;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::history::{Kind, Outline};
 
-use super::{partial_check, replication};
+use super::{checker_doubt, replication};
 use crate::nemesis::Span;
 use crate::workload::{Errors, RPC_TIMEOUT_MS, Workload, must_succeed};
 use crate::{Run, Test};
@@ -31,10 +31,7 @@ pub(super) fn of(
     errors: &Errors,
     warnings: &[Finding],
 ) -> Option<String> {
-    if warnings.iter().any(Finding::says_that_nothing_was_judged) {
-        return Some("nothing was checked".to_owned());
-    }
-    if let Some(reason) = partial_check(warnings).filter(|_| test.strict.is_some()) {
+    if let Some(reason) = checker_doubt(warnings, test.strict.is_some()) {
         return Some(reason.to_owned());
     }
     let is_refused = |f: &str| {

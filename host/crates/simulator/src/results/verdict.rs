@@ -118,6 +118,14 @@ pub fn partial_check(warnings: &[Finding]) -> Option<&str> {
     Some(&warning.text)
 }
 
+/// Why a history without anomalies is unproven, as far as its checker's warnings show.
+pub fn checker_doubt(warnings: &[Finding], is_strict: bool) -> Option<&str> {
+    if warnings.iter().any(Finding::says_that_nothing_was_judged) {
+        return Some("nothing was checked");
+    }
+    partial_check(warnings).filter(|_| is_strict)
+}
+
 /// The verdict in a `results.json`.
 pub struct StoredVerdict {
     /// The verdict.
