@@ -260,16 +260,29 @@ impl Run {
         self.crashes.get(self.journal.crash_causes.iter().position(|other| *other == Some(cause))?)
     }
 
-    /// Takes away the verdict of a run that has failed, if a limitation of the simulator may be the cause. Returns whether it did.
+    /// Takes away the verdict of a run that has failed, if a limitation of the simulator may be the cause.
+    /// Returns whether it changed the run.
     #[doc(hidden)]
     pub fn excuse_failure(&mut self) -> bool {
         // A cluster that has served does not depend on an absent local service.
         let has_served =
             self.history.completed().any(|(_, end)| end.kind == glomers_checker::history::Kind::Ok);
-        let refusal = self.journal.local_refusal.take_if(|_| !has_served).map(|(node, clause, advice)| {
+        let mut refusal = self.journal.local_refusal.take_if(|_| !has_served);
+        // A refused connection is only a guess. It must not replace a cause that the run has established.
+        let has_refusal = refusal.is_some();
+        if let Some(aborted) = &mut self.aborted
+            && (self.journal.is_misconfigured
+                || matches!(
+                    aborted.failure,
+                    readiness::Failure::Unsupported { .. } | readiness::Failure::Workload { .. }
+                ))
+        {
+            aborted.details.extend(refusal.take().map(|(node, clause, _)| format!("{node} also {clause}")));
+        }
+        let refusal = refusal.map(|(node, clause, advice)| {
             (node, format!("{clause}. The run then failed, which that may explain. {advice}"))
         });
-        let Some((node, reason)) = self.journal.limitation.take().or(refusal) else { return false };
+        let Some((node, reason)) = self.journal.limitation.take().or(refusal) else { return has_refusal };
         let earlier = self.aborted.as_ref().map(|aborted| (aborted.reason(), &aborted.details));
         let crash = self
             .crashes

@@ -95,10 +95,10 @@ impl Watch {
         }
     }
 
-    /// Notes when a node wants to be woken.
+    /// Notes when a node wants to be woken, and for how long it has itself asked to sleep.
     #[inline]
-    pub fn note_alarm(&mut self, node: usize, now_ns: u64, alarm_ns: u64) {
-        self.short_timers.note(node, alarm_ns.saturating_sub(now_ns));
+    pub fn note_alarm(&mut self, node: usize, now_ns: u64, alarm_ns: u64, requested_ns: Option<u64>) {
+        self.short_timers.note_alarm(node, now_ns, alarm_ns, requested_ns);
         if alarm_ns.saturating_sub(now_ns) > MAX_DELAY_NS {
             let timer_ns = &mut self.nodes[node].timer_ns;
             *timer_ns = Some(timer_ns.map_or(alarm_ns, |earlier_ns| earlier_ns.min(alarm_ns)));
@@ -113,6 +113,7 @@ impl Watch {
     /// Notes that a node is about to run. If a timer is due, the journal alone would blame its messages on the last delivery.
     #[inline]
     pub fn note_turn(&mut self, node: usize, now_ns: u64, cause: Cause, first: MessageId) {
+        self.short_timers.note_turn(node, now_ns);
         let has_due_timer = self.has_due_timer(node, now_ns);
         let timing = &mut self.nodes[node];
         if matches!(cause, Cause::Message(_)) {

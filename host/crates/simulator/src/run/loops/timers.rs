@@ -1,26 +1,34 @@
 //! Notices timers whose duration probably lacks a unit. In Go, `time.Sleep(200)` sleeps for 200 ns.
+//!
+//! The simulator sees only a node's next alarm. If one timer has just expired, a short alarm may be the remainder of
+//! a long timer that was set a moment after it. Such alarms count only if very many follow each other.
 
-use std::ops::Range;
+use std::ops::RangeInclusive;
 
-/// The kernel of a program extends every shorter sleep to 50 µs. Reading the clock adds a little.
-const SHORTEST_SLEEP_NS: Range<u64> = 50_000..51_000;
+/// The numbers that people mean as milliseconds or seconds.
+const SHORT_NS: RangeInclusive<u64> = 1..=5_000;
 
-/// A plugin's timers are exact. The simulator's own delays are as short, but random, so only a repeated duration counts.
-const EXACT_TIMER_NS: Range<u64> = 1..10_000;
-
-/// Any timer may have little time left when a message wakes its node, so short ones must be many, and one in this many.
+/// Short timers must be this many, and one in this many of a node's new timers.
 const MIN_COUNT: u64 = 20;
 const MIN_SHARE: u64 = 4;
 
+/// The number of short alarms in a row that shows a loop around a short timer.
+const MIN_STREAK: u64 = 64;
+
 /// A clause that follows the node's name.
-pub(super) const ADVICE: &str = "keeps setting timers of 50 µs or less. In Go, a duration without a unit is in nanoseconds, so write \
+pub(super) const ADVICE: &str = "keeps setting timers of 5 µs or less. In Go, a duration without a unit is in nanoseconds, so write \
                                  `time.Sleep(200 * time.Millisecond)`, not `time.Sleep(200)`";
 
 #[derive(Clone, Copy, Default)]
 struct Counts {
-    all: u64,
-    short: u64,
-    last_delay_ns: u64,
+    alarm_ns: Option<u64>,
+    /// When the node last ran with an alarm that was due.
+    expired_ns: Option<u64>,
+    /// The timers that the node certainly set in the turn in which they were seen.
+    new: u64,
+    new_and_short: u64,
+    streak: u64,
+    longest_streak: u64,
 }
 
 pub(super) struct ShortTimers(Vec<Counts>);
@@ -31,16 +39,62 @@ impl ShortTimers {
     }
 
     #[inline]
-    pub fn note(&mut self, node: usize, delay_ns: u64) {
+    pub fn note_turn(&mut self, node: usize, now_ns: u64) {
         let counts = &mut self.0[node];
-        let is_repeated = EXACT_TIMER_NS.contains(&delay_ns)
-            && std::mem::replace(&mut counts.last_delay_ns, delay_ns) == delay_ns;
-        counts.all += 1;
-        counts.short += u64::from(is_repeated || SHORTEST_SLEEP_NS.contains(&delay_ns));
+        if counts.alarm_ns.take_if(|alarm_ns| *alarm_ns <= now_ns).is_some() {
+            counts.expired_ns = Some(now_ns);
+        }
+    }
+
+    /// `requested_ns` is how long the node asked to sleep. It is `None` if the alarm may be the simulator's own.
+    #[inline]
+    pub fn note_alarm(&mut self, node: usize, now_ns: u64, alarm_ns: u64, requested_ns: Option<u64>) {
+        let counts = &mut self.0[node];
+        counts.alarm_ns = Some(alarm_ns);
+        let Some(is_short) = requested_ns.map(|requested_ns| SHORT_NS.contains(&requested_ns)) else {
+            return;
+        };
+        counts.streak = if is_short { counts.streak + 1 } else { 0 };
+        counts.longest_streak = counts.longest_streak.max(counts.streak);
+        if counts.expired_ns != Some(now_ns) {
+            counts.new += 1;
+            counts.new_and_short += u64::from(is_short);
+        }
     }
 
     /// The first node with such timers.
     pub fn suspect(&self) -> Option<usize> {
-        self.0.iter().position(|counts| counts.short >= MIN_COUNT.max(counts.all / MIN_SHARE))
+        self.0.iter().position(|counts| {
+            counts.longest_streak >= MIN_STREAK
+                || counts.new_and_short >= MIN_COUNT.max(counts.new / MIN_SHARE)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a node is suspected that sleeps for these times, one after the other, after each of 30 messages.
+    fn is_suspected(sleeps_ns: &[u64], is_own: bool) -> bool {
+        let mut timers = ShortTimers::new(1);
+        for second in 0..30 {
+            let mut now_ns = second * 1_000_000_000;
+            for sleep_ns in sleeps_ns {
+                timers.note_alarm(0, now_ns, now_ns + sleep_ns, is_own.then_some(*sleep_ns));
+                now_ns += sleep_ns;
+                timers.note_turn(0, now_ns);
+            }
+        }
+        timers.suspect().is_some()
+    }
+
+    #[test]
+    fn only_short_timers_of_the_node_itself_count() {
+        assert!(is_suspected(&[200, 1_000_000], true));
+        assert!(is_suspected(&[&[1_000_000][..], &[200; 100]].concat(), true));
+        assert!(!is_suspected(&[200; 100], false), "these are the simulator's delays");
+        assert!(!is_suspected(&[1_000_000, 200, 200, 200], true), "these are four timers of a millisecond");
+        assert!(!is_suspected(&[20_000; 100], true));
     }
 }
