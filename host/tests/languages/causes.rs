@@ -221,3 +221,83 @@ fn a_failed_row_shows_the_warning_that_explains_it() {
         assert!(!output.status.success() && text.contains("replies do not match their requests"), "{text}");
     });
 }
+
+#[test]
+#[ignore = "suite: go-programs"]
+fn a_hang_in_go_names_the_lines_at_which_goroutines_wait() {
+    with_language("go", |_| {
+        let place = tempfile::tempdir().unwrap();
+        let words = "test -w broadcast --node-count 3 --time-limit 12 --rate 10 --seed 1";
+        for (mode, ending, comments) in [
+            ("holds-lock", "a deadlock", ["the call", "the outer lock"]),
+            ("locks-twice", "got no further than", ["the inner lock", "the nested call"]),
+        ] {
+            let output = run(&place, words, ("locks.go", mode), 1);
+            assert!(output.contains(ending) && junit_text(&place).contains(ending), "{output}");
+            assert!(!output.contains("check that the node handles"), "{output}");
+            for comment in comments {
+                let index = include_str!("causes/locks.go").lines().position(|line| line.ends_with(comment));
+                assert!(
+                    output.contains(&format!("causes/locks.go:{})", index.unwrap() + 1)),
+                    "{comment}: {output}"
+                );
+            }
+        }
+        run(&place, words, ("locks.go", "never-starts"), 255);
+        let output = fs::read_to_string(place.path().join("store/latest/results.json")).unwrap();
+        assert!(output.contains("waits to receive from a channel at main.handle ("), "{output}");
+        let partitioned = format!("{words} --nemesis partition --nemesis-interval 1 --availability total");
+        let output = run(&place, &partitioned, ("locks.go", "correct"), 1);
+        assert!(output.contains("timed out") && !output.contains("never replied"), "{output}");
+    });
+}
+
+#[test]
+#[ignore = "suite: go-programs"]
+fn neither_delays_at_locks_nor_close_timers_are_timers_without_a_unit() {
+    with_language("go", |_| {
+        let place = tempfile::tempdir().unwrap();
+        for (mode, flags) in [("silent", ""), ("silent", "--scheduling-jitter 1"), ("sleeps", "")] {
+            let words =
+                format!("test -w broadcast --node-count 3 --time-limit 10 --rate 100 --seed 1 {flags}");
+            let output = run(&place, &words, ("locks.go", mode), 1);
+            assert!(!output.contains("without a unit"), "{mode} {flags}: {output}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "suite: go-servers"]
+fn an_absent_local_service_does_not_hide_why_a_server_failed_to_start() {
+    with_language("go", |_| {
+        let source = r#"package main
+import ("fmt"; "net")
+func main() {
+	net.Dial("tcp", "localhost:2003")
+	listener, _ := net.Listen("tcp", ":7000")
+	for data := map[string]string{}; ; {
+		client, _ := listener.Accept()
+		var key, value string
+		fmt.Fscanln(client, &key, &value)
+		if value != "" { data[key], value = value, "OK" } else if value = data[key]; value == "" { value = "ERR none" }
+		fmt.Fprintln(client, value)
+		client.Close()
+	}
+}"#;
+        let place = tempfile::tempdir().unwrap();
+        fs::write(place.path().join("main.go"), source).unwrap();
+        fs::write(place.path().join("go.mod"), "module kv\n\ngo 1.22\n").unwrap();
+        for (port, cause) in [(7000, "`missing` does not match"), (7001, "check the client's port")] {
+            let table = format!(
+                "[server]\npackage = '.'\nflags = '-w lin-kv --node-count 1'\n[server.client]\nprotocol = 'line'\n\
+                 port = {port}\nwrite = '{{key}} {{value}}'\nread = '{{key}}'\nmissing = 'NOT FOUND'\n"
+            );
+            fs::write(place.path().join("host.toml"), table).unwrap();
+            host(place.path(), &["test", "--seed", "1", "--time-limit", "1", "--no-report"]);
+            let results = fs::read(place.path().join("store/latest/results.json")).unwrap();
+            let aborted = &serde_json::from_slice::<Value>(&results).unwrap()["aborted"];
+            assert!(aborted["reason"].as_str().unwrap().contains(cause), "{aborted}");
+            assert!(aborted["details"].to_string().contains("port 2003"), "{aborted}");
+        }
+    });
+}

@@ -111,3 +111,14 @@ fn a_race_that_only_some_seeds_show_fails_the_grade() {
         }
     });
 }
+
+#[test]
+#[ignore = "suite: js-programs"]
+fn a_node_that_crashed_before_the_setup_is_not_told_to_check_its_handlers() {
+    with_language("js", |_| {
+        let reason =
+            run("challenges 3b", "broadcast-gossip/starts-its-timer-before-the-topology")[0]["reason"]
+                .to_string();
+        assert!(reason.contains("TypeError") && !reason.contains("check that"), "{reason}");
+    });
+}

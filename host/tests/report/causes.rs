@@ -37,3 +37,16 @@ fn the_card_of_a_lost_element_lists_only_the_message_that_carried_it() {
     }
     no_complaints(&browser);
 }
+
+#[test]
+#[ignore = "suite: browser"]
+fn the_page_opens_at_the_request_that_hangs() {
+    let words = "-w unique-ids --plugin saboteur --set fault=mute --availability total --node-count 1 --time-limit 30 --seed 1";
+    let run = test_with(&words.split(' ').collect::<Vec<_>>());
+    let mut browser = opened(&run);
+    assert!(browser.text(".finding[aria-current=true] .proof").contains("never replied to the `generate`"));
+    let is_framed = "findings[current].messages.map(m => run.messages.sent[m])
+        .some(at => view.from < at && at < view.to && view.to - view.from < 10)";
+    assert_eq!(browser.eval(is_framed), true);
+    no_complaints(&browser);
+}

@@ -199,6 +199,18 @@ pub trait Cluster {
         None
     }
 
+    /// How long a node has asked to sleep, if its next alarm is `delay_ns` away. It is `None` if that is unknown, or
+    /// if the alarm may end a delay that the simulator imposed.
+    fn requested_sleep_ns(&mut self, _node: usize, delay_ns: u64) -> Option<u64> {
+        Some(delay_ns)
+    }
+
+    /// The places at which a node's tasks wait for each other, if they can be seen. Each has a clause, such as
+    /// "2 goroutines wait for a lock", and its stack frames, innermost first.
+    fn blocked_tasks(&mut self, _node: usize) -> Vec<(String, Vec<String>)> {
+        Vec::new()
+    }
+
     /// What a node has written.
     fn written(&mut self, node: usize) -> Written;
 

@@ -25,8 +25,12 @@ struct Translator<'p> {
 }
 
 impl Translator<'_> {
+    fn translate(&self, line: &str) -> Option<String> {
+        self.paths.get_or_init(|| StackPaths::of(self.program)).translate(line)
+    }
+
     fn apply(&self, line: &mut String) {
-        if let Some(translated) = self.paths.get_or_init(|| StackPaths::of(self.program)).translate(line) {
+        if let Some(translated) = self.translate(line) {
             *line = translated;
         }
     }
@@ -77,6 +81,19 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         written
     }
 
+    /// Keeps only the frames of the user's own code. Without the source, those are the frames of package `main`.
+    fn blocked_tasks(&mut self, node: usize) -> Vec<(String, Vec<String>)> {
+        let own = |frame: String| {
+            self.translator.translate(&frame).or_else(|| frame.starts_with("main.").then_some(frame))
+        };
+        let mut tasks = self.cluster.blocked_tasks(node);
+        tasks.retain_mut(|(_, frames)| {
+            *frames = std::mem::take(frames).into_iter().filter_map(own).collect();
+            !frames.is_empty()
+        });
+        tasks
+    }
+
     fn stop(&mut self) -> Vec<Log> {
         let mut logs = self.cluster.stop();
         for log in &mut logs {
@@ -107,6 +124,7 @@ impl<C: Cluster> Cluster for WithSourcePaths<'_, C> {
         expect_more(node: usize);
         fire(node: usize, now_ns: u64);
         next_alarm_ns(node: usize) -> Option<u64>;
+        requested_sleep_ns(node: usize, delay_ns: u64) -> Option<u64>;
         take_swap_incidents() -> Vec<(usize, SwapIncident)>;
         wait(until_ns: u64) -> u64;
         synced(node: usize, now_ns: u64, call: u64);

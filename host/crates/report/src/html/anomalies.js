@@ -23,7 +23,7 @@ function readFindings() {
 }
 
 // Each `time` is a position, which follows the axis.
-function readFinding({ kind, text, 'op-index': index, 'time-ns': time, involved = [], nodes = [], messages = [], evidence, details = [] }, isWarning) {
+function readFinding({ kind, which, text, 'op-index': index, 'time-ns': time, involved = [], nodes = [], messages = [], evidence, details = [] }, isWarning) {
   const { ops } = run, named = involved.length ? involved : index === undefined ? [] : [{ 'op-index': index, role: 'here' }];
   const positionOfOp = index => { const row = ops.rowOf.get(index); return ops.done[row] === index ? ops.completed[row] : ops.invoked[row]; };
   const parts = named.filter(part => ops.rowOf.has(part['op-index']))
@@ -32,6 +32,8 @@ function readFinding({ kind, text, 'op-index': index, 'time-ns': time, involved 
   parts.forEach((part, n) => { part.number = n + 1; });
   return {
     kind, title: run.titles[kind] ?? (isWarning ? 'Warning' : 'Violation'), text, isWarning, parts, details, evidence: evidence && evidenceAt(evidence),
+    // The messages of a finding about missing replies are the chain of unanswered requests.
+    isHang: messages.length > 0 && (which === 'hang' || kind === 'no-progress' || run.unavailability.includes(kind)),
     rows: [...new Set(parts.flatMap(part => part.row ?? []))], messages: messages.filter(m => m < run.messages.count),
     get time() { return time !== undefined ? positionAt(time / 1e6, 'last') : parts.at(-1)?.time ?? null; },
   };
@@ -118,12 +120,31 @@ function showFinding(n) {
   select({ kind: 'finding', id: n, turn: turnOfFinding(finding) });
   const { turn } = selection;
   if (turn !== undefined) requestAnimationFrame(() => approachLine(turn));
-  if (finding.rows.length || finding.messages.length) {
+  if (finding.isHang && finding.messages.length) showHang(finding.messages);
+  else if (finding.rows.length || finding.messages.length) {
     const ofMessage = m => [messages.sent[m], messages.fate[m] === FLYING ? messages.sent[m] : messages.ended[m]];
     const times = [...finding.rows.flatMap(row => [ops.invoked[row], endOfOp(row)]), ...finding.messages.flatMap(ofMessage)];
     const from = Math.min(...times), to = Math.max(...times), room = Math.max((to - from) * 0.3, roomFor(finding.rows));
     show(from - room, to + room);
   } else if (finding.time !== null) show(finding.time - surroundings(), finding.time + surroundings());
+}
+
+// The violations that show missing updates, which a hang is likely to explain.
+const MISSING_UPDATES = new Set(['lost-element', 'impossible-sum', 'not-converged']);
+
+/** The finding at which the page opens, or -1. @returns {number} */
+function openingFinding() {
+  const hang = findings.findIndex(finding => finding.isHang), [first] = findings;
+  if (!first || first.isWarning) return hang;
+  return hang >= 0 && MISSING_UPDATES.has(first.kind) ? hang : 0;
+}
+
+/** Shows the moment at which a chain of unanswered requests formed, rather than the timeouts that followed. @param {number[]} chain */
+function showHang(chain) {
+  const { sent, ended } = run.messages, from = Math.min(...chain.map(m => sent[m])), to = Math.max(...chain.map(m => ended[m]));
+  const room = Math.max((to - from) * 0.3, axis.isOrder ? 3 : 1);
+  show(from - room, to + room);
+  scrollLogsTo(from);
 }
 
 // How much is shown on each side of a single moment.

@@ -126,9 +126,11 @@ async function begin() {
   makeFlow();
   makeFilters();
   $('#axes').hidden = Boolean(run.imported);
-  chooseAxis(run.isScenario);
+  const first = openingFinding();
+  // Without latency, all the calls of a hang have the same time.
+  chooseAxis(run.isScenario || Boolean(findings[first]?.isHang));
   listen();
-  if (findings.length && !findings[0].isWarning) showFinding(0);
+  if (first >= 0) showFinding(first);
   if (run.isScenario) frameScenario();
   drawNow();
   document.documentElement.dataset.drawn = 'yes';

@@ -407,6 +407,19 @@ impl Cluster for ProgramCluster<'_> {
         self.nodes[node].trap_cause
     }
 
+    fn requested_sleep_ns(&mut self, node: usize, _delay_ns: u64) -> Option<u64> {
+        let slot = &self.nodes[node];
+        program::goroutine_sleep_ns(slot.process.as_ref().filter(|_| slot.input.wake_up_ns.is_none())?)
+    }
+
+    fn blocked_tasks(&mut self, node: usize) -> Vec<(String, Vec<String>)> {
+        let describe = |program::GoroutineStack { count, reason, frames }| match count {
+            1 => (format!("1 goroutine waits {reason}"), frames),
+            _ => (format!("{count} goroutines wait {reason}"), frames),
+        };
+        self.nodes[node].process.iter_mut().flat_map(program::goroutine_stacks).map(describe).collect()
+    }
+
     fn written(&mut self, node: usize) -> Written {
         let slot = &mut self.nodes[node];
         let own = slot.streams.written();

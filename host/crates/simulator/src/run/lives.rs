@@ -10,9 +10,13 @@ use super::{Event, INIT_TIMEOUT_NS, Life, Loop, NS_PER_MS, Phase, notes};
 use crate::clients::{self, Owner};
 use crate::cluster::{Death, Written};
 use crate::inspection::turns::Cause;
+use crate::journal::{Journal, Waiting};
 use crate::network::{CALM_MS, DropReason};
 use crate::offence::Kind as Offending;
 use crate::readiness::{self, Aborted, Asked, Failure};
+
+/// How long a native process on a busy machine may take to react to a message.
+const NATIVE_DELAY_NS: u64 = 100 * NS_PER_MS;
 
 impl Loop<'_> {
     /// Starts a node and sends it `init`, from a client made for that.
@@ -44,7 +48,9 @@ impl Loop<'_> {
             .saturating_add(wanted_ns.saturating_sub(self.world.now_ns).saturating_mul(slowness - 1));
         if state.alarm_ns.is_none_or(|planned_ns| alarm_ns < planned_ns) {
             (state.alarm_ns, state.wanted_alarm_ns) = (Some(alarm_ns), wanted_ns);
-            self.loops.note_alarm(node, self.world.now_ns, alarm_ns);
+            let requested_ns =
+                self.nodes.cluster.requested_sleep_ns(node, wanted_ns.saturating_sub(self.world.now_ns));
+            self.loops.note_alarm(node, self.world.now_ns, alarm_ns, requested_ns);
             self.world.plan(alarm_ns, Event::Alarm { node });
         }
     }
@@ -192,8 +198,28 @@ impl Loop<'_> {
         self.incidents.offences.note(&self.nodes.names[node], now_ns, Offending::NotRestarted, text);
     }
 
+    /// Records what the nodes wait for, which explains a hang. The journal does not show the calls between
+    /// servers, or what a broker did with a message.
+    fn record_waiting(&mut self) {
+        if !self.nodes.has_timeouts || self.world.has_clients || self.nodes.cluster.carrier().is_some() {
+            return;
+        }
+        let cluster = &mut *self.nodes.cluster;
+        for node in (0..self.nodes.all.len()).filter(|node| self.nodes.all[*node].is_up()) {
+            // The timers of a native process cannot be seen.
+            let is_simulated = cluster.disk(node).is_some() || cluster.written(node).pipe.is_none();
+            let is_idle = is_simulated && cluster.next_alarm_ns(node).is_none();
+            let max_delay_ns =
+                if is_simulated { 4 * self.test.scheduling_jitter_ns } else { NATIVE_DELAY_NS };
+            let waiting = Waiting { is_idle, max_delay_ns, tasks: cluster.blocked_tasks(node) };
+            self.world.journal.waiting.insert(self.nodes.names[node].clone(), waiting);
+        }
+    }
+
     /// A node that has left every request unanswered to the end is named, whatever else is wrong with it.
     pub(super) fn name_mute_nodes(&mut self) {
+        // The search for unflushed output ends a node, so this comes first.
+        self.record_waiting();
         let mut has_looked = false;
         for (index, (node, name)) in self.nodes.all.iter().zip(self.nodes.names).enumerate() {
             let count = node.answers.unanswered;
@@ -227,6 +253,7 @@ impl Loop<'_> {
                 let why = "it wrote output only after its input was closed; flush standard output after each message";
                 (format!("{text}; {why}"), Some(quote(&line)))
             } else {
+                let cause = cause.filter(|cause| !is_refuted(cause, name, &self.world.journal));
                 (text + &why_mute(cause, &written, self.nodes.cluster.dropped_reply(index)), None)
             };
             self.incidents.offences.note_quoting(name, since_ns, Offending::Mute, || said);
@@ -239,6 +266,15 @@ impl Loop<'_> {
         let asked = Asked { node: &self.nodes.names[node], client: &client, nodes: self.nodes.names };
         Some(readiness::why_unanswered(&self.world.journal, asked, written))
     }
+}
+
+/// Whether the cause would suggest a missing handler, although the node has blocked tasks, or a node has
+/// answered or forwarded such a request.
+fn is_refuted(cause: &readiness::Cause, node: &str, journal: &Journal) -> bool {
+    let readiness::Cause::Nothing(_, kind) = cause else { return false };
+    let mut sent = journal.messages().filter(|message| !glomers_protocol::is_client(journal.src(*message)));
+    journal.waiting.get(node).is_some_and(|waiting| !waiting.tasks.is_empty())
+        || sent.any(|message| journal.kind(message).trim_end_matches("_ok") == kind)
 }
 
 /// What may have kept a node from answering, as far as it shows: an answer to somebody else, or its last complaint. Else what to

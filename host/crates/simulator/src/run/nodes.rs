@@ -15,12 +15,20 @@ pub(super) struct Nodes<'t> {
     pub all: Vec<Node>,
     /// What they are made of.
     pub cluster: &'t mut dyn Cluster,
+    /// Whether a client has given up on a node that was running.
+    pub has_timeouts: bool,
 }
 
 impl<'t> Nodes<'t> {
     pub fn new(names: &'t [String], cluster: &'t mut dyn Cluster) -> Nodes<'t> {
         let names_as_json = serde_json::to_string(names).expect("strings can be written");
-        Nodes { names, names_as_json, all: names.iter().map(|_| Node::default()).collect(), cluster }
+        Nodes {
+            names,
+            names_as_json,
+            all: names.iter().map(|_| Node::default()).collect(),
+            cluster,
+            has_timeouts: false,
+        }
     }
 
     pub fn len(&self) -> usize {

@@ -2,9 +2,11 @@
 //! to the details of findings, so every output shows the same ones. They never change a verdict.
 
 mod carriers;
+mod hang;
 mod logged;
 mod mistakes;
 mod scalars;
+pub(crate) mod service_errors;
 mod stale_reads;
 mod unhandled;
 
@@ -17,7 +19,7 @@ use glomers_checker::history::{History, Op};
 use super::Results;
 use crate::Run;
 
-/// [`Finding::which`] of a warning about an exception in a node's log, or about a message that a node did not handle.
+/// [`Finding::which`] of a warning about an exception in a node's log, an unhandled message or a failing call.
 const LOGGED: &str = "logged";
 
 /// Characters of a message type that are quoted.
@@ -32,11 +34,19 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     carriers::explain(&mut results.violations, run);
     // These concern the whole run, so they go to the finding that short outputs print.
     let gravest = results.place_of_gravest();
-    for cause in unhandled::first_message(nodes, run).into_iter().chain(logged::first_exception(nodes, run)) {
+    let reported = [unhandled::first_message(nodes, run), logged::first_exception(nodes, run)];
+    // If a node has said why it failed, only a chain of calls adds anything.
+    let hang =
+        hang::first(run).filter(|hang| hang.messages.len() > 1 || reported.iter().all(Option::is_none));
+    let failing_call = hang.is_none().then(|| service_errors::of_run(&run.journal)).flatten();
+    for cause in reported.into_iter().chain([failing_call]).flatten() {
         match results.violations.get_mut(gravest).or(results.unjudged.first_mut()) {
             Some(finding) => finding.details.extend([cause.text].into_iter().chain(cause.details)),
             None => results.warnings.push(Finding { which: Some(LOGGED.to_owned()), ..cause }),
         }
+    }
+    if let Some(hang) = hang {
+        add_hang(&mut results, hang);
     }
     if let Some(finding) = results.violations.get(gravest) {
         let causes = mistakes::find(&results, finding, nodes, run);
@@ -45,9 +55,28 @@ pub(super) fn explain(mut results: Results, nodes: &[String], run: &Run) -> Resu
     results
 }
 
-/// Whether a warning is a cause that a node has reported itself. Such a warning exists only if the run has no finding to explain.
-pub(super) fn is_logged_exception(warning: &Finding) -> bool {
-    warning.kind == Anomaly::UnhandledException && warning.which.as_deref() == Some(LOGGED)
+/// A hang explains missing replies. Beside any other finding, it is a warning of its own.
+fn add_hang(results: &mut Results, hang: Finding) {
+    let gravest = results.place_of_gravest();
+    match results.violations.get_mut(gravest) {
+        Some(finding) if finding.kind.is_mere_unavailability() || finding.kind == Anomaly::NoProgress => {
+            finding.details.extend([hang.text].into_iter().chain(hang.details));
+            finding.messages.extend(hang.messages);
+        }
+        _ => {
+            // A long list of warnings shows only the first of each kind.
+            let place = results.warnings.iter().take_while(|warning| warning.kind != hang.kind).count();
+            results.warnings.insert(place, hang);
+        }
+    }
+}
+
+/// Whether a warning is a cause for which the run has no finding to explain.
+pub(super) fn is_cause(warning: &Finding) -> bool {
+    matches!(
+        (warning.kind, warning.which.as_deref()),
+        (Anomaly::UnhandledException, Some(LOGGED)) | (Anomaly::Mute, Some(hang::HANG))
+    )
 }
 
 /// The operation that added a lost element; its value is the element. `None` for any other finding.

@@ -9,6 +9,7 @@ use super::trace::{Hop, Trace};
 use crate::Aborted;
 use crate::journal::{Journal, MessageId};
 use crate::readiness::Failure;
+use crate::results::causes::service_errors;
 
 /// How many causes of a message are searched for its cycle.
 const MAX_CHAIN: usize = 256;
@@ -87,7 +88,9 @@ impl Finding {
         let escape = (!matches!(self.evidence, Evidence::Limit)).then(|| {
             "if this traffic does end, `host test --message-loops allow` lets the run continue".to_owned()
         });
-        let details = cycle.into_iter().chain([self.describe_evidence(journal)]).chain(escape).collect();
+        let errors = service_errors::of_loop(journal, dest);
+        let details =
+            cycle.into_iter().chain(errors).chain([self.describe_evidence(journal)]).chain(escape).collect();
         Aborted { node: node.to_owned(), time_ns, failure, details }
     }
 

@@ -1,0 +1,240 @@
+//! Explains a request that never got a reply: the [`chain`] of unanswered calls behind it, how that ends, and where
+//! the last node's tasks wait. It says nothing if a fault or a slow node may be the reason.
+
+mod chain;
+#[cfg(test)]
+mod tests;
+
+use glomers_checker::checker::Anomaly;
+use glomers_checker::checker::verdict::{Finding, seconds};
+use glomers_protocol::{excerpt, is_client, json, services};
+
+use self::chain::{Chain, Progress};
+use super::MAX_TYPE;
+use super::service_errors::{FailingCall, error_in};
+use crate::Run;
+use crate::journal::calls::{self, Arrival, Call};
+use crate::network::DropReason;
+use crate::offence::{Kind, Offence};
+use crate::results::doubt::is_disturbed;
+use crate::workload::RPC_TIMEOUT_MS;
+
+/// [`Finding::which`] of the warning about a hang. The report opens at it.
+pub(super) const HANG: &str = "hang";
+
+const TIMEOUT_NS: u64 = RPC_TIMEOUT_MS * 1_000_000;
+
+/// How many calls of the chain, places at which tasks wait, and frames of each are listed.
+const MAX_LINKS: usize = 8;
+const MAX_PLACES: usize = 5;
+const MAX_FRAMES: usize = 3;
+
+/// The first hang of a run. The finding's messages are the chain.
+pub(super) fn first(run: &Run) -> Option<Finding> {
+    // Without a timeout, the run has recorded no waiting node.
+    let max_delay_ns = run.journal.waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
+    let calls = calls::since(&run.journal, 0);
+    let chain = Chain::find(&calls, max_delay_ns)?;
+    if may_be_slow(&chain, &calls, run)
+        || may_be_disturbed(&chain, &calls, run)
+        || has_bad_output(&chain, run)
+    {
+        return None;
+    }
+    let (root, links) = chain.links.split_first()?;
+    let text = format!(
+        "{} never replied to the `{}` that {} sent {}",
+        root.dest,
+        kind(root),
+        root.src,
+        when(root.sent_ns, run)
+    );
+    let describe = |call: &&Call<'_>| {
+        format!(
+            "  {} got no reply to the `{}` that it sent to {} {}",
+            call.src,
+            kind(call),
+            excerpt(call.dest, MAX_TYPE),
+            when(call.sent_ns, run)
+        )
+    };
+    let mut details: Vec<String> = links.iter().map(describe).collect();
+    if links.len() > MAX_LINKS {
+        let omitted = MAX_LINKS - 2..links.len() - 1;
+        details.splice(omitted.clone(), [format!("  … {} more calls", omitted.len())]);
+    }
+    details.extend(ending(&chain, run));
+    details.extend(waiting_tasks(&chain, run).unwrap_or_default());
+    Some(Finding {
+        which: Some(HANG.to_owned()),
+        time_ns: Some(root.sent_ns.saturating_sub(run.load_began_ns)),
+        messages: chain.links.iter().map(|call| call.message).collect(),
+        details,
+        ..Finding::overall(Anomaly::Mute, text)
+    })
+}
+
+/// Whether the reply may only have been due after the end of the run.
+fn may_be_slow(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
+    let last = chain.last();
+    if last.delivery.is_none() && !last.is_misaddressed {
+        return true;
+    }
+    if run.journal.waiting.values().all(|waiting| waiting.is_idle) {
+        return false;
+    }
+    let latencies = calls.iter().filter(|call| is_client(call.src));
+    let latencies =
+        latencies.filter_map(|call| Some(call.reply_delivery?.time_ns.saturating_sub(call.sent_ns)));
+    run.ended_ns.saturating_sub(chain.links[0].sent_ns) < 2 * latencies.fold(TIMEOUT_NS, u64::max)
+}
+
+/// Whether a message was lost or a node was hit before the chain had settled. A node can wait for anything that
+/// went missing earlier, also indirectly, so every loss counts.
+fn may_be_disturbed(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
+    let formed_ns =
+        chain.links.iter().map(|call| call.delivery.map_or(call.sent_ns, |arrival| arrival.time_ns));
+    let settled_ns = formed_ns.max().unwrap_or(0) + if is_deadlock(chain) { 0 } else { TIMEOUT_NS };
+    // A partition matters only through the messages that it drops.
+    let faults = run.faults.iter().filter(|fault| fault.family != "partition" && !fault.hits_nobody());
+    let faults = faults.map(|fault| run.load_began_ns + fault.from_ns);
+    let mut stops = faults.chain(run.crashes.iter().map(|crash| crash.time_ns));
+    stops.any(|time_ns| time_ns <= settled_ns + TIMEOUT_NS)
+        || calls::first_loss_ns(&run.journal).is_some_and(|time_ns| time_ns <= settled_ns)
+            && !is_always_ignored(chain, calls, run)
+}
+
+/// Whether the request caused no message, and no node ever answered one of its type, even between partitions.
+/// The partitions are then not the reason.
+fn is_always_ignored(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
+    let ([root], journal) = (&chain.links[..], &run.journal) else { return false };
+    let alike = || calls.iter().filter(|call| is_client(call.src) && call.kind == root.kind);
+    let is_calm = |call: &Call<'_>| {
+        let from_ns = call.sent_ns.saturating_sub(run.load_began_ns);
+        !is_disturbed(run, from_ns, from_ns + TIMEOUT_NS)
+    };
+    let has_effect = |arrival: Arrival| {
+        let mut soon =
+            journal.moments().take_while(|moment| moment.time_ns <= arrival.time_ns + chain.reaction_ns);
+        soon.any(|moment| {
+            let (src, dest) = journal.ends(moment.message);
+            moment.message >= arrival.next && src == root.dest && !is_client(dest)
+        })
+    };
+    journal.reasons().iter().all(|reason| reason == DropReason::Partition.as_str())
+        && alike().all(|call| call.reply.is_none())
+        && alike().any(is_calm)
+        && !root.delivery.is_some_and(has_effect)
+}
+
+/// Whether a node may have written its reply in a wrong form. Another finding quotes that.
+fn has_bad_output(chain: &Chain<'_>, run: &Run) -> bool {
+    let is_bad = |offence: &Offence| match offence.kind {
+        Kind::NotAMessage | Kind::UnknownSource | Kind::FalseSource | Kind::AnswersNothing => true,
+        Kind::UnknownDestination => !chain.last().is_misaddressed,
+        Kind::Mute => offence.quote.is_some(),
+        _ => false,
+    };
+    // Only one node is tested for output that it holds back, so an offence of any node counts.
+    run.offences.iter().any(is_bad)
+}
+
+fn is_deadlock(chain: &Chain<'_>) -> bool {
+    chain.start_of_cycle().is_some() && chain.progress == Progress::Stopped
+}
+
+/// The lines about the end of the chain.
+fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
+    let (last, journal) = (chain.last(), &run.journal);
+    let (node, request) = (excerpt(last.dest, MAX_TYPE), kind(last));
+    if last.is_misaddressed {
+        return vec![format!("no node or service had the name {node} at that time")];
+    }
+    if services::NAMES.contains(&last.dest) {
+        return vec![format!("{node} does not reply to a request that it does not understand")];
+    }
+    if let Some(text) = stray_reply(last, run) {
+        return vec![text];
+    }
+    if let Some(start) = chain.start_of_cycle() {
+        let callers: Vec<&str> = chain.links[start..].iter().map(|link| link.src).collect();
+        let cycle = format!("{} → {node}", callers.join(" → "));
+        return vec![if is_deadlock(chain) {
+            format!(
+                "the calls form a cycle, {cycle}: a deadlock, as when a node holds a lock or stops reading its input while it waits for a reply"
+            )
+        } else {
+            format!(
+                "the calls lead back to {node} ({cycle}); check that its `{request}` handler replies on every path, and needs no lock that is held during a call"
+            )
+        }];
+    }
+    let error = chain.last_answered.and_then(|call| error_in(journal, call.reply?));
+    if let Some(failed) = chain.last_answered.filter(|_| error.is_some())
+        && let Some(call) = FailingCall::find(journal, |call| {
+            (call.src, call.dest, &call.kind) == (failed.src, failed.dest, &failed.kind)
+        })
+    {
+        return call.describe(journal);
+    }
+    let answered = chain.last_answered.and_then(|call| {
+        let (time, error) =
+            (when(call.reply_delivery?.time_ns, run), error.map(|error| format!(", with {error}")));
+        Some(format!(
+            "  {} did reply to the `{}` from {node} {time}{}",
+            call.dest,
+            kind(call),
+            error.unwrap_or_default()
+        ))
+    });
+    let reason = match chain.progress {
+        Progress::Continues => {
+            "it handled later requests, so check that every path of that handler replies, and that none blocks"
+        }
+        Progress::Stopped | Progress::Unknown => {
+            "its handler returned without a reply, or still waits, for example for a lock"
+        }
+    };
+    answered.into_iter().chain([format!("the `{request}` got no further than {node}: {reason}")]).collect()
+}
+
+/// Describes an attempt to answer a call, which had no `in_reply_to` or went to its own sender.
+fn stray_reply(call: &Call<'_>, run: &Run) -> Option<String> {
+    /// How many messages after the call's delivery are examined.
+    const WINDOW: usize = 64;
+
+    let (journal, expected) = (&run.journal, format!("{}_ok", call.kind));
+    let mut later = (call.delivery?.next..journal.messages().end).take(WINDOW);
+    let reply =
+        later.find(|message| journal.src(*message) == call.dest && journal.kind(*message) == expected)?;
+    let has_id = json::field(&journal.body(reply), "in_reply_to").is_some_and(|id| id != "null");
+    let mistake = match journal.dest(reply) {
+        dest if dest == call.src && !has_id => "without `in_reply_to`",
+        dest if dest != call.src && dest == call.dest => "to itself",
+        _ => return None,
+    };
+    Some(format!("{} sent its `{}_ok` {mistake}", call.dest, kind(call)))
+}
+
+/// Lists where the tasks of the chain's last node were blocked.
+fn waiting_tasks(chain: &Chain<'_>, run: &Run) -> Option<Vec<String>> {
+    let (node, waiting) =
+        chain.links.iter().rev().find_map(|call| run.journal.waiting.get_key_value(call.dest))?;
+    let mut lines = vec![format!("in {node}, at the end of the run:")];
+    for (clause, frames) in waiting.tasks.iter().take(MAX_PLACES) {
+        let (innermost, callers) = frames.split_first()?;
+        lines.push(format!("  {clause} at {innermost}"));
+        lines.extend(callers.iter().take(MAX_FRAMES - 1).map(|frame| format!("    called from {frame}")));
+    }
+    (lines.len() > 1).then_some(lines)
+}
+
+fn kind(call: &Call<'_>) -> String {
+    excerpt(&call.kind, MAX_TYPE)
+}
+
+fn when(time_ns: u64, run: &Run) -> String {
+    let since_load = time_ns.checked_sub(run.load_began_ns);
+    since_load
+        .map_or_else(|| "before the load began".to_owned(), |time_ns| format!("at {}", seconds(time_ns)))
+}
