@@ -3,7 +3,14 @@
 //!     cargo bench --profile dev --bench mistakes
 //!
 //! A mistake survives if it passes the default grade although a quarter of the plain seeds fail it, or although its runs prove nothing.
-//! A plain seed is a `host test` with the challenge's own flags. The exit status is 1 if a mistake survives or a design fails.
+//! A plain seed is a `host test` with the challenge's own flags.
+//!
+//! A cause is false if a grade shows it although the mistake does not declare it. A correct design has no causes. A mistake that
+//! declares causes must show one of them, so that a reworded cause cannot escape this check.
+//!
+//! The exit status is 1 if a mistake survives or is unexplained, a design fails, or a cause is false.
+
+mod causes;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
@@ -40,6 +47,10 @@ struct Row {
     verdict: String,
     #[serde(default)]
     reason: String,
+    #[serde(default)]
+    evidence: Vec<String>,
+    #[serde(default)]
+    warnings: Vec<String>,
     replay: String,
 }
 
@@ -50,13 +61,15 @@ struct Tally {
     mistakes: usize,
     caught: usize,
     survivors: Vec<String>,
+    false_causes: Vec<String>,
+    unexplained: Vec<String>,
 }
 
 fn main() -> Result<ExitCode> {
     let arguments = Arguments::parse();
     let is_selected = |name: &str| arguments.only.iter().any(|text| name.contains(text));
     let mut tally = Tally::default();
-    println!("| program | challenge | grade | reason |\n|---|---|---|---|");
+    println!("| program | challenge | grade | causes | reason |\n|---|---|---|---|---|");
     for design in design::all()? {
         let name = format!("{}/correct", design.name);
         if is_selected(&name) {
@@ -69,7 +82,7 @@ fn main() -> Result<ExitCode> {
             }
         }
     }
-    let Tally { designs, failed_designs, mistakes, caught, survivors } = tally;
+    let Tally { designs, failed_designs, mistakes, caught, survivors, false_causes, unexplained } = tally;
     println!("\n{} of {designs} correct designs pass", designs - failed_designs.len());
     failed_designs.iter().for_each(|name| println!("  fails: {name}"));
     let rare = mistakes - caught - survivors.len();
@@ -78,14 +91,21 @@ fn main() -> Result<ExitCode> {
         survivors.len()
     );
     survivors.iter().for_each(|name| println!("  survives: {name}"));
-    Ok(if failed_designs.is_empty() && survivors.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+    println!("{} false causes", false_causes.len());
+    false_causes.iter().for_each(|cause| println!("  false cause: {cause}"));
+    unexplained.iter().for_each(|name| println!("  shows none of its causes: {name}"));
+    let is_clean = [failed_designs, survivors, false_causes, unexplained].iter().all(Vec::is_empty);
+    Ok(if is_clean { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 impl Tally {
     fn add_design(&mut self, arguments: &Arguments, name: &str, design: &Design) -> Result<()> {
         let directory = tempfile::tempdir()?;
         let rows = grade(arguments, &design.write(None, directory.path())?, &design.passes)?;
-        rows.iter().for_each(|row| row.print(name, &row.reason));
+        for row in &rows {
+            row.print(name, &row.reason);
+            self.check_causes(name, row, &[]);
+        }
         self.designs += 1;
         self.failed_designs.extend(rows.iter().any(|row| row.verdict != "pass").then(|| name.to_owned()));
         Ok(())
@@ -98,6 +118,9 @@ impl Tally {
         design: &Design,
         mistake: &Mistake,
     ) -> Result<()> {
+        if let Some(cause) = mistake.causes.iter().find(|cause| !causes::is_known(cause)) {
+            bail!("{name} declares the cause `{cause}`, which causes.rs does not list");
+        }
         let directory = tempfile::tempdir()?;
         let program = design.write(Some(mistake), directory.path())?;
         let rows = grade(arguments, &program, std::slice::from_ref(&mistake.challenge))?;
@@ -119,13 +142,31 @@ impl Tally {
             }
             verdict => bail!("{name} is `{verdict}`: {}", row.reason),
         }
+        self.check_causes(name, row, &mistake.causes);
         Ok(())
+    }
+
+    fn check_causes(&mut self, name: &str, row: &Row, declared: &[String]) {
+        let text = row.text();
+        let (true_causes, false_causes): (Vec<_>, Vec<_>) =
+            causes::named_in(&text).into_iter().partition(|cause| declared.iter().any(|name| name == cause));
+        if !false_causes.is_empty() {
+            println!("FALSE CAUSE ({}) in: {text}", false_causes.join(", "));
+        }
+        self.false_causes.extend(false_causes.iter().map(|cause| format!("{cause} in {name}")));
+        self.unexplained.extend((true_causes.is_empty() && !declared.is_empty()).then(|| name.to_owned()));
     }
 }
 
 impl Row {
+    /// Everything that the grade says.
+    fn text(&self) -> String {
+        [std::slice::from_ref(&self.reason), &self.evidence, &self.warnings].concat().join("\n")
+    }
+
     fn print(&self, name: &str, remark: &str) {
-        println!("| {name} | {} | {} | {remark} |", self.challenge, self.verdict);
+        let causes = causes::named_in(&self.text()).join(", ");
+        println!("| {name} | {} | {} | {causes} | {remark} |", self.challenge, self.verdict);
     }
 }
 

@@ -32,6 +32,9 @@ pub struct Mistake {
     /// Whether it must fail although Maelstrom's checker finds nothing.
     #[serde(default)]
     pub proves_nothing: bool,
+    /// The causes that are true of it, by their names in `benches/mistakes/causes.rs`. Its grade may show no other.
+    #[serde(default)]
+    pub causes: Vec<String>,
     edits: Vec<Edit>,
 }
 
