@@ -232,8 +232,8 @@ impl Failure {
                 cause.advice().into_iter().chain(also(others, "did not reply")).collect()
             }
             Failure::Storm { dest, is_timeless, .. } if services::NAMES.contains(&&**dest) => {
-                let latency = if *is_timeless { "; --latency 10 makes each message take time" } else { "" };
-                vec![format!("wait before you retry, or read the current value first{latency}")]
+                // The remedy depends on the service's replies, so the details give it.
+                Vec::from_iter(is_timeless.then(|| "--latency 10 makes each message take time".to_owned()))
             }
             Failure::Storm { is_timeless, .. } => {
                 let rule =

@@ -1,7 +1,7 @@
 //! What a run amounts to: every checker's result under Maelstrom's keys (spec §14), the verdict over all, and the
 //! findings.
 
-mod causes;
+pub(crate) mod causes;
 mod doubt;
 mod fault_coverage;
 mod inside;
@@ -301,7 +301,7 @@ impl Results {
     pub fn explanation(&self) -> Vec<&str> {
         let details =
             self.gravest().or(self.unjudged.first()).into_iter().flat_map(|finding| &finding.details);
-        let logged = self.warnings.iter().filter(|warning| causes::is_logged_exception(warning));
+        let logged = self.warnings.iter().filter(|warning| causes::is_cause(warning));
         let logged = logged.flat_map(|warning| [&warning.text].into_iter().chain(&warning.details));
         details.chain(logged).map(String::as_str).collect()
     }
@@ -309,7 +309,7 @@ impl Results {
     /// The warnings about replies that a client could not understand.
     fn misunderstood_replies(&self) -> impl Iterator<Item = &Finding> {
         let exceptions = self.warnings.iter().filter(|warning| warning.kind == Anomaly::UnhandledException);
-        exceptions.filter(|warning| !causes::is_logged_exception(warning))
+        exceptions.filter(|warning| !causes::is_cause(warning))
     }
 
     /// What is wrong, each problem once.

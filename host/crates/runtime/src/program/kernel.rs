@@ -14,6 +14,7 @@ use wasmtime::{Result, UpdateDeadline};
 use super::descriptors::{Descriptors, Stream, Target};
 use super::exit::{Stop, size};
 use super::files::{DiskRequest, FileError, FileSystem};
+use super::goroutines::Goroutines;
 use super::model::ProcessModel;
 use super::properties;
 use super::scheduler::{BUSY_SLEEP_NS, Preemption, Scheduler, ThreadId, Wait};
@@ -99,6 +100,7 @@ pub(super) struct Kernel {
     pub limits: Limits,
     pub pid: u32,
     pub scheduler: Scheduler,
+    pub goroutines: Goroutines,
     pub files: FileSystem,
     /// The syncs that were started without blocking, and have not finished.
     pub unfinished_syncs: BTreeSet<u64>,
@@ -147,6 +149,7 @@ impl Kernel {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         Kernel {
             model,
+            goroutines: Goroutines::default(),
             unfinished_syncs: BTreeSet::new(),
             arguments: options.arguments.clone(),
             environment: variables.iter().map(|(name, value)| format!("{name}={value}")).collect(),

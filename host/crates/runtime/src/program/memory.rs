@@ -103,6 +103,10 @@ impl Memory<'_> {
         self.0.len()
     }
 
+    pub fn all(&self) -> &[u8] {
+        self.0
+    }
+
     pub fn bytes(&mut self, address: u32, length: u32) -> Result<&mut [u8], Fault> {
         self.0.get_mut(address as usize..).and_then(|rest| rest.get_mut(..length as usize)).ok_or(Fault)
     }

@@ -9,6 +9,7 @@ use super::descriptors::Stream;
 use super::executable::{Executable, Fiber, Launcher};
 use super::exit::{Exit, Stop};
 use super::files::DiskCommand;
+use super::goroutines::{GoroutineStack, Probe};
 use super::kernel::{Kernel, Options, Output, Thread, Time};
 use super::scheduler::{MAIN, ThreadId};
 use super::sockets::SharedStack;
@@ -28,6 +29,28 @@ pub struct Process {
 pub fn output_order(process: &Process) -> Vec<(Origin, usize)> {
     let origin = |stream| if stream == Stream::Stdout { Origin::Stdout } else { Origin::Stderr };
     process.main.kernel().output_order.iter().map(|&(stream, length)| (origin(stream), length)).collect()
+}
+
+/// How long a Go program has asked to sleep. It is `None` while the simulator delays one of its goroutines.
+pub fn goroutine_sleep_ns(process: &Process) -> Option<u64> {
+    process.main.kernel().goroutines.own_sleep_ns
+}
+
+/// Where the goroutines of a Go program wait for each other. The program does not run.
+pub fn goroutine_stacks(process: &mut Process) -> Vec<GoroutineStack> {
+    let mut kernel = process.main.kernel();
+    let can_answer = kernel.goroutines.is_go
+        && matches!(kernel.goroutines.probe, Probe::Available)
+        && !process.executable.has_shared_memory();
+    let Some(fiber) = process.fibers.get_mut(&MAIN).filter(|_| can_answer) else { return Vec::new() };
+    kernel.goroutines.probe = Probe::Requested;
+    drop(kernel);
+    // The fiber answers, and suspends itself again.
+    let _ = fiber.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+    match std::mem::replace(&mut process.main.kernel().goroutines.probe, Probe::Available) {
+        Probe::Answered(stacks) => stacks,
+        _ => Vec::new(),
+    }
 }
 
 impl Process {

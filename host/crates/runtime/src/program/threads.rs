@@ -97,12 +97,17 @@ fn link_goroutines(linker: &mut Linker<Guest>) -> Result<()> {
 /// Returns a negative number to continue, 0 to yield, or a delay in nanoseconds. -2 also means that no delay is left for this kind
 /// of point, so that the goroutine can stop asking.
 fn switch_goroutine(caller: &Caller<'_, Guest>, point: Point) -> i64 {
-    let scheduler = &mut caller.data().thread().kernel().scheduler;
-    match scheduler.switch_at(point) {
-        Switch::Continue if scheduler.can_delay(point) => -1,
+    let mut kernel = caller.data().thread().kernel();
+    kernel.goroutines.is_go = true;
+    match kernel.scheduler.switch_at(point) {
+        Switch::Continue if kernel.scheduler.can_delay(point) => -1,
         Switch::Continue => -2,
         Switch::Yield => 0,
-        Switch::Delay { duration_ns } => duration_ns as i64,
+        Switch::Delay { duration_ns } => {
+            let until_ns = kernel.now().monotonic_ns.saturating_add(duration_ns);
+            kernel.goroutines.note_delay(until_ns);
+            duration_ns as i64
+        }
     }
 }
 

@@ -1,10 +1,12 @@
 //! Every message that was sent, and what became of it (spec §5.5), from the run to the report. A journal is kept in [pages](Pages).
 
+pub(crate) mod calls;
 mod counts;
 mod note;
 mod page;
+mod waiting;
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Write};
 use std::ops::{Deref, Range};
 
@@ -22,6 +24,7 @@ use crate::rejection::Rejections;
 pub use counts::{Counts, NetStats};
 pub use note::Note;
 pub use page::{Happening, Message, Moment, Page};
+pub(crate) use waiting::Waiting;
 
 /// The number of a message in a [`Journal`].
 pub type MessageId = u32;
@@ -70,8 +73,12 @@ pub struct Journal {
     pub(super) limitation: Option<(String, String)>,
     /// The node that dialled an absent service on its own machine, a clause about that, and advice.
     pub(super) local_refusal: Option<(String, String, String)>,
+    /// Whether servers failed to start because of a wrong address or command line.
+    pub(super) is_misconfigured: bool,
     /// Advice for a node whose timers were so short that their duration probably lacks a unit.
     pub(super) timer_advice: Option<String>,
+    /// What each live node waited for at the end. It is empty unless a request to a running node timed out.
+    pub(super) waiting: BTreeMap<String, Waiting>,
     /// The messages of long chains that were delayed.
     pub(super) delayed: u64,
     /// The number of service calls that the `service` fault made fail.

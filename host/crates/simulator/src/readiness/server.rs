@@ -64,6 +64,7 @@ pub(crate) fn explain(run: &mut Run, nodes: &[String], ports: &[Ports], start: S
     let blamed = run.aborted.as_ref().and_then(|aborted| nodes.iter().position(|node| *node == aborted.node));
     let node = blamed.unwrap_or(0);
     let diagnosis = diagnosis::of(&facts, node, run.crashes.first());
+    run.journal.is_misconfigured = diagnosis.is_wrong_address || diagnosis::usage(&facts, node).is_some();
     let mut details = evidence::of(&facts, node);
     let Some(aborted) = &mut run.aborted else {
         // A client program may answer `init` without asking its server. Faults can explain silence, but not a wrong address.

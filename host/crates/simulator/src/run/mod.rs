@@ -353,8 +353,15 @@ impl<'t> Loop<'t> {
         let owner = if request == Request::Init { Owner::Init(node) } else { Owner::Setup(node) };
         let Some(client) = self.clients.last_of(owner) else { return }; // The run was ended before the node was started.
         let names = self.nodes.names;
+        // A node that crashed after `init` could not reply, whatever its handlers do.
+        let crash = self.incidents.crashes.iter().find(|crash| crash.node == names[node]);
+        if let Some(death) = crash.filter(|_| !self.world.has_clients).map(|crash| crash.death.clone()) {
+            return self.fail_to_begin(node, Failure::Died { reason: death.reason }, death.details);
+        }
+        let tasks = self.nodes.cluster.blocked_tasks(node).into_iter().filter(|_| !self.world.has_clients);
         let asked = Asked { node: &names[node], client: &clients::id(client), nodes: names };
-        let (cause, details) = readiness::examine(self.nodes.cluster, node, &self.world.journal, asked);
+        let (cause, mut details) = readiness::examine(self.nodes.cluster, node, &self.world.journal, asked);
+        details.extend(tasks.filter_map(|(clause, frames)| Some(format!("{clause} at {}", frames.first()?))));
         let within_s = timeout_ns / 1_000_000_000;
         self.fail_to_begin(node, Failure::Unanswered { request, within_s, cause, others }, details);
     }

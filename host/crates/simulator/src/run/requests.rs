@@ -181,6 +181,7 @@ impl Loop<'_> {
                 // A node that was down or stopped meanwhile cannot be blamed.
                 if self.nodes.all[node].has_run_since(since_ns) {
                     self.nodes.all[node].answers.missed(client);
+                    self.nodes.has_timeouts = true;
                 }
                 let is_idempotent = self.operations.is_read(worker);
                 self.complete(worker, Outcome::timeout(self.operations.workload.clients(), is_idempotent));

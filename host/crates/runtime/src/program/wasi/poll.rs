@@ -5,7 +5,8 @@ use wasmtime::{Caller, Linker, Result};
 use super::errno::{CallResult, Errno, finish};
 use super::{MODULE, REALTIME};
 use crate::program::descriptors::{Descriptor, Target};
-use crate::program::kernel::{IDLE_CALL, Kernel};
+use crate::program::goroutines;
+use crate::program::kernel::{IDLE_CALL, Kernel, Thread};
 use crate::program::memory::{Guest, Memory, enter};
 use crate::program::scheduler::Wait;
 use crate::program::sockets::SocketId;
@@ -50,17 +51,17 @@ async fn poll(mut caller: Caller<'_, Guest>, list: u32, events: u32, count: u32,
     let subscriptions = enter(&mut caller, |kernel, memory| read(kernel, memory, list, count))?;
     let wait = wait_for(&subscriptions);
     let thread = caller.data().thread();
-    let is_ready = || {
+    let is_ready = |thread: &Thread| {
         let kernel = thread.kernel();
         subscriptions.iter().any(|subscription| subscription.event(&kernel).is_some())
     };
-    if is_ready() {
+    if is_ready(thread) {
         thread.count_polls(IDLE_CALL).await;
     }
     let is_interrupted = wait.activity && thread.kernel().scheduler.take_missed_activity(thread.id);
     // Another thread may take the input before this one runs.
-    while !is_interrupted && !is_ready() {
-        thread.block(wait).await;
+    while !is_interrupted && !is_ready(caller.data().thread()) {
+        goroutines::block(&mut caller, wait).await;
         if wait.activity {
             break;
         }
@@ -79,6 +80,7 @@ fn read(
     list: u32,
     count: u32,
 ) -> CallResult<Vec<Subscription>> {
+    kernel.goroutines.own_sleep_ns = None;
     let bytes = memory.bytes(list, count.checked_mul(SUBSCRIPTION).ok_or(Errno::FAULT)?)?;
     Ok(bytes.chunks_exact(SUBSCRIPTION as usize).map(|bytes| Subscription::read(kernel, bytes)).collect())
 }
@@ -109,7 +111,10 @@ impl Subscription {
             let reading = if id == REALTIME { now.wall_ns } else { now.monotonic_ns };
             match word(3).saturating_sub(if is_absolute { reading } else { 0 }) {
                 0 => Condition::Ready(Errno(0)),
-                duration_ns => Condition::Time { until_ns: kernel.after(duration_ns) },
+                duration_ns => {
+                    kernel.goroutines.note_sleep(now.monotonic_ns, duration_ns);
+                    Condition::Time { until_ns: kernel.after(duration_ns) }
+                }
             }
         } else {
             match kernel.descriptors.get(id) {
