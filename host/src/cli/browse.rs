@@ -11,7 +11,7 @@ use clap::{Args, Command, Error, FromArgMatches};
 use glomers_protocol::HOST;
 use glomers_report::browse::StoreServer;
 
-use super::terminal::say;
+use super::terminal::print_line;
 
 // No doc comment: clap would show it in the help of `host serve`.
 #[derive(Args)]
@@ -69,7 +69,7 @@ pub(super) fn run(Arguments { port, host, store }: &Arguments) -> Result<ExitCod
     let address = SocketAddr::new(*host, *port);
     let server = StoreServer::start(store, address)
         .with_context(|| format!("cannot serve on {address} (choose another port with -p)"))?;
-    say(&format!("{}\nServing the runs in {}; press Ctrl-C to stop", server.url(), store.display()))?;
+    print_line(&format!("{}\nServing the runs in {}; press Ctrl-C to stop", server.url(), store.display()))?;
     server.serve();
     Ok(ExitCode::SUCCESS)
 }

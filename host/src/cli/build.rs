@@ -10,20 +10,22 @@ use glomers_runtime::guest::draft::is_draft;
 use glomers_toolchains::{Built, Missing, Profile, from_module, is_module};
 
 use super::program;
-use super::terminal::{note, say, while_saying};
+use super::terminal::{note, print_line, with_spinner};
 
 /// Compile plugins to WebAssembly components
 ///
-/// Checks each component against the plugin interface and writes it to plugins/. A file in the plugin's directory, such as
-/// Cargo.toml or plugin.py, selects the language. `host toolchains` lists the tools that each language needs.
+/// Checks each component against the plugin interface and writes it to plugins/. A file in the plugin's
+/// directory, such as Cargo.toml or plugin.py, selects the language. `host toolchains` lists the tools that
+/// each language needs.
 ///
-/// Without --release, a Rust or Go plugin is a draft: it builds sooner and runs slower. A Rust draft and its dependencies have
-/// debug assertions and overflow checks.
+/// Without --release, a Rust or Go plugin is a draft: it builds sooner and runs slower. A Rust draft and its
+/// dependencies have debug assertions and overflow checks.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Directories of the plugins to build, or core modules as .wasm or .wat files
     ///
-    /// The default is the working directory if it is a plugin, and otherwise every plugin crate of the Cargo workspace.
+    /// The default is the working directory if it is a plugin, and otherwise every plugin crate of the Cargo
+    /// workspace.
     #[arg(value_name = "PATH")]
     paths: Vec<PathBuf>,
 
@@ -35,8 +37,8 @@ pub(super) struct Arguments {
 
     /// Build for production: fully optimized, and without Rust's debug checks
     ///
-    /// Omits debug assertions and overflow checks. To omit them from every build of a crate, set `checks = false` under
-    /// `[package.metadata.glomers]` in its Cargo.toml. Only Rust and Go are affected.
+    /// Omits debug assertions and overflow checks. To omit them from every build of a crate, set `checks =
+    /// false` under `[package.metadata.glomers]` in its Cargo.toml. Only Rust and Go are affected.
     #[arg(long)]
     release: bool,
 
@@ -83,7 +85,7 @@ fn build_plugin(dir: &Path, profile: Profile) -> Result<Built> {
         program::refuse_as_plugin(dir)?;
     }
     let build = || glomers_toolchains::one_with(dir, None, profile);
-    if is_crate { build() } else { while_saying(&format!("building {}", dir.display()), build) }
+    if is_crate { build() } else { with_spinner(&format!("building {}", dir.display()), build) }
 }
 
 /// Builds the workspace's plugins that are not in Rust, and skips those whose toolchain is not installed.
@@ -105,5 +107,9 @@ fn report(Built { wasm, bytes, is_new, .. }: Built) -> Result<()> {
     let contents = std::fs::read(&wasm).unwrap_or_default();
     let draft = if is_draft(&contents) { ", draft" } else { "" };
     let checks = if glomers_toolchains::has_checks(&contents) { ", with debug checks" } else { "" };
-    say(&format!("{} ({}{draft}{checks}{state})", glomers_toolchains::from_here(&wasm), ByteSize(bytes)))
+    print_line(&format!(
+        "{} ({}{draft}{checks}{state})",
+        glomers_toolchains::from_here(&wasm),
+        ByteSize(bytes)
+    ))
 }

@@ -26,7 +26,7 @@ pub(super) use self::output::print_with;
 use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
-use super::terminal::{note, say};
+use super::terminal::{note, print_line};
 use super::{host_test, junit};
 
 /// The name of the JUnit test suite.
@@ -34,11 +34,12 @@ const SUITE: &str = "host challenges";
 
 /// Grade your solutions to the Gossip Glomers challenges.
 ///
-/// Finds the programs and plugins below the working directory, and works out from their names and from the requests
-/// that they handle which challenges each one solves. A `[challenges]` table in host.toml takes precedence. Where
-/// there is no source code, the bundled plugins run.
+/// Finds the programs and plugins below the working directory, and works out from their names and from the
+/// requests that they handle which challenges each one solves. A `[challenges]` table in host.toml takes
+/// precedence. Where there is no source code, the bundled plugins run.
 ///
-/// A solution passes if every run is valid, most operations succeed, and its metrics are below fly.io's targets.
+/// A solution passes if every run is valid, most operations succeed, and its metrics are below fly.io's
+/// targets.
 ///
 /// Exit status: 0 all tested challenges pass, 1 at least one fails or none was tested, 254 bad arguments, or
 /// source code without a solution.
@@ -93,8 +94,8 @@ pub(super) struct Arguments {
 
     /// Run every challenge, even if its pass is cached.
     ///
-    /// By default, a solution that has passed in the simulator is not run again until its code, its arguments or the
-    /// host changes.
+    /// By default, a solution that has passed in the simulator is not run again until its code, its arguments
+    /// or the host changes.
     #[arg(long, conflicts_with = "explain")]
     no_cache: bool,
 
@@ -177,7 +178,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             .requested()
             .into_iter()
             .map(|challenge| lessons::explain(challenge, arguments.hint.into()));
-        return say(&texts.collect::<Vec<_>>().join("\n\n")).map(|()| ExitCode::SUCCESS);
+        return print_line(&texts.collect::<Vec<_>>().join("\n\n")).map(|()| ExitCode::SUCCESS);
     }
     let report = match junit::Report::begin(arguments.junit.as_deref(), SUITE) {
         Ok(report) => report,
@@ -198,7 +199,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         report.finish(&cases, &inputs)?;
     }
     if arguments.json {
-        say(&serde_json::to_string_pretty(summary.rows())?)?;
+        print_line(&serde_json::to_string_pretty(summary.rows())?)?;
     } else {
         print(&summary)?;
         if summary.rows().iter().any(|row| row.cached) {

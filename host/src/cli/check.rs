@@ -25,7 +25,7 @@ use serde::Serialize;
 
 pub(super) use self::flags::CheckOptions;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::terminal::{note, while_saying};
+use super::terminal::{note, with_spinner};
 
 /// Check a recorded history for consistency violations.
 ///
@@ -63,7 +63,7 @@ impl Loader for CheckLoader {
     }
 
     fn show_activity(&self, activity: &str, work: &mut dyn FnMut()) {
-        while_saying(activity, work);
+        with_spinner(activity, work);
     }
 }
 

@@ -15,7 +15,7 @@ use glomers_drivers::cluster::status::{self, Report, is_on_probation, last_swap}
 use glomers_protocol::quote;
 
 use super::nats::Nats;
-use super::terminal::{note, say};
+use super::terminal::{note, print_line};
 
 /// Inspect or upgrade a cluster that runs over NATS.
 #[derive(Args)]
@@ -67,7 +67,7 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
     let processes = |node: &str| -> Vec<_> { found.iter().filter(|one| one.status.node == node).collect() };
     if json {
         for status in &found {
-            say(&serde_json::to_string(status)?)?;
+            print_line(&serde_json::to_string(status)?)?;
         }
     } else {
         let mut table = Table::new();
@@ -90,13 +90,13 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
                 table.add_row([node, "missing"]);
             }
         }
-        say(&table.to_string())?;
+        print_line(&table.to_string())?;
         for report in &found {
             if let Some(swap) = last_swap(report).filter(|swap| swap.outcome != "swapped") {
                 let line = format!("{}: last swap {swap}", report.status.node);
-                say(&line.replace(char::is_control, " "))?;
+                print_line(&line.replace(char::is_control, " "))?;
             }
-            error_lines(report).try_for_each(|line| say(&line.replace(char::is_control, " ")))?;
+            error_lines(report).try_for_each(|line| print_line(&line.replace(char::is_control, " ")))?;
         }
     }
     let problems = status::problems(&found);

@@ -12,7 +12,7 @@ use glomers_runtime::guest::Limits;
 use glomers_runtime::node::Timeouts;
 
 use super::plugin::{self, setting};
-use super::terminal::say;
+use super::terminal::print_line;
 use super::units::duration_or_zero;
 
 /// Test one node against a transcript of inputs and expected outputs.
@@ -76,6 +76,6 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         "{} checks nothing: it expects no message from the node; add a `>` line with `init` and a `<` line with the reply",
         file.display()
     );
-    say(&format!("{}: passed, {messages} messages from the node matched", file.display()))?;
+    print_line(&format!("{}: passed, {messages} messages from the node matched", file.display()))?;
     Ok(ExitCode::SUCCESS)
 }

@@ -16,7 +16,7 @@ use super::host_test::scenarios::{Ready, Stored};
 use super::limit::flag_on_signal;
 use super::report;
 use super::status::INTERRUPTED;
-use super::terminal::{say, while_saying};
+use super::terminal::{print_line, with_spinner};
 
 /// Step forwards and backwards through a run, and replay it with changes.
 ///
@@ -51,7 +51,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     // Ctrl-C cancels the current command. A second one, with nothing left to cancel, exits the debugger.
     flag_on_signal(SIGINT, INTERRUPTED, session.work.stop())?;
     let obey =
-        |session: &mut Session, line: &str| while_saying("press Ctrl-C to cancel", || session.obey(line));
+        |session: &mut Session, line: &str| with_spinner("press Ctrl-C to cancel", || session.obey(line));
     match terminal::talk(&mut session, obey) {
         Ok(true) => Ok(ExitCode::SUCCESS),
         Ok(false) => Ok(ExitCode::FAILURE),
@@ -63,10 +63,10 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Serves the debugger's web interface until the user stops it.
 fn serve(session: &mut Session, opens: bool) -> Result<ExitCode> {
-    session.warnings().iter().try_for_each(say)?;
+    session.warnings().iter().try_for_each(print_line)?;
     let server = Server::start()?;
     let url = server.url();
-    say(&format!("{url}\nPress Ctrl-C to stop. To debug without a browser, pass --terminal"))?;
+    print_line(&format!("{url}\nPress Ctrl-C to stop. To debug without a browser, pass --terminal"))?;
     if opens {
         report::open(&url);
     }

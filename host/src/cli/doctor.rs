@@ -16,7 +16,7 @@ use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use super::bundled;
 use super::default_language::PROGRAM_LANGUAGES;
-use super::terminal::{fitted, say, while_saying};
+use super::terminal::{fitted, print_line, with_spinner};
 
 /// The open-file limit should allow this many node processes, which is more than a typical test needs.
 const MANY_NODES: u64 = 100;
@@ -41,7 +41,7 @@ enum State {
 type Finding = (State, &'static str, String);
 
 pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
-    let findings = while_saying("checking the installation", || {
+    let findings = with_spinner("checking the installation", || {
         let mut findings = vec![engine(), bundled_plugins(), store(), cache()];
         findings.extend(programs());
         findings.extend(languages());
@@ -60,10 +60,10 @@ pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
         };
         table.add_row([Cell::new(word).fg(color), Cell::new(what), Cell::new(text)]);
     }
-    say(&fitted(table))?;
+    print_line(&fitted(table))?;
     let is_broken = findings.iter().any(|(state, ..)| *state == State::Broken);
     if !is_broken {
-        say(
+        print_line(
             "Tests can run. Anything missing is optional: you need only the tools of the language that you write.",
         )?;
     }

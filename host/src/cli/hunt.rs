@@ -28,7 +28,7 @@ use super::host_test::shrinking::ShrinkPrinter;
 use super::junit::{self, Case, Report};
 use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::terminal::{self, note, say};
+use super::terminal::{self, note, print_line};
 use super::units::duration;
 
 /// The name of the JUnit test suite.
@@ -171,13 +171,13 @@ fn hunt(
     let hunt = hunt?;
     report.finish(&cases(arguments, &hunt, details), &|| flags.inputs())?;
     if flags.json {
-        say(&json(&hunt).to_string())?;
+        print_line(&json(&hunt).to_string())?;
     } else if hunt.tally.runs == 0 && hunt.verdict() == Verdict::Unknown {
         let lines: String = why_inconclusive(&hunt).iter().map(|line| findings::line("", line)).collect();
-        say(&format!("inconclusive: {}", lines.trim_end()))?;
+        print_line(&format!("inconclusive: {}", lines.trim_end()))?;
     } else {
-        say(&summary(&hunt, &plan.trial))?;
-        say(&format!("{}  replay any run: {}", coverage.told(), one_run(flags, "N")))?;
+        print_line(&summary(&hunt, &plan.trial))?;
+        print_line(&format!("{}  replay any run: {}", coverage.told(), one_run(flags, "N")))?;
     }
     Ok(status::of_verdict(hunt.verdict()))
 }
@@ -271,7 +271,7 @@ impl Printer<'_> {
             (Event::NoneSmaller, ..) => "  found no smaller one\n".to_owned(),
             _ => return Ok(()),
         };
-        self.bar.suspend(|| say(&text))
+        self.bar.suspend(|| print_line(&text))
     }
 }
 

@@ -12,7 +12,7 @@ use glomers_simulator::workload::component::{Component, OptionKind};
 use serde::Serialize;
 
 use super::plugin;
-use super::terminal::say;
+use super::terminal::print_line;
 
 /// Check that a component can be loaded, and list its imports and exports.
 ///
@@ -71,9 +71,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let (workload, reason) = checked.map_or_else(|reason| (None, Some(reason)), |workload| (workload, None));
     let report = Report { file, fits: reason.is_none(), reason, workload, anatomy: Anatomy::of(&wasm) };
     if arguments.json {
-        say(&serde_json::to_string_pretty(&report)?)?;
+        print_line(&serde_json::to_string_pretty(&report)?)?;
     } else {
-        say(text(&report).trim_end())?;
+        print_line(text(&report).trim_end())?;
     }
     Ok(if report.fits { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -16,7 +16,7 @@ use glomers_toolchains::program::missing_tool;
 use glomers_toolchains::{LANGUAGES, Language, from_here, project};
 
 use super::default_language;
-use super::terminal::{note, say};
+use super::terminal::{note, print_line};
 
 /// Create a plugin, a workload, a challenge starter or a server table
 ///
@@ -96,19 +96,19 @@ fn create_starter(arguments: &Arguments, challenge: &Challenge) -> Result<()> {
     let language = Language::named(lang).context("clap knows the languages")?;
     let created = starter::create(&path, challenge, language, arguments.plugin)?;
     let kind = if created.is_plugin { "plugin" } else { "program" };
-    say(&format!(
+    print_line(&format!(
         "{}: created a {} {kind} for challenge {id}, {}",
         created.dir.display(),
         language.title,
         challenge.title
     ))?;
-    say(&format!("Fill in the TODOs in {}. Next:", created.handlers))?;
-    say(&format!("  cd {}", quoted_path(&created.dir)))?;
+    print_line(&format!("Fill in the TODOs in {}. Next:", created.handlers))?;
+    print_line(&format!("  cd {}", quoted_path(&created.dir)))?;
     if created.needs_go_work_entry {
-        say("  go work use .")?;
+        print_line("  go work use .")?;
     }
-    say(&format!("  {HOST} {:<24} # run the challenge on every save", format!("dev {id}")))?;
-    say(&format!(
+    print_line(&format!("  {HOST} {:<24} # run the challenge on every save", format!("dev {id}")))?;
+    print_line(&format!(
         "  {HOST} {:<24} # the task, its messages and hints",
         format!("challenges --explain {id}")
     ))?;
@@ -136,14 +136,14 @@ fn create_project(arguments: &Arguments) -> Result<()> {
     };
     let dir = project::create(path, language)?;
     let kind = if arguments.workload { "workload" } else { "plugin" };
-    say(&format!("{}: created a {} {kind}", dir.display(), language.title))?;
+    print_line(&format!("{}: created a {} {kind}", dir.display(), language.title))?;
     let own_test = with_command_name(language.own_test).replace("{{name}}", &name(&dir));
-    say(&format!("Next: cd {}; {HOST} build .; {own_test}", quoted_path(&dir)))?;
+    print_line(&format!("Next: cd {}; {HOST} build .; {own_test}", quoted_path(&dir)))?;
     if !arguments.workload {
-        say(&format!("To rebuild and test on every save: {HOST} dev"))?;
+        print_line(&format!("To rebuild and test on every save: {HOST} dev"))?;
     }
     if arguments.lang.is_none() && lang != "rust" {
-        say("To choose another language, pass --lang.")?;
+        print_line("To choose another language, pass --lang.")?;
     }
     note_missing_tools(language);
     Ok(())
@@ -152,15 +152,15 @@ fn create_project(arguments: &Arguments) -> Result<()> {
 fn report_adoption(project::Adoption { dir, changes, remaining }: &project::Adoption) -> Result<()> {
     let dir = from_here(dir);
     if changes.is_empty() {
-        say("The module already has the Go SDK; nothing was changed.")?;
+        print_line("The module already has the Go SDK; nothing was changed.")?;
     }
-    changes.iter().try_for_each(say)?;
+    changes.iter().try_for_each(print_line)?;
     if !remaining.is_empty() {
-        say("Left to do:")?;
+        print_line("Left to do:")?;
     }
-    remaining.iter().try_for_each(|step| say(&format!("  {step}")))?;
+    remaining.iter().try_for_each(|step| print_line(&format!("  {step}")))?;
     let enter = if dir == "." { String::new() } else { format!("cd {}; ", quoted_path(Path::new(&dir))) };
-    say(&format!("Next: {enter}{HOST} build"))?;
+    print_line(&format!("Next: {enter}{HOST} build"))?;
     Language::named("go").into_iter().for_each(note_missing_tools);
     Ok(())
 }

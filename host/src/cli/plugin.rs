@@ -17,7 +17,7 @@ use glomers_runtime::guest::{Cache, Level, Plugin, draft};
 pub(super) use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
-use super::terminal::{note_once, while_saying};
+use super::terminal::{note_once, with_spinner};
 use super::{bundled, program};
 
 /// The maximum number of available plugins that the error for an unknown name lists.
@@ -260,7 +260,7 @@ pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> 
 }
 
 fn while_compiling(path: &Path, compile: impl FnOnce() -> Result<Plugin>) -> Result<Plugin> {
-    while_saying(&format!("compiling {}", path.display()), compile)
+    with_spinner(&format!("compiling {}", path.display()), compile)
 }
 
 /// The paths to try, in two groups: those in the user's directories, and those above the executable.

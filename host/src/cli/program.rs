@@ -11,7 +11,7 @@ use glomers_protocol::HOST;
 use glomers_runtime::program::ProcessModel;
 use glomers_toolchains::program::{self, Native, Program};
 
-use super::terminal::{note_once, while_saying};
+use super::terminal::{note_once, with_spinner};
 
 /// The programs that have been built, by path and model. All tests of a command, or of a `host dev` round,
 /// use one build.
@@ -76,7 +76,7 @@ fn build_and_report(
     advice: impl FnOnce(&Native) -> String,
     build: impl FnOnce() -> Result<Program>,
 ) -> Result<Program> {
-    let built = build_once(key, model, || while_saying(&format!("building {}", shown.display()), build));
+    let built = build_once(key, model, || with_spinner(&format!("building {}", shown.display()), build));
     let built = built.map_err(|error| explain_unsupported(error, shown, advice))?;
     built.notes.iter().for_each(|text| note_once(format!("note: {text}")));
     Ok(built)

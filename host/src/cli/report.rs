@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::check::{self, CheckOptions};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::terminal::{note, say, while_saying};
+use super::terminal::{note, print_line, with_spinner};
 use super::units::seconds;
 
 /// Generate the HTML report of a run, or print its message trace.
@@ -206,7 +206,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
             _ => Ok(ExitCode::SUCCESS),
         };
     }
-    let recording = while_saying("reading the run", || Recording::read(&folder))?;
+    let recording = with_spinner("reading the run", || Recording::read(&folder))?;
     if arguments.trace.trace {
         arguments.trace.print(&recording, &arguments.node)?;
         return Ok(ExitCode::SUCCESS);
@@ -223,7 +223,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
                 || fs::read_dir(&folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
             check::page::write_page(&recording, file, &inputs)?
         }
-        None => while_saying("writing the report", || page::write(&recording, &folder))
+        None => with_spinner("writing the report", || page::write(&recording, &folder))
             .with_context(|| format!("cannot write the report to {}", folder.display()))?,
     };
     show(&page, arguments)
@@ -231,7 +231,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Prints the output file's path, and opens the file if `--open` was given.
 fn show(file: &Path, arguments: &Arguments) -> Result<ExitCode> {
-    say(&file.display().to_string())?;
+    print_line(&file.display().to_string())?;
     if arguments.open {
         open(file);
     }

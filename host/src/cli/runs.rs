@@ -15,7 +15,7 @@ use glomers_report::removal::remove_run;
 use glomers_report::store;
 use glomers_simulator::results::{StoredVerdict, Verdict};
 
-use super::terminal::{fitted, note, say};
+use super::terminal::{fitted, note, print_line};
 
 /// List stored runs and their verdicts, or delete old runs.
 ///
@@ -87,8 +87,8 @@ fn list(runs: &[Stored]) -> Result<()> {
     if let Some(paths) = table.column_mut(0) {
         paths.set_constraint(ColumnConstraint::ContentWidth);
     }
-    say(&fitted(table))?;
-    say(&format!(
+    print_line(&fitted(table))?;
+    print_line(&format!(
         "{}; `{HOST} report DIR --open` opens one, and `{HOST} runs --keep 10` deletes old ones",
         counted(runs.len(), "run")
     ))
@@ -120,5 +120,5 @@ fn prune(store: &Path, runs: &[Stored], count: usize) -> Result<()> {
             note(format_args!("kept the files in {} that are not part of the run", folder.display()));
         }
     }
-    say(&format!("{} deleted, {} left", counted(old.len(), "run"), runs.len() - old.len()))
+    print_line(&format!("{} deleted, {} left", counted(old.len(), "run"), runs.len() - old.len()))
 }

@@ -15,7 +15,7 @@ use super::divergence;
 use super::host_test::scenarios::Stored;
 use super::host_test::shrinking::shrink;
 use super::status::{self, INTERNAL_ERROR};
-use super::terminal::while_saying;
+use super::terminal::with_spinner;
 use super::units::duration;
 
 /// Shrink a failing run to a minimal counterexample.
@@ -51,7 +51,7 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
 fn shrink_file(arguments: &Arguments) -> Result<()> {
     let ready = arguments.stored.open(&arguments.store)?;
     let trial = &ready.plan.trial;
-    let outcome = while_saying("replaying the run", || trial.run_as(&trial.test, &mut |_| {}));
+    let outcome = with_spinner("replaying the run", || trial.run_as(&trial.test, &mut |_| {}));
     if trial.subject.is_deterministic() {
         divergence::warn(&ready.scenario, &outcome.run);
     }

@@ -36,7 +36,7 @@ pub(super) fn note_once(text: String) {
     }
 }
 
-/// What [`say`] prints: plain text, whose control characters it escapes, or a [table](fitted) with its
+/// What [`print_line`] prints: plain text, whose control characters it escapes, or a [table](fitted) with its
 /// colours.
 pub(super) trait Output {
     fn for_terminal(&self) -> Cow<'_, str>;
@@ -90,7 +90,7 @@ pub(super) fn bar(is_quiet: bool, length: u64, template: &str) -> ProgressBar {
 }
 
 /// Runs `work`. If it takes long, a terminal shows a spinner labelled `what`.
-pub(super) fn while_saying<T>(what: &str, work: impl FnOnce() -> T) -> T {
+pub(super) fn with_spinner<T>(what: &str, work: impl FnOnce() -> T) -> T {
     if !io::stderr().is_terminal() {
         return work();
     }
@@ -118,11 +118,11 @@ pub(super) fn show_compilation(activity: &str, cpu_time: Duration, work: &mut dy
     if cpu_time >= LONG_COMPILATION && !io::stderr().is_terminal() {
         note(&text);
     }
-    while_saying(&text, work);
+    with_spinner(&text, work);
 }
 
 /// Prints text and a newline to standard output. A pipe closed by a reader such as `head` is not an error.
-pub(super) fn say(text: &(impl Output + ?Sized)) -> Result<()> {
+pub(super) fn print_line(text: &(impl Output + ?Sized)) -> Result<()> {
     let mut out = io::stdout().lock();
     match writeln!(out, "{}", text.for_terminal()).and_then(|()| out.flush()) {
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),

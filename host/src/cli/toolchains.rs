@@ -9,7 +9,7 @@ use comfy_table::{Table, presets};
 use glomers_protocol::HOST;
 use glomers_toolchains::{Found, LANGUAGES, Language, Tool, nats};
 
-use super::terminal::{fitted, say};
+use super::terminal::{fitted, print_line};
 
 /// Tools that are installed together: a language's toolchain, or the NATS server.
 struct Kit {
@@ -68,7 +68,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             table.add_row([kit.title, tool.name, &tested(tool), &here]);
         }
     }
-    say(&fitted(table))?;
+    print_line(&fitted(table))?;
     Ok(if is_complete { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 

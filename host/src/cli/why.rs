@@ -27,7 +27,7 @@ use super::host_test::replay::replay;
 use super::host_test::scenarios::{Ready, Stored};
 use super::limit::Limit;
 use super::status::{self, INTERNAL_ERROR};
-use super::terminal::{note, say, while_saying};
+use super::terminal::{note, print_line, with_spinner};
 use super::units::duration;
 
 /// The width of the probability curve, in terminal columns.
@@ -88,7 +88,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
     );
     let replay = || trial.run_recorded(&trial.test, Some(&ready.scenario.path), &mut |_| {});
     let RecordedRun { test, outcome, side_effect, difference, .. } =
-        while_saying("replaying the run", replay);
+        with_spinner("replaying the run", replay);
     let is_stored_run = difference.is_none();
     let omitted = side_effect.map(|why| format!("this run is explained without node states: {why}"));
     for warning in difference.into_iter().chain(omitted) {
@@ -105,7 +105,7 @@ fn explain(arguments: &Arguments) -> Result<()> {
         || problem.to_string(),
         |finding| findings::violation("", finding, Some(&outcome.run.history)),
     );
-    say(violation.trim_end())?;
+    print_line(violation.trim_end())?;
     print_faults(trial, &outcome)?;
 
     let is_small = ready.scenario.header.expect.is_some() || why_large(&problem).is_some();
@@ -116,27 +116,27 @@ fn explain(arguments: &Arguments) -> Result<()> {
     } else {
         "; stopped early: raise --branches and --budget for a more precise result"
     };
-    say(&format!(
+    print_line(&format!(
         "  {} continuations in {:.1} s: each replays a prefix of the run, then uses a new seed until {}{ended}\n",
         why.futures,
         began.elapsed().as_secs_f64(),
         seconds(why.until_ns)
     ))?;
-    curve(&why).iter().try_for_each(say)?;
+    curve(&why).iter().try_for_each(print_line)?;
 
     let folder = store_curve(arguments, &ready, &test, &why, is_stored_run)?;
     let run = quoted(&arguments.stored.run.to_string_lossy());
     let command = format!("{HOST} why {run}");
     let about = ready.plan.keeping.about(&test, test.seed, command, &outcome.run);
     let track = Track::of(&test, about, outcome.run, &outcome.results)?;
-    verdict(&why, &run, is_small).iter().try_for_each(say)?;
+    verdict(&why, &run, is_small).iter().try_for_each(print_line)?;
     for jump in highest(&why.jumps) {
-        say("")?;
-        describe_jump(&track, jump).iter().try_for_each(|line| say(&excerpt(line, usize::MAX)))?;
+        print_line("")?;
+        describe_jump(&track, jump).iter().try_for_each(|line| print_line(&excerpt(line, usize::MAX)))?;
     }
     let page = page::write(&Recording::read(&folder)?, &folder)
         .with_context(|| format!("cannot write the report into {}", folder.display()))?;
-    say(&format!("\n  report: {}", page.display()))
+    print_line(&format!("\n  report: {}", page.display()))
 }
 
 /// Prints the faults that continuations inject, if they come from the schedule instead of the run's flags.
@@ -145,7 +145,7 @@ fn print_faults(trial: &Trial, outcome: &Outcome) -> Result<()> {
         outcome.run.decided.iter().filter(|entry| matches!(entry, Entry::Fault(_))).cloned().collect();
     match faults_of(&trial.test, &faults) {
         None => Ok(()),
-        Some(faults) => say(&format!(
+        Some(faults) => print_line(&format!(
             "  the run's flags name no faults, so continuations inject those of its schedule at a \
              similar rate: {faults}"
         )),

@@ -58,7 +58,7 @@ pub(super) struct WorkloadName;
 
 /// Parses the same values as [`WorkloadName`], and also the names of checkers.
 #[derive(Clone)]
-pub(super) struct Judges;
+pub(super) struct WorkloadOrChecker;
 
 impl TypedValueParser for WorkloadName {
     type Value = String;
@@ -72,7 +72,7 @@ impl TypedValueParser for WorkloadName {
     }
 }
 
-impl TypedValueParser for Judges {
+impl TypedValueParser for WorkloadOrChecker {
     type Value = String;
 
     fn parse_ref(&self, command: &Command, arg: Option<&Arg>, value: &OsStr) -> Result<String, clap::Error> {

@@ -128,7 +128,7 @@ impl Ledger {
         self.views.want()
     }
 
-    /// Starts a view of the other nodes' totals if one was requested, and returns whether it did.
+    /// Starts fetching the other nodes' totals if a read needs them, and returns whether it did.
     pub fn begin_view(&mut self) -> bool {
         self.views.begin().is_some()
     }

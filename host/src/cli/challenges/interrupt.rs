@@ -37,8 +37,8 @@ impl FinishedRows {
     }
 }
 
-/// Never returns once a signal has arrived. Builds and runs then fail because their processes were killed, and
-/// those failures must not be reported.
+/// Never returns once a signal has arrived. Builds and runs then fail because their processes were killed,
+/// and those failures must not be reported.
 pub(super) fn halt_if_signalled() {
     while glomers_processes::is_ending() {
         thread::park();

@@ -5,7 +5,7 @@ use comfy_table::{Attribute, Cell, CellAlignment, Color, Table, presets};
 use glomers_grading::{Grade, Row, Solution, Summary};
 
 use crate::cli::junit::{Case, Problem};
-use crate::cli::terminal::{fitted, say};
+use crate::cli::terminal::{fitted, print_line};
 
 /// Prints the table, and the reason for each failure.
 pub(in crate::cli) fn print(summary: &Summary) -> Result<()> {
@@ -21,8 +21,8 @@ pub(super) fn print_rows(rows: &[Row], remarks: &[String]) -> Result<()> {
     if rows.is_empty() {
         return Ok(());
     }
-    say(&fitted(table(rows)))?;
-    remarks.iter().try_for_each(say)
+    print_line(&fitted(table(rows)))?;
+    remarks.iter().try_for_each(print_line)
 }
 
 /// The line that announces a row before the table is complete.

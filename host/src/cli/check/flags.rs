@@ -10,7 +10,7 @@ use glomers_report::store;
 
 use super::CheckLoader;
 use crate::cli::plugin::setting;
-use crate::cli::workload::Judges;
+use crate::cli::workload::WorkloadOrChecker;
 
 /// How to check a history. `host report` takes these too.
 #[derive(Args)]
@@ -21,7 +21,7 @@ pub(in crate::cli) struct CheckOptions {
     /// names its workload, or for a run of `host test` or Maelstrom, which is checked with its original
     /// options. Workload components are looked up like plugins; if a checker has the same name, add the
     /// suffix, as in `bank-workload`.
-    #[arg(short, long, value_name = "NAME", value_parser = Judges)]
+    #[arg(short, long, value_name = "NAME", value_parser = WorkloadOrChecker)]
     workload: Option<String>,
 
     /// Set an option of a workload component.

@@ -13,7 +13,7 @@ use glomers_drivers::cluster::watch::Watch;
 use glomers_drivers::cluster::{runtime, status};
 
 use crate::cli::nats::Nats;
-use crate::cli::terminal::{note, say};
+use crate::cli::terminal::{note, print_line};
 
 /// Make each node in turn reload its own plugin file.
 ///
@@ -98,7 +98,7 @@ impl Cluster {
         for node in nodes {
             let outcome = self.request(node, Action::Check).await?;
             refusals += usize::from(outcome.swap.outcome != "checked");
-            say(&describe(node, &outcome))?;
+            print_line(&describe(node, &outcome))?;
         }
         Ok(refusals)
     }
@@ -126,7 +126,7 @@ impl Cluster {
             }
             let line = describe(node, &outcome);
             match outcome.swap.outcome.as_str() {
-                "swapped" | "unverified" => say(&line)?,
+                "swapped" | "unverified" => print_line(&line)?,
                 // `--force` accepts only a loss that the node has already reported. Check the remaining nodes
                 // now, so that one forced run covers them all.
                 "refused" => {

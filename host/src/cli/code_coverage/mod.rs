@@ -9,7 +9,7 @@ use glomers_simulator::Test;
 
 use super::host_test::Arguments;
 use super::output_file::{Format, OutputFile};
-use super::terminal::{note, say};
+use super::terminal::{note, print_line};
 
 /// The name of the lcov file in the store.
 const DEFAULT_FILE: &str = "coverage.lcov";
@@ -48,11 +48,11 @@ impl CodeCoverage {
     pub fn report(&self, arguments: &Arguments) -> Result<()> {
         let Measurement { files, runs, diverged, failed } = self.meter.measurement();
         if !self.is_quiet {
-            say(&format!("\n{}", summary::text(&files, runs)))?;
+            print_line(&format!("\n{}", summary::text(&files, runs)))?;
         }
         self.lcov.write(lcov::text(&files).as_bytes(), &|| arguments.inputs())?;
         if !self.is_quiet {
-            say(&format!("  lcov file: {}", self.lcov.path().display()))?;
+            print_line(&format!("  lcov file: {}", self.lcov.path().display()))?;
         }
         if diverged > 0 {
             note(format_args!(

@@ -13,7 +13,7 @@ use glomers_toolchains::program::Variant;
 use super::project::TestEntry;
 use super::{Arguments, Round, clear, watch};
 use crate::cli::challenges::{self, grade_own};
-use crate::cli::terminal::{note, say, while_saying};
+use crate::cli::terminal::{note, print_line, with_spinner};
 use crate::cli::{host_test, program};
 
 /// The challenges that the command line selects, if any. A name such as `3c` means a directory instead if
@@ -68,11 +68,11 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     summary.notes().iter().for_each(note);
     if let Some((flags, _)) = shown {
         let entry = [TestEntry { words: flags.replay_flags(), flags }];
-        let tested = while_saying("replaying the run", || round.rounds.test(&entry, round.interrupt))?;
+        let tested = with_spinner("replaying the run", || round.rounds.test(&entry, round.interrupt))?;
         tested.map_or(Ok(()), |(_, shown)| round.explain(shown))?;
     }
     if round.interrupt.is_pending() {
         return Ok(());
     }
-    say("waiting for the next save")
+    print_line("waiting for the next save")
 }

@@ -28,7 +28,7 @@ use self::live_report::LiveReport;
 use self::round::{Explanation, Rounds, SelectedRun, TestSummary};
 use self::subject::Subject;
 use super::report;
-use super::terminal::{fitted, say, while_saying};
+use super::terminal::{fitted, print_line, with_spinner};
 
 /// Rebuild and test a plugin, program or server whenever its source changes
 ///
@@ -141,10 +141,10 @@ fn watch(
         };
         if let Err(error) = run_round(&mut round) {
             // Keep watching after an error, because the next save may fix it.
-            say(&format!("{error:#}"))?;
+            print_line(&format!("{error:#}"))?;
         }
         if !changes.interrupt().is_pending() {
-            say("")?;
+            print_line("")?;
         }
         if !changes.wait() {
             return Ok(ExitCode::SUCCESS);
@@ -168,7 +168,7 @@ impl Round<'_> {
         let (name, saved) = (subject.name(), self.saved);
         let began = Instant::now();
         let with_all = if saved.is_none() { " and its dependencies" } else { "" };
-        let compiled = while_saying(&format!("compiling {name}{with_all}"), || subject.compile())?;
+        let compiled = with_spinner(&format!("compiling {name}{with_all}"), || subject.compile())?;
         let compiling = began.elapsed();
         match &compiled {
             Ok(()) => self.changes.follow_only(subject.inputs()),
@@ -179,36 +179,36 @@ impl Round<'_> {
         }
         if let Err(error) = compiled {
             clear();
-            return say(&format!("{name} does not compile:\n\n{error}"));
+            return print_line(&format!("{name} does not compile:\n\n{error}"));
         }
         let (workloads, flags) = (&self.arguments.workloads, &self.arguments.flags);
         let mut tests = project::tests(dir, workloads, flags, matches!(subject, Subject::Server(_)))
             .inspect_err(|_| clear())?;
         tests.iter_mut().try_for_each(|test| subject.select(&mut test.flags)).inspect_err(|_| clear())?;
-        let tested = while_saying(&format!("testing {name}"), || self.rounds.test(&tests, self.interrupt));
+        let tested = with_spinner(&format!("testing {name}"), || self.rounds.test(&tests, self.interrupt));
         let Some((tested, shown)) = tested.inspect_err(|_| clear())? else { return Ok(()) };
         clear();
         tests.iter().for_each(|test| test.flags.warn_ignored_by(&format!("{HOST} dev")));
         let since = saved.unwrap_or(began).elapsed();
-        say(&heading(&name, &tested, since, compiling))?;
-        say(&fitted(table(&tested)))?;
+        print_line(&heading(&name, &tested, since, compiling))?;
+        print_line(&fitted(table(&tested)))?;
         self.explain(shown)
     }
 
     /// Shrinks and prints a failure, and updates the report in the browser.
     fn explain(&mut self, shown: SelectedRun) -> Result<()> {
         let explain = || self.rounds.explain(shown, self.live_report.is_some(), self.interrupt);
-        let explained = while_saying("shrinking the failure", explain);
+        let explained = with_spinner("shrinking the failure", explain);
         if self.interrupt.is_pending() {
             return Ok(());
         }
         let Explanation { text, recording } = explained?;
         if !text.is_empty() {
-            say(&format!("\n{}", text.trim_end()))?;
+            print_line(&format!("\n{}", text.trim_end()))?;
         }
         if let (Some(live_report), Some(recording)) = (self.live_report, recording) {
             let is_first = live_report.show(&recording);
-            say(&format!("  latest report: {}", live_report.url()))?;
+            print_line(&format!("  latest report: {}", live_report.url()))?;
             if is_first && self.arguments.open {
                 report::open(live_report.url());
             }

@@ -66,7 +66,7 @@ fn run_sequentially(
 ) -> Result<ExitCode> {
     let trial = &plan.trial;
     if !trial.subject.is_deterministic() {
-        glomers_processes::end_on_signals(output::tell_end)?;
+        glomers_processes::end_on_signals(output::report_signal)?;
     }
     plan.keeping.prepare()?;
     let (mut worst, mut cases) = (Verdict::Valid, Vec::new());
@@ -83,7 +83,7 @@ fn run_sequentially(
         let replay = arguments.replay(test.seed);
         cases.push(Case::of_seed(&plan.criteria, &test, &run, &replay));
         worst = worst.max(run.verdict);
-        output::keep_and_tell(arguments, plan, &test, &replay, run, None)?;
+        output::store_and_print(arguments, plan, &test, &replay, run, None)?;
         if worst > Verdict::Unknown {
             break;
         }

@@ -1,4 +1,5 @@
-//! The output of `host test`: progress, the verdict, the paths of stored files, and requested logs and traces.
+//! The output of `host test`: progress, the verdict, the paths of stored files, and requested logs and
+//! traces.
 
 use std::io::{self, BufWriter, IsTerminal, Write};
 use std::path::Path;
@@ -23,10 +24,10 @@ use serde_json::json;
 
 use super::Arguments;
 use crate::cli::report;
-use crate::cli::terminal::{bar, note, say, while_saying};
+use crate::cli::terminal::{bar, note, print_line, with_spinner};
 
 /// Stores a run and prints its verdict. `scenario` is the file that it replays, if any.
-pub(super) fn keep_and_tell(
+pub(super) fn store_and_print(
     arguments: &Arguments,
     plan: &Plan,
     test: &Test,
@@ -35,7 +36,7 @@ pub(super) fn keep_and_tell(
     scenario: Option<&Path>,
 ) -> Result<()> {
     let Plan { trial, criteria, keeping, .. } = plan;
-    while_saying("capturing node state", || trial.look_inside(test, &mut outcome));
+    with_spinner("capturing node state", || trial.look_inside(test, &mut outcome));
     let (valid, aborted) = (outcome.results.valid, outcome.results.aborted.clone());
     let can_shrink = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
     let confirmation = confirmation::advice(plan, &outcome)
@@ -66,22 +67,22 @@ pub(super) fn keep_and_tell(
     let conclusion = verdict::last_words(valid, outcome.results.doubt.as_deref());
     let (description, conclusion) = match missed[..] {
         [] => (description, conclusion),
-        _ if arguments.quiet || arguments.json => (description, last_words_of_miss(&missed)),
+        _ if arguments.quiet || arguments.json => (description, missed_targets_line(&missed)),
         _ => (
             with_explanation(&description, &targets::explain(&missed, test, &outcome)),
-            last_words_of_miss(&missed),
+            missed_targets_line(&missed),
         ),
     };
     let store =
         || RunResult { outcome, verdict }.store(keeping, test, test.seed, replay.to_owned(), &measured);
-    let kept = match while_saying("storing the run", store) {
+    let kept = match with_spinner("storing the run", store) {
         Ok(kept) => kept,
         Err(error) => {
             // Print the verdict anyway, because the run may be expensive to repeat.
             match (&json, &aborted) {
-                (Some(json), _) => say(json)?,
+                (Some(json), _) => print_line(json)?,
                 (None, Some(aborted)) => note(abort::headline(aborted)),
-                (None, None) => say(&(description + &conclusion))?,
+                (None, None) => print_line(&(description + &conclusion))?,
             }
             return Err(error.context("the run finished, but its files could not be saved"));
         }
@@ -96,7 +97,7 @@ pub(super) fn keep_and_tell(
         report::open(page);
     }
     if let Some(json) = &json {
-        say(json)?;
+        print_line(json)?;
     }
     if let Some(aborted) = &aborted {
         note(format_args!("{}", abort::headline(aborted)));
@@ -126,7 +127,7 @@ pub(super) fn keep_and_tell(
         } else {
             format!("{description}{}{confirmation}{next}\n", stored_paths(&kept))
         };
-        say(&(details + &conclusion))?;
+        print_line(&(details + &conclusion))?;
     }
     Ok(())
 }
@@ -137,7 +138,7 @@ pub(super) fn scenario_json(path: &Path, object: &str) -> String {
 }
 
 /// The last line of a command whose runs are valid but missed these targets.
-pub(super) fn last_words_of_miss(missed: &[Target]) -> String {
+pub(super) fn missed_targets_line(missed: &[Target]) -> String {
     format!("No anomalies found, but missed the {}. ಠ~ಠ", targets::named(missed))
 }
 
@@ -163,7 +164,7 @@ fn stored_paths(kept: &Kept) -> String {
 }
 
 /// Clears the progress bar, and reports that a signal has ended the test.
-pub(super) fn tell_end(signal: &str) {
+pub(super) fn report_signal(signal: &str) {
     let clear = if io::stderr().is_terminal() { "\r\x1b[K" } else { "" };
     let _ = write!(io::stderr(), "{clear}");
     note(format_args!("interrupted by {signal} before a verdict; all nodes have been killed"));

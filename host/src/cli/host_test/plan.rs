@@ -17,7 +17,7 @@ use glomers_simulator::workload::Definition;
 use glomers_toolchains::program::{Native, Program};
 
 use super::Arguments;
-use crate::cli::terminal::{note, while_saying};
+use crate::cli::terminal::{note, with_spinner};
 use crate::cli::{self, plugin};
 
 impl Arguments {
@@ -129,6 +129,6 @@ impl Loader for Arguments {
     }
 
     fn show_activity(&self, activity: &str, work: &mut dyn FnMut()) {
-        while_saying(activity, work);
+        with_spinner(activity, work);
     }
 }

@@ -25,7 +25,7 @@ use super::flags::RunOptions;
 use super::replay::replay;
 use super::{Arguments, output};
 use crate::cli::junit::{self, Case, Report};
-use crate::cli::terminal::{note, say};
+use crate::cli::terminal::{note, print_line};
 use crate::cli::{divergence, status};
 
 /// The maximum number of unused schedule entries to list.
@@ -55,7 +55,7 @@ impl Ready {
 pub(super) fn run(typed: &Arguments, report: Report) -> Result<ExitCode> {
     let paths = scenario::paths(&typed.schedule)?;
     if typed.is_real_time() {
-        glomers_processes::end_on_signals(output::tell_end)?;
+        glomers_processes::end_on_signals(output::report_signal)?;
     }
     let (mut verdicts, mut cases, mut tests) = (Vec::new(), Vec::new(), vec![typed.clone()]);
     for path in &paths {
@@ -76,7 +76,7 @@ pub(super) fn run(typed: &Arguments, report: Report) -> Result<ExitCode> {
             0 => String::new(),
             count => format!(", {count} without a verdict"),
         };
-        say(&format!("{} scenarios, {failures} not as expected{open}", paths.len()))?;
+        print_line(&format!("{} scenarios, {failures} not as expected{open}", paths.len()))?;
     }
     report.finish(&cases, &|| tests.iter().flat_map(Arguments::inputs).collect())?;
     Ok(status::of_verdict(verdicts.into_iter().max().unwrap_or(Verdict::Unknown)))
@@ -87,7 +87,7 @@ fn unreadable(typed: &Arguments, path: &Path, reason: &str) -> Result<(Verdict, 
     note(reason);
     if typed.json {
         let object = serde_json::to_string_pretty(&json!({"verdict": Verdict::NotRun, "reason": reason}))?;
-        say(&output::scenario_json(path, &object))?;
+        print_line(&output::scenario_json(path, &object))?;
     }
     let problem = Some(junit::Problem::error("unreadable", reason.to_owned()));
     Ok((Verdict::NotRun, Case { name: path.display().to_string(), seconds: 0.0, problem }))
@@ -114,7 +114,7 @@ fn replay_one(typed: &Arguments, ready: &Ready, is_only: bool) -> Result<(Verdic
                 print_failure(expected, ready, run, &command)?;
             }
         }
-        _ => output::keep_and_tell(arguments, plan, test, &command, run, Some(path))?,
+        _ => output::store_and_print(arguments, plan, test, &command, run, Some(path))?,
     }
     Ok((verdict, case))
 }
@@ -130,7 +130,11 @@ fn print_pass(expected: &str, path: &Path, outcome: &Outcome, with_violation: bo
         [one] => format!("; {one}"),
         [first, ..] => format!("; {} swaps were refused, the first: {first}", refused.len()),
     };
-    say(&format!("{}: {expected}, as expected{}{unswapped}", path.display(), undone.unwrap_or_default()))?;
+    print_line(&format!(
+        "{}: {expected}, as expected{}{unswapped}",
+        path.display(),
+        undone.unwrap_or_default()
+    ))?;
     if with_violation { print_expected(expected, path, outcome) } else { Ok(()) }
 }
 
@@ -159,7 +163,7 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
         replay(path),
         &measured,
     )?;
-    say(&format!("{text}  files: {}\n  replay: {command}", kept.folder.display()))
+    print_line(&format!("{text}  files: {}\n  replay: {command}", kept.folder.display()))
 }
 
 /// Prints the violation that a scenario expects, if it expects one.
@@ -169,7 +173,7 @@ fn print_expected(expected: &str, path: &Path, outcome: &Outcome) -> Result<()> 
         return Ok(());
     };
     let violation = findings::violation("  ", finding, Some(&outcome.run.history));
-    say(&format!("{violation}  next: {} --trace", replay(path)))
+    print_line(&format!("{violation}  next: {} --trace", replay(path)))
 }
 
 /// Whether the flags request a trace, logs or a report in addition to the verdict.

@@ -18,17 +18,17 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::replay::replay;
 use crate::cli::limit::Limit;
-use crate::cli::terminal::{say, while_saying};
+use crate::cli::terminal::{print_line, with_spinner};
 
 /// A shrunk scenario is printed only if it has at most this many lines.
 const MAX_LINES: usize = 60;
 
 /// Shrinks a seed's run within the default time limit, or prints why it cannot be shrunk.
 pub(super) fn shrink_seed(plan: &Plan, seed: Seed) -> Result<()> {
-    let outcome = while_saying("replaying the run", || plan.trial.run(seed, &mut |_| {}));
+    let outcome = with_spinner("replaying the run", || plan.trial.run(seed, &mut |_| {}));
     let Some(problem) = what_is_wrong(&outcome) else { return Ok(()) };
     match why_large(&problem) {
-        Some(reason) => say(&reason),
+        Some(reason) => print_line(&reason),
         None => shrink(plan, Candidate::of(&plan.trial.test_of(seed), &outcome), &problem, SHRINK_TIME),
     }
 }
@@ -74,33 +74,33 @@ fn print_result(trial: &Trial, small: &Counterexample, from: Size, wall: Duratio
     let file = small.schedule();
     let scenario = store::file::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
     let scenario = String::from_utf8_lossy(&scenario);
-    say(&small.narrative())?;
-    say(&format!("  shrunk from {}", describe_size(from)))?;
-    say(&format!("           to {}", describe_size(shrunk.candidate.size())))?;
+    print_line(&small.narrative())?;
+    print_line(&format!("  shrunk from {}", describe_size(from)))?;
+    print_line(&format!("           to {}", describe_size(shrunk.candidate.size())))?;
     let end = match shrunk.is_minimal {
         true => "no single schedule entry can be removed".to_owned(),
         false => {
             format!("stopped early: `{HOST} shrink` with a longer --budget may find a smaller counterexample")
         }
     };
-    say(&format!("  {} runs in {:.1} s; {end}", shrunk.runs, wall.as_secs_f64()))?;
+    print_line(&format!("  {} runs in {:.1} s; {end}", shrunk.runs, wall.as_secs_f64()))?;
     let Attempts { needed, of } = Attempts::new(trial.subject.is_deterministic());
     if of > 1 {
-        say(&format!(
+        print_line(&format!(
             "  real-time runs are not deterministic: a smaller run was accepted if it failed in \
              {needed} of {of} attempts"
         ))?;
     }
-    say(&format!("  files: {}", kept.folder.display()))?;
+    print_line(&format!("  files: {}", kept.folder.display()))?;
     if let Some(page) = &kept.page {
-        say(&format!("  report: {}", page.display()))?;
+        print_line(&format!("  report: {}", page.display()))?;
     }
-    say(&format!("  replay: {}", replay(&file)))?;
+    print_line(&format!("  replay: {}", replay(&file)))?;
     if trial.subject.is_deterministic() {
-        say(&format!("  next: {HOST} debug {}", quoted(&kept.folder.to_string_lossy())))?;
+        print_line(&format!("  next: {HOST} debug {}", quoted(&kept.folder.to_string_lossy())))?;
     }
     if scenario.lines().count() <= MAX_LINES {
-        say(&format!("\n{}", scenario.trim_end()))?;
+        print_line(&format!("\n{}", scenario.trim_end()))?;
     }
     Ok(())
 }

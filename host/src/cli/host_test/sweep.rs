@@ -21,7 +21,7 @@ use crate::cli::code_coverage::CodeCoverage;
 use crate::cli::junit::{self, Case, Report};
 use crate::cli::limit::Limit;
 use crate::cli::status::{self, INTERRUPTED};
-use crate::cli::terminal::{bar, note, say};
+use crate::cli::terminal::{bar, note, print_line};
 
 /// The maximum number of failing seeds to list. The rest are only counted.
 const MAX_LISTED_SEEDS: usize = 10;
@@ -60,10 +60,10 @@ pub(super) fn run(
                 let case = arguments.junit.is_some().then(|| (test.seed.0, case()));
                 collect().cases.extend(case);
                 if is_new {
-                    bar.suspend(|| say(describe(plan, test, run).trim_end()))?;
+                    bar.suspend(|| print_line(describe(plan, test, run).trim_end()))?;
                     let advice = glomers_campaign::confirmation::advice(plan, &run.outcome);
                     if let Some(advice) = advice.filter(|_| run.verdict == Verdict::Invalid) {
-                        bar.suspend(|| say(&format!("  {advice}")))?;
+                        bar.suspend(|| print_line(&format!("  {advice}")))?;
                     }
                 }
             }
@@ -111,7 +111,7 @@ pub(super) fn run(
             + "\n"
             + &kinds(arguments, failures);
         let text = text + &coverage.told();
-        say(text.trim_end())?;
+        print_line(text.trim_end())?;
     }
     let verdict = sweep.verdict();
     if limit.is_interrupted() && verdict < Verdict::NotRun {
@@ -124,24 +124,24 @@ pub(super) fn run(
         let missed = || failures.iter().flat_map(|failure| &failure.missed);
         let is_missed = |target: &Target| missed().any(|missed| missed.figure == target.figure);
         let missed: Vec<_> = targets::in_force(&plan.criteria.targets).copied().filter(is_missed).collect();
-        say(&output::last_words_of_miss(&missed))?;
+        print_line(&output::missed_targets_line(&missed))?;
         return Ok(status::of_verdict(verdict));
     }
     if let Some(failure) = sweep.clearest().filter(|_| !arguments.no_shrink && !arguments.quiet) {
         match failure.problem.as_ref().and_then(why_large) {
-            Some(reason) => say(&format!("\n{reason}"))?,
+            Some(reason) => print_line(&format!("\n{reason}"))?,
             None => {
-                say(&format!("\nshrinking seed {}:", failure.seed))?;
+                print_line(&format!("\nshrinking seed {}:", failure.seed))?;
                 shrinking::shrink_seed(plan, failure.seed)?;
             }
         }
-        say("")?;
+        print_line("")?;
     }
     let valid = match verdict {
         Verdict::Unknown => Valid::Unknown,
         _ => Valid::from(verdict.is_pass()),
     };
-    say(&last_words(valid, coverage.doubt.as_ref().map(|(_, doubt)| &**doubt)))?;
+    print_line(&last_words(valid, coverage.doubt.as_ref().map(|(_, doubt)| &**doubt)))?;
     Ok(status::of_verdict(verdict))
 }
 

@@ -11,7 +11,7 @@ use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_protocol::{HOST, with_command_name};
 use glomers_toolchains::{concerns_sources, project, replace_file};
 
-use crate::cli::terminal::say;
+use crate::cli::terminal::print_line;
 
 /// The directory for the generated client. It is not called `client`, because many servers already have one.
 const CLIENT: &str = "host-client";
@@ -71,15 +71,19 @@ pub(super) fn create(directory: &Path, protocol: Protocol) -> Result<()> {
     let table = with_command_name(include_str!("server/server.toml"));
     let table = table.replace("\"PACKAGE\"", &serde_json::Value::from(package).to_string());
     replace_file(&file, format!("{table}\n{client}").as_bytes())?;
-    say(&format!("{}: created a table for the package {}", file.display(), quoted_path(Path::new(package))))?;
+    print_line(&format!(
+        "{}: created a table for the package {}",
+        file.display(),
+        quoted_path(Path::new(package))
+    ))?;
     let todo =
         if calls.is_some() { format!(", and fill in the TODOs in {CLIENT}/calls.go") } else { String::new() };
-    say(&format!("Adapt it to the server{todo}. Next:"))?;
+    print_line(&format!("Adapt it to the server{todo}. Next:"))?;
     if directory != Path::new(".") {
-        say(&format!("  cd {}", quoted_path(directory)))?;
+        print_line(&format!("  cd {}", quoted_path(directory)))?;
     }
-    say(&format!("  {HOST} test    # one run without faults"))?;
-    say(&format!("  {HOST} hunt    # many runs with faults"))
+    print_line(&format!("  {HOST} test    # one run without faults"))?;
+    print_line(&format!("  {HOST} hunt    # many runs with faults"))
 }
 
 /// The directories with a Go `main` function, as sorted paths from `root` that begin with a dot.

@@ -61,8 +61,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
     }
 
-    /// Compares a peer's acknowledgement with the disk. Returns whether this node has taken a new
-    /// incarnation.
+    /// Detects a restored disk: the peer acknowledges changes that this node no longer has. The node then
+    /// starts a new incarnation, and this returns true.
     pub(super) fn verify(&mut self, peer: usize, header: &Header) -> bool {
         let unverified_end = self.links[peer].recovery.phase.unverified_end();
         let is_behind = header.ack.is_some_and(|ack| match unverified_end {
