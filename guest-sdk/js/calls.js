@@ -18,25 +18,25 @@ const DEFAULT_TIMEOUT_MS = 1000;
 /** @type {Waiting} */
 const NO_OPTIONS = {};
 
-/** The keys are the ids as strings, because QuickJS puts small integers into the same hash bucket. */
-const waiting = new Map();
+/** @type {Record<number, any>} The open calls by ID. In a `Map`, QuickJS would put small integers into the same hash bucket. */
+const waiting = Object.create(null);
 
 /**
  * A promise of the outcome of a call: `start` gets the milliseconds to wait, starts it and returns its id.
- * @param {(timeoutMs: number, first: any, second: any) => unknown} start
+ * @param {(timeoutMs: number, first: any, second: any) => number} start
  * @param {Waiting} [how]
  * @param {unknown} [first] passed on to `start`, which then need not be a closure
  * @param {unknown} [second] likewise
+ * @param {Function} [method] the SDK's method that calls this function; naming it saves formatting its stack frame
  * @returns {Promise<any>}
  */
-export function outcomeOf(start, how, first, second) {
+export function outcomeOf(start, how, first, second, method) {
   const { timeoutMs, asText = false } = how === undefined ? NO_OPTIONS : object(how, 'the options of a call');
   const call = { promise: pendingPromise(), asText, owner };
-  // The SDK's method, and its caller.
-  recordCallers(call, outcomeOf, 2);
+  recordCallers(call, method ?? outcomeOf, method === undefined ? 2 : 1);
   try {
     const id = start(timeoutMs === undefined ? DEFAULT_TIMEOUT_MS : milliseconds(timeoutMs, 'timeoutMs'), first, second);
-    waiting.set(String(id), call);
+    waiting[id] = call;
   } catch (error) {
     reject(call.promise, error);
   }
@@ -45,17 +45,17 @@ export function outcomeOf(start, how, first, second) {
 
 /** Whether a call is outstanding that has to be over before a swap. */
 export function isWaiting() {
-  return [...waiting.values()].some((call) => isAwaited(call.owner));
+  return Object.values(waiting).some((call) => isAwaited(call.owner));
 }
 
 /** The open calls, as tasks of the contract. */
 export function callTasks() {
-  return Array.from(waiting.values(), (call) => ({ name: 'a call', isFromStart: call.owner === START }));
+  return Array.from(Object.values(waiting), (call) => ({ name: 'a call', isFromStart: call.owner === START }));
 }
 
 /** @returns {import('./owner.js').Work[]} */
 export function pendingCalls() {
-  return Array.from(waiting.values(), (call) => {
+  return Array.from(Object.values(waiting), (call) => {
     const [place] = placesIn(call.stack);
     const name = place === undefined ? 'a call' : `the call at ${place}`;
     return { name, isFromStart: call.owner === START, isCalling: true, request: null };
@@ -64,16 +64,15 @@ export function pendingCalls() {
 
 /** @returns {Set<number>} the owners of the open calls */
 export function callers() {
-  return new Set(Array.from(waiting.values(), (call) => call.owner));
+  return new Set(Array.from(Object.values(waiting), (call) => call.owner));
 }
 
 /** Takes the outcome of a call. One that a predecessor made means nothing here. */
 export function settle(call, outcome) {
-  const id = String(call);
-  const open = waiting.get(id);
+  const open = waiting[call];
   if (open === undefined) return;
   const { promise, asText } = open;
-  waiting.delete(id);
+  delete waiting[call];
   if (outcome.tag === 'err') return reject(promise, new RpcError(outcome.val.code, outcome.val.text));
   if (asText) return resolve(promise, outcome.val);
   let value;

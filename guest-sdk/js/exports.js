@@ -13,6 +13,7 @@ import { prepare, restore, resume, save, snapshot, start, startFresh } from './m
 import { expire, hasStartHook, pendingHandlers, receive, state } from './node.js';
 import { AWAITED, enter } from './owner.js';
 import { Promise, postponeJobs, resumeJobs, runJobs } from './promise.js';
+import './shapes.js';
 import { fire, pendingTimers, timerTasks } from './timers.js';
 
 /** An error that nobody has caught is a defect of the plugin and ends the node. */

@@ -9,7 +9,9 @@ const MAX_DEPTH = 544;
 export const MAX_REQUEST_DEPTH = 512;
 
 /** Matches every text with a number that a double might alter. */
-const SUSPECT_NUMBER = /\d(?:[.eE]|\d{15})/;
+const SUSPECT_NUMBER = /\d(?:[.eE]|\d{15})/g;
+
+const TYPE_FIRST = '{"type":"';
 
 /** The length from which a saved state takes the quicker paths. */
 export const LARGE_STATE = 100_000;
@@ -33,7 +35,10 @@ export function useExactNumbers() {
  */
 export function parse(text, maxDepth = MAX_DEPTH) {
   if (text.length >= 2 * maxDepth && isTooDeep(text, maxDepth)) throw new RpcError(ErrorCode.MALFORMED_REQUEST, 'nested too deeply');
-  return keepsNumbers && SUSPECT_NUMBER.test(text) ? JSON.parse(text, keepNumber) : JSON.parse(text);
+  if (!keepsNumbers) return JSON.parse(text);
+  // The pattern is slow. If a body begins with its type, no number can come before the next colon.
+  SUSPECT_NUMBER.lastIndex = text.startsWith(TYPE_FIRST) ? text.indexOf(':', TYPE_FIRST.length) : 0;
+  return SUSPECT_NUMBER.test(text) ? JSON.parse(text, keepNumber) : JSON.parse(text);
 }
 
 /**

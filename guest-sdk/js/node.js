@@ -193,7 +193,7 @@ export const node = {
    * @param {import('./calls.js').Waiting} [how]
    */
   call(dest, body, how) {
-    return outcomeOf(startCall, how, dest, body);
+    return outcomeOf(startCall, how, dest, body, callMethod);
   },
 
   /**
@@ -204,6 +204,9 @@ export const node = {
     return outcomeOf((timeoutMs) => oracle.timestamp(timeoutMs), how);
   },
 };
+
+// A plugin may wrap `node.call`.
+const callMethod = node.call;
 
 const nameOf = (dest) => string(dest, 'the destination of a message');
 

@@ -68,6 +68,9 @@ const PENDING = 0;
 const FULFILLED = 1;
 const REJECTED = 2;
 
+/** @type {readonly never[]} Shared, because most promises of async functions never get a reaction. */
+const NO_REACTIONS = [];
+
 function nothing() {}
 
 /**
@@ -80,7 +83,8 @@ export function pendingPromise() {
 
 function subscribe(promise, reaction) {
   if (promise._state === PENDING) {
-    promise._reactions.push(reaction);
+    if (promise._reactions === NO_REACTIONS) promise._reactions = [reaction];
+    else promise._reactions.push(reaction);
     return;
   }
   reaction.source = promise;
@@ -196,7 +200,7 @@ class Promise {
     if (typeof executor !== 'function') throw new TypeError('the argument of new Promise must be a function');
     this._state = PENDING;
     this._value = undefined;
-    this._reactions = [];
+    this._reactions = NO_REACTIONS;
     if (executor !== nothing) decide(this, executor);
   }
 
