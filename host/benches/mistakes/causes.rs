@@ -3,6 +3,7 @@
 /// The name by which a mistake declares a cause, and words that only this cause prints.
 const PHRASES: &[(&str, &str)] = &[
     ("deadlock", "the calls form a cycle"),
+    ("dropped-call", "the network dropped that"),
     ("dropped-message", " was dropped "),
     ("exception", "logged an exception"),
     ("exception", "logged an uncaught exception"),

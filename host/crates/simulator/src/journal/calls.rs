@@ -16,6 +16,8 @@ pub(crate) struct Call<'j> {
     pub delivery: Option<Arrival>,
     /// Whether its receiver did not exist.
     pub is_misaddressed: bool,
+    /// Whether the network dropped it.
+    pub is_dropped: bool,
     pub reply: Option<MessageId>,
     pub reply_delivery: Option<Arrival>,
 }
@@ -42,6 +44,7 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
                 let arrival = (moment.happening == Happening::Received).then_some(Arrival { time_ns, next });
                 if call.message == message {
                     (call.delivery, call.is_misaddressed) = (arrival, journal.is_to_nobody(moment.happening));
+                    call.is_dropped = arrival.is_none() && !call.is_misaddressed;
                 } else {
                     // A reply to a client that has gone still shows how long the node took.
                     call.reply_delivery =
@@ -74,6 +77,7 @@ pub(crate) fn since(journal: &Journal, first: MessageId) -> Vec<Call<'_>> {
                     sent_ns,
                     delivery,
                     is_misaddressed,
+                    is_dropped: false,
                     reply,
                     reply_delivery,
                 });

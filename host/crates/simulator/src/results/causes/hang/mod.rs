@@ -1,5 +1,5 @@
 //! Explains a request that never got a reply: the [`chain`] of unanswered calls behind it, how that ends, and where
-//! the last node's tasks wait. It says nothing if a fault or a slow node may be the reason.
+//! the last node's tasks wait. It says nothing if the node may only be slow, or may recover when a fault ends.
 
 mod chain;
 #[cfg(test)]
@@ -35,10 +35,9 @@ pub(super) fn first(run: &Run) -> Option<Finding> {
     let max_delay_ns = run.journal.waiting.values().map(|waiting| waiting.max_delay_ns).max()?;
     let calls = calls::since(&run.journal, 0);
     let chain = Chain::find(&calls, max_delay_ns)?;
-    if may_be_slow(&chain, &calls, run)
-        || may_be_disturbed(&chain, &calls, run)
-        || has_bad_output(&chain, run)
-    {
+    let is_hang = is_blocked_by_dropped_call(&chain, &calls, run)
+        || !may_be_slow(&chain, &calls, run) && !may_be_disturbed(&chain, &calls, run);
+    if !is_hang || has_bad_output(&chain, run) {
         return None;
     }
     let (root, links) = chain.links.split_first()?;
@@ -72,6 +71,27 @@ pub(super) fn first(run: &Run) -> Option<Finding> {
         details,
         ..Finding::overall(Anomaly::Mute, text)
     })
+}
+
+/// Whether the chain ends at a dropped call whose sender has stopped serving for good: it has no timer that
+/// could retry, or it also ignored a request after the network had healed.
+fn is_blocked_by_dropped_call(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
+    let last = chain.last();
+    let is_ignored = |call: &Call<'_>| {
+        let is_later = is_client(call.src) && call.dest == last.src && call.sent_ns > last.sent_ns;
+        is_later && call.reply.is_none() && is_calm(call, run)
+    };
+    last.is_dropped
+        && chain.progress == Progress::Stopped
+        && run.crashes.is_empty()
+        && run.faults.iter().all(|fault| fault.family == "partition" || fault.hits_nobody())
+        && (run.journal.waiting.get(last.src).is_some_and(|it| it.is_idle) || calls.iter().any(is_ignored))
+}
+
+/// Whether no fault was active while the caller waited for its reply.
+fn is_calm(call: &Call<'_>, run: &Run) -> bool {
+    let from_ns = call.sent_ns.saturating_sub(run.load_began_ns);
+    !is_disturbed(run, from_ns, from_ns + TIMEOUT_NS)
 }
 
 /// Whether the reply may only have been due after the end of the run.
@@ -109,10 +129,6 @@ fn may_be_disturbed(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
 fn is_always_ignored(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     let ([root], journal) = (&chain.links[..], &run.journal) else { return false };
     let alike = || calls.iter().filter(|call| is_client(call.src) && call.kind == root.kind);
-    let is_calm = |call: &Call<'_>| {
-        let from_ns = call.sent_ns.saturating_sub(run.load_began_ns);
-        !is_disturbed(run, from_ns, from_ns + TIMEOUT_NS)
-    };
     let has_effect = |arrival: Arrival| {
         let mut soon =
             journal.moments().take_while(|moment| moment.time_ns <= arrival.time_ns + chain.reaction_ns);
@@ -123,7 +139,7 @@ fn is_always_ignored(chain: &Chain<'_>, calls: &[Call<'_>], run: &Run) -> bool {
     };
     journal.reasons().iter().all(|reason| reason == DropReason::Partition.as_str())
         && alike().all(|call| call.reply.is_none())
-        && alike().any(is_calm)
+        && alike().any(|call| is_calm(call, run))
         && !root.delivery.is_some_and(has_effect)
 }
 
@@ -149,6 +165,13 @@ fn ending(chain: &Chain<'_>, run: &Run) -> Vec<String> {
     let (node, request) = (excerpt(last.dest, MAX_TYPE), kind(last));
     if last.is_misaddressed {
         return vec![format!("no node or service had the name {node} at that time")];
+    }
+    if last.is_dropped {
+        return vec![format!(
+            "the network dropped that `{request}`, and {} did not recover; check that the call has a timeout, \
+             and that the node holds no lock and keeps reading its input while it waits",
+            last.src
+        )];
     }
     if services::NAMES.contains(&last.dest) {
         return vec![format!("{node} does not reply to a request that it does not understand")];
@@ -218,8 +241,8 @@ fn stray_reply(call: &Call<'_>, run: &Run) -> Option<String> {
 
 /// Lists where the tasks of the chain's last node were blocked.
 fn waiting_tasks(chain: &Chain<'_>, run: &Run) -> Option<Vec<String>> {
-    let (node, waiting) =
-        chain.links.iter().rev().find_map(|call| run.journal.waiting.get_key_value(call.dest))?;
+    let mut delivered = chain.links.iter().rev().filter(|call| !call.is_dropped);
+    let (node, waiting) = delivered.find_map(|call| run.journal.waiting.get_key_value(call.dest))?;
     let mut lines = vec![format!("in {node}, at the end of the run:")];
     for (clause, frames) in waiting.tasks.iter().take(MAX_PLACES) {
         let (innermost, callers) = frames.split_first()?;

@@ -229,19 +229,47 @@ fn a_slow_node_does_not_hang() {
 }
 
 #[test]
-fn a_request_that_waits_for_a_dropped_message_does_not_hang() {
-    for seed in 1..=10 {
-        let lossy = |test: &mut Test| {
-            (test.seed.0, test.network.loss) = (seed, Probability::percent(30));
-            test.availability = Some(Availability::Total);
-        };
-        let text = explain_with(lossy, |node, message| match message.kind() {
+fn a_dropped_call_is_named_only_if_its_node_does_not_recover() {
+    fn waits(node: &mut Node, message: &Message) {
+        match message.kind() {
             "echo" if node.lock(message) => node.ask_next(),
             "ask" => node.reply(message),
             "ask_ok" => std::mem::take(&mut node.open).iter().for_each(|request| node.reply(request)),
             _ => {}
-        });
-        assert!(!text.contains("never replied"), "seed {seed}: {text}");
+        }
+    }
+    let retries: Handler = |node, message| {
+        waits(node, message);
+        node.tick_in(SECOND_NS);
+        if message.kind() == "tick" && !node.open.is_empty() {
+            node.ask_next();
+        }
+    };
+    let has_no_lock: Handler = |node, message| {
+        if message.kind() == "echo" {
+            node.open.clear();
+        }
+        waits(node, message);
+    };
+    for seed in 1..=10 {
+        let partitioned = |test: &mut Test| {
+            (test.seed.0, test.faults) = (seed, "partition".parse().unwrap());
+            (test.nemesis_interval_ns, test.time_limit_ns) = (10 * SECOND_NS, 200 * SECOND_NS);
+            test.availability = Some(Availability::Total);
+        };
+        let text = explain_with(partitioned, waits);
+        assert!(
+            text.contains("the network dropped that `ask`") && !text.contains("deadlock"),
+            "{seed}: {text}"
+        );
+        let lossy = |test: &mut Test| {
+            (test.seed.0, test.network.loss) = (seed, Probability::percent(30));
+            test.availability = Some(Availability::Total);
+        };
+        let others = [retries, has_no_lock].map(|handler| explain_with(partitioned, handler));
+        for text in others.into_iter().chain([explain_with(lossy, has_no_lock)]) {
+            assert!(!text.contains("never replied"), "seed {seed}: {text}");
+        }
     }
 }
 
