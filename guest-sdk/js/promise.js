@@ -68,7 +68,7 @@ const PENDING = 0;
 const FULFILLED = 1;
 const REJECTED = 2;
 
-/** @type {readonly never[]} Shared, because most promises of async functions never get a reaction. */
+/** @type {readonly object[]} Shared, because most promises of async functions never get a reaction. */
 const NO_REACTIONS = [];
 
 function nothing() {}
