@@ -180,7 +180,9 @@ fn the_top_level_behaves_as_a_module() {
             "import { now } from 'glomers:node/host@0.1.1'; facts.now = now;",
         ] {
             let handler = "node.on('facts', () => ({ type: 'facts_ok', facts }));";
-            let text = format!("import {{ node }} from 'glomers';\n{facts}\n{more}\n{handler}");
+            // A build that an earlier run has cached would leave no file in the scratch directory.
+            let unique = format!("facts.directory = {dir:?};");
+            let text = format!("import {{ node }} from 'glomers';\n{facts}\n{unique}\n{more}\n{handler}");
             fs::write(dir.join("plugin.js"), text).unwrap();
             host_ok(&dir, &["build"]);
             let (said, log) = node(&dir, &request("facts", ""), &[]);
