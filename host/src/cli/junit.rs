@@ -48,7 +48,7 @@ impl Case {
 pub(super) struct Problem {
     /// Whether a bug was found (`<failure>`). Otherwise there is no verdict (`<error>`).
     pub is_failure: bool,
-    /// The anomaly, or another short name.
+    /// The name of the anomaly, or a short name for another kind of failure.
     pub kind: String,
     /// The reason, in one line.
     pub message: String,

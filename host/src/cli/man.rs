@@ -44,8 +44,8 @@ fn install(dir: &Path) -> Result<()> {
     Ok(pages.iter().try_for_each(|page| fs::rename(page.path(), dir.join(page.file_name())))?)
 }
 
-/// The generator's preamble and the page's title, which are the same in every release. The DNS tool also has
-/// a `host.1`.
+/// Reads a man page's preamble and title. They distinguish a page that this command wrote from another
+/// program's, such as the DNS tool's `host.1`.
 fn heading(page: &Path) -> Option<(String, String)> {
     let text = fs::read_to_string(page).ok()?;
     let (preamble, rest) = text.split_once(".TH ")?;

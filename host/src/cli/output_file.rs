@@ -34,7 +34,7 @@ pub(super) struct OutputFile {
     stream: Option<Stream>,
 }
 
-/// A destination that is written to instead of replaced.
+/// An output that cannot be replaced like a regular file, such as standard output or a pipe.
 enum Stream {
     Stdout,
     Stderr,
@@ -98,9 +98,9 @@ impl OutputFile {
         Ok(())
     }
 
-    /// Whether an existing file of another format seems to be meant for this output: it is empty, as from
-    /// `mktemp`, or it has the format's extension and no markup. Another XML or HTML document, such as
-    /// `pom.xml`, is not.
+    /// Whether an existing file may be overwritten although it is not an earlier output. That holds if it is
+    /// empty, as from `mktemp`, or has the format's extension and no markup. This protects other documents,
+    /// such as `pom.xml`.
     fn is_reserved(&self) -> bool {
         let head = self.head();
         let extension = self.path.extension().unwrap_or_default();
@@ -121,7 +121,8 @@ impl OutputFile {
     }
 }
 
-/// Opens a path if it is a stream. A descriptor is one even if the shell has redirected it to a regular file.
+/// Opens `path` if it names a pipe, a device or a file descriptor. A descriptor such as `/dev/stdout` counts
+/// even if the shell has redirected it to a regular file.
 fn open_stream(path: &Path) -> io::Result<Option<Stream>> {
     let is_descriptor = path.starts_with("/dev/fd") || path.starts_with("/proc/self/fd");
     Ok(match path.to_str() {

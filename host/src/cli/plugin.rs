@@ -121,7 +121,8 @@ pub(super) fn locate(plugin: &str, shell_dir: Option<&Path>) -> Result<Location>
     }
     // A user's plugin that is not built yet must not fall back to the host's plugin of the same name.
     for (group, is_users) in groups.iter().zip([true, false]) {
-        // A path into the user's own `plugins` directory never means a file of the host's checkout.
+        // If the user has a `plugins` directory, a missing file in it must be an error. Do not substitute the
+        // bundled plugin of the same name.
         let is_substitute = !is_users && !is_bare_name(plugin);
         if is_substitute
             && Path::new(plugin).starts_with("plugins")

@@ -48,8 +48,8 @@ pub(super) fn build(path: &Path, advice: impl FnOnce(&Native) -> String) -> Resu
     build_for(path, ProcessModel::LATEST, advice)
 }
 
-/// Builds a program and prints its notes. `advice` gives the sentence that follows the cause if it cannot be
-/// simulated.
+/// Builds a program and prints its notes. If the program cannot be simulated, `advice` supplies a suggestion
+/// for the error message.
 pub(super) fn build_for(
     path: &Path,
     model: ProcessModel,

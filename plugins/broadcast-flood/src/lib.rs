@@ -52,11 +52,12 @@ struct Flood {
     neighbours: Vec<String>,
     /// The unacknowledged sends, as pairs of neighbour and value.
     untold: BTreeSet<(String, JsonKey)>,
-    /// The neighbours that may lack any value, after their restart or a swap from `broadcast`.
+    /// The neighbours whose values are unknown, because they have restarted or this node was swapped from
+    /// `broadcast`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     behind: BTreeSet<String>,
-    /// The neighbours that have not checked this node's values since it restarted. The `~` lets an older
-    /// build drop it.
+    /// The neighbours that this node must still ask for the values that it missed before its restart. The `~`
+    /// lets a swap to an older version drop this field.
     #[serde(rename = "~unasked", default, skip_serializing_if = "BTreeSet::is_empty")]
     unasked: BTreeSet<String>,
     /// The size of the values and the unacknowledged sends.
@@ -164,7 +165,8 @@ impl Handler for Flood {
                 try_join_all(messages.into_iter().map(|message| add(&node, message, origin.src()))).await?;
                 Response::BroadcastOk
             }
-            // The sender still runs `broadcast`, and expects no reply. Its values follow when it is swapped.
+            // This batch is from a peer that still runs `broadcast`. Ignore it, because that peer sends its
+            // values again after its own swap.
             Request::Batch {} => Response::BroadcastOk,
         })
     }
@@ -174,8 +176,8 @@ impl Handler for Flood {
 impl Migrate for Flood {
     const VERSION: u32 = 1;
 
-    /// `broadcast` has no topology after a restart, nor in its older builds. All other nodes are then
-    /// neighbours.
+    /// Converts the state of `broadcast`. If that state has no topology, as after a restart, all other nodes
+    /// become neighbours.
     fn convert(context: &Context, version: u32, saved: &str) -> Result<Self> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields)]
@@ -395,7 +397,8 @@ mod catch_up {
     pub(super) async fn start(node: &Node<Flood>, neighbour: &str) -> Result<()> {
         node.disk().write(format!("{BEHIND}{neighbour}"), neighbour)?;
         if !node.state().behind.insert(neighbour.to_owned()) {
-            // The running comparison may be older than the restart, so the neighbour must ask again.
+            // The comparison in progress may have started before the neighbour restarted, so the neighbour
+            // must ask again later.
             return Err(Error::new(ErrorCode::TemporarilyUnavailable, "a comparison is already running"));
         }
         node.spawn_resident(catch_up(node.clone(), neighbour.to_owned()));
@@ -405,8 +408,8 @@ mod catch_up {
 
     /// Makes sure that a neighbour has every value that this node has now. Later values reach it by flooding.
     pub(super) async fn catch_up(node: Node<Flood>, neighbour: String) {
-        // Each attempt starts again from the state, as a successor would, so a swap need not wait for this
-        // task.
+        // Each attempt uses only the saved state, so a hot swap can restart this task instead of waiting for
+        // it.
         loop {
             match send_differences(&node, &neighbour).await {
                 // If a crash undoes this removal, the nodes only compare once more.

@@ -90,7 +90,8 @@ impl Handler for Broadcast {
                 hub::receive(&node, &origin, &batch)?;
                 None
             }
-            // The sender already runs `broadcast-flood`, and retries until this node does too.
+            // This message is from a peer that was already swapped to `broadcast-flood`. It retries until
+            // this node is swapped too.
             Request::Compare {} | Request::Backlog {} => {
                 return Err(Error::new(
                     ErrorCode::TemporarilyUnavailable,

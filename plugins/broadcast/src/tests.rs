@@ -247,7 +247,7 @@ fn challenge(interval_ms: Option<u64>, late_ms: u64, seed: u64) -> (f64, u128, u
     (cluster.messages_sent() as f64 / OPERATIONS as f64, latencies[500], latencies[999])
 }
 
-/// How many of the values 0, 1, 2, … every node knows, given that it knows the first `known`.
+/// Counts the consecutive values from 0 that every node has. The first `known` values are not checked again.
 fn known_everywhere(cluster: &Cluster<Broadcast>, known: usize) -> usize {
     let knows = |name: &String, value: usize| {
         cluster.node(name).state().replication.parts().any(|part| *part == (value as i64).into())

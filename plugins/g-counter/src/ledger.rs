@@ -44,7 +44,8 @@ fn serialize_false<S: serde::Serializer>(_: &bool, serializer: S) -> Result<S::O
     serializer.serialize_bool(false)
 }
 
-/// The numbers of the last requested, started and completed write or view. Numbering starts at 1.
+/// The sequence numbers of the last requested, started and completed operation on the store. Numbering starts
+/// at 1.
 #[derive(Default, Serialize, Deserialize)]
 struct Progress {
     wanted: u64,
@@ -53,13 +54,14 @@ struct Progress {
 }
 
 impl Progress {
-    /// Requests the next write or view that has not started yet, and returns its number.
+    /// Requests another operation on the store, and returns its sequence number. Callers share an operation
+    /// until it starts.
     fn want(&mut self) -> u64 {
         self.wanted = self.begun + 1;
         self.wanted
     }
 
-    /// Starts the next write or view if one was requested, and returns its number.
+    /// Starts the next operation on the store if one was requested, and returns its sequence number.
     fn begin(&mut self) -> Option<u64> {
         let is_wanted = self.wanted > self.begun;
         self.begun = self.wanted;
@@ -146,12 +148,12 @@ impl Ledger {
         self.progress.notify();
     }
 
-    /// Marks the last view as too old to answer reads from.
+    /// Marks the cached totals of the other nodes as stale, so that the next read fetches them again.
     pub fn expire_view(&mut self) {
         self.is_fresh = false;
     }
 
-    /// Whether the view with this number has completed.
+    /// Whether this round of reading the other nodes' totals has completed.
     pub fn has_viewed(&self, view: u64) -> bool {
         self.views.done >= view
     }

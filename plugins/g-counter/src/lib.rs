@@ -104,7 +104,8 @@ impl Handler for GCounter {
 impl Migrate for GCounter {
     const VERSION: u32 = 1;
 
-    /// An earlier release may have saved a fresh view, and the timer that would have expired it is gone.
+    /// Treat the cached totals as stale. An earlier release may have saved them as fresh, but their expiry
+    /// timer does not survive a swap.
     fn resume(node: &Node<Self>) {
         node.state().ledger.expire_view();
         Self::start(node);

@@ -22,7 +22,8 @@ use anti_entropy::hub::{self, Batch, Replicated, Replication, Standing};
 use guest_sdk::{Context, Handler, Inspect, JsonKey, JsonList, Migrate, Node, Origin, Result};
 use serde::{Deserialize, Serialize};
 
-/// A lost disk loses at most the elements that were added in the last third of a second.
+/// The default flush interval. It limits the loss from a lost disk to the elements of the last third of a
+/// second.
 const DEFAULT_INTERVAL_MS: NonZeroU32 = NonZeroU32::new(320).unwrap();
 
 #[derive(Serialize, Deserialize)]

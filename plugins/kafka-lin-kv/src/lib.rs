@@ -34,8 +34,8 @@ use thresholds::{Table, piece_size};
 
 thresholds::define! {
     struct Limits {
-        /// The maximum size of a poll's reply, in bytes. Even with a lower setting, a poll returns seven
-        /// eighths of the data that it read.
+        /// The maximum size of a poll's reply, in bytes. A lowered setting is raised to seven eighths of the
+        /// data that the poll has read, so that consumers still catch up in a few polls.
         poll_bytes: "poll-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 16];
     }
 }
@@ -118,7 +118,7 @@ const MAX_SHOWN_KEY_BYTES: usize = 1024;
 #[derive(Serialize)]
 struct Summary<'s> {
     keys: usize,
-    /// How many entries of each log are known to be taken.
+    /// For each log, the number of offsets that are known to be in use.
     taken: BTreeMap<&'s str, u64>,
 }
 

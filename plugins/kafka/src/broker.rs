@@ -19,8 +19,8 @@ use crate::usage::{self, Usage};
 const MAX_POLL_MESSAGES: usize = 1000;
 
 thresholds::define! {
-    /// The limits of a poll. Even with lower settings, a poll returns half of the available messages and
-    /// three quarters of their bytes.
+    /// The size limits of a poll's reply. Lowered settings are raised to half of the available messages and
+    /// three quarters of their bytes, so that consumers still catch up in a few polls.
     pub struct Limits {
         /// The maximum number of messages that a poll returns from one log.
         poll_messages: "poll-messages" = MAX_POLL_MESSAGES, hunt [DEFAULT, DEFAULT, 1];
@@ -88,11 +88,11 @@ pub struct Broker {
     next_ticket: Ticket,
     /// The next ticket expected from each node. A lower one marks a duplicate message.
     unused_tickets: Vec<Ticket>,
-    /// Forwarded messages that wait until this node may append, by sender and ticket. A crash drops them
-    /// unacknowledged.
+    /// Forwarded messages that wait until this node has caught up with its peers, by sender and ticket. A
+    /// crash may drop them, because their clients have no reply yet.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     held: BTreeMap<usize, BTreeMap<Ticket, (String, Json)>>,
-    /// For each key, the peers whose copies have another message at some offset.
+    /// For each key, the peers whose copy of the log differs from this node's at some offset.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     conflicts: BTreeMap<String, BTreeSet<usize>>,
     pub exchange: Exchange<Item>,
@@ -172,8 +172,8 @@ impl Broker {
         self.owner(key) == self.me
     }
 
-    /// A peer that may have messages that this node's own logs lack. An append could then assign an offset
-    /// twice.
+    /// Returns a peer that this node must catch up with before it appends. That peer may have messages that
+    /// this node has lost, so an append could assign an offset twice.
     pub fn awaited_peer(&self) -> Option<usize> {
         let exchange = &self.exchange;
         if exchange.is_starting() || exchange.has_lost_data() {
@@ -219,8 +219,8 @@ impl Broker {
         self.next_ticket
     }
 
-    /// For each key the messages from an offset on, as far as this node has them. Keys without any are left
-    /// out. The reply holds at most one batch; the next poll returns more.
+    /// Returns this node's messages for each key, starting at the requested offset. Keys without messages are
+    /// omitted. The reply holds at most one batch; the next poll returns more.
     pub fn poll(&self, offsets: BTreeMap<String, u64>) -> BTreeMap<String, Vec<(u64, Json)>> {
         let mut budget = Budget::new(piece_size(self.limits.poll_bytes, MAX_BATCH_BYTES, || {
             let entries = offsets.iter().flat_map(|(key, from)| self.pollable(key, *from));
@@ -312,7 +312,8 @@ impl Broker {
         for (key, message) in self.held.remove(&peer).unwrap_or_default().values() {
             self.usage.stored -= usage::message_bytes(key, message);
         }
-        // The two nodes compare their copies again, so a conflict that remains is found again.
+        // Clear the conflicts with this peer. Replication restarts from the beginning, so it detects any that
+        // remain.
         for key in self.conflicts.keys().cloned().collect::<Vec<_>>() {
             self.set_conflict(&key, peer, false);
         }
@@ -406,7 +407,8 @@ impl Broker {
             return self.place(peer, ticket, &key, message);
         }
         let bytes = usage::message_bytes(&key, &message);
-        // The sender no longer counts this message. If there is no room for it, its client gets a timeout.
+        // A held message counts towards this node's capacity. If the node is full, drop the message, and its
+        // client times out.
         if self.usage.check(bytes).is_ok()
             && self.held.entry(peer).or_default().insert(ticket, (key, message)).is_none()
         {
@@ -414,7 +416,7 @@ impl Broker {
         }
     }
 
-    /// Appends a peer's message, unless its ticket shows that this has been done.
+    /// Appends a message that a peer has forwarded, unless its ticket shows that it is a duplicate.
     fn place(&mut self, peer: usize, ticket: Ticket, key: &str, message: Json) {
         assert::sometimes!(ticket < self.unused_tickets[peer], "a message that comes twice is appended once");
         if ticket < self.unused_tickets[peer] || !self.owns(key) || self.conflicts.contains_key(key) {

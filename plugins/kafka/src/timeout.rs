@@ -9,12 +9,12 @@ use guest_sdk::PATIENCE;
 
 use crate::broker::Ticket;
 
-/// A client times out after this many steps, and waits for at least `STEPS - 1` full ones. [`PATIENCE`] is a
-/// tenth longer than these steps, which leaves a margin for scheduling delays.
+/// The timeout is divided into this many timer steps, so a client waits for at least `STEPS - 1` full steps.
+/// [`PATIENCE`] is a tenth longer than the timeout, which leaves a margin for scheduling delays.
 const STEPS: u32 = 20;
 
-/// The next unassigned ticket at each of the recent steps. Time is counted in steps, because the clock may be
-/// wrong.
+/// Finds the forwarded messages that have timed out, by recording the next ticket at each timer step. It
+/// counts steps instead of reading the clock, which may be wrong.
 #[derive(Default)]
 pub struct ForwardTimeout(VecDeque<Ticket>);
 

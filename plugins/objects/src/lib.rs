@@ -145,7 +145,7 @@ impl Handler for Plugin {
 
     async fn handle(node: Node<Self>, request: Request, origin: Origin) -> Result<Option<Response>> {
         let command = match request {
-            // In a snapshot, a null owner means that the lock is free.
+            // Refuse a null owner, because a snapshot uses null to mean that the lock is free.
             Request::Acquire { owner } if owner.is_null() => {
                 return Err(Error::new(ErrorCode::MalformedRequest, "the owner must not be null"));
             }

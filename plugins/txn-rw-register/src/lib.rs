@@ -71,7 +71,7 @@ struct TxnRwRegister {
     interval: Duration,
     #[serde(default)]
     staging: Staging,
-    /// Whether each peer's version stages partial batches, according to its last batch.
+    /// For each peer, whether its plugin version can buffer a backlog that arrives in several batches.
     #[serde(skip)]
     can_stage: BTreeMap<usize, bool>,
     #[serde(skip)]
@@ -107,7 +107,8 @@ enum Function {
 struct Batch {
     header: Header,
     registers: Vec<(JsonKey, Versioned)>,
-    /// Whether more registers must arrive before these become visible. Versions that cannot stage omit it.
+    /// Whether more registers must arrive before these become visible. Older versions, which cannot buffer
+    /// partial batches, omit it.
     partial: Option<bool>,
 }
 
@@ -118,8 +119,8 @@ impl TxnRwRegister {
             return;
         }
         if batch.partial == Some(true) {
-            // A register that this node already has cannot become visible, so staging it would only take
-            // memory.
+            // Skip the registers that are no newer than this node's own. Merging would discard them, so
+            // buffering them would waste memory.
             let mut registers = batch.registers;
             registers
                 .retain(|(key, new)| self.registers.get(key).is_none_or(|old| old.version < new.version));
@@ -231,7 +232,8 @@ impl Replicated for TxnRwRegister {
         let cut = self.registers.cut(peer)?;
         match self.can_stage.get(&peer) {
             Some(can_stage) => can_stage.then_some(cut),
-            // An empty batch is safe for every version, and the reply shows which one the peer runs.
+            // It is not known yet whether the peer accepts partial batches. Send an empty one, whose reply
+            // shows that.
             None => Some(self.registers.exchange.batch_start(peer)),
         }
     }
@@ -241,7 +243,8 @@ impl Replicated for TxnRwRegister {
     }
 }
 
-/// Waits for the registers that a restored disk may lack. Silent peers only delay a transaction.
+/// Waits for peers to return the registers that a restored disk may lack. The wait has a timeout, so an
+/// unreachable peer cannot block a transaction.
 async fn catch_up(node: &Node<TxnRwRegister>) -> Result<()> {
     if !node.state().registers.exchange.is_new() {
         mesh::wait_for_peers(node).await;

@@ -1,5 +1,6 @@
-//! Registers from partial batches. Part of a backlog is not a snapshot, so it stays invisible until the rest
-//! arrives. It is on disk meanwhile, because the sender does not repeat a batch that was confirmed.
+//! Buffers the registers of a backlog that arrives in several batches. Part of a backlog is not a consistent
+//! snapshot, so it stays invisible until the rest arrives. The buffer is persistent, because the sender does
+//! not repeat an acknowledged batch.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use crate::registers::Versioned;
 
 const STAGED: &str = "staged/";
 
-/// Staged registers by sender.
+/// The registers of incomplete backlogs, by sender. Transactions cannot see them yet.
 #[derive(Default, Serialize, Deserialize)]
 pub struct Staging(BTreeMap<usize, Backlog>);
 

@@ -29,7 +29,7 @@ pub(super) struct Console {
     first_cause: Once,
     /// The number of rows that are graded or in progress.
     queued: AtomicU64,
-    /// The default flags of `host test`. They are the loader for builds that happen outside any test.
+    /// The default flags of `host test`, used to build solutions before any test is configured.
     defaults: host_test::Arguments,
 }
 

@@ -30,7 +30,7 @@ impl FinishedRows {
                 return note(format_args!("interrupted by {signal} before a verdict"));
             }
             rows.sort_by(|a, b| (a.challenge, &a.plugin).cmp(&(b.challenge, &b.plugin)));
-            // The reader of a pipe may have received the same signal.
+            // Ignore a write error, because the same signal may have ended the process that reads the output.
             let _ = output::print_rows(&rows, &Row::remarks_of(&rows));
             note(format_args!("interrupted by {signal}; the table has only the rows that were finished"));
         })?)

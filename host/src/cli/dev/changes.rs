@@ -50,8 +50,8 @@ struct Filter {
     named: Vec<Pattern>,
     /// The files that the latest successful build read, and those that later errors mention.
     inputs: Inputs,
-    /// Whether `inputs` are those of the current sources. Otherwise every file that looks like a source
-    /// counts too.
+    /// Whether `inputs` lists every file that the current sources need. If not, a change to any file that
+    /// looks like a source also triggers a rebuild.
     is_complete: bool,
 }
 
@@ -244,7 +244,8 @@ impl Filter {
     /// Whether an event changes a file that matters. Reading does not count, or each round would cause the
     /// next.
     fn is_save(&self, event: &Event) -> bool {
-        // Any TOML file counts, because tests and invariants can be in different ones.
+        // Any TOML file triggers a new round, because tests and invariants can be in files other than
+        // `host.toml`.
         let is_setting = |path: &Path| path.extension().is_some_and(|ending| ending == "toml");
         let is_named = |path: &Path| self.named.iter().any(|pattern| pattern.matches_path(path));
         let is_source =

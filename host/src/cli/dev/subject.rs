@@ -31,8 +31,8 @@ pub(super) enum Subject {
 }
 
 impl Subject {
-    /// The program if one is given. Otherwise the server, plugin or program at `directory`, which may also be
-    /// a file.
+    /// Selects the code to test: the program if one is given, and otherwise the server, plugin or program at
+    /// `directory`, which may also be a file.
     pub fn of(directory: &Path, program: Option<&Path>) -> Result<Subject> {
         if let Some(server) = Server::find(directory, program)? {
             return Ok(Subject::Server(server));

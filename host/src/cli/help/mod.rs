@@ -56,7 +56,7 @@ fn apply_pages(command: Command, path: &str) -> Command {
     command.after_help(short).after_long_help(long).mut_args(|flag| place(flag, page))
 }
 
-/// Lists a common flag first and without a heading, and leaves any other flag to `--help`.
+/// Places a flag in the help. `-h` lists the page's common flags first, and only `--help` lists the others.
 fn place(flag: Arg, page: &Page) -> Arg {
     let (Some(name), Some(common)) = (flag.get_long(), page.common) else { return flag };
     if page.hidden.contains(&name) {
@@ -65,7 +65,7 @@ fn place(flag: Arg, page: &Page) -> Arg {
     if let Some(position) = common.iter().position(|other| *other == name) {
         return flag.help_heading(None).display_order(position);
     }
-    // A man page describes a flag that `-h` omits only if it has a long help.
+    // Give the flag a long help text. Without one, the man page would not describe a flag that `-h` hides.
     let description = flag.get_long_help().or(flag.get_help()).cloned().unwrap_or_default();
     let position = common.len() + flag.get_display_order();
     flag.hide_short_help(true).long_help(description).display_order(position)

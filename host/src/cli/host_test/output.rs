@@ -78,7 +78,7 @@ pub(super) fn store_and_print(
     let kept = match with_spinner("storing the run", store) {
         Ok(kept) => kept,
         Err(error) => {
-            // Print the verdict anyway, because the run may be expensive to repeat.
+            // Print the verdict even if the run could not be stored, because it may be expensive to repeat.
             match (&json, &aborted) {
                 (Some(json), _) => print_line(json)?,
                 (None, Some(aborted)) => note(abort::headline(aborted)),
@@ -201,7 +201,8 @@ fn advance(bar: &ProgressBar, progress: Progress) {
     let phase = match time_ms < bar.length().unwrap_or_default() {
         _ if progress.time_ns == 0 => return bar.set_message("starting the nodes"),
         true => "under load",
-        // This covers the open requests, the recovery period, the final reads and the checker.
+        // After the load, the run still waits for open requests, the recovery period, the final reads and the
+        // checker.
         false => "load finished, waiting for the run to end",
     };
     bar.set_message(format!("{phase}, {} operations, {} faults active", progress.ops, progress.faults));

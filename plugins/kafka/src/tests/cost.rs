@@ -8,7 +8,8 @@ use super::{poll, submit, with_settings};
 
 const INTERVAL: Duration = Duration::from_millis(50);
 
-/// The setting that trades throughput for messages. The host's tests measure the default.
+/// A long batch interval, which reduces both messages and throughput. The host's tests measure the default
+/// interval.
 const LONG_INTERVAL: (&str, &str) = ("interval-ms", "50");
 
 /// Runs Gossip Glomers 5c: 2 nodes, 4 clients, and up to 1000 operations per second for 20 s, half of them

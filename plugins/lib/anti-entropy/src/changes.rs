@@ -105,8 +105,8 @@ impl<C: Change> Changes<C> {
         entries.map(|(_, change)| change).filter(move |change| change.concerns(peer))
     }
 
-    /// The position of the first change that does not fit a batch starting at `position`. `None` if all fit.
-    /// A lowered `limit_bytes` still lets a third of the list into a batch, so that any backlog takes few
+    /// The position of the first change that does not fit a batch starting at `position`, or `None` if all
+    /// fit. A lowered `limit_bytes` is raised to cover a third of the log, so that any backlog takes few
     /// round trips.
     pub fn cut(
         &self,

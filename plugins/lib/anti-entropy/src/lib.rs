@@ -29,8 +29,8 @@
 //! depends on them. It keeps its incarnation across a restart, because its peers rely on the order of its
 //! changes.
 
-// A plugin declares the assertions of both `hub` and `mesh`, so each name that one of them uses must occur in
-// the other.
+// `hub` and `mesh` must use the same assertion names. A plugin declares the assertions of both, so a name
+// that only the unused module had would be reported as never reached.
 mod changes;
 pub mod hub;
 pub mod mesh;

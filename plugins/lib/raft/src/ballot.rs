@@ -15,7 +15,8 @@ pub(crate) struct Ballot {
     pub(crate) votes: BTreeMap<Slot, Incarnation>,
     /// For each slot, whether that server has granted or refused its vote.
     answered: Vec<bool>,
-    /// In a bootstrap election, the incarnations that had empty logs in the pre-vote. Only their votes count.
+    /// In the election that bootstraps the cluster, the servers that had empty logs in the pre-vote. Only
+    /// their votes count.
     electorate: Option<BTreeMap<Slot, Incarnation>>,
     pub(crate) asked_at: Millis,
     pub(crate) rtt_ms: Option<Millis>,

@@ -78,8 +78,8 @@ impl<M: StateMachine> Raft<M> {
         origins
     }
 
-    /// After a restore, the log can hold commands of this server that its disk does not know. New commands
-    /// need higher numbers, or they would be dropped as duplicates.
+    /// Skips the sequence numbers that this server used before its disk was restored from a backup. New
+    /// commands that reused them would be dropped as duplicates.
     pub(crate) fn skip_used_numbers(&mut self) {
         let highest = self.state.highest_seq(self.me, self.incarnation);
         if let Some(used) = highest.filter(|&used| used > self.requests.last_seq()) {

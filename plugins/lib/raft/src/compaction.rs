@@ -9,7 +9,8 @@ use crate::log::Index;
 use crate::machine::StateMachine;
 
 impl<M: StateMachine> Raft<M> {
-    /// Compacts the log once its applied part exceeds a third of the state, keeping a quarter of that.
+    /// Compacts the log when its applied entries exceed a third of the state's size. It keeps a quarter of
+    /// that amount for followers that lag.
     pub(crate) fn compact(&mut self) {
         let base = self.log.base().index;
         let (kept, large) = (self.limits.kept_entries as u64, self.limits.log_bytes);
@@ -37,7 +38,8 @@ impl<M: StateMachine> Raft<M> {
         self.timing.allow_for_snapshot(bytes);
     }
 
-    /// Whether the state may exceed one batch, assuming that a command adds no more than its own size.
+    /// Whether a snapshot may be too large for one message. The estimate assumes that a command grows the
+    /// state by at most its own size.
     pub(crate) fn is_state_large(&self) -> bool {
         self.state_bytes.unwrap_or(0) + self.log.bytes_between(0, self.commit) > self.limits.batch_bytes
     }

@@ -69,8 +69,8 @@ pub struct Raft<M: StateMachine> {
     pub(crate) term_ids: TermIds,
     #[serde(rename = "~divergence", default, skip_serializing_if = "Option::is_none")]
     pub(crate) divergence: Option<Divergence>,
-    /// Whether the server has no disk. It then has no data to keep for an operator, and does not compare
-    /// histories.
+    /// Whether the server keeps its state only in memory. It then skips divergence detection, which exists to
+    /// protect data on disk.
     #[serde(skip)]
     pub(crate) is_volatile: bool,
     /// The record that was last written to disk, kept to detect changes.

@@ -40,7 +40,7 @@ impl<M: StateMachine> Raft<M> {
         conflict.is_none()
     }
 
-    /// A position in the leader's log at which this server has committed another entry.
+    /// Finds a position in the leader's log that conflicts with an entry that this server has committed.
     fn committed_conflict(&self, payload: &Body<M>) -> Option<Position> {
         let (first, entries) = match payload {
             Body::Append(append) => (append.prev, &append.entries[..]),

@@ -150,7 +150,8 @@ impl<M: StateMachine> Raft<M> {
             self.timing.set_rtt(rtt_ms);
         }
         assert::reachable!("an election is won", {"term": self.term});
-        // The incarnation is random for each new disk, and the request number for each restart.
+        // Give the term a random ID, for divergence detection. The incarnation is random for each new disk,
+        // and the request number for each restart.
         self.term_ids.insert(self.term, (self.incarnation ^ self.requests.last_seq()) as u32);
         self.divergence = None;
         let next = self.log.last().index + 1;

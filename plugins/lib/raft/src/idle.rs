@@ -21,7 +21,8 @@ impl<M: StateMachine> Raft<M> {
         due.min(self.requests.next_due(forward_from)).saturating_sub(self.now)
     }
 
-    /// Has the effect of all ticks up to `now`, which must lie within [`idle_ms`](Self::idle_ms).
+    /// Advances time to `now` without running the skipped ticks. At most [`idle_ms`](Self::idle_ms) may have
+    /// passed, so none of them had work to do.
     pub(crate) fn idle_until(&mut self, now: Millis) {
         self.now = self.now.max(now);
         if let Role::Leader(leadership) = &mut self.role
@@ -43,7 +44,8 @@ impl<M: StateMachine> Raft<M> {
     /// When a leader must next send a batch or a heartbeat, retransmit, or check its quorum.
     fn next_leader_step(&self, leadership: &LeaderState) -> Millis {
         let is_waiting = self.commit < self.log.last().index || !leadership.reads.is_empty();
-        // A change of members alters the majority, so the next step may commit it without another message.
+        // Do not sleep during a membership change. It alters the quorum, so the next step may commit it
+        // without another message.
         let is_busy = self.commit < self.log.members_since()
             || leadership.followers.iter().any(|follower| follower.upload.is_some())
             || self.quorum_rtt(leadership).is_some_and(|rtt_ms| Some(rtt_ms) != self.timing.measured_rtt());

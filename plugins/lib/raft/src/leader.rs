@@ -41,13 +41,14 @@ pub(crate) struct Follower {
     pub(crate) next: Index,
     /// The highest index known to be replicated on the follower: the paper's `matchIndex`.
     pub(crate) matched: Index,
-    /// The leader's round when `matched` last grew. The `~` lets a swap to an older version drop it.
+    /// The leader's message sequence number when `matched` last increased. The `~` lets a swap to an older
+    /// version drop this field.
     #[serde(rename = "~matched_in", default)]
     matched_in: u64,
-    /// The latest round that the follower has acknowledged.
+    /// The sequence number of the latest message that the follower has acknowledged.
     pub(crate) acked: u64,
-    /// The first round after `next` was last moved back. Conflicts from earlier rounds are stale, and are
-    /// ignored.
+    /// The sequence number of the first message after `next` was last decreased. Rejections of earlier
+    /// messages are stale, and are ignored.
     pub(crate) rewound_in: u64,
     pub(crate) heard_at: Millis,
     /// When the leader last sent this follower a message that requires a reply.
@@ -56,12 +57,12 @@ pub(crate) struct Follower {
     /// Whether the follower needs a new commit index or read index to reply to its clients.
     pub(crate) wants_news: bool,
     pub(crate) grant: Option<Grant>,
-    /// Whether a limit has held entries back. They follow as acknowledgements arrive.
+    /// Whether a size limit has kept some entries from being sent. They are sent as acknowledgements arrive.
     #[serde(skip)]
     pub(crate) has_backlog: bool,
     #[serde(skip)]
     pub(crate) upload: Option<Upload>,
-    /// The earliest time for another large snapshot in one message.
+    /// The earliest time to resend a large snapshot to a follower that does not accept chunks.
     #[serde(skip)]
     pub(crate) next_snapshot_at: Millis,
 }
@@ -71,7 +72,8 @@ pub(crate) struct Follower {
 pub(crate) struct Reads {
     pub(crate) slot: Slot,
     pub(crate) grant: Grant,
-    /// The first round sent after the reads arrived. A majority must acknowledge this round or a later one.
+    /// The sequence number of the first message sent after the reads arrived. A majority must acknowledge
+    /// that message or a later one.
     pub(crate) confirmed_by: u64,
 }
 
@@ -116,8 +118,9 @@ impl Follower {
         self.upload = None;
     }
 
-    /// Resets `matched` if the follower has lost entries that it confirmed. Messages can be reordered, so
-    /// only the reply to one that was sent after the confirmation proves this.
+    /// Resets `matched` if the follower has lost entries that it acknowledged, as after a restore from a
+    /// backup. Replies can be reordered, so a rejection counts only if its request was sent after that
+    /// acknowledgement arrived.
     pub(crate) fn check_for_restore(&mut self, ack: &Ack, current_round: u64) {
         match ack.outcome {
             Outcome::Matched(index) if index > self.matched => self.matched_in = current_round,

@@ -2,8 +2,8 @@
 
 use guest_sdk::size::MAX_BATCH_BYTES;
 
-/// How many applied entries are kept by default for followers that lag. A follower that needs more gets the
-/// state.
+/// How many applied entries are kept by default for followers that lag. A follower that needs older entries
+/// gets a snapshot.
 pub const KEPT_ENTRIES: u64 = 256;
 
 /// The largest chunk. It travels as a JSON string, and escaping can double its length.
@@ -15,7 +15,7 @@ thresholds::define! {
     pub(crate) struct Limits {
         /// How many applied entries a compaction keeps. Compaction starts when the log has twice as many.
         kept_entries: "kept-entries" = KEPT_ENTRIES as usize, hunt [DEFAULT, DEFAULT, 1, 4, 4];
-        /// Applied entries of this total size are compacted even if they are few.
+        /// The total size in bytes at which applied entries are compacted, even if there are few of them.
         log_bytes: "log-bytes" = 8 << 20, hunt [DEFAULT, DEFAULT, DEFAULT, 2048];
         /// How much further the log may grow while a follower catches up, so that it does not need another
         /// snapshot.
@@ -26,7 +26,8 @@ thresholds::define! {
         batch_bytes: "batch-bytes" = MAX_BATCH_BYTES, hunt [DEFAULT, DEFAULT, 32, 256];
         /// The maximum number of unacknowledged bytes per follower.
         window_bytes: "window-bytes" = 4 * MAX_BATCH_BYTES, hunt [DEFAULT, 512];
-        /// More unacknowledged bytes than this are resent only when the follower reports a gap.
+        /// If a follower has more unacknowledged bytes than this, the leader resends them only after a
+        /// rejection, and not on a timeout.
         bulk_bytes: "bulk-bytes" = 96 << 10, hunt [DEFAULT, DEFAULT, 256];
         /// The size of a snapshot's chunks.
         chunk_bytes: "chunk-bytes" = MAX_CHUNK_BYTES, hunt [DEFAULT, 64, 64];

@@ -93,7 +93,8 @@ impl<C> Numbered<C> {
 pub struct Log<C> {
     base: Position,
     entries: VecDeque<Entry<C>>,
-    /// The membership at the base, then those of the entries, by index. Never empty.
+    /// The membership at `base`, followed by each membership change in the log with its index. It is never
+    /// empty.
     memberships: VecDeque<(Index, Members)>,
     /// The first index that has changed since the log was last persisted.
     #[serde(default)]
@@ -101,8 +102,8 @@ pub struct Log<C> {
     /// Running totals of the entries' sizes: one for the base, then one for each entry.
     #[serde(skip)]
     offsets: VecDeque<u64>,
-    /// The latest entries that are followed by one of a later term, oldest first. Compaction does not remove
-    /// them.
+    /// The position of the last entry of each recent completed term, oldest first. Compaction does not remove
+    /// these positions.
     #[serde(skip)]
     term_ends: Vec<Position>,
 }

@@ -52,7 +52,8 @@ impl Members {
         votes.count() >= self.quorum()
     }
 
-    /// The next membership change towards the incarnations in `seen`, or `None` if none is needed.
+    /// The next membership change that is needed to admit the incarnations in `seen`, or `None` if all are
+    /// members.
     ///
     /// Replacing an incarnation takes two changes: one vacates the slot, and the next fills it. Consecutive
     /// memberships thus never give a slot to different incarnations, so their majorities always share a

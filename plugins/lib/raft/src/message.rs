@@ -136,7 +136,7 @@ pub struct Chunk {
 /// A follower's response to entries, a snapshot or a chunk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Ack {
-    /// The round of the message that this acknowledges.
+    /// The sequence number of the leader's message that this acknowledges.
     pub round: u64,
     /// The send time of the acknowledged message, echoed back.
     pub at: u64,

@@ -263,7 +263,8 @@ impl<M: StateMachine> Raft<M> {
         let (base, is_state_large) = (self.log.base(), self.is_state_large());
         let Role::Leader(leadership) = &mut self.role else { return };
         let follower = &mut leadership.followers[slot];
-        // A log whose terms are older than the base's diverges before the base, however long it is.
+        // If the follower's term is older than that of the last compacted entry, the logs diverge in the
+        // compacted prefix. The follower then needs a snapshot, however long its log is.
         let common = if hint.term < base.term { 0 } else { self.log.last_not_after(hint.index, hint.term) };
         follower.next = common.max(follower.matched) + 1;
         follower.rewound_in = leadership.round + 1;
@@ -311,9 +312,9 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Moves the membership towards the incarnations that are replying. Only one change may be uncommitted,
-    /// and none starts before an entry of this term commits (Ongaro's correction to §4.1 of the
-    /// dissertation).
+    /// Appends a membership change if a follower replies with an incarnation that is not a member. Only one
+    /// change may be uncommitted, and none starts before an entry of this term commits (Ongaro's correction
+    /// to §4.1 of the dissertation).
     fn change_members(&mut self) {
         let Role::Leader(leadership) = &mut self.role else { return };
         if self.commit < leadership.first || self.commit < self.log.members_since() {
@@ -329,8 +330,8 @@ impl<M: StateMachine> Raft<M> {
         }
     }
 
-    /// Grants the reads whose round a majority has acknowledged. That proves that no newer leader existed
-    /// when they arrived.
+    /// Confirms the read index of pending reads, once a majority has acknowledged a message that was sent
+    /// after they arrived. That proves that no newer leader existed at their arrival.
     fn confirm_reads(&mut self) {
         loop {
             let Role::Leader(leadership) = &mut self.role else { return };

@@ -83,8 +83,8 @@ impl<T> Waiting<T> {
 }
 
 impl<M: StateMachine> Requests<M> {
-    /// Starts the sequence numbers above those used before this restart. A restored disk repeats a `start`
-    /// count, so they begin at a random point in the first half of its range.
+    /// Starts the sequence numbers in the range reserved for this restart. A disk restored from a backup can
+    /// repeat the restart count, so a random offset makes it unlikely that the numbers repeat too.
     pub(crate) fn number_from(&mut self, start: u64, random: u64) {
         self.next_seq = start * SEQS_PER_START + random % (SEQS_PER_START / 2);
     }
@@ -94,8 +94,8 @@ impl<M: StateMachine> Requests<M> {
         self.next_seq
     }
 
-    /// Moves to the range of sequence numbers after the one that contains `used`, and returns its start
-    /// count. A forwarded command keeps its number, because it could otherwise take effect twice.
+    /// Moves the sequence numbers to the next reserved range above `used`, and returns the restart count for
+    /// that range. A forwarded command keeps its number, because it could otherwise take effect twice.
     pub(crate) fn renumber_above(&mut self, used: u64) -> u64 {
         let start = used / SEQS_PER_START + 1;
         self.number_from(start, self.next_seq);

@@ -140,7 +140,8 @@ where
         if added_bytes == 0 {
             return Ok(());
         }
-        // A command can be both waiting and in the log, so the sum would count it twice.
+        // Take the maximum instead of the sum, because a command can be both in the request queue and in the
+        // log.
         let pending = raft.unapplied_bytes().max(raft.requests.reserved_bytes());
         self.capacity.check(raft.machine().stored_bytes() + pending, added_bytes)
     }
@@ -246,7 +247,8 @@ fn begin<H: HasServer>(node: &Node<H>) {
 }
 
 async fn tick<H: HasServer>(node: Node<H>) {
-    // Timers do not run until the cluster is up, so the clock cannot measure this first tick.
+    // Count the first sleep as exactly one tick. It may take much longer, because the host runs no timers
+    // until the cluster is up.
     node.sleep(Duration::from_millis(TICK_MS)).await;
     node.state().server().ticker.plan(TICK_MS);
     loop {
@@ -405,7 +407,7 @@ fn emit<H: HasServer>(node: &Node<H>, outputs: Vec<Output<H::Machine>>) {
     }
 }
 
-/// Releases as many outputs as fit this event. Returns whether none is left.
+/// Emits as many buffered outputs as the host's limit for one event allows. Returns true if none remain.
 fn drain<H: HasServer>(node: &Node<H>) -> bool {
     let mut state = node.state();
     let server = state.server();

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::log::Term;
 
-/// The IDs are part of every write to the disk, so only this many are kept.
+/// The number of term IDs to keep. It is small, because every disk write includes them.
 const KEPT_TERMS: usize = 16;
 
 /// The ID that each term's leader chose. Leaders of older versions choose none.

@@ -52,8 +52,8 @@ impl Ticker {
         Duration::from_millis(self.remaining_ms).saturating_sub(clock.saturating_sub(self.last_tick))
     }
 
-    /// An input has arrived. Returns the protocol time that has passed, which never includes the tick that
-    /// ends the sleep.
+    /// Returns the protocol time that has passed when an input interrupts a sleep. This excludes the sleep's
+    /// last tick, which the timer delivers.
     pub(crate) fn catch_up(&mut self, clock: Duration) -> Millis {
         if !self.skips_ticks() {
             return 0;
@@ -70,7 +70,7 @@ impl Ticker {
         passed_ms
     }
 
-    /// The timer has fired. Returns the protocol time that has passed.
+    /// Ends the sleep when its timer fires, and returns the protocol time that has passed.
     pub(crate) fn finish(&mut self, clock: Duration) -> Millis {
         let passed_ms = if self.has_stalled(clock) { self.half_ms().max(TICK_MS) } else { self.remaining_ms };
         let due = self.last_tick + Duration::from_millis(self.remaining_ms);
@@ -84,8 +84,8 @@ impl Ticker {
         clock > self.last_tick + Duration::from_millis(self.remaining_ms) + STALL
     }
 
-    /// Half of the remaining sleep, which is counted when a pause or a clock jump hides its real length. A
-    /// resumed follower then waits for its leader before it starts an election.
+    /// Half of the remaining sleep. It stands in for the elapsed time if a pause or a clock jump makes the
+    /// clock unreliable, so that a resumed follower waits for its leader before it starts an election.
     fn half_ms(&self) -> Millis {
         self.remaining_ms / 2 / TICK_MS * TICK_MS
     }

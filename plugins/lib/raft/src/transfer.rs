@@ -16,7 +16,7 @@ pub(crate) struct Image {
 /// The leader's state for one snapshot transfer.
 #[derive(Debug)]
 pub(crate) struct Upload {
-    /// The transfer's ID, which is the round in which it started.
+    /// The transfer's ID, which is the leader's message sequence number when it started.
     pub(crate) id: u64,
     pub(crate) image: Arc<Image>,
     /// How many chunks have been sent.

@@ -55,7 +55,7 @@ macro_rules! define {
 pub trait Table: Sized {
     /// The names of the settings.
     const KEYS: &[&str];
-    /// The values that a hunt picks from, in the order of the keys.
+    /// For each setting in `KEYS`, the values that `host hunt` tries.
     const HUNTED: &[&[usize]];
 
     /// Reads the thresholds from the settings.
@@ -96,8 +96,8 @@ pub fn read_one(settings: &Settings, key: &str, default: usize) -> Result<usize>
 
 /// The size limit for one piece of a transfer: the `setting`, raised to `least` but not beyond the `default`.
 ///
-/// A run gives nodes a fixed time to catch up before its final reads. If `least` is a fraction of the data, a
-/// small setting splits it into a few pieces, however much there is.
+/// Callers pass a fraction of their data as `least`. A tiny setting then splits the data into only a few
+/// pieces, so that nodes still catch up before a test's final reads.
 pub fn piece_size(setting: usize, default: usize, least: impl FnOnce() -> usize) -> usize {
     if setting < default { least().clamp(setting, default) } else { default }
 }

@@ -92,7 +92,7 @@ impl Space {
         self.length - 1
     }
 
-    /// Appends original items until there are `count`.
+    /// Assigns new indices to the original items, until `count` of them have one.
     fn catch_up(&mut self, count: u32) {
         while self.originals.len() < count as usize {
             let index = self.insert();
@@ -110,7 +110,7 @@ struct Scope {
     functions: Space,
     /// The core instance that has the context's globals.
     context: Option<u32>,
-    /// The wrapper of each `realloc` function.
+    /// Maps each `realloc` function to the wrapper that gives it a fresh task context.
     allocators: BTreeMap<u32, u32>,
 }
 

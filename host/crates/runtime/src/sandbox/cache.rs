@@ -284,7 +284,7 @@ impl Entry {
         Ok(file)
     }
 
-    /// Removes the artefacts of an entry whose contents can change.
+    /// Deletes the entry's artefacts, so that a counter or a record can store a new value.
     fn clear(&self) {
         for path in artefacts(&self.dir).into_iter().flatten() {
             let _ = fs::remove_file(path);

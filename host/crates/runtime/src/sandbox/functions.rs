@@ -58,8 +58,8 @@ impl Functions {
         // Another process may have appended to the file, or emptied it, since it was indexed.
         let mut records = Records::of(&file);
         for (key, _) in &mut records {
-            // A function that was indexed and still had to be compiled has a damaged record, which the new
-            // one replaces.
+            // If an indexed function had to be compiled again, its stored record is damaged. Append a new one
+            // to replace it.
             if !self.index.contains_key(&key) {
                 added.remove(&key);
             }

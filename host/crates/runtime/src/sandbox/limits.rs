@@ -33,7 +33,7 @@ pub(super) struct Meter {
     /// Bytes that the current call may use beyond the limit.
     pub(super) headroom: usize,
     pub(super) is_exceeded: bool,
-    /// The size of the latest growth that was allowed.
+    /// The size in bytes of the latest memory growth that the limit allowed.
     last_growth: usize,
     /// Why the latest attempt to grow a memory failed, if it did. A guest survives this if garbage collection
     /// frees enough of its heap.
@@ -78,8 +78,8 @@ impl Meter {
         self.memory_used
     }
 
-    /// Records whether the limit ended the guest. For an exhausted heap, returns the cause, which wasmtime
-    /// has discarded.
+    /// Records whether the memory limit caused the guest's trap. If the garbage-collected heap is exhausted,
+    /// returns why it could not grow, since wasmtime discards that error.
     pub(super) fn note_failure(&mut self, error: &wasmtime::Error) -> Option<wasmtime::Error> {
         if !heap::is_exhausted(error) {
             self.is_exceeded |= error.is::<OverLimit>();

@@ -53,8 +53,8 @@ fn out_of_memory() -> String {
     }
 }
 
-/// A sentence about a failed allocation that names the process's limits. It does not depend on the current
-/// state.
+/// The message for a failed allocation. It names only the process's fixed limits, so it can be prepared
+/// before memory runs out.
 pub fn out_of_space() -> String {
     let ProcessLimits { address_space, data } = ProcessLimits::get();
     let limits = [(address_space, "address-space", 'v'), (data, "data", 'd')].into_iter();

@@ -29,7 +29,7 @@ pub const TEXT_EXPORTS: &str =
 /// power of two.
 const MAX_SIZE_STEP: usize = 4 << 20;
 
-/// Data segments leave out aligned runs of this many zeros.
+/// The block size in bytes. A snapshot's data segments omit the blocks that contain only zeros.
 const BLOCK: usize = 512;
 
 /// wasmtime accepts 100,000 data segments. Larger memories get larger blocks.

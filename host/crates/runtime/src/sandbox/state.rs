@@ -23,8 +23,8 @@ pub struct State<H: ?Sized> {
     /// Whether the warning about a blocking sleep has been logged.
     has_warned_of_sleep: bool,
     pub(super) toolchain: Toolchain,
-    /// What WASI's monotonic clock last returned. A wait for an instant is measured from it, because another
-    /// reading would be an event in a recording.
+    /// The last value of WASI's monotonic clock. `sleep_until` uses it instead of reading the clock again,
+    /// because an extra reading would change the recording that a swap replays.
     pub(super) last_monotonic_ns: u64,
 }
 
@@ -53,7 +53,7 @@ impl<H: Surroundings + ?Sized> State<H> {
         }
     }
 
-    /// Keeps a record of the component's log, which may explain a crash.
+    /// Keeps a line of the component's log, which may explain a later crash.
     pub(crate) fn remember(&mut self, level: Level, text: &str) {
         if level == Level::Error { self.words().add(text) } else { self.words().remark(text) }
     }

@@ -15,8 +15,8 @@ thresholds::define! {
         /// A peer is suspected to be down or partitioned when a probe is unanswered for this long, and for at
         /// least four round trips.
         suspect_ms: "suspect-ms" = 4000, hunt [DEFAULT, 500];
-        /// Longer keys are hashed on disk, because the search for an unreadable record takes a step for each
-        /// byte of its key.
+        /// The maximum length of a disk key, in bytes. Longer keys are hashed, because recovery locates a
+        /// corrupt record by scanning its key one byte at a time.
         key_bytes: "key-bytes" = 64, hunt [DEFAULT, DEFAULT, DEFAULT, 1];
     }
 }

@@ -79,8 +79,8 @@ pub(crate) struct Link {
     peer_clock: Option<(u64, u64)>,
     /// Eight times the smoothed round-trip time (Jacobson, 1988).
     rtt_times_8: Option<u64>,
-    /// Where the last batch started, if it was cut short. The next follows once the peer confirms more than
-    /// that.
+    /// The start position of the last batch, if the size limit truncated it. The next batch is sent when the
+    /// peer acknowledges a later position.
     #[serde(skip)]
     pub partial_from: Option<u64>,
 }

@@ -69,8 +69,8 @@ const PART_BYTES: usize = 64;
 pub struct Replication<P: Part> {
     replica: Replica<P>,
     clock: Clock,
-    /// This node's neighbours in Maelstrom's topology, kept only for a successor that uses them. Older builds
-    /// ignore an unknown field here, and the `~` lets them drop it.
+    /// This node's neighbours in Maelstrom's topology. Replication does not use them, but a plugin that takes
+    /// over in a hot swap may. The `~` lets a swap to an older version drop this field.
     #[serde(rename = "~neighbours", default, skip_serializing_if = "Option::is_none")]
     pub neighbours: Option<Vec<String>>,
     /// Wakes [`replicate`] when the next flush moves earlier.
@@ -134,8 +134,8 @@ impl<P: Part> Replication<P> {
     fn change<T>(&mut self, reading_ms: u64, change: impl FnOnce(&mut Replica<P>, u64) -> T) -> T {
         let planned = self.replica.next_flush();
         let changed = change(&mut self.replica, self.clock.now_ms(reading_ms));
-        // Only the flush can move earlier here. Test that first, because `next_due` scans all peers and a hub
-        // has many.
+        // A change can bring forward only the flush deadline. Compare that first, because `next_due` scans
+        // all peers and a hub has many.
         let flush = self.replica.next_flush();
         if flush < planned && flush == self.replica.next_due() {
             self.replan.notify();

@@ -18,7 +18,8 @@ const MIN_MARGIN_MS: u64 = 10;
 /// The maximum margin before the parent's flush. It allows the sender and the parent to each run 50 ms late.
 const MAX_MARGIN_MS: u64 = 100;
 
-/// A later phase sample moves the estimate by the difference divided by this number.
+/// The smoothing divisor for the estimate of when the parent flushes. A late sample moves the estimate by
+/// only this fraction of the difference.
 const PHASE_SMOOTHING: u64 = 64;
 
 /// One node's change log, peer links and flush schedule.
@@ -81,7 +82,7 @@ impl<P: Part> Replica<P> {
         self.log.parts()
     }
 
-    /// How many parts are known.
+    /// The number of parts in this replica.
     pub fn len(&self) -> usize {
         self.log.len()
     }
@@ -178,12 +179,13 @@ impl<P: Part> Replica<P> {
         due
     }
 
-    /// The peers that are upstream of this node or have a link to it.
+    /// The peers that this node may send to: its hub, the suspected nodes before that hub, and all peers with
+    /// a link.
     fn partners(&self) -> impl Iterator<Item = usize> {
         std::iter::successors(self.partner_from(0), |peer| self.partner_from(peer + 1))
     }
 
-    /// The lowest index at or after `peer` that is upstream or has a link.
+    /// The first of this node's [`partners`](Self::partners) whose index is at least `peer`.
     fn partner_from(&self, peer: usize) -> Option<usize> {
         if self.is_upstream(peer) { Some(peer) } else { self.links.first_from(peer) }
     }
@@ -251,8 +253,8 @@ impl<P: Part> Replica<P> {
         let upto = self.log.end();
         let link = self.links.get_or_insert(peer);
         let (parts, cut) = self.log.unknown_to(peer, link.progress.acked, self.limits.batch_bytes);
-        // Only the first copy of a partial batch asks for a reply, or two nodes with backlogs would multiply
-        // their traffic.
+        // Request an immediate reply to a truncated batch only when it is first sent. Otherwise two nodes
+        // with backlogs would keep triggering each other's retransmissions.
         let is_new_partial = cut.is_some() && link.partial_from != Some(link.progress.acked);
         link.partial_from = cut.map(|_| link.progress.acked);
         link.record_sent(upto, child, now);
@@ -303,15 +305,16 @@ impl<P: Part> Replica<P> {
         }
     }
 
-    /// Updates the phase estimate. An earlier sample replaces it. A later one may only reflect a delayed
-    /// batch, so it moves the estimate just enough to follow the parent's drift.
+    /// Updates the estimate of when to flush. A sample that is earlier than the estimate replaces it. A later
+    /// sample may only reflect a delayed batch, so it moves the estimate just enough to follow the parent's
+    /// drift.
     fn smooth_phase(&self, known: u64, new: u64) -> u64 {
         let period = self.flush_every;
         let later_by = (new + period - known) % period;
         if later_by > period / 2 { new } else { (known + later_by.div_ceil(PHASE_SMOOTHING)) % period }
     }
 
-    /// Schedules the next flush at the first time in phase that is at least `shortest_gap` from now.
+    /// Schedules the next flush at least `shortest_gap` from now, aligned with the parent's flushes.
     fn schedule_flush(&mut self, now: u64, shortest_gap: u64) {
         let period = self.flush_every;
         let earliest = now + shortest_gap;

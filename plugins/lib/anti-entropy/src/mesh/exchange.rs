@@ -157,22 +157,24 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.changes.cut(self.batch_start(peer), peer, self.limits.batch_bytes, |Item(item, _)| bytes(item))
     }
 
-    /// Where the next batch to a peer starts. A batch cut there is empty, and only asks for a reply.
+    /// The log position at which the next batch to a peer starts. Truncating the batch there leaves it empty,
+    /// so that it only requests a reply.
     pub fn batch_start(&self, peer: usize) -> u64 {
         self.links[peer].progress.acked
     }
 
-    /// Whether the current batch to a peer leaves items out.
+    /// Whether the size limit truncated the current batch to a peer.
     pub fn is_partial(&self, peer: usize) -> bool {
         self.links[peer].cut.is_some()
     }
 
-    /// Whether a received batch reaches as far as every earlier one from that peer.
+    /// Whether a received batch ends at the highest log position seen from that peer. A delayed batch may
+    /// not.
     pub fn is_latest(&self, peer: usize, header: &Header) -> bool {
         self.links[peer].heard.is_some_and(|heard| heard.upto == header.upto)
     }
 
-    /// The header of a batch to a peer. The batch counts as sent.
+    /// Builds the header of the next batch to a peer, and records the batch as sent.
     pub(crate) fn header(&mut self, peer: usize) -> Header {
         let end = self.changes.end();
         let link = &mut self.links[peer];

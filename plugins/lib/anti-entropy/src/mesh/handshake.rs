@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Handshake {
     /// The random ID of the sender's latest start.
     pub start: u64,
-    /// The receiver's `start`. It proves that this header was not sent before that start.
+    /// The receiver's start ID, echoed back. It proves that this header was sent after the receiver last
+    /// started.
     pub echo: Option<u64>,
     /// Whether this header only requests a reply, because the sender has not yet verified that its disk is
     /// current.

@@ -41,7 +41,8 @@ pub(crate) struct Timeouts {
 }
 
 impl Timeouts {
-    /// Whether a node that started at time 0 still waits for silent peers. This lasts for two seconds.
+    /// Whether a newly started node should still wait for peers that have not replied. The grace period lasts
+    /// for two seconds.
     pub fn is_grace_period(self, now: u64) -> bool {
         now <= 2 * self.probe
     }
@@ -86,7 +87,8 @@ impl Link {
         self.recovery.phase.unverified_end().is_some()
     }
 
-    /// Whether the handshake must ask for a reply. A peer that was never heard replies without being asked.
+    /// Whether the next batch must request a reply, to complete the startup handshake. At first contact, the
+    /// peer replies without a request.
     pub fn needs_reply(&self) -> bool {
         self.is_unverified() || (self.recovery.phase != Phase::CaughtUp && self.heard.is_some())
     }

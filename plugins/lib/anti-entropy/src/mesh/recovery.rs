@@ -84,8 +84,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         is_behind
     }
 
-    /// Records a header's handshake. Returns whether its positions can be trusted; otherwise it only gets a
-    /// reply.
+    /// Records the handshake fields of a received header, and returns whether its log positions can be
+    /// trusted. If not, the node replies but does not apply the batch.
     pub(super) fn admit(&mut self, peer: usize, header: &Header) -> bool {
         let link = &mut self.links[peer];
         let mut is_trusted = !link.is_unverified();
@@ -118,7 +118,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         }
     }
 
-    /// Whether a header was sent after this node started. Older versions cannot prove it, and are believed.
+    /// Whether a header was sent after this node started. This is assumed for older versions, which send no
+    /// handshake.
     fn is_fresh(&self, header: &Header) -> bool {
         header.handshake.is_none_or(|handshake| handshake.echo == Some(self.start_id()))
     }

@@ -34,8 +34,8 @@ struct Record {
 struct Peer {
     acked: u64,
     heard: Option<Ack>,
-    /// The log end that the peer has yet to verify. It is kept across restarts, because later changes would
-    /// hide that the disk was restored.
+    /// The log's end position at the restart, until the peer confirms that it has no later changes. It is
+    /// persisted, because new changes would otherwise hide that the disk was restored from a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     unverified_end: Option<u64>,
 }
@@ -63,8 +63,8 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
         self.storage.write(key_of(change), &(position, change));
     }
 
-    /// Updates the audiences, in memory and on disk, after a peer has lost data. That is rare enough to
-    /// justify scanning the whole log.
+    /// Updates which changes a peer must receive after it has lost data, in memory and on disk. That is rare
+    /// enough to justify scanning the whole log.
     pub(super) fn forget(&mut self, peer: usize) {
         for (position, Item(item, audience)) in self.changes.entries() {
             if *audience == Audience::AllBut(peer) {

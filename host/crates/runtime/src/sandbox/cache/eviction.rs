@@ -29,10 +29,10 @@ const EVICTED: &str = "evicted";
 /// Most file systems give each file and folder at least one block of this size.
 const BLOCK_BYTES: u64 = 4096;
 
-/// The number of [`Deferral`]s in this process.
+/// The number of [`Deferral`]s that are postponing eviction in this process.
 static DEFERRALS: AtomicUsize = AtomicUsize::new(0);
 
-/// Whether the user's cache has grown during a deferral.
+/// Whether an eviction was postponed, and must run when the last [`Deferral`] is dropped.
 static IS_DUE: AtomicBool = AtomicBool::new(false);
 
 /// Postpones evictions from the user's cache until it is dropped. A command that loads many programs would
@@ -65,11 +65,11 @@ struct Usage {
     files: Option<Vec<PathBuf>>,
 }
 
-/// Removes the least recently used entries, except the folder `keep`, until the rest fits. Call it after the
-/// cache has grown.
+/// Removes the least recently used entries, except the folder `keep`, until the cache fits its limit. Call it
+/// after the cache has grown.
 ///
-/// A record is tiny and saves much work, so the newest records stay, up to half of the limit. Any others go
-/// first.
+/// Records, such as cached passes, are tiny and expensive to recompute. The newest ones are therefore kept,
+/// up to half of the limit. Older records are evicted before any other entry.
 pub fn trim(cache: &Cache, keep: &Path) {
     if cache.is_shared && DEFERRALS.load(SeqCst) > 0 {
         return IS_DUE.store(true, SeqCst);

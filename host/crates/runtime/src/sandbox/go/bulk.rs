@@ -3,10 +3,10 @@
 
 use wasm_encoder::{BlockType, InstructionSink, MemArg};
 
-/// The longest constant fill that becomes plain stores.
+/// The maximum length in bytes of a constant `memory.fill` that is replaced by store instructions.
 const MAX_CLEAR: u32 = 256;
 
-/// The locals that hold the three operands. They have the type `i32`.
+/// The `i32` locals that hold the three operands of `memory.copy` or `memory.fill`.
 #[derive(Clone, Copy)]
 pub(super) struct Operands {
     pub destination: u32,

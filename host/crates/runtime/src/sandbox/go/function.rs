@@ -94,8 +94,8 @@ impl Function {
     }
 
     /// Whether Go's runtime can enter the function at this segment: at its start, after a call, or at the
-    /// call that runs the deferred functions after a recovered panic. Registers are lost on the way, so that
-    /// call reads none.
+    /// call that runs the deferred functions after a recovered panic. Recovery does not restore registers, so
+    /// a segment that reads one cannot be that call.
     pub fn is_entry(&self, index: usize) -> bool {
         let segment = &self.segments[index];
         !self.has_known_runtime
@@ -143,7 +143,7 @@ impl Header {
         are_blocks.then_some((Header { has_unwind, has_loop, first_pcs }, rest))
     }
 
-    /// Whether these are the operators after the `end` of the last segment.
+    /// Whether these operators are the epilogue that Go emits after a function's last segment.
     fn is_trailer(&self, rest: &[Located<'_>]) -> bool {
         use Operator::{End, I32Const, Unreachable};
         match (self.has_unwind, self.has_loop) {
@@ -172,7 +172,7 @@ impl Header {
             let (piece, length) = match rest {
                 [(End, offset), ..] if depth == 0 => {
                     segment.pieces.push(Piece::Code(copied..*offset));
-                    // Without an enclosing loop, control must not run off the last segment.
+                    // Reject a last segment that falls through, unless the dispatch loop encloses it.
                     let is_closed = open_blocks > 0 || self.has_loop || !segment.falls_through;
                     return is_closed.then_some((segment, at + 1));
                 }

@@ -65,7 +65,7 @@ impl Graph {
     }
 
     /// Groups `nodes`, which are in reverse postorder, into strongly connected components by Kosaraju's
-    /// algorithm. `waiting` holds the depth at which a node still needs a component.
+    /// algorithm. `waiting[node]` is the current nesting depth until the node is assigned to a component.
     fn group(&self, nodes: &[usize], depth: usize, waiting: &mut [Option<usize>]) -> Option<Vec<Item>> {
         if depth > MAX_DEPTH {
             return None;
