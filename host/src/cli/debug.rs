@@ -50,9 +50,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     }
     // Ctrl-C cancels the current command. A second one, with nothing left to cancel, exits the debugger.
     flag_on_signal(SIGINT, INTERRUPTED, session.work.stop())?;
-    let obey =
+    let execute =
         |session: &mut Session, line: &str| with_spinner("press Ctrl-C to cancel", || session.obey(line));
-    match terminal::talk(&mut session, obey) {
+    match terminal::talk(&mut session, execute) {
         Ok(true) => Ok(ExitCode::SUCCESS),
         Ok(false) => Ok(ExitCode::FAILURE),
         // A reader such as `head` has closed the pipe, which is not an error.

@@ -275,9 +275,9 @@ fn describe_jump(track: &Track, jump: &Jump) -> Vec<String> {
     let clock = |time_ns: u64| track.recording.about.load_began_ns + time_ns;
     // Keep the interval non-empty, since both times are 0 for a jump at the start.
     let from_ns = clock(jump.after_ns).min(clock(jump.time_ns).saturating_sub(1));
-    let stretch = [from_ns, clock(jump.time_ns)];
-    lines.extend(telling::around(track, stretch));
-    lines.extend(telling::under_way(track, stretch));
+    let interval = [from_ns, clock(jump.time_ns)];
+    lines.extend(telling::around(track, interval));
+    lines.extend(telling::under_way(track, interval));
     // Prefer the last events that changed a node's state, because they are nearest to the jump.
     let changing = events.clone().rev().filter(|event| track.turns()[*event].change.is_some());
     let mut shown: Vec<_> = changing.take(MAX_EVENTS).collect();

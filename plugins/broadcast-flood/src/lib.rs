@@ -51,7 +51,8 @@ struct Flood {
     values: BTreeSet<JsonKey>,
     neighbours: Vec<String>,
     /// The unacknowledged sends, as pairs of neighbour and value.
-    untold: BTreeSet<(String, JsonKey)>,
+    #[serde(rename = "untold")]
+    unacked: BTreeSet<(String, JsonKey)>,
     /// The neighbours whose values are unknown, because they have restarted or this node was swapped from
     /// `broadcast`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -59,7 +60,7 @@ struct Flood {
     /// The neighbours that this node must still ask for the values that it missed before its restart. The `~`
     /// lets a swap to an older version drop this field.
     #[serde(rename = "~unasked", default, skip_serializing_if = "BTreeSet::is_empty")]
-    unasked: BTreeSet<String>,
+    backlog_requests: BTreeSet<String>,
     /// The size of the values and the unacknowledged sends.
     #[serde(skip)]
     bytes: usize,
@@ -110,9 +111,9 @@ impl Handler for Flood {
         Ok(Flood {
             values: BTreeSet::new(),
             neighbours,
-            untold: BTreeSet::new(),
+            unacked: BTreeSet::new(),
             behind: BTreeSet::new(),
-            unasked: BTreeSet::new(),
+            backlog_requests: BTreeSet::new(),
             bytes: 0,
             is_converted: false,
         })
@@ -238,7 +239,7 @@ struct Summary<'n> {
 impl Inspect for Flood {
     fn inspect(&self, _: &Context) -> impl Serialize {
         let mut unconfirmed: BTreeMap<_, _> = self.neighbours.iter().map(|name| (name.as_str(), 0)).collect();
-        self.untold.iter().for_each(|(name, _)| *unconfirmed.entry(name).or_default() += 1);
+        self.unacked.iter().for_each(|(name, _)| *unconfirmed.entry(name).or_default() += 1);
         unconfirmed.extend(self.behind.iter().map(|name| (name.as_str(), self.values.len())));
         Summary { values: self.values.len(), unconfirmed }
     }
@@ -267,14 +268,14 @@ impl Flood {
 
     fn restore(&mut self, disk: &Disk) -> Result<(), DiskError> {
         self.values = disk.scan(VALUES)?.into_iter().map(|(_, value)| value).collect();
-        self.untold = disk.scan(UNACKED)?.into_iter().map(|(_, untold)| untold).collect();
+        self.unacked = disk.scan(UNACKED)?.into_iter().map(|(_, unacked)| unacked).collect();
         self.behind = disk.scan(BEHIND)?.into_iter().map(|(_, name)| name).collect();
         match disk.read(NEIGHBOURS)? {
             Some(neighbours) => self.neighbours = neighbours,
             None if self.values.is_empty() => return Ok(()),
             None => {}
         }
-        self.unasked = self.neighbours.iter().cloned().collect();
+        self.backlog_requests = self.neighbours.iter().cloned().collect();
         Ok(())
     }
 }
@@ -319,7 +320,7 @@ async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<(
     // Another neighbour may have delivered the same value during the sync.
     if node.state().insert(message.clone()) {
         for neighbour in others {
-            node.state().untold.insert((neighbour.clone(), message.clone()));
+            node.state().unacked.insert((neighbour.clone(), message.clone()));
             node.spawn_resident(send_until_acked(node.clone(), neighbour, message.clone()));
         }
     }
@@ -330,13 +331,13 @@ async fn flood(node: &Node<Flood>, message: JsonKey, known_to: &str) -> Result<(
 fn resume_work(node: &Node<Flood>) {
     let bytes = node.state().values.iter().map(value_bytes).sum();
     node.state().bytes = bytes;
-    for (neighbour, message) in node.state().untold.clone() {
+    for (neighbour, message) in node.state().unacked.clone() {
         node.spawn_resident(send_until_acked(node.clone(), neighbour, message));
     }
     for neighbour in node.state().behind.clone() {
         node.spawn_resident(catch_up::catch_up(node.clone(), neighbour));
     }
-    for neighbour in node.state().unasked.clone() {
+    for neighbour in node.state().backlog_requests.clone() {
         node.spawn_resident(catch_up::request_backlog(node.clone(), neighbour));
     }
 }
@@ -352,7 +353,7 @@ async fn send_until_acked(node: Node<Flood>, neighbour: String, message: JsonKey
     }
     // If a crash undoes this removal, the value is only sent once more.
     node.disk().remove(unacked_key(&neighbour, &message));
-    node.state().untold.remove(&(neighbour, message));
+    node.state().unacked.remove(&(neighbour, message));
     node.state().bytes -= bytes;
 }
 
@@ -390,7 +391,7 @@ mod catch_up {
         {
             node.sleep(RETRY_PAUSE).await;
         }
-        node.state().unasked.remove(&neighbour);
+        node.state().backlog_requests.remove(&neighbour);
     }
 
     /// Starts [`catch_up`] for a neighbour that has asked, and makes sure that a crash does not cancel it.
@@ -466,7 +467,7 @@ mod catch_up {
         batch.remove(format!("{BEHIND}{neighbour}"));
         batch.write_all().unwrap_or_else(|error| panic!("the backlog cannot be stored: {error}"));
         for value in values {
-            if node.state().untold.insert((neighbour.to_owned(), value.clone())) {
+            if node.state().unacked.insert((neighbour.to_owned(), value.clone())) {
                 node.spawn_resident(send_until_acked(node.clone(), neighbour.to_owned(), value));
             }
         }

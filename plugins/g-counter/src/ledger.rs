@@ -13,7 +13,8 @@ pub struct Total {
     /// The sum of all additions made through this node.
     pub sum: u64,
     /// A random ID of the incarnation that wrote this total. A node draws a new one each time it starts.
-    pub life: u64,
+    #[serde(rename = "life")]
+    pub incarnation: u64,
     /// The sequence number of this write within the writer's incarnation.
     pub write: u64,
 }

@@ -46,7 +46,7 @@ async fn wait_until(node: &Node<GCounter>, condition: impl Fn(&Ledger) -> bool) 
 }
 
 /// Writes pending additions to the store, one write at a time, for as long as the node runs.
-pub async fn commit_loop(node: Node<GCounter>, life: u64) {
+pub async fn commit_loop(node: Node<GCounter>, incarnation: u64) {
     let work = node.state().ledger.work.clone();
     let own = read_total(&node, node.id()).await;
     node.state().ledger.set_own(own);
@@ -56,7 +56,7 @@ pub async fn commit_loop(node: Node<GCounter>, life: u64) {
             more.await;
             continue;
         };
-        add_to_total(&node, sum, life, write).await;
+        add_to_total(&node, sum, incarnation, write).await;
         node.state().ledger.end_write();
     }
 }
@@ -82,11 +82,11 @@ pub async fn view_loop(node: Node<GCounter>) {
 }
 
 /// Applies the write with this number exactly once.
-async fn add_to_total(node: &Node<GCounter>, sum: u64, life: u64, write: u64) {
+async fn add_to_total(node: &Node<GCounter>, sum: u64, incarnation: u64, write: u64) {
     let kv = node.seq_kv();
     loop {
         let from = node.state().ledger.own().clone();
-        let to = Total { sum: from.sum + sum, life, write };
+        let to = Total { sum: from.sum + sum, incarnation, write };
         let Err(error) = retry_on_timeout(|| kv.cas_or_create(node.id(), &from, &to)).await else {
             node.state().ledger.set_own(to);
             return;
@@ -96,7 +96,7 @@ async fn add_to_total(node: &Node<GCounter>, sum: u64, life: u64, write: u64) {
             node.sleep(PAUSE).await;
         }
         let stored = read_total(node, node.id()).await;
-        let was_applied = (stored.life, stored.write) == (life, write);
+        let was_applied = (stored.incarnation, stored.write) == (incarnation, write);
         node.state().ledger.set_own(stored);
         assert::sometimes!(was_applied, "a write has happened though its answer was lost");
         if was_applied {

@@ -143,7 +143,7 @@ impl<M: StateMachine> Raft<M> {
         let is_in_flight = self.is_in_flight(&command);
         let Role::Leader(leadership) = &mut self.role else { return };
         if is_settled && command.slot != self.me {
-            leadership.followers[command.slot].wants_news = true;
+            leadership.followers[command.slot].needs_commit_update = true;
         }
         if is_member && !is_settled && !is_in_flight {
             leadership.dirty = true;

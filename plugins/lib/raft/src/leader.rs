@@ -29,7 +29,8 @@ pub(crate) struct LeaderState {
     /// starts here.
     pub(crate) progress_at: Millis,
     /// Until this time, batches go to all followers instead of only the nearest majority.
-    pub(crate) generous_until: Millis,
+    #[serde(rename = "generous_until")]
+    pub(crate) send_to_all_until: Millis,
 }
 
 /// The leader's record of one follower's replication progress.
@@ -55,7 +56,8 @@ pub(crate) struct Follower {
     pub(crate) asked_at: Millis,
     pub(crate) rtt_ms: Option<Millis>,
     /// Whether the follower needs a new commit index or read index to reply to its clients.
-    pub(crate) wants_news: bool,
+    #[serde(rename = "wants_news")]
+    pub(crate) needs_commit_update: bool,
     pub(crate) grant: Option<Grant>,
     /// Whether a size limit has kept some entries from being sent. They are sent as acknowledgements arrive.
     #[serde(skip)]
@@ -89,7 +91,7 @@ impl LeaderState {
             heard_at: now,
             asked_at: now,
             rtt_ms: None,
-            wants_news: false,
+            needs_commit_update: false,
             grant: None,
             has_backlog: false,
             upload: None,
@@ -103,7 +105,7 @@ impl LeaderState {
             dirty: false,
             next_batch_at: now,
             progress_at: now,
-            generous_until: now,
+            send_to_all_until: now,
         }
     }
 }

@@ -51,7 +51,7 @@ impl<M: StateMachine> Raft<M> {
             leadership.progress_at = now;
         } else if now - leadership.progress_at >= overdue {
             leadership.progress_at = now;
-            leadership.generous_until = now + election;
+            leadership.send_to_all_until = now + election;
             self.retransmit();
         }
         self.update_rtt();
@@ -117,7 +117,7 @@ impl<M: StateMachine> Raft<M> {
         }
         leadership.dirty = false;
         leadership.next_batch_at = self.now + self.timing.batch_interval();
-        if self.now < leadership.generous_until {
+        if self.now < leadership.send_to_all_until {
             return self.broadcast_append();
         }
         for slot in self.nearest_majority() {
@@ -149,7 +149,7 @@ impl<M: StateMachine> Raft<M> {
     fn send_commit_updates(&mut self) {
         for slot in 0..self.slots() {
             let Role::Leader(leadership) = &self.role else { return };
-            if leadership.followers[slot].wants_news {
+            if leadership.followers[slot].needs_commit_update {
                 self.send_append(slot, false);
             }
         }
@@ -194,7 +194,7 @@ impl<M: StateMachine> Raft<M> {
         leadership.round += 1;
         let follower = &mut leadership.followers[slot];
         let grant = follower.grant.take();
-        follower.wants_news = false;
+        follower.needs_commit_update = false;
         if ack {
             follower.asked_at = self.now;
         }
@@ -308,7 +308,7 @@ impl<M: StateMachine> Raft<M> {
         let Role::Leader(leadership) = &mut self.role else { return };
         leadership.progress_at = self.now;
         for slot in origins.into_keys() {
-            leadership.followers[slot].wants_news = true;
+            leadership.followers[slot].needs_commit_update = true;
         }
     }
 
@@ -352,7 +352,7 @@ impl<M: StateMachine> Raft<M> {
             } else {
                 let follower = &mut leadership.followers[reads.slot];
                 follower.grant = Some(reads.grant);
-                follower.wants_news = true;
+                follower.needs_commit_update = true;
             }
         }
     }

@@ -72,9 +72,11 @@ pub(crate) struct Link {
     /// Whether the peer uses this node as its hub.
     pub is_child: bool,
     /// Whether the last batch to the peer declared this node as its child.
-    told_child: bool,
+    #[serde(rename = "told_child")]
+    is_registered: bool,
     /// The probe that the peer has not answered yet, if any.
-    pub question: Option<Probe>,
+    #[serde(rename = "question")]
+    pub probe: Option<Probe>,
     /// The timestamp in the peer's last batch, and the local time of its arrival.
     peer_clock: Option<(u64, u64)>,
     /// Eight times the smoothed round-trip time (Jacobson, 1988).
@@ -100,7 +102,7 @@ impl Link {
     /// Whether the peer is suspected to be down, because a probe had timed out when the last batch was sent.
     pub fn is_suspect(&self, limits: &Limits) -> bool {
         let timeout_ms = (limits.suspect_ms as u64).max(4 * self.rtt().unwrap_or(0));
-        self.question.is_some_and(|question| self.last_sent.saturating_sub(question.since) >= timeout_ms)
+        self.probe.is_some_and(|probe| self.last_sent.saturating_sub(probe.since) >= timeout_ms)
     }
 
     /// When to probe for a missing acknowledgement, or `u64::MAX` if none is missing.
@@ -114,7 +116,7 @@ impl Link {
     /// When to send a keepalive to a parent. It is due immediately if the parent does not know this child
     /// yet.
     fn keepalive_at(&self, limits: &Limits) -> u64 {
-        if self.told_child { self.last_heard + limits.keepalive_ms as u64 } else { 0 }
+        if self.is_registered { self.last_heard + limits.keepalive_ms as u64 } else { 0 }
     }
 
     /// When to start the next probe, assuming that none is outstanding.
@@ -127,7 +129,7 @@ impl Link {
     pub fn record_sent(&mut self, upto: u64, as_child: bool, now: u64) {
         self.progress.record_sent(upto, now);
         self.last_sent = now;
-        self.told_child = as_child;
+        self.is_registered = as_child;
     }
 
     /// The smoothed round-trip time, once there is one.
@@ -139,11 +141,11 @@ impl Link {
     pub fn start_probe(&mut self, now: u64) {
         let shortest = MIN_RETRY_MS.max(self.rtt().unwrap_or(UNKNOWN_RTT_MS) * 3 / 2);
         let longest = MAX_RETRY_MS.max(shortest);
-        let (since, pause) = match self.question {
+        let (since, pause) = match self.probe {
             Some(open) => (open.since, (2 * open.pause).min(longest)),
             None => (now, shortest),
         };
-        self.question = Some(Probe { since, retry_at: now + pause, pause });
+        self.probe = Some(Probe { since, retry_at: now + pause, pause });
     }
 
     /// Updates the round-trip estimate from a batch's timestamps, and clears the probe if the batch answers
@@ -155,7 +157,7 @@ impl Link {
         let sample = now.saturating_sub(echo.at).saturating_sub(echo.held).min(MAX_RTT_MS);
         self.rtt_times_8 =
             Some(self.rtt_times_8.map_or(8 * sample, |times_8| times_8 - times_8 / 8 + sample));
-        self.question = self.question.filter(|question| echo.at < question.since);
+        self.probe = self.probe.filter(|probe| echo.at < probe.since);
     }
 
     /// The peer's latest timestamp, to echo in the next batch.
@@ -186,7 +188,7 @@ mod tests {
         let an_hour_later = 3_601_000;
         link.record_timestamps(&batch, an_hour_later);
         link.start_probe(an_hour_later);
-        let retry_at = link.question.map(|question| question.retry_at);
+        let retry_at = link.probe.map(|probe| probe.retry_at);
         assert_eq!(retry_at, Some(an_hour_later + MAX_RTT_MS * 3 / 2));
     }
 }

@@ -35,8 +35,8 @@ pub(crate) struct Replica<P: Part> {
     /// When to flush, modulo `flush_every`, so that the batch arrives just before the parent's flush.
     phase: Option<u64>,
     /// The index and incarnation of the parent for which `phase` was measured.
-    #[serde(default)]
-    in_step_with: Option<(usize, u64)>,
+    #[serde(default, rename = "in_step_with")]
+    aligned_with: Option<(usize, u64)>,
     #[serde(skip)]
     pub limits: Limits,
 }
@@ -61,7 +61,7 @@ impl<P: Part> Replica<P> {
             flush_every,
             next_flush: 0,
             phase: None,
-            in_step_with: None,
+            aligned_with: None,
             limits: Limits::default(),
         }
     }
@@ -170,7 +170,7 @@ impl<P: Part> Replica<P> {
             if !self.is_active(peer, now) {
                 let link = self.links.get_or_insert(peer);
                 assert::sometimes!(link.is_child, "a silent peer gets fewer batches");
-                link.question = None;
+                link.probe = None;
             } else if self.is_due(peer, flush, now) {
                 due.push((peer, self.batch(peer, now)));
             }
@@ -205,8 +205,7 @@ impl<P: Part> Replica<P> {
 
     /// The time of the next scheduled flush or probe retry.
     pub fn next_due(&self) -> u64 {
-        let retries =
-            self.links.iter().filter_map(|(_, link)| link.question).map(|question| question.retry_at);
+        let retries = self.links.iter().filter_map(|(_, link)| link.probe).map(|probe| probe.retry_at);
         retries.fold(self.next_flush, u64::min)
     }
 
@@ -224,8 +223,8 @@ impl<P: Part> Replica<P> {
             None => 0,
             Some(link) if !is_upstream && !link.is_child => u64::MAX,
             Some(link) if self.log.next_for(peer, link.progress.sent) < self.log.end() => 0,
-            Some(link) => match link.question {
-                Some(question) => question.retry_at,
+            Some(link) => match link.probe {
+                Some(probe) => probe.retry_at,
                 None => link.next_probe_at(is_upstream, &self.limits),
             },
         }
@@ -237,8 +236,8 @@ impl<P: Part> Replica<P> {
         let link = self.links.get_or_insert(peer);
         link.progress.skip(|position| self.log.next_for(peer, position));
         let fresh = flush && link.progress.sent < self.log.end();
-        let should_probe = match link.question {
-            Some(question) => now >= question.retry_at,
+        let should_probe = match link.probe {
+            Some(probe) => now >= probe.retry_at,
             None => flush && now >= link.next_probe_at(upstream, &self.limits),
         };
         if should_probe {
@@ -265,7 +264,7 @@ impl<P: Part> Replica<P> {
             parts,
             ack: link.heard,
             child,
-            confirm: link.question.is_some() || is_new_partial,
+            confirm: link.probe.is_some() || is_new_partial,
             at: now,
             echo: link.echo(now),
             next_flush_in: self.next_flush.saturating_sub(now),
@@ -295,8 +294,8 @@ impl<P: Part> Replica<P> {
         let Some(rtt) = self.links.get(parent.0).and_then(Link::rtt) else { return };
         let late = (rtt + margin_ms(self.flush_every)) % self.flush_every;
         let phase = (now + next_flush_in % self.flush_every + self.flush_every - late) % self.flush_every;
-        let is_in_step = self.in_step_with.replace(parent) == Some(parent);
-        match self.phase.filter(|_| is_in_step) {
+        let is_aligned = self.aligned_with.replace(parent) == Some(parent);
+        match self.phase.filter(|_| is_aligned) {
             Some(known) => self.phase = Some(self.smooth_phase(known, phase)),
             None => {
                 self.phase = Some(phase);

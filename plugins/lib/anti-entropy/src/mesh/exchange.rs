@@ -23,7 +23,8 @@ pub struct Exchange<T: Ord + Clone> {
     pub(super) changes: ItemLog<T>,
     /// One link per node, indexed like the node list. This node's own link is unused.
     pub(super) links: Vec<Link>,
-    pub(super) patience: Timeouts,
+    #[serde(rename = "patience")]
+    pub(super) timeouts: Timeouts,
     #[serde(skip)]
     limits: Limits,
     /// The number of intervals that have passed, excluding idle time.
@@ -60,7 +61,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             incarnation: 0,
             changes: ItemLog::default(),
             links: (0..nodes).map(|_| Link::default()).collect(),
-            patience: Timeouts::of(interval, &Limits::default()),
+            timeouts: Timeouts::of(interval, &Limits::default()),
             limits: Limits::default(),
             now: 0,
             recovery: Recovery::default(),
@@ -70,7 +71,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
     }
 
     pub(super) fn set_limits(&mut self, limits: Limits, interval: Duration) {
-        (self.patience, self.limits) = (Timeouts::of(interval, &limits), limits);
+        (self.timeouts, self.limits) = (Timeouts::of(interval, &limits), limits);
     }
 
     /// Starts a new incarnation, for a node with an empty disk.
@@ -120,11 +121,11 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
             self.recovery.progress.notify();
         }
         self.now += 1;
-        let Exchange { me, changes, links, patience, now, .. } = self;
+        let Exchange { me, changes, links, timeouts, now, .. } = self;
         let peers = links.iter_mut().enumerate().filter(|(peer, _)| peer != me);
         let due = peers.filter_map(|(peer, link)| {
             link.progress.skip(|position| changes.next_for(peer, position));
-            link.is_due(changes.end(), *now, *patience).then_some(peer)
+            link.is_due(changes.end(), *now, *timeouts).then_some(peer)
         });
         due.collect()
     }
@@ -402,7 +403,10 @@ mod tests {
         let header = pair.nodes[0].header(1);
         assert_eq!((header.from, header.ack.map(|ack| ack.incarnation)), (0, Some(101)));
         pair.nodes[1] = node(1, 102);
-        assert!(!pair.nodes[1].receive(0, &header).is_next, "it lacks `y`, which the former life knew");
+        assert!(
+            !pair.nodes[1].receive(0, &header).is_next,
+            "it lacks `y`, which the previous incarnation had"
+        );
         pair.run(5, |_| true);
         assert_eq!(pair.heard[1], "yz");
     }

@@ -94,27 +94,27 @@ impl Link {
     }
 
     /// Whether a batch must be sent to the peer now. `end` is the end of this node's change log.
-    pub fn is_due(&self, end: u64, now: u64, patience: Timeouts) -> bool {
+    pub fn is_due(&self, end: u64, now: u64, timeouts: Timeouts) -> bool {
         let Progress { settled, sent, unacked_since, .. } = self.progress;
         let paused = |intervals| self.last_sent.is_none_or(|last| now - last >= intervals);
-        let retry = if patience.is_grace_period(now) { patience.repeat } else { patience.probe };
+        let retry = if timeouts.is_grace_period(now) { timeouts.repeat } else { timeouts.probe };
         if self.needs_reply() && paused(retry) {
             return true;
         }
         if self.is_unverified() {
             return self.owes_ack && paused(1);
         }
-        let is_suspect = unacked_since.is_some_and(|since| now - since >= patience.suspect);
+        let is_suspect = unacked_since.is_some_and(|since| now - since >= timeouts.suspect);
         assert::sometimes!(is_suspect, "a silent peer is suspected");
         assert::sometimes!(is_suspect && sent < end, "a silent peer gets fewer batches");
         let pause = match sent < end {
-            _ if is_suspect => patience.probe,
+            _ if is_suspect => timeouts.probe,
             true => 1,
-            false => patience.repeat,
+            false => timeouts.repeat,
         };
         self.owes_ack && paused(1)
             || settled < end && paused(pause)
-            || self.heard.is_none() && paused(patience.probe)
+            || self.heard.is_none() && paused(timeouts.probe)
     }
 
     /// Records that the changes before `end` have been sent to the peer.

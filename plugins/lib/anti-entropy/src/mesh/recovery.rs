@@ -26,7 +26,7 @@ impl<T: Ord + Clone + Serialize> Exchange<T> {
 
     /// Whether the node has just started, and should still wait for its peers before it writes.
     pub fn is_starting(&self) -> bool {
-        self.patience.is_grace_period(self.now) && self.missing_peer().is_some()
+        self.timeouts.is_grace_period(self.now) && self.missing_peer().is_some()
     }
 
     /// Whether the disk is known to have lost data that the peers have not all returned yet.
