@@ -122,6 +122,21 @@ impl<'p> Driven<'p> {
         panic!("the swap has no outcome");
     }
 
+    fn has_swapped(&mut self) -> bool {
+        self.node.take_swap().is_some_and(|outcome| outcome.is_ok())
+    }
+
+    /// Acknowledges the next call that carries `value`. The node must not swap before that.
+    fn acknowledge(&mut self, value: u64) {
+        self.sent.clear();
+        let call = (0..1000).find_map(|_| {
+            self.pass_ms(10);
+            assert!(!self.has_swapped(), "{value} is not delivered");
+            self.sent_to("n2").into_iter().find(|call| call["values"][0] == value)
+        });
+        self.receive("n2", &json!({"type": "gossip_ok", "in_reply_to": call.unwrap()["msg_id"]}));
+    }
+
     #[track_caller]
     fn expect_refusal(&mut self, mark: &str) {
         let outcome = self.swap(false);
@@ -171,20 +186,34 @@ fn a_leak_does_not_block_a_swap_but_an_idle_worker_does() {
 fn a_swap_that_is_requested_repeatedly_completes_when_the_last_retry_ends() {
     with_designs(|plugin| {
         let mut node = Driven::used(plugin, "unsaved-retry");
-        let has_swapped =
-            |node: &mut Driven<'_>| node.node.take_swap().is_some_and(|outcome| outcome.is_ok());
         for value in 1..=12 {
             node.node.swap(node.now_ns, plugin, Otherwise::Refuse).unwrap();
-            node.sent.clear();
-            let call = (0..1000).find_map(|_| {
-                node.pass_ms(10);
-                assert!(!has_swapped(&mut node), "{value} is not delivered");
-                node.sent_to("n2").into_iter().find(|call| call["values"][0] == value)
-            });
-            node.receive("n2", &json!({"type": "gossip_ok", "in_reply_to": call.unwrap()["msg_id"]}));
+            node.acknowledge(value);
         }
         node.pass_ms(1200);
-        assert!(has_swapped(&mut node));
+        assert!(node.has_swapped());
+    });
+}
+
+/// The last task outlives its retries, so only a new comparison can show that its work has ended.
+#[test]
+#[ignore = "suite: go"]
+fn a_swap_that_was_blocked_for_minutes_completes_soon_after_the_work_ends() {
+    with_designs(|plugin| {
+        let mut node = Driven::used(plugin, "lasting-retry");
+        node.node.swap(node.now_ns, plugin, Otherwise::Refuse).unwrap();
+        for value in 1..=12 {
+            // The peer stays reachable, but refuses the values.
+            for _ in 0..250 {
+                node.pass_ms(100);
+                for (_, call) in std::mem::take(&mut node.sent) {
+                    node.receive("n2", &json!({"type": "error", "code": 11, "in_reply_to": call["msg_id"]}));
+                }
+            }
+            node.acknowledge(value);
+        }
+        node.pass_ms(33_000);
+        assert!(node.has_swapped());
     });
 }
 

@@ -17,10 +17,36 @@ use crate::guest::{Plugin, Saved, Work};
 const RELOADED_STEPS: u32 = 32;
 const CONTROL_STEPS: u32 = 40;
 
-/// The least and the most time until the next comparison. Both double with each finding.
-const MIN_INTERVAL_NS: u64 = 50_000_000;
-const MAX_INTERVAL_NS: u64 = 1_000_000_000;
-const MAX_DOUBLINGS: u32 = 5;
+/// The first interval between comparisons: after a sign that the work has ended, without such a sign, and if
+/// the list of tasks is expected to give one.
+const SHORT_INTERVAL_NS: u64 = 50_000_000;
+const INTERVAL_NS: u64 = 1_000_000_000;
+const LONG_INTERVAL_NS: u64 = 8_000_000_000;
+
+/// Doubles the interval between comparisons each time that one finds lost work.
+#[derive(Clone, Copy)]
+struct Backoff {
+    since_ns: u64,
+    doublings: u32,
+}
+
+impl Backoff {
+    const MAX_DOUBLINGS: u32 = 5;
+    /// Bounds the delay of a swap whose work has ended without any sign.
+    const MAX_INTERVAL_NS: u64 = 32_000_000_000;
+
+    fn new(since_ns: u64) -> Backoff {
+        Backoff { since_ns, doublings: 0 }
+    }
+
+    fn doubled(self, since_ns: u64) -> Backoff {
+        Backoff { since_ns, doublings: Self::MAX_DOUBLINGS.min(self.doublings + 1) }
+    }
+
+    fn has_elapsed(self, first_interval_ns: u64, now_ns: u64) -> bool {
+        now_ns.saturating_sub(self.since_ns) >= Self::MAX_INTERVAL_NS.min(first_interval_ns << self.doublings)
+    }
+}
 
 pub(super) struct Finding {
     pub work: LostWork,
@@ -40,8 +66,7 @@ pub(super) struct Finding {
     may_end_soon: bool,
     /// Whether the guest has sent a message like the missing one, or that message is for an unreachable peer.
     has_sent: bool,
-    doublings: u32,
-    found_ns: u64,
+    backoff: Backoff,
     /// When the tasks were last listed while the peer was unreachable.
     unreachable_ns: Option<u64>,
 }
@@ -53,18 +78,13 @@ impl Finding {
 
     /// Whether holding requests can help. While calls are open, only a hold leads to the next comparison.
     pub fn may_end_soon<E>(&self, core: &Core<E>, has_calls: bool) -> bool {
-        let is_due = has_calls && self.age_ns(core) >= self.lifetime_ns(core);
-        is_due || self.may_end_soon && !self.is_for_unreachable(core)
+        has_calls && self.has_expired(core) || self.may_end_soon && !self.is_for_unreachable(core)
     }
 
-    fn age_ns<E>(&self, core: &Core<E>) -> u64 {
-        core.now_ns.saturating_sub(self.found_ns) >> self.doublings
-    }
-
-    fn lifetime_ns<E>(&self, core: &Core<E>) -> u64 {
+    fn has_expired<E>(&self, core: &Core<E>) -> bool {
         // Tasks that retry are unlikely to end before their peer is back, and the list shows if they do.
         let is_listed = self.has_retrying_tasks || self.surplus > 0 && self.is_for_unreachable(core);
-        if is_listed { 8 * MAX_INTERVAL_NS } else { MAX_INTERVAL_NS }
+        self.backoff.has_elapsed(if is_listed { LONG_INTERVAL_NS } else { INTERVAL_NS }, core.now_ns)
     }
 
     fn is_for_unreachable<E>(&self, core: &Core<E>) -> bool {
@@ -83,8 +103,7 @@ impl Finding {
 
     /// Whether even a list of the tasks would be wasted, because they retry to a peer that is still unreachable.
     pub fn is_recent<E>(&self, core: &Core<E>) -> bool {
-        self.is_for_unreachable(core)
-            && self.unreachable_ns.is_some_and(|it| core.now_ns < it + MAX_INTERVAL_NS)
+        self.is_for_unreachable(core) && self.unreachable_ns.is_some_and(|it| core.now_ns < it + INTERVAL_NS)
     }
 
     pub fn still_holds<E>(&mut self, core: &Core<E>, work: &[Work], occasion: Occasion) -> bool {
@@ -97,7 +116,7 @@ impl Finding {
             self.unreachable_ns = Some(core.now_ns);
         } else if self.unreachable_ns.take().is_some() {
             // The retries need a moment after their peer is back.
-            (self.found_ns, self.doublings) = (core.now_ns, 0);
+            self.backoff = Backoff::new(core.now_ns);
         } else {
             // During an outage, the callbacks of lost calls would change the number too.
             self.has_retrying_tasks |= self.is_retried && has_changed;
@@ -109,9 +128,9 @@ impl Finding {
             _ if self.surplus > 0 && surplus == 0 => false,
             Occasion::EndOfHold if is_batch => false,
             _ if is_batch && self.has_sent || is_reachable && has_one_ended => {
-                self.age_ns(core) < MIN_INTERVAL_NS && self.doublings > 0
+                self.backoff.doublings > 0 && !self.backoff.has_elapsed(SHORT_INTERVAL_NS, core.now_ns)
             }
-            _ => self.age_ns(core) < self.lifetime_ns(core),
+            _ => !self.has_expired(core),
         }
     }
 }
@@ -172,10 +191,13 @@ impl<E: Environment> Node<E> {
             .or_else(|| is_unknown.then(|| running.finding(LostWork::Tasks, &running.forecast, self.core())));
         // The node does not serve during a comparison, so it spends at most a tenth of its time on them.
         let rest_ns = 10 * self.environment().now_ns().saturating_sub(world.now_ns);
+        let since_ns = self.core().now_ns + rest_ns;
         let pending = self.versions.pending.as_mut()?;
-        let doublings =
-            pending.finding.as_ref().map_or(0, |earlier| MAX_DOUBLINGS.min(earlier.doublings + 1));
-        pending.finding = finding.map(|it| Finding { doublings, found_ns: it.found_ns + rest_ns, ..it });
+        let backoff = pending
+            .finding
+            .as_ref()
+            .map_or(Backoff::new(since_ns), |earlier| earlier.backoff.doubled(since_ns));
+        pending.finding = finding.map(|it| Finding { backoff, ..it });
         pending.changes = running.forecast.changes;
         pending.finding.as_ref().map(Finding::obstacle)
     }
@@ -331,8 +353,7 @@ impl Running<'_> {
             work,
             suspects,
             has_sent: is_unreachable,
-            doublings: 0,
-            found_ns: core.now_ns,
+            backoff: Backoff::new(core.now_ns),
             unreachable_ns: None,
         }
     }
