@@ -76,10 +76,12 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
     let check = |input: Input<'_>| {
         // The history alone does not show every reason for an unproven verdict, so read the stored one.
         let results = input.file.with_file_name(store::RESULTS);
-        let stored = options.workload.is_none().then(|| store::file::read_json(&results).ok()).flatten();
+        let stored = store::file::read_json(&results).ok();
         let doubt = stored.and_then(|text| StoredVerdict::parse(&text)?.doubt);
         input.check_each(judge, |recorded, judge, checked| {
-            print(&format_result(arguments, &recorded, &judge.name, &checked, doubt.as_deref())?)
+            let doubt = doubt.as_deref().filter(|_| options.workload.is_none() || input.is_own_run(judge));
+            let is_strict = input.is_strict(judge);
+            print(&format_result(arguments, &recorded, &judge.name, &checked, is_strict, doubt)?)
         })
     };
     match Input::find(&arguments.history, &options, &CheckLoader).and_then(check) {
@@ -126,10 +128,11 @@ fn format_result(
     recorded: &Recorded,
     workload: &str,
     checked: &Checked,
+    is_strict: bool,
     doubt: Option<&str>,
 ) -> Result<String> {
-    let partial = partial_check(&checked.warnings).filter(|_| arguments.options.strict);
-    let is_doubtful = doubt.or(checker_doubt(&checked.warnings, arguments.options.strict)).is_some();
+    let partial = partial_check(&checked.warnings).filter(|_| is_strict);
+    let is_doubtful = doubt.or(checker_doubt(&checked.warnings, is_strict)).is_some();
     let verdict = Verdict::of_check(checked.valid, is_doubtful);
     let errors = Errors::of(&recorded.history, checked.valid, &[]);
     let id = recorded.id.as_deref();

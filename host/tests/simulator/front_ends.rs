@@ -85,10 +85,13 @@ fn assert_stored(directory: &Path, verdict: &str) {
         fs::write(&file, results.to_string()).unwrap();
     }
     if ["valid", "unproven"].contains(&verdict) {
-        assert_eq!(
-            serde_json::from_str::<Value>(&printed("check store/latest --json")).unwrap()["verdict"],
-            verdict
-        );
+        let check = |flags: &str| -> Value {
+            serde_json::from_str(&printed(&format!("check store/latest {flags}"))).unwrap()
+        };
+        let checked = check("--json");
+        assert_eq!(checked["verdict"], verdict);
+        let workload = checked["workload"].as_str().unwrap();
+        assert_eq!(check(&format!("--json -w {workload}"))["verdict"], verdict);
     }
 }
 

@@ -58,5 +58,15 @@ fn a_simulated_run_gets_the_same_verdicts() {
             "-w txn-list-append --plugin txn-list-append --time-limit 5 --seed 1 --no-report --consistency-models {flags}"
         ));
         assert_eq!((run.status(), run.results()["verdict"].as_str()), (0, Some(verdict)), "{}", run.stdout());
+
+        // A later check takes `--strict` from the stored run.
+        let stored = run.store.path().join("latest");
+        let stored = stored.to_str().unwrap();
+        for words in [&[stored][..], &[stored, "-w", "txn-list-append"]] {
+            let (_, text) = judged(words, "");
+            assert!(text.starts_with(&format!("txn-list-append: {verdict}\n")), "{flags}: {text}");
+            let (_, json) = judged(&[words, &["--json"]].concat(), "");
+            assert!(json.contains(&format!(r#""verdict":"{verdict}""#)), "{flags}: {json}");
+        }
     }
 }

@@ -170,8 +170,13 @@ impl<'o> Input<'o> {
         }
     }
 
-    /// Nothing in a run of `host test` was misunderstood, and its verdict must stay what it was.
-    fn is_own_run(&self, judge: &Judge) -> bool {
+    /// Whether the check is strict, because the options or the stored run ask for it.
+    pub fn is_strict(&self, judge: &Judge) -> bool {
+        self.options.strict || judge.is_strict()
+    }
+
+    /// Whether this is a run of `host test`, checked by its own workload. Its verdict must then stay the same.
+    pub fn is_own_run(&self, judge: &Judge) -> bool {
         self.tested.as_ref().is_some_and(|run| run.is_meant_by(Some(&judge.name)))
     }
 
@@ -186,7 +191,7 @@ impl<'o> Input<'o> {
         if let Some(run) = &self.maelstrom {
             run.qualify(&mut checked, self.options.consistency_models.is_some());
         }
-        if self.options.strict || judge.is_strict() {
+        if self.is_strict(judge) {
             checked.hold_strictly();
         }
         doubts::require_evidence(&mut checked, &recorded.history, judge);

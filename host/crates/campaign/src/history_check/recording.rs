@@ -50,7 +50,7 @@ fn describe(
     if let Some(models) = &input.options.consistency_models {
         settings.insert("consistency-models".to_owned(), models.as_str().into());
     }
-    if input.options.strict || judge.is_strict() {
+    if input.is_strict(judge) {
         settings.insert("strict".to_owned(), true.into());
     }
     let words = [HOST.as_str(), "check", &input.file.to_string_lossy()].map(str::to_owned);
