@@ -28,6 +28,14 @@ fn acknowledged_values_are_unchanged(language: &'static Language) {
     };
     let mut echo = plugin("echo");
     assert_round_trips(|value| field(&ask(&mut echo, &format!(r#""type":"echo","echo":{value}"#))?, "echo"));
+    // The JavaScript SDK skips a leading `type` when it looks for numbers that a double would alter.
+    for value in REQUIRED.split(' ') {
+        echo.say(&format!(
+            r#"{{"src":"c1","dest":"n1","body":{{"type":"echo","echo":{value},"msg_id":1}}}}"#
+        ));
+        let body = field(&echo.hear(), "body").unwrap();
+        assert_eq!(field(&body, "echo").as_deref(), Some(value));
+    }
 
     let mut broadcast = plugin("broadcast");
     for value in OPTIONAL.split(' ').chain(REQUIRED.split(' ')) {
