@@ -29,7 +29,7 @@ fn acknowledged_values_are_unchanged(language: &'static Language) {
     let mut echo = plugin("echo");
     assert_round_trips(|value| field(&ask(&mut echo, &format!(r#""type":"echo","echo":{value}"#))?, "echo"));
     // The JavaScript SDK skips a leading `type` when it looks for numbers that a double would alter.
-    for value in REQUIRED.split(' ') {
+    for value in ["1.0", "-0.0", "9007199254740993", "[1,9007199254740993]"] {
         echo.say(&format!(
             r#"{{"src":"c1","dest":"n1","body":{{"type":"echo","echo":{value},"msg_id":1}}}}"#
         ));
