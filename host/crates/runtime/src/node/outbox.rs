@@ -1,6 +1,4 @@
-//! Outgoing messages: their bytes in wire format, and the position of each message in those bytes.
-
-use std::ops::Range;
+//! Outgoing messages: their bytes in wire format, and the length of each message.
 
 use glomers_protocol::json::SyntaxError;
 use glomers_protocol::{Stamp, write_message};
@@ -17,13 +15,14 @@ pub struct Outbox {
 /// The bytes that follow the body in each line.
 const LINE_END: &[u8] = b"}\n";
 
-/// One message in an [`Outbox`].
-#[derive(Clone, Debug)]
+/// The lengths of one message's parts, in bytes. One event may send a million messages, so this is kept small.
+#[derive(Clone, Copy, Debug)]
 struct Sent {
-    /// The position of the destination in `names`.
-    dest: Range<usize>,
-    /// The position of the body in `bytes`.
-    body: Range<usize>,
+    /// The destination in `names`.
+    dest: u32,
+    /// The part of the line that precedes the body.
+    header: u32,
+    body: u32,
 }
 
 /// A position that an outbox can be rewound to.
@@ -42,9 +41,20 @@ impl Outbox {
 
     /// All messages, with their bodies as text.
     pub fn messages(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.sent.iter().map(|sent| {
-            let body = std::str::from_utf8(&self.bytes[sent.body.clone()]);
-            (&self.names[sent.dest.clone()], body.expect("bodies are copied from strings"))
+        self.lines().map(|(sent, dest, line)| {
+            let body = std::str::from_utf8(&line[sent.header as usize..][..sent.body as usize]);
+            (dest, body.expect("bodies are copied from strings"))
+        })
+    }
+
+    /// Each message with its destination and its whole line.
+    fn lines(&self) -> impl Iterator<Item = (Sent, &str, &[u8])> {
+        let (mut names, mut bytes) = (&self.names[..], &self.bytes[..]);
+        self.sent.iter().map(move |&sent| {
+            let (dest, line);
+            (dest, names) = names.split_at(sent.dest as usize);
+            (line, bytes) = bytes.split_at(sent.header as usize + sent.body as usize + LINE_END.len());
+            (sent, dest, line)
         })
     }
 
@@ -67,10 +77,16 @@ impl Outbox {
         body: &str,
         stamp: Stamp<'_>,
     ) -> Result<(), SyntaxError> {
+        let start = self.bytes.len();
         let body = write_message(&mut self.bytes, src, dest, body, stamp)?;
-        let start = self.names.len();
+        let length =
+            |bytes: usize| u32::try_from(bytes).expect("the limits on a message are far below 4 GiB");
         self.names.push_str(dest);
-        self.sent.push(Sent { dest: start..self.names.len(), body });
+        self.sent.push(Sent {
+            dest: length(dest.len()),
+            header: length(body.start - start),
+            body: length(body.len()),
+        });
         Ok(())
     }
 
@@ -84,30 +100,19 @@ impl Outbox {
 
     /// Removes and returns the messages that were added since the mark.
     pub(super) fn split_off(&mut self, mark: Mark) -> Outbox {
-        let mut tail = Outbox {
+        Outbox {
             bytes: self.bytes.split_off(mark.bytes),
             names: self.names.split_off(mark.names),
             sent: self.sent.split_off(mark.sent),
-        };
-        for Sent { dest, body } in &mut tail.sent {
-            *dest = dest.start - mark.names..dest.end - mark.names;
-            *body = body.start - mark.bytes..body.end - mark.bytes;
         }
-        tail
     }
 
     /// Appends the messages of another outbox whose destinations satisfy `is_wanted`.
     pub(super) fn append(&mut self, other: &Outbox, is_wanted: impl Fn(&str) -> bool) {
-        let mut line_start = 0;
-        for Sent { dest, body } in &other.sent {
-            let (line, name) = (line_start..body.end + LINE_END.len(), &other.names[dest.clone()]);
-            line_start = line.end;
-            if is_wanted(name) {
-                let (start, to) = (self.bytes.len() + body.start - line.start, self.names.len());
-                self.bytes.extend_from_slice(&other.bytes[line]);
-                self.names.push_str(name);
-                self.sent.push(Sent { dest: to..self.names.len(), body: start..start + body.len() });
-            }
+        for (sent, dest, line) in other.lines().filter(|(_, dest, _)| is_wanted(dest)) {
+            self.bytes.extend_from_slice(line);
+            self.names.push_str(dest);
+            self.sent.push(sent);
         }
     }
 

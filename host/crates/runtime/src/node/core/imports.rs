@@ -208,12 +208,17 @@ impl<E: Environment> Core<E> {
         if !self.gate.silenced.is_empty() && !self.gate.is_draining && self.gate.silenced.contains(dest) {
             return Ok(());
         }
+        let check_size = |bytes: usize| {
+            if bytes > MAX_EVENT_OUTPUT {
+                bail!("the plugin sent more than {} MiB in one event", MAX_EVENT_OUTPUT >> 20);
+            }
+            Ok(())
+        };
+        // Refuse an oversized message before it is copied, because the outbox stores 32-bit lengths.
+        check_size(dest.len() + body.len())?;
         let posted = self.outbox.post(&self.id, dest, body, stamp);
         posted.map_err(|error| not_json("a body that is not a JSON object", error, body))?;
-        if self.outbox.bytes_since(self.event) > MAX_EVENT_OUTPUT {
-            bail!("the plugin sent more than {} MiB in one event", MAX_EVENT_OUTPUT >> 20);
-        }
-        Ok(())
+        check_size(self.outbox.bytes_since(self.event))
     }
 
     fn answer(&mut self, to: u64, body: &str) -> Result<()> {
