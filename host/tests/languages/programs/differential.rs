@@ -62,6 +62,20 @@ fn python() {
 }
 
 #[test]
+#[ignore = "suite: python-programs"]
+fn python_hashes_have_the_native_range_with_any_salt() {
+    with_language("python", |_| {
+        let program = source("differential").join("python/word_size.py");
+        let expected = stdout_of(Command::new("python3").arg("-B").arg(&program));
+        for salt in 0..16 {
+            let mut host = Command::new(host_executable());
+            host.arg("--program").arg(&program).arg("--env").arg(format!("PYTHONHASHSEED={salt}"));
+            assert_eq!(stdout_of(&mut host), expected, "salt {salt}");
+        }
+    });
+}
+
+#[test]
 #[ignore = "suite: js-programs"]
 fn javascript() {
     compare("js", |program| stdout_of(Command::new("node").arg(program)));

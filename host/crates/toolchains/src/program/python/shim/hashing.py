@@ -26,6 +26,7 @@ NUMBER_HASHES = {int.__hash__, float.__hash__, Fraction.__hash__, Decimal.__hash
 _narrow_hash, _narrow_id = hash, id
 _salt = ""
 _heap_start = 0
+_spreads_collections = False
 
 
 def _hash_of_number(number: Any) -> int:
@@ -61,6 +62,9 @@ def _hash(value: Any, /) -> int:
         upper = _heap_start >> 20
     else:
         return narrow
+    if _spreads_collections and isinstance(value, tuple | frozenset):
+        # Otherwise collections that differ only in small integers would have the same upper bits.
+        upper += narrow
     # CPython reduces the result of a `__hash__` method by this modulus, so an object that returns it still finds `value` in a set.
     return narrow + (1 if narrow > 0 else -1) * (upper % 2**32) * NARROW_MODULUS
 
@@ -70,7 +74,7 @@ def _id(value: object, /) -> int:
 
 
 def install() -> None:
-    global _salt, _heap_start
+    global _salt, _heap_start, _spreads_collections
     if is_first_model():
         _extension.set_salt(0)
         return
@@ -78,6 +82,7 @@ def install() -> None:
     seed = int(fixed) if fixed.isdecimal() else int.from_bytes(system.random(8))
     _extension.set_salt(seed)
     _salt = f"{seed} "
+    _spreads_collections = system.model() >= 4
     # Linux randomizes 28 bits of the address of a mapping.
     _heap_start = 0x7F00_0000_0000 + (int.from_bytes(system.random(4)) >> 4 << 12)
     replace(builtins, hash=_hash, id=_id)
