@@ -345,8 +345,8 @@ fn evidence(indent: &str, outcome: &Outcome, problem: &Problem) -> String {
         .unwrap_or_default()
 }
 
-/// Explains why the hunt has no verdict, with the causes found in its first run. Returns `None` if it has
-/// one.
+/// Explains why the hunt has no verdict, with the causes found in its first run. Returns no lines if the
+/// hunt has a verdict.
 fn why_inconclusive(hunt: &HuntSummary) -> Vec<String> {
     let Some(inconclusive) = &hunt.inconclusive else { return Vec::new() };
     let causes = inconclusive.causes.iter().map(|line| format!("    {line}"));
