@@ -3,6 +3,7 @@
 
 mod body;
 mod command_name;
+pub mod diagnostics;
 mod envelope;
 mod error;
 mod excerpt;
