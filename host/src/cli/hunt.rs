@@ -227,7 +227,6 @@ impl Printer<'_> {
 
     /// Prints a hunt's event. With `--json`, standard output is reserved for the summary.
     fn print(&self, event: Event<'_>) -> Result<()> {
-        let note = |text: String| self.bar.suspend(|| note(text));
         let is_quiet = self.flags.quiet || self.flags.json;
         let text = match (event, &self.flags.spec.nemesis, &self.arguments.corpus) {
             (Event::Stored(folder), ..) if !is_quiet => {

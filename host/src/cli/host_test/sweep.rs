@@ -68,7 +68,7 @@ pub(super) fn run(
                 }
             }
             Event::NotStored(seed, error) => {
-                bar.suspend(|| note(format_args!("cannot save the files of seed {seed}: {error:#}")));
+                note(format_args!("cannot save the files of seed {seed}: {error:#}"));
             }
             _ => {}
         }
