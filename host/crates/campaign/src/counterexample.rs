@@ -1,6 +1,6 @@
 //! Selects the problem to shrink, and stores the shrunk run as a scenario with a narrated trace.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -11,9 +11,13 @@ use glomers_protocol::HOST;
 use glomers_report::{findings, store, story};
 use glomers_search::shrink::{Candidate, Shrunk};
 use glomers_simulator::Test;
+use glomers_simulator::results::{Conditions, Verdict};
+use glomers_toolchains::from_here;
 
 use crate::trial::spec::TestSpec;
+use crate::trial::spec::shell::quoted_path;
 use crate::trial::{Keeping, Kept, Outcome, Trial, scenario};
+use crate::verdict::RunResult;
 
 /// What to look for in smaller runs.
 pub fn what_is_wrong(outcome: &Outcome) -> Option<Problem> {
@@ -45,7 +49,7 @@ pub struct Counterexample {
 impl Counterexample {
     /// Its schedule, by which it can be done again.
     pub fn schedule(&self) -> PathBuf {
-        store::file::find(&self.kept.folder.join(scenario::NAME))
+        schedule_in(&self.kept.folder)
     }
 
     /// The description followed by the timeline, one event per line.
@@ -54,6 +58,10 @@ impl Counterexample {
         let heading = if events.is_empty() { "" } else { "\n  timeline:\n" };
         format!("{}{heading}{}", self.text, events.trim_end())
     }
+}
+
+fn schedule_in(folder: &Path) -> PathBuf {
+    store::file::find(&folder.join(scenario::NAME))
 }
 
 /// A run of a candidate, exactly as `host test --schedule` will repeat it.
@@ -110,8 +118,11 @@ impl Replay {
         keeping.flags = spec.to_string();
         keeping.expect = Some(problem.to_string());
         keeping.is_looked_at = true;
-        let kept =
-            keeping.keep(&test, test.seed, format!("{HOST} test --schedule schedule.json"), outcome)?;
+        let replay = |folder: &Path| {
+            format!("{HOST} test --schedule {}", quoted_path(from_here(&schedule_in(folder))))
+        };
+        let verdict = Verdict::decide(&outcome.results, Conditions::default());
+        let kept = RunResult { outcome, verdict }.store_with(&keeping, &test, test.seed, replay, &[])?;
         let story = kept.recording.as_ref().map(story::timeline).unwrap_or_default();
 
         Ok(Counterexample { text, story, kept, shrunk })

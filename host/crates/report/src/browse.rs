@@ -189,6 +189,10 @@ fn has_report(run: &Path) -> bool {
 
 /// The verdict of a run in a word, from our results or from Maelstrom's.
 fn verdict(run: &Path) -> &'static str {
+    let has = |name| store::file::find(&run.join(name)).is_file();
+    if has(store::RESULTS) && !has(store::TEST) {
+        return "incomplete";
+    }
     let ours = || StoredVerdict::parse(&store::file::read_json(&run.join(store::RESULTS)).ok()?);
     let maelstroms = || {
         let file = fs::File::open(run.join("results.edn")).ok()?;

@@ -17,7 +17,7 @@ use serde::Serialize;
 use self::file::Writer;
 use super::spans::SpansFile;
 
-/// What was tested; the other files make sense with it.
+/// What was tested. It is written after the other data, so a run without it is incomplete.
 pub const TEST: &str = "test.json";
 /// The verdict.
 pub const RESULTS: &str = "results.json";
@@ -172,6 +172,8 @@ fn link(link: &Path, target: &Path) -> io::Result<()> {
         )));
     }
     let folder = link.parent().expect("the link is in the store");
+    // A relative link still works after the project is renamed.
+    let target = target.strip_prefix(dunce::canonicalize(folder)?).unwrap_or(target);
     let new = tempfile::Builder::new().make_in(folder, |path| std::os::unix::fs::symlink(target, path))?;
     Ok(new.persist(link)?)
 }

@@ -172,18 +172,32 @@ impl RunResult {
         replay: String,
         targets: &[Measurement],
     ) -> Result<Kept> {
+        self.store_with(keeping, test, seed, |_| replay, targets)
+    }
+
+    /// Like [`Self::store`], for a replay command that needs the run's directory.
+    pub(crate) fn store_with(
+        self,
+        keeping: &Keeping,
+        test: &Test,
+        seed: Seed,
+        replay: impl FnOnce(&Path) -> String,
+        targets: &[Measurement],
+    ) -> Result<Kept> {
         let RunResult { outcome: Outcome { run, results, .. }, verdict } = self;
         let results = results_json(&results, verdict, targets)?;
         give_back_memory();
-        let about = keeping.about(test, seed, replay, &run);
+        let mut about = keeping.about(test, seed, String::new(), &run);
         let fill = |folder: &Path| -> Result<()> {
-            about.write(folder)?;
             let (files, schedule) = rayon::join(
                 || store::write_serialized(folder, &test.options.nodes, &run, &results),
                 || write_schedule(test, &keeping.header_with_targets(seed, targets), &run, folder),
             );
             files?;
-            schedule
+            schedule?;
+            // This file comes last, so that an interrupted command leaves nothing that is listed as a run.
+            about.replay = replay(folder);
+            Ok(about.write(folder)?)
         };
         let folder = store::keep(&keeping.store, test.workload.name(), fill)
             .with_context(|| format!("cannot write to {}", keeping.store.display()))?;
