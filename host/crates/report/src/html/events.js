@@ -33,7 +33,7 @@ function makeEvents() {
 }
 
 /** @param {Step} step @returns {number} */
-const positionOfStep = ({ event, turn }) => turn >= 0 ? run.turns.time[turn] : run.events.time[event];
+const positionOfStep = ({ event, turn, mark }) => mark ? mark.position : turn >= 0 ? run.turns.time[turn] : run.events.time[event];
 
 /** @returns {number[]} the first step in view, and the one after the last */
 function stepsInView() {
@@ -56,12 +56,19 @@ function selectStep({ event, turn }) {
 
 /** @param {number} by */
 function stepEvent(by) {
-  const chosen = selectedStep(), [first, last] = stepsInView(), next = axis.steps[chosen >= 0 ? chosen + by : by > 0 ? first : last - 1];
-  if (next) selectStep(next);
+  const chosen = selectedStep(), [first, last] = stepsInView();
+  let next = chosen >= 0 ? chosen + by : by > 0 ? first : last - 1;
+  // A mark has nothing to select.
+  while (axis.steps[next]?.mark) next += Math.sign(by);
+  if (axis.steps[next]) selectStep(axis.steps[next]);
 }
 
 /** @param {Step} step @returns {HTMLElement} */
 function eventRow(step) {
+  if (step.mark) {
+    const cells = [[seconds(step.mark.position)], [step.mark.node], markEvent(step.mark), [], []];
+    return make('tr', {}, ...cells.map(content => make('td', {}, ...content)));
+  }
   const { events, messages, names, turns } = run, { event, turn } = step, m = events.message[event], isLost = events.kind[event] > 1;
   const node = turn >= 0 ? nodeOfTurn(turn) : names[(isLost ? messages.src : messages.dest)[m]];
   const hasNoEffect = turn >= 0 && event >= 0 && turns.ofChange.length > 0 && turns.change[turn] < 0;
@@ -83,10 +90,13 @@ function messageEvent(event) {
   return [...words, ' ', make('code', {}, clipped(content, 400))];
 }
 
+/** @param {LaneMark} mark @returns {(string | HTMLElement)[]} */
+const markEvent = mark => [make('b', {}, mark.label), ' ', mark.note ?? ''];
+
 /** An event that no message caused. @param {number} turn @returns {(string | HTMLElement)[]} */
 function nodeEvent(turn) {
   const mark = run.laneMarks[run.turns.node[turn]].find((/** @type {LaneMark} */ mark) => mark.turn === turn && mark.label !== 'died');
-  if (mark) return [make('b', {}, mark.label), ' ', mark.note ?? ''];
+  if (mark) return markEvent(mark);
   return [{ [START]: 'start', [TIMER]: 'timer', [SYNC]: 'disk sync completed', [END]: 'stop' }[run.turns.cause[turn]]];
 }
 

@@ -9,7 +9,8 @@ const INSTANT = 5e-7;
 /**
  * @typedef {{ events: Float64Array, turns: Float64Array, invoked: Float64Array, completed: Float64Array,
  *   logs: Float64Array, begin: number, end: number }} Positions
- * @typedef {{ event: number, turn: number }} Step A journal event, a node's turn, or both. An absent one is -1.
+ * @typedef {{ event: number, turn: number, mark?: LaneMark & { node: string } }} Step A journal event, a node's turn, or both.
+ *   An absent one is -1. A step with neither is a crash, a restart or a swap in a run without turns.
  */
 const axis = {
   isOrder: false,
@@ -57,11 +58,22 @@ function setAxis(isOrder) {
   placeMessages(run.messages, events.time);
   readFaults();
   readLaneMarks();
+  if (isOrder && !turns.count) addMarksToSteps();
   layRows();
   if (selection) related = relate(selection);
   const margin = isOrder ? 1 : (run.end - run.begin) * 0.01 + 1e-3;
   Object.assign(view, { least: run.begin - margin, most: run.end + margin });
   if (isWhole) showAll(); else show(positionAt(from), positionAt(to, 'last'));
+}
+
+/** Lists crashes, restarts and swaps among the events. A run with turns has a step for each of them already. */
+function addMarksToSteps() {
+  if (filter.type >= 0 || filter.hits) return;
+  run.laneMarks.forEach((/** @type {LaneMark[]} */ marks, /** @type {number} */ node) => {
+    if (filter.node >= 0 && filter.node !== run.nameOfNode[node]) return;
+    axis.steps.push(...marks.map(mark => ({ event: -1, turn: -1, mark: { ...mark, node: run.about.nodes[node] } })));
+  });
+  axis.steps.sort((one, other) => positionOfStep(one) - positionOfStep(other));
 }
 
 /** Assigns the columns. An event that is filtered out takes no room. @param {Positions} times @returns {Positions} */
