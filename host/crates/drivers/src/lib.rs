@@ -3,6 +3,7 @@
 #![cfg(unix)]
 
 pub mod cluster;
+mod keyboard;
 pub mod process;
 pub mod program;
 pub mod stdio;

@@ -1,13 +1,16 @@
 //! Runs a stdio program as a sandboxed node in real time: the host's standard streams become the program's. Its files stay in
 //! memory.
 
-use std::io::{self, Read, Write};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
+use std::io::{self, BufRead, Read, Write};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant, SystemTime};
 
+use glomers_protocol::{Envelope, diagnostics, json};
 use glomers_runtime::node::disk::Contents;
 use glomers_runtime::program::{DiskRequest, Executable, Exit, Options, Output, Process, Time};
+
+use crate::keyboard::{self, Keyboard};
 
 /// Runs a program until it exits. `seed` should be random.
 pub fn run(executable: &Executable, options: &Options, seed: u64) -> io::Result<Exit> {
@@ -61,6 +64,9 @@ fn forward(bytes: &mut Vec<u8>, mut stream: impl Write) -> io::Result<()> {
 fn read_input() -> io::Result<Receiver<Vec<u8>>> {
     let (sender, receiver) = sync_channel(16);
     thread::Builder::new().name("stdin".into()).spawn(move || {
+        if let Some(keyboard) = Keyboard::detect() {
+            return read_typed_lines(keyboard, &sender);
+        }
         let mut buffer = vec![0; 64 << 10];
         loop {
             match io::stdin().read(&mut buffer) {
@@ -71,4 +77,28 @@ fn read_input() -> io::Result<Receiver<Vec<u8>>> {
         }
     })?;
     Ok(receiver)
+}
+
+/// Sends each typed line as a whole message, until the input or the program ends.
+fn read_typed_lines(mut keyboard: Keyboard, sender: &SyncSender<Vec<u8>>) {
+    keyboard::HINT.lines().for_each(diagnostics::note);
+    let mut node = String::new();
+    for line in io::stdin().lock().split(b'\n').map_while(Result::ok) {
+        let messages = match Envelope::parse(&line) {
+            Ok(_) => Ok(vec![String::from_utf8_lossy(&line).into_owned()]),
+            Err(reason) => keyboard.messages(&line, &reason.to_string(), &node),
+        };
+        for message in messages.inspect_err(|hint| diagnostics::note(hint)).unwrap_or_default() {
+            node = initialized_node(&message).unwrap_or(node);
+            if sender.send((message + "\n").into_bytes()).is_err() {
+                return;
+            }
+        }
+    }
+}
+
+/// The name that a message gives to its node, if it is an `init`.
+fn initialized_node(message: &str) -> Option<String> {
+    let init = Envelope::parse(message.as_bytes()).ok().filter(|message| message.fields.is("init"))?;
+    serde_json::from_str(json::field(init.body, "node_id")?).ok()
 }

@@ -8,9 +8,8 @@
 mod heartbeat;
 mod input;
 mod pauses;
-mod terminal;
 
-use std::io::{self, IsTerminal};
+use std::io;
 use std::ops::Range;
 use std::os::fd::BorrowedFd;
 
@@ -22,7 +21,7 @@ use rustix::io::{Errno, retry_on_intr};
 
 use self::input::{Input, Line};
 use self::pauses::{Filtered, Pauses};
-use self::terminal::Terminal;
+use crate::keyboard::{self, Keyboard};
 use crate::process::{self, Fatal, Stop, fallback, finish_syncs, fire, swap};
 
 // The location of these items in the first release.
@@ -50,9 +49,9 @@ fn serve(
 ) -> io::Result<End> {
     let mut input = Input::default();
     let mut woken = Woken::Alarm;
-    let mut terminal = io::stdin().is_terminal().then(Terminal::default);
-    if terminal.is_some() {
-        node.log(Level::Info, terminal::HINT);
+    let mut keyboard = Keyboard::detect();
+    if keyboard.is_some() {
+        node.log(Level::Info, keyboard::HINT);
     }
     loop {
         let handled = match woken {
@@ -61,7 +60,7 @@ fn serve(
         };
         let handled = handled
             .and_then(|()| finish_syncs(node))
-            .and_then(|()| handle_lines(node, &mut input, reload, &mut terminal))
+            .and_then(|()| handle_lines(node, &mut input, reload, &mut keyboard))
             .and_then(|()| fire(node));
         fallback::record(node, reload);
         write_outbox(node, &mut input, pauses.as_mut())?;
@@ -125,21 +124,18 @@ fn handle_lines(
     node: &mut Node<Process>,
     input: &mut Input,
     reload: &Reload,
-    terminal: &mut Option<Terminal>,
+    keyboard: &mut Option<Keyboard>,
 ) -> Result<(), Fatal> {
     let (mut gathered, mut now_ns) = (0..0, 0);
     while let Some(Line { number, text }) = input.next_line() {
         let message = match text.map(Envelope::parse) {
             Some(Ok(message)) => message,
             Some(Err(reason)) => {
-                let typed = terminal
-                    .as_mut()
-                    .zip(text)
-                    .and_then(|(terminal, text)| terminal.messages(text, node.id()));
-                let Some(lines) = typed else {
-                    node.log(Level::Warn, &format!("input line {number} dropped: {reason}"));
-                    continue;
+                let typed = match keyboard.as_mut().zip(text) {
+                    Some((keyboard, text)) => keyboard.messages(text, &reason.to_string(), node.id()),
+                    None => Err(format!("input line {number} dropped: {reason}")),
                 };
+                let Ok(lines) = typed.inspect_err(|warning| node.log(Level::Warn, warning)) else { continue };
                 receive_gathered(node, std::mem::take(&mut gathered))?;
                 for message in lines.iter().filter_map(|line| Envelope::parse(line.as_bytes()).ok()) {
                     let now_ns = node.environment().now_ns();
