@@ -2,8 +2,10 @@
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Args, Command, Error};
+use glomers_campaign::trial::spec::shell::quoted;
+use glomers_protocol::HOST;
 
-use super::{challenges, host_test};
+use super::{challenges, help, host_test};
 
 /// Replaces clap's tip to pass an unknown flag as a value, which is rarely what the user wants. `words` are
 /// the arguments before `--`.
@@ -66,17 +68,51 @@ fn unknown_argument(error: &Error, words: &[String]) -> Option<String> {
             let flag = unknown.strip_prefix("--")?;
             known.any(|known| known == flag).then(|| challenges::suggest_test_command(words))
         }
+        first if first == unknown && !first.starts_with('-') => {
+            Some(match similar(first, help::commands()) {
+                Some(command) => format!("there is no such command; did you mean `{HOST} {command}`?"),
+                None => format!("there is no such command; `{HOST} -h` lists them"),
+            })
+        }
         _ => None,
     }
 }
 
+/// The name that `typed` is most likely a misspelling or an abbreviation of.
+pub(super) fn similar<'n>(typed: &str, names: impl Iterator<Item = &'n str>) -> Option<&'n str> {
+    let typed = typed.to_lowercase();
+    let is_close = |(distance, name): &(usize, &str)| {
+        *distance <= name.len().div_ceil(4) || typed.len() >= 3 && name.starts_with(&typed)
+    };
+    names.map(|name| (strsim::osa_distance(&typed, name), name)).filter(is_close).min().map(|(_, name)| name)
+}
+
+/// A warning if a later `--nemesis` replaces faults of an earlier one.
+pub(super) fn dropped_faults(words: &[String]) -> Option<String> {
+    let lists: Vec<_> = values_of(words, "--nemesis").collect();
+    let (last, earlier) = lists.split_last()?;
+    let is_dropped = |fault: &&str| !fault.is_empty() && !last.split(',').any(|kept| kept == *fault);
+    let dropped =
+        earlier.iter().flat_map(|list| list.split(',')).filter(is_dropped).collect::<Vec<_>>().join(",");
+    (!dropped.is_empty()).then(|| {
+        format!(
+            "warning: only the last --nemesis counts, so this test has no {dropped}; to combine the faults, pass `--nemesis {}`",
+            quoted(&format!("{dropped},{last}"))
+        )
+    })
+}
+
 /// The value of a flag, given as `--flag VALUE` or `--flag=VALUE`.
 pub(super) fn value_of<'w>(words: &'w [String], flag: &str) -> Option<&'w str> {
-    let value = |(at, word): (usize, &'w String)| match word.strip_prefix(flag)? {
+    values_of(words, flag).next()
+}
+
+fn values_of<'w>(words: &'w [String], flag: &str) -> impl Iterator<Item = &'w str> {
+    let value = move |(at, word): (usize, &'w String)| match word.strip_prefix(flag)? {
         "" => words.get(at + 1).map(String::as_str),
         value => value.strip_prefix('='),
     };
-    words.iter().enumerate().find_map(value)
+    words.iter().enumerate().filter_map(value)
 }
 
 #[cfg(test)]

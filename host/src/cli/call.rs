@@ -14,7 +14,7 @@ use glomers_drivers::cluster::{runtime, status};
 use glomers_protocol::{Body, json};
 
 use super::nats::{Nats, name};
-use super::terminal::print_line;
+use super::terminal::print_verbatim;
 use super::units::duration;
 
 /// The value of BODY that means "read standard input".
@@ -92,7 +92,7 @@ pub(super) fn run(arguments: Arguments) -> Result<ExitCode> {
         let running = if running.is_empty() { "none".to_owned() } else { running.join(", ") };
         bail!("node {node} of the cluster {} is not running; running nodes: {running}", names.cluster())
     })?;
-    print_line(&answer)?;
+    print_verbatim(&answer)?;
     let is_error = Body::scan(&answer).is_ok_and(|answer| answer.is("error"));
     Ok(if is_error { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }

@@ -21,12 +21,11 @@ use glomers_protocol::HOST;
 use glomers_toolchains::part_of_workspace;
 
 use self::frontend::Console;
-use self::output::print;
-pub(super) use self::output::print_with;
+pub(super) use self::output::{print_grades, print_remarks, total};
 use super::advice::value_of;
 use super::plugin::setting;
 use super::status::{self, BAD_ARGUMENTS};
-use super::terminal::{note, print_line};
+use super::terminal::{note, print_line, print_verbatim, shows_progress, with_spinner};
 use super::{host_test, junit};
 
 /// The name of the JUnit test suite.
@@ -186,7 +185,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     };
     if arguments.build {
         let is_needed = |dir: &Path| CHALLENGES.iter().any(|challenge| dir.ends_with(challenge.plugin));
-        part_of_workspace(Path::new("."), glomers_toolchains::Profile::Draft, &is_needed)?;
+        let build = || part_of_workspace(Path::new("."), glomers_toolchains::Profile::Draft, &is_needed);
+        with_spinner("building the bundled plugins", build)?;
     }
     let summary = match grade(arguments) {
         Ok(summary) => summary,
@@ -199,9 +199,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         report.finish(&cases, &inputs)?;
     }
     if arguments.json {
-        print_line(&serde_json::to_string_pretty(summary.rows())?)?;
+        print_verbatim(&serde_json::to_string_pretty(summary.rows())?)?;
     } else {
-        print(&summary)?;
+        output::print_rows(summary.rows())?;
         if summary.rows().iter().any(|row| row.cached) {
             note("the cached rows passed before, with the same code and flags; --no-cache runs them again");
         }
@@ -213,13 +213,16 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         }
         note(format_args!("wrote these solutions to {}", project_file::NAME));
     }
+    if !arguments.json {
+        print_line(&total(summary.rows()))?;
+    }
     Ok(if summary.has_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
 fn grade(arguments: &Arguments) -> Result<Summary> {
     let requested = arguments.requested();
     let mut console = Console::new(arguments.json);
-    console.announces_rows = !arguments.json && requested.len() != 1;
+    console.announces_rows = !arguments.json && requested.len() != 1 && !shows_progress();
     console.reads_cache = !arguments.no_cache;
     // A script could mistake a partial JSON list for a complete one.
     console.handle_signals(!arguments.json)?;

@@ -3,8 +3,8 @@
 mod flags;
 pub(super) mod page;
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
@@ -15,7 +15,6 @@ use glomers_campaign::history_check::Input;
 use glomers_checker::checker::verdict::Finding;
 use glomers_checker::checker::{Checked, Valid};
 use glomers_checker::history::{History, Process, Recorded};
-use glomers_protocol::printable;
 use glomers_report::findings::Groups;
 use glomers_report::{store, verdict};
 use glomers_runtime::sandbox::Limits;
@@ -25,7 +24,7 @@ use serde::Serialize;
 
 pub(super) use self::flags::CheckOptions;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::terminal::{note, with_spinner};
+use super::terminal::{mark_answer, note, print_line, print_verbatim, with_spinner};
 
 /// Check a recorded history for consistency violations.
 ///
@@ -73,6 +72,7 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         Err(error) => return status::failed(BAD_ARGUMENTS, &error),
     };
     let options = arguments.options.resolve();
+    let worst = Cell::new(Valid::True);
     let check = |input: Input<'_>| {
         // The history alone does not show every reason for an unproven verdict, so read the stored one.
         let results = input.file.with_file_name(store::RESULTS);
@@ -81,20 +81,21 @@ pub(super) fn run(arguments: &Arguments) -> ExitCode {
         input.check_each(judge, |recorded, judge, checked| {
             let doubt = doubt.as_deref().filter(|_| options.workload.is_none() || input.is_own_run(judge));
             let is_strict = input.is_strict(judge);
-            print(&format_result(arguments, &recorded, &judge.name, &checked, is_strict, doubt)?)
+            let text = format_result(arguments, &recorded, &judge.name, &checked, is_strict, doubt)?;
+            if arguments.json {
+                return print_verbatim(&text);
+            }
+            // Of several histories, the answer is the last one with the worst verdict.
+            if checked.valid >= worst.get() {
+                worst.set(checked.valid);
+                mark_answer(&text, "");
+            }
+            print_line(text.trim_end())
         })
     };
     match Input::find(&arguments.history, &options, &CheckLoader).and_then(check) {
         Ok(worst) => status::of_verdict(Verdict::of_check(worst, false)),
         Err(error) => status::failed(INTERNAL_ERROR, &error),
-    }
-}
-
-fn print(text: &str) -> Result<()> {
-    match io::stdout().lock().write_all(text.as_bytes()) {
-        // The pipe is closed, but checking continues because the exit status still matters.
-        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(()),
-        written => Ok(written?),
     }
 }
 
@@ -156,7 +157,7 @@ fn format_result(
             valid,
             verdict,
         };
-        return Ok(serde_json::to_string(&line)? + "\n");
+        return Ok(serde_json::to_string(&line)?);
     }
     let id = id.map(|id| format!("{id} ")).unwrap_or_default();
     let word = if partial.is_some() && verdict == Verdict::Unproven {
@@ -182,7 +183,7 @@ fn format_result(
         "in the file",
         process_names.iter().map(|(number, name)| format!("process {number} is {name:?}")),
     );
-    Ok(printable(&text).into_owned())
+    Ok(text)
 }
 
 /// How many entries a legend shows.

@@ -8,14 +8,13 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use bytesize::ByteSize;
 use clap::{Args, Subcommand};
-use comfy_table::{Table, presets};
 use glomers_drivers::cluster::names::Names;
 use glomers_drivers::cluster::runtime;
 use glomers_drivers::cluster::status::{self, Report, is_on_probation, last_swap};
 use glomers_protocol::quote;
 
 use super::nats::Nats;
-use super::terminal::{note, print_line};
+use super::terminal::{Table, note, print_line, print_table, print_verbatim};
 
 /// Inspect or upgrade a cluster that runs over NATS.
 #[derive(Args)]
@@ -67,11 +66,10 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
     let processes = |node: &str| -> Vec<_> { found.iter().filter(|one| one.status.node == node).collect() };
     if json {
         for status in &found {
-            print_line(&serde_json::to_string(status)?)?;
+            print_verbatim(&serde_json::to_string(status)?)?;
         }
     } else {
-        let mut table = Table::new();
-        table.load_style(presets::NOTHING).set_header([
+        let mut table = Table::new(&[
             "node",
             "plugin",
             "version",
@@ -85,12 +83,12 @@ fn show_status(StatusArguments { json, nats }: StatusArguments) -> Result<ExitCo
             "state",
         ]);
         for node in status::members(&found) {
-            table.add_rows(processes(node).into_iter().map(row));
+            processes(node).into_iter().for_each(|report| table.add_row(row(report)));
             if processes(node).is_empty() {
                 table.add_row([node, "missing"]);
             }
         }
-        print_line(&table.to_string())?;
+        print_table(&table)?;
         for report in &found {
             if let Some(swap) = last_swap(report).filter(|swap| swap.outcome != "swapped") {
                 let line = format!("{}: last swap {swap}", report.status.node);

@@ -30,7 +30,7 @@ pub(super) fn own_words() -> Vec<String> {
     words.take_while(|word| word != "--").collect()
 }
 
-/// Parses the arguments of this process, and prints a note for each of Jepsen's flags.
+/// Parses the arguments of this process, and prints a note for each flag that has no effect.
 pub(super) fn parse() -> Result<Arguments, Error> {
     let words = own_words();
     let mut command = command_name::command().args_override_self(true);
@@ -40,6 +40,7 @@ pub(super) fn parse() -> Result<Arguments, Error> {
     }
     let matches = command.try_get_matches_from_mut(std::env::args_os())?;
     if let Some(given) = test.and_then(|name| matches.subcommand_matches(name)) {
+        advice::dropped_faults(&words).into_iter().for_each(note);
         for (flag, _) in JEPSEN_FLAGS.into_iter().filter(|(flag, _)| given.contains_id(flag)) {
             note(format_args!("--{flag} is ignored: it is a Jepsen option that has no effect here"));
         }

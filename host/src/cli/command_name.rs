@@ -19,11 +19,9 @@ fn renamed(command: Command) -> Command {
 
 fn rename_in_help(mut command: Command) -> Command {
     type Text = (fn(&Command) -> Option<&StyledStr>, fn(Command, StyledStr) -> Command);
-    let texts: [Text; 7] = [
+    let texts: [Text; 5] = [
         (Command::get_about, Command::about),
         (Command::get_long_about, Command::long_about),
-        (Command::get_before_help, Command::before_help),
-        (Command::get_before_long_help, Command::before_long_help),
         (Command::get_after_help, Command::after_help),
         (Command::get_after_long_help, Command::after_long_help),
         (Command::get_overridden_usage, Command::override_usage),

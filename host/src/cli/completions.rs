@@ -11,7 +11,7 @@ use glomers_protocol::HOST;
 use glomers_simulator::nemesis::Fault;
 use glomers_simulator::workload::RegisterLevel;
 
-use super::terminal::print_line;
+use super::terminal::print_verbatim;
 use super::{command_name, plugin};
 
 /// Print a shell completion script
@@ -36,7 +36,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             .replace("compgen -W", r#"compgen -P "${cur%"${cur##*,}"}" -W"#)
             .replace(r#"-- "${cur}""#, r#"-- "${cur##*,}""#);
     }
-    print_line(script.trim_end())?;
+    print_verbatim(script.trim_end())?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -18,7 +18,7 @@ use super::report;
 use super::status::INTERRUPTED;
 use super::terminal::{print_line, with_spinner};
 
-/// Step forwards and backwards through a run, and replay it with changes.
+/// Step through a run in both directions, and replay it with changes.
 ///
 /// Replays the schedule once and records every event and node state. You can then jump to any event, run
 /// until a condition becomes true, find the event that set a field, or replay the run with a message dropped

@@ -6,7 +6,6 @@ use std::process::ExitCode;
 use anyhow::Result;
 use bytesize::ByteSize;
 use clap::Args;
-use comfy_table::{Cell, Color, Table, presets};
 use glomers_protocol::HOST;
 use glomers_runtime::sandbox::cache::{LIMIT_VARIABLE, size_and_limit, tree_bytes};
 use glomers_runtime::sandbox::{Cache, Sandbox};
@@ -16,7 +15,7 @@ use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
 use super::bundled;
 use super::default_language::PROGRAM_LANGUAGES;
-use super::terminal::{fitted, print_line, with_spinner};
+use super::terminal::{Cell, Table, Tone, print_line, print_table, with_spinner};
 
 /// The open-file limit should allow this many node processes, which is more than a typical test needs.
 const MANY_NODES: u64 = 100;
@@ -50,24 +49,24 @@ pub(super) fn run(_: &Arguments) -> Result<ExitCode> {
         findings.extend(open_files());
         findings
     });
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING);
+    let mut table = Table::default();
     for (state, what, text) in &findings {
-        let (word, color) = match state {
-            State::Works => ("works", Color::Green),
-            State::Missing => ("missing", Color::Yellow),
-            State::Broken => ("BROKEN", Color::Red),
+        let (word, tone) = match state {
+            State::Works => ("works", Tone::Good),
+            State::Missing => ("missing", Tone::Doubtful),
+            State::Broken => ("BROKEN", Tone::Bad),
         };
-        table.add_row([Cell::new(word).fg(color), Cell::new(what), Cell::new(text)]);
+        table.add_row([Cell::new(word, tone), what.into(), text.into()]);
     }
-    print_line(&fitted(table))?;
-    let is_broken = findings.iter().any(|(state, ..)| *state == State::Broken);
-    if !is_broken {
-        print_line(
-            "Tests can run. Anything missing is optional: you need only the tools of the language that you write.",
-        )?;
+    print_table(&table)?;
+    if let Some((_, what, text)) = findings.iter().find(|(state, ..)| *state == State::Broken) {
+        print_line(&format!("Tests cannot run until this is fixed: {what}: {text}"))?;
+        return Ok(ExitCode::FAILURE);
     }
-    Ok(if is_broken { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    print_line(
+        "Tests can run. Anything missing is optional: you need only the tools of the language that you write.",
+    )?;
+    Ok(ExitCode::SUCCESS)
 }
 
 fn engine() -> Finding {

@@ -10,7 +10,6 @@ use anyhow::{Result, bail, ensure};
 use clap::Args;
 use glomers_campaign::sweep_coverage::Coverage;
 use glomers_campaign::trial::scenario::Scenario;
-use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::{Outcome, Trial};
 use glomers_campaign::verdict::{Criteria, RunResult, Verdict};
 use glomers_campaign::{Campaign, Event, Goal, HuntOptions, HuntSummary, Plan, targets};
@@ -20,15 +19,16 @@ use glomers_report::findings::{self, counted};
 use glomers_search::hunt::{Found, Shard, Tally};
 use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Fault, Requirement, describe};
-use indicatif::ProgressBar;
+use glomers_toolchains::from_here;
 
 use super::code_coverage::CodeCoverage;
 use super::host_test;
+use super::host_test::replay::next_step;
 use super::host_test::shrinking::ShrinkPrinter;
 use super::junit::{self, Case, Report};
 use super::limit::Limit;
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::terminal::{self, note, print_line};
+use super::terminal::{Progress, mark_answer, note, print_line, print_next_steps, print_verbatim};
 use super::units::duration;
 
 /// The name of the JUnit test suite.
@@ -149,11 +149,12 @@ fn hunt(
         arguments,
         flags,
         plan,
-        bar: terminal::bar(flags.quiet || flags.json, 0, "{spinner} {elapsed}: {msg}"),
+        progress: Progress::new(flags.quiet || flags.json, "hunting"),
         shrinking: ShrinkPrinter::default(),
         coverage: Coverage::default(),
         details: BTreeMap::new(),
         replay: String::new(),
+        next_steps: Vec::new(),
     };
     let printer = Mutex::new(printer);
     let listener = |event: Event<'_>| match event {
@@ -166,19 +167,28 @@ fn hunt(
     let limit = Limit::until_interrupt()?;
     let hunt =
         Campaign::new(plan).reporting_to(&listener).interrupted_by(limit.interrupt()).hunt(&options, flags);
-    let Printer { bar, coverage, details, .. } = printer.into_inner().unwrap_or_else(PoisonError::into_inner);
-    bar.finish_and_clear();
+    let Printer { progress, coverage, details, next_steps, .. } =
+        printer.into_inner().unwrap_or_else(PoisonError::into_inner);
+    drop(progress);
     let hunt = hunt?;
     report.finish(&cases(arguments, &hunt, details), &|| flags.inputs())?;
     if flags.json {
-        print_line(&json(&hunt).to_string())?;
+        print_verbatim(&json(&hunt).to_string())?;
     } else if hunt.tally.runs == 0 && hunt.verdict() == Verdict::Unknown {
         let lines: String = why_inconclusive(&hunt).iter().map(|line| findings::line("", line)).collect();
         print_line(&format!("inconclusive: {}", lines.trim_end()))?;
     } else {
-        print_line(&summary(&hunt, &plan.trial))?;
-        print_line(&format!("{}  replay any run: {}", coverage.told(), one_run(flags, "N")))?;
+        let (summary, coverage) = (summary(&hunt, &plan.trial), coverage.told());
+        let any_run = format!("  replay any run: {}", one_run(flags, "N"));
+        if hunt.findings.is_empty() {
+            mark_answer(&summary, &any_run);
+        }
+        print_line(format!("{summary}\n{coverage}").trim_end())?;
+        // A finding has its own replay command, which differs only in the seed.
+        let steps = next_steps.iter().map(|(problem, step)| format!("INVALID: {problem}\n{step}"));
+        print_next_steps(&if hunt.findings.is_empty() { any_run } else { steps.collect() })?;
     }
+    arguments.test.hint_at_workload(hunt.verdict());
     Ok(status::of_verdict(hunt.verdict()))
 }
 
@@ -187,13 +197,15 @@ struct Printer<'a> {
     arguments: &'a Arguments,
     flags: &'a host_test::Arguments,
     plan: &'a Plan,
-    bar: ProgressBar,
+    progress: Progress,
     shrinking: ShrinkPrinter,
     coverage: Coverage,
     /// For each problem, how to reproduce it.
     details: BTreeMap<String, String>,
     /// The line with the command that repeats the latest finding.
     replay: String,
+    /// For each finding, the line with the command that examines its smallest stored run.
+    next_steps: Vec<(String, String)>,
 }
 
 impl Printer<'_> {
@@ -204,15 +216,26 @@ impl Printer<'_> {
                 self.coverage.warn(seed, warnings);
             }
             Event::HuntProgress(Tally { runs, invalid, .. }, findings) => {
-                self.bar.set_message(format!("{runs} runs, {invalid} invalid, {findings} findings"));
+                self.progress
+                    .set_message(format_args!("{runs} runs, {invalid} invalid, {findings} findings"));
             }
             Event::Found(Found { problem, others, candidate, .. }, outcome) => {
                 self.replay = format!("replay: {}", replay(self.flags, &candidate.test));
+                self.next_steps.push((problem.to_string(), format!("  {}\n", self.replay)));
                 for problem in others.iter().chain([problem]) {
                     self.details.insert(problem.to_string(), evidence("", outcome, problem) + &self.replay);
                 }
             }
+            Event::Stored(folder) => {
+                if let Some((_, step)) = self.next_steps.last_mut() {
+                    *step = next_step("shrink", folder);
+                }
+            }
             Event::Shrunk { problem, counterexample, .. } => {
+                if let Some((_, step)) = self.next_steps.iter_mut().find(|(it, _)| *it == problem.to_string())
+                {
+                    *step = next_step("debug", &counterexample.kept.folder);
+                }
                 let replay = self.details.get(&problem.to_string()).and_then(|text| text.lines().last());
                 let details = format!("{}\n{}", counterexample.narrative(), replay.unwrap_or_default());
                 self.details.insert(problem.to_string(), details);
@@ -230,7 +253,7 @@ impl Printer<'_> {
         let is_quiet = self.flags.quiet || self.flags.json;
         let text = match (event, &self.flags.spec.nemesis, &self.arguments.corpus) {
             (Event::Stored(folder), ..) if !is_quiet => {
-                note(format!("stored the failing run in {}", folder.display()));
+                note(format!("stored the failing run in {}", from_here(folder)));
                 return Ok(());
             }
             (Event::NotStored(seed, error), ..) => {
@@ -251,18 +274,12 @@ impl Printer<'_> {
             }
             (Event::Found(Found { problem, others, run, .. }, outcome), ..) => {
                 let others: String = others.iter().map(|other| format!("; also {other}")).collect();
-                format!(
-                    "found in run {run}: {problem}{others}\n{}  {}",
-                    evidence("  ", outcome, problem),
-                    self.replay
-                )
+                let finding =
+                    format!("found in run {run}: {problem}{others}\n{}", evidence("  ", outcome, problem));
+                mark_answer(&finding, &format!("  {}", self.replay));
+                format!("{finding}  {}", self.replay)
             }
-            (Event::NoTimeToShrink(folder), ..) => {
-                format!(
-                    "  not shrunk, because the hunt has ended; next: {HOST} shrink {}",
-                    quoted(&folder.to_string_lossy())
-                )
-            }
+            (Event::NoTimeToShrink(_), ..) => "  not shrunk, because the hunt has ended".to_owned(),
             (Event::Shrunk { .. }, ..) => String::new(),
             (Event::ShrinkingOthers(problem), ..) => {
                 format!("{problem}: trying other failing runs for a smaller counterexample")
@@ -270,7 +287,7 @@ impl Printer<'_> {
             (Event::NoneSmaller, ..) => "  found no smaller one\n".to_owned(),
             _ => return Ok(()),
         };
-        self.bar.suspend(|| print_line(&text))
+        print_line(&text)
     }
 }
 

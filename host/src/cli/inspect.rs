@@ -12,9 +12,9 @@ use glomers_simulator::workload::component::{Component, OptionKind};
 use serde::Serialize;
 
 use super::plugin;
-use super::terminal::print_line;
+use super::terminal::{mark_answer, print_line, print_verbatim};
 
-/// Check that a component can be loaded, and list its imports and exports.
+/// Check that a component loads, and list its imports and exports.
 ///
 /// Also prints its interface version, size, memory and the tools that built it. For a workload, lists its
 /// operations and options.
@@ -71,9 +71,11 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let (workload, reason) = checked.map_or_else(|reason| (None, Some(reason)), |workload| (workload, None));
     let report = Report { file, fits: reason.is_none(), reason, workload, anatomy: Anatomy::of(&wasm) };
     if arguments.json {
-        print_line(&serde_json::to_string_pretty(&report)?)?;
+        print_verbatim(&serde_json::to_string_pretty(&report)?)?;
     } else {
-        print_line(text(&report).trim_end())?;
+        let text = text(&report);
+        mark_answer(text.lines().next().unwrap_or_default(), "");
+        print_line(text.trim_end())?;
     }
     Ok(if report.fits { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

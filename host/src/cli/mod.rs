@@ -50,6 +50,7 @@ mod workload;
 
 use std::process::ExitCode;
 
+use clap::error::ErrorKind;
 use clap::{Parser, Subcommand};
 use glomers_campaign::trial::spec::units;
 
@@ -106,6 +107,7 @@ pub fn main() -> ExitCode {
     glomers_protocol::HOST.set(&std::env::args_os().next().unwrap_or_default());
     #[cfg(target_os = "linux")]
     memory::prepare();
+    terminal::init();
     if let Some(instead) = command_line::own_words().first().and_then(|word| command_line::equivalent(word)) {
         terminal::note(instead);
         return ExitCode::from(status::BAD_ARGUMENTS);
@@ -119,7 +121,10 @@ pub fn main() -> ExitCode {
         None => command_line::parse().map(run),
     };
     match result {
-        Ok(Ok(status)) => status,
+        Ok(Ok(status)) => {
+            terminal::repeat_answer();
+            status
+        }
         Ok(Err(error)) => {
             terminal::note(format_args!("{error:#}"));
             ExitCode::FAILURE
@@ -134,6 +139,10 @@ fn usage(mut error: clap::Error) -> ExitCode {
     // Maelstrom, so they need another status.
     const LIKE_MAELSTROM: [&str; 7] = ["test", "check", "challenges", "hunt", "shrink", "why", "report"];
     let words = command_line::own_words();
+    if words.is_empty() && error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
+        terminal::note_details(&help::overview());
+        return ExitCode::from(error.exit_code() as u8);
+    }
     advice::advise(&mut error, &words);
     let is_test = words.first().is_some_and(|word| LIKE_MAELSTROM.contains(&word.as_str()));
     let _ = error.print();

@@ -18,7 +18,7 @@ use glomers_toolchains::{LANGUAGES, Language, from_here, project};
 use super::default_language;
 use super::terminal::{note, print_line};
 
-/// Create a plugin, a workload, a challenge starter or a server table
+/// Create a plugin, workload, challenge starter or server table
 ///
 /// The new directory builds as it is. It has handlers to fill in, a README, and a test or a challenge to run.
 /// Existing files are never overwritten.

@@ -18,7 +18,7 @@ pub(super) use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
 use super::terminal::{note_once, with_spinner};
-use super::{bundled, program};
+use super::{advice, bundled, program};
 
 /// The maximum number of available plugins that the error for an unknown name lists.
 const MAX_LISTED: usize = 12;
@@ -154,6 +154,9 @@ pub(super) fn locate(plugin: &str, shell_dir: Option<&Path>) -> Result<Location>
     if let Some(found) = bundled::find(plugin)? {
         return Ok(Location::File(found));
     }
+    if glomers_toolchains::is_plugin(Path::new(plugin)) {
+        bail!(NotBuilt { plugin: plugin.to_owned(), source: plugin.into() });
+    }
     if !is_bare_name(plugin) {
         let mut seen = BTreeSet::new();
         let places =
@@ -178,7 +181,11 @@ pub(super) fn locate(plugin: &str, shell_dir: Option<&Path>) -> Result<Location>
             if count > MAX_LISTED { ", …" } else { "" }
         ),
     };
-    bail!("no plugin {plugin}{available}; {places}; to create it, run: {HOST} new {}", quoted_path(plugin));
+    let advice = match advice::similar(plugin, known().iter().map(String::as_str)) {
+        Some(name) => format!("did you mean {name}?"),
+        None => format!("to create it, run: {HOST} new {}", quoted_path(plugin)),
+    };
+    bail!("no plugin {plugin}{available}; {places}; {advice}");
 }
 
 /// The names of the plugins that this executable carries, and of those in the checkout that contains it.
@@ -261,7 +268,7 @@ pub(super) fn compile(path: &Path, wasm: &[u8], nodes: usize) -> Result<Plugin> 
 }
 
 fn while_compiling(path: &Path, compile: impl FnOnce() -> Result<Plugin>) -> Result<Plugin> {
-    with_spinner(&format!("compiling {}", path.display()), compile)
+    with_spinner(&format!("compiling {}", from_here(path)), compile)
 }
 
 /// The paths to try, in two groups: those in the user's directories, and those above the executable.

@@ -3,7 +3,7 @@
 
 use std::ffi::OsStr;
 use std::fs;
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -15,11 +15,12 @@ use glomers_report::page;
 use glomers_report::recording::Recording;
 use glomers_report::store::{self, edn};
 use glomers_report::trace::{self, Shown};
+use glomers_toolchains::from_here;
 use serde::{Deserialize, Serialize};
 
 use super::check::{self, CheckOptions};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
-use super::terminal::{note, print_line, with_spinner};
+use super::terminal::{Stream, note, print_verbatim, with_spinner};
 use super::units::seconds;
 
 /// Generate the HTML report of a run, or print its message trace.
@@ -99,17 +100,16 @@ pub(super) struct TraceArguments {
 }
 
 impl TraceArguments {
-    /// Prints the trace of a recording, of these nodes or of all, cut to the terminal's width.
+    /// Prints the trace of a recording, of these nodes or of all.
     pub fn print(&self, recording: &Recording, nodes: &[String]) -> io::Result<()> {
         let shown = Shown {
             from: self.from,
             to: self.to,
             nodes: nodes.to_vec(),
             types: self.types.clone(),
-            width: terminal_size::terminal_size().map(|(width, _)| width.0.into()),
             ..Shown::default()
         };
-        let mut out = BufWriter::new(anstream::AutoStream::auto(io::stdout().lock()));
+        let mut out = Stream::Stdout.styled();
         match trace::write(recording, &shown, &mut out).and_then(|lines| out.flush().map(|()| lines)) {
             Ok(0) => explain_empty_trace(recording, &shown),
             Ok(_) => {}
@@ -231,7 +231,7 @@ fn make(arguments: &Arguments) -> Result<ExitCode> {
 
 /// Prints the output file's path, and opens the file if `--open` was given.
 fn show(file: &Path, arguments: &Arguments) -> Result<ExitCode> {
-    print_line(&file.display().to_string())?;
+    print_verbatim(&from_here(file))?;
     if arguments.open {
         open(file);
     }

@@ -7,7 +7,6 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use comfy_table::{ColumnConstraint, Table, presets};
 use glomers_protocol::HOST;
 use glomers_report::findings::counted;
 use glomers_report::recording::About;
@@ -15,7 +14,7 @@ use glomers_report::removal::remove_run;
 use glomers_report::store;
 use glomers_simulator::results::{StoredVerdict, Verdict};
 
-use super::terminal::{fitted, note, print_line};
+use super::terminal::{Table, note, print_either_table, print_line};
 
 /// List stored runs and their verdicts, or delete old runs.
 ///
@@ -60,7 +59,7 @@ fn runs(store: &Path) -> Result<Vec<Stored>> {
     let mut runs = Vec::new();
     for workload in folders(store)? {
         for folder in folders(&workload)? {
-            // Skip a directory without a test description. It is either not a run, or still being written.
+            // Skip a directory without a test description. It is not a run, or its files are incomplete.
             let Ok(text) = store::file::read_json(&folder.join(store::TEST)) else { continue };
             runs.extend(serde_json::from_str(&text).ok().map(|about| Stored { folder, about }));
         }
@@ -77,32 +76,29 @@ fn folders(folder: &Path) -> Result<Vec<PathBuf>> {
 }
 
 fn list(runs: &[Stored]) -> Result<()> {
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING).set_header(["run", "subject", "seed", "verdict"]);
+    let mut full = Table::new(&["run", "subject", "seed", "verdict"]);
+    let mut brief = Table::new(&["run", "subject", "verdict"]);
     for Stored { folder, about } in runs {
+        let text = store::file::read_json(&folder.join(store::RESULTS)).unwrap_or_default();
+        let (path, stored) = (folder.display().to_string(), StoredVerdict::parse(&text));
         let subject = format!("{} on {}", about.subject, counted(about.nodes.len(), "node"));
-        table.add_row([folder.display().to_string(), subject, about.seed.to_string(), verdict(folder)]);
+        full.add_row([&path, &subject, &about.seed.to_string(), &verdict(stored.as_ref(), |it| &it.reason)]);
+        brief.add_row([&path, &about.subject, &verdict(stored.as_ref(), |it| &it.anomaly)]);
     }
-    // Never wrap the paths, so that they can be copied from the terminal.
-    if let Some(paths) = table.column_mut(0) {
-        paths.set_constraint(ColumnConstraint::ContentWidth);
-    }
-    print_line(&fitted(table))?;
+    print_either_table(&full, &brief)?;
     print_line(&format!(
         "{}; `{HOST} report DIR --open` opens one, and `{HOST} runs --keep 10` deletes old ones",
         counted(runs.len(), "run")
     ))
 }
 
-fn verdict(folder: &Path) -> String {
-    let text = store::file::read_json(&folder.join(store::RESULTS)).unwrap_or_default();
-    match StoredVerdict::parse(&text) {
-        Some(StoredVerdict { verdict: Verdict::Missed, reason: Some(target), .. }) => {
-            format!("valid, but missed {target}")
-        }
-        Some(StoredVerdict { verdict, reason: Some(reason), .. }) => format!("{}: {reason}", verdict.word()),
-        Some(StoredVerdict { verdict, .. }) => verdict.word().to_owned(),
-        None => "cannot read its results".to_owned(),
+/// The verdict in a word, followed by one of its details.
+fn verdict(stored: Option<&StoredVerdict>, detail: fn(&StoredVerdict) -> &Option<String>) -> String {
+    let Some(stored) = stored else { return "cannot read its results".to_owned() };
+    match (stored.verdict, &stored.reason, detail(stored)) {
+        (Verdict::Missed, Some(target), _) => format!("valid, but missed {target}"),
+        (verdict, _, Some(detail)) => format!("{}: {detail}", verdict.word()),
+        (verdict, ..) => verdict.word().to_owned(),
     }
 }
 

@@ -22,7 +22,7 @@ use super::units::duration;
 ///
 /// Removes operations, faults, message faults and nodes, and shortens the run, as long as the same anomaly
 /// appears. It stops when no single schedule entry can be removed, stores the shrunk run with its report,
-/// and prints it as a scenario. Ctrl-C stops the search and keeps the smallest run so far.
+/// and prints its timeline. Ctrl-C stops the search and keeps the smallest run so far.
 ///
 /// Exit status: 0 done, 254 bad arguments, 255 error.
 #[derive(Args)]

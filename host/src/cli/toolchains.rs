@@ -5,11 +5,10 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use comfy_table::{Table, presets};
 use glomers_protocol::HOST;
 use glomers_toolchains::{Found, LANGUAGES, Language, Tool, nats};
 
-use super::terminal::{fitted, print_line};
+use super::terminal::{Table, print_table, with_spinner};
 
 /// Tools that are installed together: a language's toolchain, or the NATS server.
 struct Kit {
@@ -51,8 +50,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     if arguments.install {
         install(&chosen)?;
     }
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING).set_header(["for", "tool", "tested with", "installed"]);
+    let mut table = Table::new(&["for", "tool", "tested with", "installed"]);
     let mut is_complete = true;
     for kit in chosen {
         for tool in kit.tools {
@@ -68,7 +66,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
             table.add_row([kit.title, tool.name, &tested(tool), &here]);
         }
     }
-    print_line(&fitted(table))?;
+    print_table(&table)?;
     Ok(if is_complete { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
@@ -82,7 +80,8 @@ fn install(kits: &[Kit]) -> Result<()> {
     for tool in kits.iter().flat_map(|kit| &kit.tools) {
         let is_tested = |found: Found| tool.was_tried(&found.version);
         if tool.is_installed_here() && !tool.find().is_some_and(is_tested) {
-            tool.install().with_context(|| format!("cannot install {}", tool.name))?;
+            with_spinner(&format!("installing {}", tool.name), || tool.install())
+                .with_context(|| format!("cannot install {}", tool.name))?;
         }
     }
     Ok(())

@@ -21,13 +21,13 @@ use glomers_report::{findings, page};
 use glomers_search::why::{Prospects, faults_of};
 use glomers_simulator::Test;
 use glomers_simulator::schedule::Entry;
-use indicatif::{ProgressBar, ProgressStyle};
+use glomers_toolchains::from_here;
 
 use super::host_test::replay::replay;
 use super::host_test::scenarios::{Ready, Stored};
 use super::limit::Limit;
 use super::status::{self, INTERNAL_ERROR};
-use super::terminal::{note, print_line, with_spinner};
+use super::terminal::{Progress, mark_answer, note, print_line, with_spinner};
 use super::units::duration;
 
 /// The width of the probability curve, in terminal columns.
@@ -129,14 +129,20 @@ fn explain(arguments: &Arguments) -> Result<()> {
     let command = format!("{HOST} why {run}");
     let about = ready.plan.keeping.about(&test, test.seed, command, &outcome.run);
     let track = Track::of(&test, about, outcome.run, &outcome.results)?;
-    verdict(&why, &run, is_small).iter().try_for_each(print_line)?;
-    for jump in highest(&why.jumps) {
+    let verdict = verdict(&why, &run, is_small).join("\n");
+    let jumps: Vec<_> = highest(&why.jumps).into_iter().map(|jump| describe_jump(&track, jump)).collect();
+    let report = format!("  report: {}", from_here(&folder.join(page::NAME)));
+    let headlines: String =
+        jumps.iter().flat_map(|lines| lines.iter().take(2)).map(|line| findings::line("", line)).collect();
+    mark_answer(&format!("{verdict}\n{headlines}"), &report);
+    print_line(&verdict)?;
+    for lines in jumps {
         print_line("")?;
-        describe_jump(&track, jump).iter().try_for_each(|line| print_line(&excerpt(line, usize::MAX)))?;
+        lines.iter().try_for_each(|line| print_line(&excerpt(line, usize::MAX)))?;
     }
-    let page = page::write(&Recording::read(&folder)?, &folder)
+    page::write(&Recording::read(&folder)?, &folder)
         .with_context(|| format!("cannot write the report into {}", folder.display()))?;
-    print_line(&format!("\n  report: {}", page.display()))
+    print_line(&format!("\n{report}"))
 }
 
 /// Prints the faults that continuations inject, if they come from the schedule instead of the run's flags.
@@ -154,15 +160,11 @@ fn print_faults(trial: &Trial, outcome: &Outcome) -> Result<()> {
 
 fn search(arguments: &Arguments, trial: &Trial, outcome: &Outcome, problem: Problem) -> Result<Why> {
     let limit = Limit::new(arguments.budget)?;
-    let bar = ProgressBar::new(arguments.branches.into());
-    bar.set_style(
-        ProgressStyle::with_template("{bar:30} {pos:>5}/{len} continuations").expect("it is well formed"),
-    );
+    let progress = Progress::new(false, "running continuations");
     let mut prospects = Prospects::new(trial, outcome, problem);
     prospects.explore(arguments.branches as usize, &|| limit.is_over(), &|futures| {
-        bar.set_position(futures as u64)
+        progress.set_position(futures as u64, arguments.branches.into())
     });
-    bar.finish_and_clear();
     Ok(prospects.told(&outcome.run))
 }
 

@@ -363,8 +363,8 @@ impl Row {
         Some(text.trim_end().to_owned())
     }
 
-    /// The texts below a table of these rows.
-    pub fn remarks_of(rows: &[Row]) -> Vec<String> {
+    /// The texts below a table of these rows, each with its row.
+    pub fn remarks_of(rows: &[Row]) -> Vec<(&Row, String)> {
         remarks(rows, None)
     }
 
@@ -429,7 +429,7 @@ fn warnings(runs: &[Arc<Run>]) -> Vec<String> {
 
 /// The texts below the table. A build error that several rows share is printed once.
 /// The row at `shrunk` comes last, and only introduces its shrunk run.
-pub(super) fn remarks(rows: &[Row], shrunk: Option<usize>) -> Vec<String> {
+pub(super) fn remarks(rows: &[Row], shrunk: Option<usize>) -> Vec<(&Row, String)> {
     let is_repeated = |at: usize| {
         let is_same =
             |other: &Row| (&other.reason, &other.evidence) == (&rows[at].reason, &rows[at].evidence);
@@ -437,7 +437,7 @@ pub(super) fn remarks(rows: &[Row], shrunk: Option<usize>) -> Vec<String> {
     };
     (0..rows.len())
         .filter(|at| !is_repeated(*at) && Some(*at) != shrunk)
-        .filter_map(|at| rows[at].remarks(rows[at].has_rivals(rows), &rows[..at]))
-        .chain(shrunk.and_then(|at| rows[at].introduction()))
+        .filter_map(|at| Some((&rows[at], rows[at].remarks(rows[at].has_rivals(rows), &rows[..at])?)))
+        .chain(shrunk.and_then(|at| Some((&rows[at], rows[at].introduction()?))))
         .collect()
 }

@@ -48,13 +48,9 @@ impl Summary {
         &self.rows
     }
 
-    /// The reason for each failure, and the warnings of rows that pass.
-    pub fn remarks(&self) -> Vec<String> {
-        Row::remarks_of(&self.rows)
-    }
-
-    /// The same, if the caller goes on to show a shrunk run of [`Summary::shown_test`]. That failure comes last, without its evidence.
-    pub fn remarks_before_shrunk_run(&self) -> Vec<String> {
+    /// Like [`Row::remarks_of`], if the caller goes on to show a shrunk run of [`Summary::shown_test`]. That failure comes last, without
+    /// its evidence.
+    pub fn remarks_before_shrunk_run(&self) -> Vec<(&Row, String)> {
         row::remarks(&self.rows, self.rows.iter().position(|row| row.has_run() && row.verdict != Grade::Pass))
     }
 

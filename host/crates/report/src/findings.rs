@@ -5,19 +5,16 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use glomers_checker::checker::verdict::{Finding, Involved, plain_seconds};
+use glomers_checker::checker::{Anomaly, Problem};
 use glomers_checker::history::{History, Kind, Op, notation};
-use glomers_protocol::excerpt;
+use glomers_protocol::{excerpt, without_numbers};
 use glomers_simulator::rejection::is_protocol_violation;
 use glomers_simulator::results::Results;
 
-/// How many findings of each group are printed; `results.json` has the rest.
-const MAX_FINDINGS: usize = 5;
+/// How many [`leads`] are printed; `results.json` has the rest.
+const MAX_LEADS: usize = 5;
 /// How many operations of a finding are printed.
 const MAX_OPERATIONS: usize = 12;
-/// A line of more characters is wrapped.
-const MAX_LINE: usize = 240;
-/// The width to which such a line is wrapped.
-const WIDTH: usize = 120;
 /// The indentation of a finding's evidence.
 const EVIDENCE: &str = "      ";
 
@@ -36,17 +33,14 @@ pub struct Groups<'a> {
 }
 
 impl Groups<'_> {
-    /// The first few findings of each group and the first of each kind. With a history, the first violation of each kind lists its
-    /// operations.
+    /// The first finding of each kind in each group, and the number of the others. With a history, violations list their operations.
     pub fn describe(&self, history: Option<&History>) -> String {
-        let mut text = group(self.violations, "", |finding, is_first| {
-            violation("  ", finding, history.filter(|_| is_first))
-        });
+        let mut text = group(self.violations, "", |finding| violation("  ", finding, history));
         text.extend(self.summary.map(|summary| line("  ", summary)));
         for (label, findings) in
             [("inconclusive: ", self.unjudged), ("errors: ", self.errors), ("warning: ", self.warnings)]
         {
-            text += &group(findings, label, |finding, _| {
+            text += &group(findings, label, |finding| {
                 line("  ", &format!("{label}{}", finding.text)) + &evidence(finding, None)
             });
         }
@@ -54,17 +48,17 @@ impl Groups<'_> {
     }
 }
 
-fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding, bool) -> String) -> String {
+fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding) -> String) -> String {
     let (mut text, mut kinds, mut omitted) = (String::new(), BTreeSet::new(), 0);
     for (place, finding) in findings.iter().enumerate() {
         // A transaction that reads the same bad value twice has two findings with one text.
         if place > 0 && findings[place - 1].text == finding.text {
             continue;
         }
-        let is_first = kinds.insert(finding.kind);
-        match is_first || place < MAX_FINDINGS {
-            true => text += &describe(finding, is_first),
-            false => omitted += 1,
+        if kinds.insert(kind_of(finding)) {
+            text += &describe(finding);
+        } else {
+            omitted += 1;
         }
     }
     if omitted > 0 {
@@ -72,6 +66,13 @@ fn group(findings: &[Finding], label: &str, describe: impl Fn(&Finding, bool) ->
         text += &line("  ", &format!("{label}… and {omitted} more"));
     }
     text
+}
+
+/// What repeats of a finding have in common. A few anomalies cover unrelated facts, which only their texts distinguish.
+fn kind_of(finding: &Finding) -> (Problem, Option<String>) {
+    let is_general =
+        matches!(finding.kind, Anomaly::NothingJudged | Anomaly::UnhandledException | Anomaly::ErrorReply);
+    (finding.problem(), is_general.then(|| without_numbers(&finding.text)))
 }
 
 /// A violation's headline at this indentation, followed by its evidence.
@@ -117,7 +118,7 @@ pub fn leads(results: &Results) -> String {
         let details = if label == "warning" { evidence(finding, None) } else { String::new() };
         line("  ", &format!("{label}: {}", finding.text)) + &details
     };
-    labelled.filter(is_new).take(MAX_FINDINGS).map(describe).collect()
+    labelled.filter(is_new).take(MAX_LEADS).map(describe).collect()
 }
 
 /// The lines below a finding's headline: its operations, if there is a history, and its details.
@@ -171,18 +172,9 @@ fn row(part: &Involved, history: &History) -> Option<[String; 5]> {
     Some(cells.map(|cell| excerpt(&cell, usize::MAX)))
 }
 
-/// A text as one indented line, or as several if it is long. Control characters are escaped and continuation lines are indented, so
-/// a node's text cannot start a line.
+/// A text as one indented line. Control characters are escaped, so a node's text cannot start a line.
 pub fn line(indent: &str, text: &str) -> String {
-    let text = excerpt(&text.replace('\t', "    "), usize::MAX);
-    if text.chars().count() <= MAX_LINE {
-        return format!("{indent}{text}\n");
-    }
-    let further = format!("{indent}  ");
-    let options = textwrap::Options::new(WIDTH).initial_indent(indent).subsequent_indent(&further);
-    // A path or a value without spaces stays whole, so that it can be copied.
-    let options = options.break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation);
-    textwrap::fill(&text, options) + "\n"
+    format!("{indent}{}\n", excerpt(&text.replace('\t', "    "), usize::MAX))
 }
 
 #[cfg(test)]
@@ -190,10 +182,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_line_is_wrapped_without_losing_a_word() {
+    fn a_long_text_stays_on_one_line() {
         let text = "a node's long-winded\ntext ".repeat(30);
-        let wrapped = line("  ", &text);
-        assert!(wrapped.lines().all(|line| line.starts_with("  ") && line.len() <= WIDTH), "{wrapped}");
-        assert!(wrapped.split_whitespace().eq(text.replace('\n', "\\n").split_whitespace()));
+        assert_eq!(line("  ", &text), format!("  {}\n", text.replace('\n', "\\n")));
+    }
+
+    #[test]
+    fn one_finding_of_each_kind_is_printed_and_the_rest_are_counted() {
+        let findings = [
+            (Anomaly::LostElement, "lost 1"),
+            (Anomaly::LostElement, "lost 2"),
+            (Anomaly::DuplicateId, "twice"),
+            (Anomaly::NothingJudged, "no crash on n1"),
+            (Anomaly::NothingJudged, "no crash on n2"),
+            (Anomaly::NothingJudged, "no read"),
+        ];
+        let findings = findings.map(|(kind, text)| Finding::overall(kind, text.to_owned()));
+        let text = group(&findings, "", |finding| line("", &finding.text));
+        assert_eq!(text, "lost 1\ntwice\nno crash on n1\nno read\n  … and 2 more\n");
     }
 }

@@ -109,7 +109,7 @@ fn lateness(latency_ms: u64) -> Option<&'static str> {
     }
 }
 
-/// What was found: the first few of each group and the first of each kind, a line each with its details below.
+/// What was found: the first of each kind in each group, a line each with its details below.
 pub fn findings(
     violations: &[Finding],
     errors: &[Finding],

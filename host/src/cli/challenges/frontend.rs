@@ -11,7 +11,6 @@ use glomers_grading::list::Challenge;
 use glomers_grading::{Code, Frontend, Invocation, Row, Solution};
 use glomers_protocol::HOST;
 use glomers_simulator::Progress;
-use indicatif::ProgressBar;
 
 use super::interrupt::{FinishedRows, halt_if_signalled};
 use super::output;
@@ -24,11 +23,16 @@ pub(super) struct Console {
     pub announces_rows: bool,
     /// Whether cached passes replace runs.
     pub reads_cache: bool,
-    bar: ProgressBar,
+    bar: terminal::Progress,
     finished: FinishedRows,
+    /// Whether Ctrl-C prints the finished rows.
+    prints_on_signal: bool,
     first_cause: Once,
     /// The number of rows that are graded or in progress.
     queued: AtomicU64,
+    /// The number of rows that may still be queued.
+    unselected: AtomicU64,
+    graded: AtomicU64,
     /// The default flags of `host test`, used to build solutions before any test is configured.
     defaults: host_test::Arguments,
 }
@@ -39,17 +43,21 @@ impl Console {
         Console {
             announces_rows: false,
             finished: FinishedRows::default(),
+            prints_on_signal: false,
             reads_cache: true,
             first_cause: Once::new(),
             queued: AtomicU64::new(0),
-            bar: terminal::bar(is_quiet, 0, "{bar:30} {elapsed}: {wide_msg}"),
+            unselected: AtomicU64::new(0),
+            graded: AtomicU64::new(0),
+            bar: terminal::Progress::new(is_quiet, "finding the solutions"),
             defaults: host_test::Arguments::default(),
         }
     }
 
     /// Makes a signal end the command, optionally with a table of the finished rows.
-    pub fn handle_signals(&self, prints_table: bool) -> Result<()> {
-        self.finished.clone().handle_signals(self.bar.clone(), prints_table)
+    pub fn handle_signals(&mut self, prints_table: bool) -> Result<()> {
+        self.prints_on_signal = prints_table;
+        self.finished.clone().handle_signals(prints_table)
     }
 
     /// Prints the cause of the first failure, so that the user can work on it while other challenges run.
@@ -57,12 +65,6 @@ impl Console {
         if let Some(cause) = row.cause().filter(|_| self.announces_rows) {
             self.first_cause.call_once(|| note(cause));
         }
-    }
-}
-
-impl Drop for Console {
-    fn drop(&mut self) {
-        self.bar.finish_and_clear();
     }
 }
 
@@ -99,24 +101,29 @@ impl Frontend for Console {
     }
 
     fn on_selecting(&self, remaining: usize) {
-        self.bar.set_length(self.queued.load(Relaxed) + remaining as u64);
+        self.unselected.store(remaining as u64, Relaxed);
     }
 
     fn on_queued(&self) {
         self.queued.fetch_add(1, Relaxed);
-        self.bar.inc_length(1);
     }
 
     fn on_selected(&self, has_native: bool) {
-        if has_native && self.bar.is_hidden() {
+        if has_native && !terminal::shows_progress() {
             note("native programs run in real time, so a challenge can take a few minutes");
         }
     }
 
     fn on_progress(&self, challenge: &Challenge, solution: &Solution, progress: &Progress) {
         let seconds = progress.time_ns / 1_000_000_000;
-        self.bar.set_message(format!(
-            "challenge {}, {solution}: {seconds} s, {} operations",
+        let failure = self.finished.first_failure().filter(|_| self.prints_on_signal);
+        let failure = failure.map(|id| format!("{id} failed (Ctrl-C shows why); ")).unwrap_or_default();
+        self.bar.set_position(
+            self.graded.load(Relaxed),
+            self.queued.load(Relaxed) + self.unselected.load(Relaxed),
+        );
+        self.bar.set_message(format_args!(
+            "{failure}challenge {}, {solution}: {seconds} s, {} operations",
             challenge.id, progress.ops
         ));
     }
@@ -124,7 +131,7 @@ impl Frontend for Console {
     fn on_graded(&self, row: &Row) {
         halt_if_signalled();
         self.finished.add(row);
-        self.bar.inc(1);
+        self.graded.fetch_add(1, Relaxed);
         if self.announces_rows && row.verdict.is_graded() {
             note(output::headline(row));
         }

@@ -5,10 +5,9 @@ use std::thread;
 
 use anyhow::Result;
 use glomers_grading::Row;
-use indicatif::ProgressBar;
 
 use super::output;
-use crate::cli::terminal::note;
+use crate::cli::terminal::{end_progress, note};
 
 /// The rows that have a verdict so far.
 #[derive(Clone, Default)]
@@ -21,17 +20,23 @@ impl FinishedRows {
         }
     }
 
-    /// From now on, a signal kills all builds and native nodes, clears `bar`, and ends the process.
-    pub fn handle_signals(self, bar: ProgressBar, prints_table: bool) -> Result<()> {
+    /// The first challenge that has failed.
+    pub fn first_failure(&self) -> Option<&'static str> {
+        let rows = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        rows.iter().find(|row| row.reason.is_some()).map(|row| row.challenge)
+    }
+
+    /// From now on, a signal kills all builds and native nodes, and ends the process.
+    pub fn handle_signals(self, prints_table: bool) -> Result<()> {
         Ok(glomers_processes::end_on_signals(move |signal| {
-            bar.finish_and_clear();
+            end_progress();
             let mut rows = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             if rows.is_empty() || !prints_table {
                 return note(format_args!("interrupted by {signal} before a verdict"));
             }
             rows.sort_by(|a, b| (a.challenge, &a.plugin).cmp(&(b.challenge, &b.plugin)));
             // Ignore a write error, because the same signal may have ended the process that reads the output.
-            let _ = output::print_rows(&rows, &Row::remarks_of(&rows));
+            let _ = output::print_rows(&rows);
             note(format_args!("interrupted by {signal}; the table has only the rows that were finished"));
         })?)
     }

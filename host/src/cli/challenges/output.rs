@@ -1,28 +1,52 @@
 //! Presents grades: the table, the line that announces a row, and the JUnit cases.
 
 use anyhow::Result;
-use comfy_table::{Attribute, Cell, CellAlignment, Color, Table, presets};
 use glomers_grading::{Grade, Row, Solution, Summary};
 
 use crate::cli::junit::{Case, Problem};
-use crate::cli::terminal::{fitted, print_line};
+use crate::cli::terminal::{Cell, Table, Tone, mark_answer, print_either_table, print_line};
 
 /// Prints the table, and the reason for each failure.
-pub(in crate::cli) fn print(summary: &Summary) -> Result<()> {
-    print_with(summary, summary.remarks())
+pub(super) fn print_rows(rows: &[Row]) -> Result<()> {
+    print_grades(rows)?;
+    print_remarks(rows, Row::remarks_of(rows))
 }
 
-/// Prints the table, and these remarks below it.
-pub(in crate::cli) fn print_with(summary: &Summary, remarks: Vec<String>) -> Result<()> {
-    print_rows(summary.rows(), &remarks)
-}
-
-pub(super) fn print_rows(rows: &[Row], remarks: &[String]) -> Result<()> {
-    if rows.is_empty() {
-        return Ok(());
+/// Prints the warnings, and then the failures. The first failure is the command's answer.
+pub(in crate::cli) fn print_remarks(rows: &[Row], remarks: Vec<(&Row, String)>) -> Result<()> {
+    let (failures, warnings): (Vec<_>, Vec<_>) =
+        remarks.into_iter().partition(|(row, _)| row.reason.is_some());
+    warnings.iter().try_for_each(|(_, text)| print_line(text))?;
+    if let Some((row, _)) = failures.first() {
+        let (reason, evidence) = (row.reason.as_deref().unwrap_or_default(), row.evidence.join("\n"));
+        let replay = if row.has_run() { format!("  replay: {}\n", row.replay) } else { String::new() };
+        let finding = format!("challenge {} ({}): {reason}\n{evidence}", row.challenge, label(row.verdict).0);
+        mark_answer(&finding, &(replay + &total(rows)));
     }
-    print_line(&fitted(table(rows)))?;
-    remarks.iter().try_for_each(print_line)
+    failures.iter().try_for_each(|(_, text)| print_line(text))
+}
+
+/// Prints only the table.
+pub(in crate::cli) fn print_grades(rows: &[Row]) -> Result<()> {
+    if rows.is_empty() { Ok(()) } else { print_either_table(&table(rows), &brief_table(rows)) }
+}
+
+/// The last line: how many of the tested solutions pass, and which do not.
+pub(in crate::cli) fn total(rows: &[Row]) -> String {
+    let tested = rows.iter().filter(|row| row.verdict.is_graded()).count();
+    let passed = rows.iter().filter(|row| row.verdict == Grade::Pass).count();
+    match challenges(rows, |grade| grade > Grade::Pass) {
+        _ if tested == 0 => "no challenge was tested".to_owned(),
+        Some(others) => format!("{passed} of {tested} pass; not passed: {others}"),
+        None => format!("{passed} of {tested} pass"),
+    }
+}
+
+/// Lists the challenges with such a grade, if there are any.
+fn challenges(rows: &[Row], is_wanted: impl Fn(Grade) -> bool) -> Option<String> {
+    let mut ids: Vec<_> = rows.iter().filter(|row| is_wanted(row.verdict)).map(|row| row.challenge).collect();
+    ids.dedup();
+    (!ids.is_empty()).then(|| ids.join(", "))
 }
 
 /// The line that announces a row before the table is complete.
@@ -67,16 +91,16 @@ fn measured(row: &Row) -> impl Iterator<Item = &str> {
     row.figures.iter().filter(|metric| metric.value.is_some()).map(|metric| metric.text.as_str())
 }
 
-fn label(grade: Grade) -> (&'static str, Color) {
+fn label(grade: Grade) -> (&'static str, Tone) {
     match grade {
-        Grade::NotStarted => ("not started", Color::DarkGrey),
-        Grade::Skipped => ("skipped", Color::DarkGrey),
-        Grade::Pass => ("pass", Color::Green),
-        Grade::Missed => ("missed", Color::Red),
-        Grade::Unproven => ("unproven", Color::Yellow),
-        Grade::Unknown => ("unknown", Color::Yellow),
-        Grade::Invalid => ("INVALID", Color::Red),
-        Grade::NotRun => ("not run", Color::Yellow),
+        Grade::NotStarted => ("not started", Tone::Unimportant),
+        Grade::Skipped => ("skipped", Tone::Unimportant),
+        Grade::Pass => ("pass", Tone::Good),
+        Grade::Missed => ("missed", Tone::Bad),
+        Grade::Unproven => ("unproven", Tone::Doubtful),
+        Grade::Unknown => ("unknown", Tone::Doubtful),
+        Grade::Invalid => ("INVALID", Tone::Bad),
+        Grade::NotRun => ("not run", Tone::Doubtful),
     }
 }
 
@@ -84,9 +108,7 @@ fn table(rows: &[Row]) -> Table {
     let mut solutions = rows.iter().filter_map(|row| row.solution.as_ref()).peekable();
     let has_only_plugins =
         solutions.peek().is_some() && solutions.all(|solution| matches!(solution, Solution::Plugin { .. }));
-    let mut table = Table::new();
-    table.load_style(presets::ASCII_MARKDOWN);
-    table.set_header([
+    let mut table = Table::markdown(&[
         "",
         "challenge",
         if has_only_plugins { "plugin" } else { "program" },
@@ -95,20 +117,43 @@ fn table(rows: &[Row]) -> Table {
         "wall",
     ]);
     for row in rows {
-        let (verdict, color) = label(row.verdict);
         let figures: Vec<_> = measured(row).collect();
         let wall = row
             .has_run()
             .then(|| if row.cached { "cached".to_owned() } else { format!("{:.2} s", row.wall_seconds) });
         table.add_row([
-            Cell::new(row.challenge),
-            Cell::new(row.title),
-            Cell::new(&row.plugin),
-            Cell::new(verdict).fg(color).add_attribute(Attribute::Bold),
+            row.challenge.into(),
+            row.title.into(),
+            Cell::from(&row.plugin),
+            grade_cell(row.verdict),
             // One metric per line keeps the table narrow enough for a CI log.
-            Cell::new(figures.join("\n")),
-            Cell::new(wall.unwrap_or_default()).set_alignment(CellAlignment::Right),
+            figures.join("\n").into(),
+            Cell::number(&wall.unwrap_or_default()),
         ]);
     }
     table
+}
+
+/// The table for a terminal. The challenges that were not tested share a row.
+fn brief_table(rows: &[Row]) -> Table {
+    let mut table = Table::default();
+    for row in rows.iter().filter(|row| row.verdict.is_graded()) {
+        let cached = if row.cached { ", cached" } else { "" };
+        // Without its space, a target is not wrapped.
+        let metrics: String =
+            measured(row).map(|metric| format!(", {}", metric.replace("< ", "<"))).collect();
+        let text = format!("{} ({}{cached}){metrics}", row.title, row.plugin);
+        table.add_row([grade_cell(row.verdict), row.challenge.into(), text.into()]);
+    }
+    for grade in [Grade::Skipped, Grade::NotStarted] {
+        if let Some(ids) = challenges(rows, |other| other == grade) {
+            table.add_row([grade_cell(grade), "".into(), ids.into()]);
+        }
+    }
+    table
+}
+
+fn grade_cell(grade: Grade) -> Cell {
+    let (word, tone) = label(grade);
+    Cell::new(word, tone)
 }

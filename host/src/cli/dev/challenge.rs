@@ -5,15 +5,15 @@ use std::process::ExitCode;
 use anyhow::{Result, ensure};
 use glob::Pattern;
 use glomers_campaign::project_file::{self, ProjectFile};
-use glomers_grading::foreign_extensions;
 use glomers_grading::list::{self, Challenge};
+use glomers_grading::{Row, foreign_extensions};
 use glomers_protocol::HOST;
 use glomers_toolchains::program::Variant;
 
 use super::project::TestEntry;
-use super::{Arguments, Round, clear, watch};
+use super::{Arguments, Round, watch};
 use crate::cli::challenges::{self, grade_own};
-use crate::cli::terminal::{note, print_line, with_spinner};
+use crate::cli::terminal::{clear_screen, note, print_line, with_spinner};
 use crate::cli::{host_test, program};
 
 /// The challenges that the command line selects, if any. A name such as `3c` means a directory instead if
@@ -50,7 +50,7 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     if round.interrupt.is_pending() {
         return Ok(());
     }
-    clear();
+    clear_screen();
     let summary = summary?;
     let shown = summary.shown_test().map(|(test, is_invalid)| (host_test::Arguments::from(test), is_invalid));
     if let Some(inputs) = shown.as_ref().and_then(|(test, _)| test.build_inputs()) {
@@ -61,18 +61,20 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     // Omit the original failure's details if a shrunk run follows, since they would repeat it with different
     // numbers.
     let is_shrunk = shown.as_ref().is_some_and(|(_, is_invalid)| *is_invalid);
-    challenges::print_with(
-        &summary,
-        if is_shrunk { summary.remarks_before_shrunk_run() } else { summary.remarks() },
-    )?;
+    let (rows, total) = (summary.rows(), challenges::total(summary.rows()));
+    let remarks = if is_shrunk { summary.remarks_before_shrunk_run() } else { Row::remarks_of(rows) };
+    challenges::print_remarks(rows, remarks)?;
     summary.notes().iter().for_each(note);
+    let mut recording = None;
     if let Some((flags, _)) = shown {
         let entry = [TestEntry { words: flags.replay_flags(), flags }];
         let tested = with_spinner("replaying the run", || round.rounds.test(&entry, round.interrupt))?;
-        tested.map_or(Ok(()), |(_, shown)| round.explain(shown))?;
+        recording = tested.map_or(Ok(None), |(_, shown)| round.explain(shown, &total))?;
     }
     if round.interrupt.is_pending() {
         return Ok(());
     }
-    print_line("waiting for the next save")
+    challenges::print_grades(rows)?;
+    round.update_report(recording)?;
+    print_line(&format!("{total}; waiting for the next save"))
 }

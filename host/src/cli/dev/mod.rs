@@ -12,25 +12,26 @@ mod server;
 mod subject;
 
 use std::cell::RefCell;
-use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use comfy_table::{Cell, Color, Table, presets};
-use glomers_protocol::HOST;
-use glomers_toolchains::is_module;
+use glomers_campaign::project_file;
+use glomers_report::recording::Recording;
+use glomers_toolchains::{from_here, is_module};
 
 use self::changes::{Changes, Interrupt};
 use self::live_report::LiveReport;
 use self::round::{Explanation, Rounds, SelectedRun, TestSummary};
 use self::subject::Subject;
 use super::report;
-use super::terminal::{fitted, print_line, with_spinner};
+use super::terminal::{
+    Cell, Table, Tone, clear_screen, mark_answer, print_line, print_table, repeat_answer, with_spinner,
+};
 
-/// Rebuild and test a plugin, program or server whenever its source changes
+/// Rebuild and test a plugin, program or server on every save
 ///
 /// After each save, prints which tests pass, which metrics changed, and the first failure, shrunk. It watches
 /// every file that the build reads, including those of local dependencies. Press Ctrl-C to stop.
@@ -145,6 +146,7 @@ fn watch(
         }
         if !changes.interrupt().is_pending() {
             print_line("")?;
+            repeat_answer();
         }
         if !changes.wait() {
             return Ok(ExitCode::SUCCESS);
@@ -178,34 +180,56 @@ impl Round<'_> {
             return Ok(());
         }
         if let Err(error) = compiled {
-            clear();
-            return print_line(&format!("{name} does not compile:\n\n{error}"));
+            clear_screen();
+            let text = format!("{name} does not compile:\n\n{error}");
+            mark_answer(&text, "");
+            return print_line(&text);
         }
         let (workloads, flags) = (&self.arguments.workloads, &self.arguments.flags);
         let mut tests = project::tests(dir, workloads, flags, matches!(subject, Subject::Server(_)))
-            .inspect_err(|_| clear())?;
-        tests.iter_mut().try_for_each(|test| subject.select(&mut test.flags)).inspect_err(|_| clear())?;
+            .inspect_err(|_| clear_screen())?;
+        tests
+            .iter_mut()
+            .try_for_each(|test| subject.select(&mut test.flags))
+            .inspect_err(|_| clear_screen())?;
         let tested = with_spinner(&format!("testing {name}"), || self.rounds.test(&tests, self.interrupt));
-        let Some((tested, shown)) = tested.inspect_err(|_| clear())? else { return Ok(()) };
-        clear();
-        tests.iter().for_each(|test| test.flags.warn_ignored_by(&format!("{HOST} dev")));
+        let Some((tested, shown)) = tested.inspect_err(|_| clear_screen())? else { return Ok(()) };
+        clear_screen();
+        tests.iter().for_each(project::TestEntry::warn_ignored);
         let since = saved.unwrap_or(began).elapsed();
-        print_line(&heading(&name, &tested, since, compiling))?;
-        print_line(&fitted(table(&tested)))?;
-        self.explain(shown)
-    }
-
-    /// Shrinks and prints a failure, and updates the report in the browser.
-    fn explain(&mut self, shown: SelectedRun) -> Result<()> {
-        let explain = || self.rounds.explain(shown, self.live_report.is_some(), self.interrupt);
-        let explained = with_spinner("shrinking the failure", explain);
+        let total = total(&name, &tested, since, compiling);
+        let recording = self.explain(shown, &total)?;
         if self.interrupt.is_pending() {
             return Ok(());
         }
-        let Explanation { text, recording } = explained?;
-        if !text.is_empty() {
-            print_line(&format!("\n{}", text.trim_end()))?;
+        print_table(&table(&tested))?;
+        // The template's tests fail as soon as the plugin implements another workload.
+        if workloads.is_empty()
+            && !tested.iter().any(|test| test.has_passed)
+            && !matches!(subject, Subject::Server(_))
+        {
+            print_line(&format!("to run other tests, edit {}", from_here(&dir.join(project_file::NAME))))?;
         }
+        print_line(&total)?;
+        self.update_report(recording)
+    }
+
+    /// Shrinks and prints a failure, while a terminal shows `total`. Returns the run for the live report.
+    fn explain(&mut self, shown: SelectedRun, total: &str) -> Result<Option<Recording>> {
+        let explain = || self.rounds.explain(shown, self.live_report.is_some(), self.interrupt);
+        match with_spinner(&format!("shrinking a failure; {total}"), explain) {
+            _ if self.interrupt.is_pending() => Ok(None),
+            Ok(Explanation { failure: None, recording }) => Ok(recording),
+            Ok(Explanation { failure: Some(failure), recording }) => {
+                failure.print()?;
+                print_line("").map(|()| recording)
+            }
+            // The verdict must still follow.
+            Err(error) => print_line(&format!("{error:#}")).map(|()| None),
+        }
+    }
+
+    fn update_report(&self, recording: Option<Recording>) -> Result<()> {
         if let (Some(live_report), Some(recording)) = (self.live_report, recording) {
             let is_first = live_report.show(&recording);
             print_line(&format!("  latest report: {}", live_report.url()))?;
@@ -217,27 +241,19 @@ impl Round<'_> {
     }
 }
 
-/// Clears the screen, if standard output is a terminal.
-fn clear() {
-    if std::io::stdout().is_terminal() {
-        print!("\x1b[2J\x1b[H");
-    }
-}
-
-fn heading(name: &str, tested: &[TestSummary], since: Duration, compiling: Duration) -> String {
+fn total(name: &str, tested: &[TestSummary], since: Duration, compiling: Duration) -> String {
     let passed = tested.iter().filter(|tested| tested.has_passed).count();
     let count =
         if passed == tested.len() { "all".to_owned() } else { format!("{passed} of {}", tested.len()) };
     let (since, compiling) = (since.as_secs_f64(), compiling.as_secs_f64());
-    format!("{name}: {count} pass, after {since:.1} s ({compiling:.1} s compiling)\n")
+    format!("{name}: {count} pass, after {since:.1} s ({compiling:.1} s compiling)")
 }
 
 fn table(tested: &[TestSummary]) -> Table {
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING);
+    let mut table = Table::default();
     for TestSummary { words, has_passed, details } in tested {
-        let (word, color) = if *has_passed { ("pass", Color::Green) } else { ("FAIL", Color::Red) };
-        table.add_row([Cell::new(word).fg(color), Cell::new(words), Cell::new(details)]);
+        let (word, tone) = if *has_passed { ("pass", Tone::Good) } else { ("FAIL", Tone::Bad) };
+        table.add_row([Cell::new(word, tone), words.into(), details.into()]);
     }
     table
 }

@@ -8,7 +8,8 @@ use glomers_campaign::trial::spec::shell::{self, quoted};
 use glomers_protocol::HOST;
 use glomers_simulator::rejection::ProtocolViolations;
 
-use crate::cli::{host_test, plugin};
+use crate::cli::terminal::note;
+use crate::cli::{advice, host_test, plugin};
 
 /// One test to run after each save.
 pub(super) struct TestEntry {
@@ -64,6 +65,12 @@ pub(super) fn files(dir: &Path, workloads: &[String], more: &[String]) -> Vec<Pa
 }
 
 impl TestEntry {
+    /// Warns about the flags that have no effect.
+    pub fn warn_ignored(&self) {
+        advice::dropped_faults(&shlex::split(&self.words).unwrap_or_default()).into_iter().for_each(note);
+        self.flags.warn_ignored_by(&format!("{HOST} dev"));
+    }
+
     fn new(dir: &Path, words: String) -> Result<TestEntry> {
         let mut flags: host_test::Arguments = shell::parse(&words).with_context(|| words.clone())?;
         ensure!(

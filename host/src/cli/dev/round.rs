@@ -28,8 +28,8 @@ use rayon::iter::{IntoParallelIterator, ParallelIterator};
 use super::changes::Interrupt;
 use super::project::TestEntry;
 use crate::cli::host_test;
-use crate::cli::host_test::replay::replay;
 use crate::cli::host_test::scenarios::{self, Ready};
+use crate::cli::host_test::shrinking::Failure;
 
 /// The time limit for shrinking a failure. A save also cancels shrinking.
 const SHRINK_BUDGET: Duration = Duration::from_secs(10);
@@ -53,8 +53,8 @@ pub(super) struct TestSummary {
 
 /// The terminal output and report data for the selected run.
 pub(super) struct Explanation {
-    /// The description of the failure. Empty if the run passed.
-    pub text: String,
+    /// `None` if the run passed.
+    pub failure: Option<Failure>,
     /// The recording from which the live report is generated.
     pub recording: Option<Recording>,
 }
@@ -166,22 +166,27 @@ impl Rounds {
     ) -> Result<Explanation> {
         let SelectedRun { job, result, has_passed } = shown;
         let Plan { trial, keeping, .. } = &job.plan;
+        let unshrunk = |finding: String| {
+            let next_steps = format!("  replay: {}", job.replay(result.seed));
+            Failure { timeline: String::new(), finding, next_steps }
+        };
         if let Some(time_ns) = result.endless_ns {
-            return Ok(Explanation { text: job.endless(&result, time_ns), recording: None });
+            return Ok(Explanation {
+                failure: Some(unshrunk(job.endless(&result, time_ns))),
+                recording: None,
+            });
         }
         if has_passed && !is_watched {
-            return Ok(Explanation { text: String::new(), recording: None });
+            return Ok(Explanation { failure: None, recording: None });
         }
         if result.is_hanging && !has_passed {
             let reason = result
                 .results
                 .gravest()
                 .map_or_else(|| result.results.reason(), |finding| finding.text.clone());
-            let text = format!(
-                "{reason}\n  The remaining tests were skipped, because the node does not return.\n  replay: {}\n",
-                job.replay(result.seed)
-            );
-            return Ok(Explanation { text, recording: None });
+            let text =
+                format!("{reason}\n  The remaining tests were skipped, because the node does not return.");
+            return Ok(Explanation { failure: Some(unshrunk(text)), recording: None });
         }
         let test = trial.test_of(result.seed);
         let mut outcome = trial.run_as(&test, &mut |_| {});
@@ -193,14 +198,14 @@ impl Rounds {
         let problem = what_is_wrong(&outcome).filter(is_shown);
         let Some(problem) = problem else {
             trial.look_inside(&test, &mut outcome);
-            let text = if has_passed { String::new() } else { job.reason(&test, result.verdict, &outcome) };
+            let failure = (!has_passed).then(|| unshrunk(job.reason(&test, result.verdict, &outcome)));
             let about = keeping.about(&test, result.seed, job.replay(result.seed), &outcome.run);
             let results = glomers_report::targets::results_json(
                 &outcome.results,
                 result.verdict,
                 &targets::measure(&job.plan.criteria.targets, &outcome.results),
             )?;
-            return Ok(Explanation { text, recording: Some(Recording::of(about, outcome.run, results)) });
+            return Ok(Explanation { failure, recording: Some(Recording::of(about, outcome.run, results)) });
         };
         let campaign = Campaign::new(&job.plan).interrupted_by(interrupt.cancel_flag());
         let small = campaign.shrink(Candidate::of(&test, &outcome), &problem, SHRINK_BUDGET)?;
@@ -209,11 +214,7 @@ impl Rounds {
             // Ignore errors, since the user may have deleted the old run already.
             let _ = glomers_report::removal::remove_run(&old);
         }
-        let mut text = format!("{}\n  replay: {}\n", small.narrative(), replay(&small.schedule()));
-        if let Some(page) = &small.kept.page {
-            text += &format!("  report: {}\n", page.display());
-        }
-        Ok(Explanation { text, recording: small.kept.recording })
+        Ok(Explanation { failure: Some(Failure::of(trial, &small)), recording: small.kept.recording })
     }
 }
 
@@ -298,11 +299,7 @@ impl Job {
         let criteria = &self.plan.criteria;
         match (&outcome.results.aborted, &criteria.expect) {
             _ if verdict == Verdict::Missed => {
-                format!(
-                    "{}\n  replay: {}\n",
-                    targets::explain(&criteria.targets, test, outcome).join("\n    "),
-                    self.replay(test.seed)
-                )
+                targets::explain(&criteria.targets, test, outcome).join("\n    ")
             }
             (Some(aborted), _) => format!("{}\n{}", abort::headline(aborted), abort::details(aborted)),
             (None, Some(expected)) if outcome.results.valid == Valid::True => {

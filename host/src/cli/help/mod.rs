@@ -8,11 +8,13 @@ mod pages;
 mod tests;
 
 use clap::{Arg, Command};
+use glomers_protocol::with_command_name;
 
 use self::pages::{Example, GROUPS, PAGES, Page};
 
-/// The top-level help. Clap cannot group subcommands, so their list takes the place of `{before-help}`.
-const TEMPLATE_START: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}";
+/// The start of the top-level help. Clap cannot group subcommands, so their list follows as a part of the
+/// template, which clap does not wrap.
+const TEMPLATE_START: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n";
 
 const NODE_HEADING: &str = "Options (without a command, runs one node on standard input and output):";
 
@@ -22,9 +24,27 @@ const USAGE: &str =
 /// Adds the layout to the top-level command and all of its subcommands. It does not change what they accept.
 pub(super) fn apply(root: Command) -> Command {
     let header = *root.get_styles().get_header();
-    let template = format!("{TEMPLATE_START}{header}{NODE_HEADING}{header:#}\n{{options}}{{after-help}}");
     let commands = command_list(&root);
-    apply_pages(root.override_usage(USAGE).before_help(commands).help_template(template), "")
+    let template =
+        format!("{TEMPLATE_START}{commands}\n\n{header}{NODE_HEADING}{header:#}\n{{options}}{{after-help}}");
+    apply_pages(root.override_usage(USAGE).help_template(template), "")
+}
+
+/// The names of all commands.
+pub(super) fn commands() -> impl Iterator<Item = &'static str> {
+    GROUPS.iter().flat_map(|(_, names)| *names).copied()
+}
+
+/// What the executable prints without arguments. It fits on a screen of 24 rows.
+pub(super) fn overview() -> String {
+    let groups =
+        GROUPS.map(|(heading, names)| format!("  {:21}{}\n", format!("{heading}:"), names.join(", ")));
+    with_command_name(&format!(
+        "WebAssembly plugin host and deterministic simulator for distributed systems\n\nUsage: {USAGE}\n\n\
+         Commands:\n{}\nExamples:{}\n\n`host -h` describes the commands, and `host COMMAND -h` lists their flags.",
+        groups.concat(),
+        example_lines(PAGES[0].examples)
+    ))
 }
 
 /// One line for each subcommand, under the heading of its group.
@@ -74,6 +94,9 @@ fn place(flag: Arg, page: &Page) -> Arg {
 fn examples(command: &Command, examples: &[Example]) -> String {
     let header = command.get_styles().get_header();
     let heading = if examples.len() == 1 { "Example" } else { "Examples" };
-    let lines: String = examples.iter().map(|(purpose, line)| format!("\n  # {purpose}\n  {line}")).collect();
-    format!("{header}{heading}:{header:#}{lines}")
+    format!("{header}{heading}:{header:#}{}", example_lines(examples))
+}
+
+fn example_lines(examples: &[Example]) -> String {
+    examples.iter().map(|(purpose, line)| format!("\n  # {purpose}\n  {line}")).collect()
 }

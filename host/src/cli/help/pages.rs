@@ -115,7 +115,7 @@ pub(super) const PAGES: &[Page] = &[
         ("Check a stored run again", "host check store/latest"),
         ("Check a Jepsen history for linearizability", "host check -w cas-register history.edn"),
         ("Check transactions for snapshot isolation",
-            "host check -w list-append --consistency-models snapshot-isolation history.edn"),
+            "host check -w list-append --consistency-models snapshot-isolation h.edn"),
     ])
     .common(&["workload", "consistency-models", "independent", "strict", "json"]),
 

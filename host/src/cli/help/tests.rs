@@ -42,6 +42,18 @@ fn every_command_is_listed_in_one_group() {
 }
 
 #[test]
+fn no_command_and_no_example_is_wrapped_at_80_columns() {
+    for (_, page) in commands() {
+        let words = ["host"].into_iter().chain(page.command.split_whitespace()).chain(["-h"]);
+        let text = root().term_width(80).try_get_matches_from(words).unwrap_err().to_string();
+        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+        for (purpose, line) in page.examples {
+            assert!(purpose.len() <= 76 && line.len() <= 78, "shorten `{line}` or its purpose");
+        }
+    }
+}
+
+#[test]
 fn short_help_fits_on_one_screen_and_has_an_example() {
     for (_, page) in commands() {
         let text = help(page, "-h");

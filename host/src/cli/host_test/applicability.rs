@@ -3,6 +3,7 @@
 use anyhow::Result;
 use glomers_campaign::reset_disk;
 use glomers_campaign::trial::spec::{Ignored, TestOptions};
+use glomers_campaign::verdict::Verdict;
 use glomers_protocol::HOST;
 
 use super::Arguments;
@@ -16,6 +17,7 @@ impl Arguments {
 
     /// Warns about options that have no effect on the test.
     pub(in crate::cli) fn warn_ignored(&self) {
+        self.warn_of_count_as_name();
         if self.schedule.is_empty() {
             let mut ignored = self.spec.ignored();
             // An option may take effect only together with the default flags in a `[server]` table, so check
@@ -46,6 +48,31 @@ impl Arguments {
         }
         if self.seeds.is_some() {
             warn(self.run.ignoring("with --seeds", |run, _| run.trace.trace = false));
+        }
+    }
+
+    /// Warns about `--nodes 5`. One node needs no replication, so the test would pass a broken program.
+    fn warn_of_count_as_name(&self) {
+        let (flag, name) = match (&self.spec.nodes[..], &self.spec.node[..]) {
+            ([name], []) => ("--nodes", name),
+            ([], [name]) => ("--node", name),
+            _ => return,
+        };
+        if self.spec.node_count.is_none() && name.parse::<u32>().is_ok_and(|count| count > 1) {
+            note(format_args!(
+                "warning: {flag} {name} tests one node, whose name is \"{name}\"; for {name} nodes, pass `--node-count {name}`"
+            ));
+        }
+    }
+
+    /// After a run that has not passed, says so if its workload was only the default.
+    pub(in crate::cli) fn hint_at_workload(&self, verdict: Verdict) {
+        let is_server = || self.request().is_ok_and(|request| request.source.defaults().is_some());
+        if !verdict.is_pass() && !self.spec.is_set("workload") && !is_server() {
+            note(format_args!(
+                "without -w, the workload is {}; if your nodes implement another one, name it, as in `-w broadcast`",
+                self.spec.workload
+            ));
         }
     }
 

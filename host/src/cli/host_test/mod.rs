@@ -22,6 +22,7 @@ use glomers_simulator::random::Seed;
 use super::code_coverage::CodeCoverage;
 use super::junit::{Case, Report};
 use super::status::{self, BAD_ARGUMENTS, INTERNAL_ERROR};
+use super::terminal::print_line;
 
 pub(super) use self::flags::Arguments;
 
@@ -90,7 +91,9 @@ fn run_sequentially(
     }
     report.finish(&cases, &|| arguments.inputs())?;
     if arguments.shrink && worst == Verdict::Invalid {
+        print_line("")?;
         shrinking::shrink_seed(plan, test.seed)?;
     }
+    arguments.hint_at_workload(worst);
     Ok(status::of_verdict(worst))
 }

@@ -1,30 +1,32 @@
 //! The output of `host test`: progress, the verdict, the paths of stored files, and requested logs and
 //! traces.
 
-use std::io::{self, BufWriter, IsTerminal, Write};
+use std::io::Write;
 use std::path::Path;
 
 use anyhow::Result;
 use glomers_campaign::counterexample::{what_is_wrong, why_large};
 use glomers_campaign::targets::{self, Target};
 use glomers_campaign::trial::Kept;
-use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::verdict::{RunResult, Verdict};
 use glomers_campaign::{Campaign, Plan, confirmation};
 use glomers_checker::checker::Valid;
-use glomers_protocol::{HOST, printable};
+use glomers_protocol::printable;
 use glomers_report::findings::{self, counted};
 use glomers_report::recording::Recording;
 use glomers_report::targets::results_json;
 use glomers_report::trace::{self, Shown};
 use glomers_report::{abort, verdict};
 use glomers_simulator::{Progress, Test, log};
-use indicatif::ProgressBar;
+use glomers_toolchains::from_here;
 use serde_json::json;
 
 use super::Arguments;
+use super::replay::next_step;
 use crate::cli::report;
-use crate::cli::terminal::{bar, note, print_line, with_spinner};
+use crate::cli::terminal::{
+    self, Stream, mark_answer, note, note_details, print_line, print_next_steps, print_verbatim, with_spinner,
+};
 
 /// Stores a run and prints its verdict. `scenario` is the file that it replays, if any.
 pub(super) fn store_and_print(
@@ -41,7 +43,7 @@ pub(super) fn store_and_print(
     let can_shrink = what_is_wrong(&outcome).is_some_and(|problem| why_large(&problem).is_none());
     let confirmation = confirmation::advice(plan, &outcome)
         .filter(|_| scenario.is_none() && (valid == Valid::False || aborted.is_some()))
-        .map_or_else(String::new, |advice| format!("  {}\n", printable(&advice)));
+        .map_or_else(String::new, |advice| format!("  {advice}\n"));
     let measured = targets::measure(&criteria.targets, &outcome.results);
     let missed = if verdict == Verdict::Missed { criteria.missed(&outcome.results) } else { Vec::new() };
     let json = arguments.json.then(|| results_json(&outcome.results, verdict, &measured)).transpose()?;
@@ -73,6 +75,12 @@ pub(super) fn store_and_print(
             missed_targets_line(&missed),
         ),
     };
+    let answer = match (valid, description.lines().next()) {
+        (Valid::False | Valid::Unknown, Some(title)) => {
+            format!("{title}\n{}", findings::reason("  ", &outcome.results, &outcome.run.history))
+        }
+        _ => description.clone(),
+    };
     let store =
         || RunResult { outcome, verdict }.store(keeping, test, test.seed, replay.to_owned(), &measured);
     let kept = match with_spinner("storing the run", store) {
@@ -80,7 +88,7 @@ pub(super) fn store_and_print(
         Err(error) => {
             // Print the verdict even if the run could not be stored, because it may be expensive to repeat.
             match (&json, &aborted) {
-                (Some(json), _) => print_line(json)?,
+                (Some(json), _) => print_verbatim(json)?,
                 (None, Some(aborted)) => note(abort::headline(aborted)),
                 (None, None) => print_line(&(description + &conclusion))?,
             }
@@ -97,12 +105,14 @@ pub(super) fn store_and_print(
         report::open(page);
     }
     if let Some(json) = &json {
-        print_line(json)?;
+        print_verbatim(json)?;
     }
     if let Some(aborted) = &aborted {
-        note(format_args!("{}", abort::headline(aborted)));
+        let (headline, details) = (abort::headline(aborted), abort::details(aborted));
+        mark_answer(&format!("{headline}\n{details}"), &report_path(&kept));
+        note(headline);
         if !arguments.quiet && !arguments.json {
-            let _ = write!(io::stderr(), "{}{}{confirmation}", abort::details(aborted), stored_paths(&kept));
+            note_details(format!("{details}{}{confirmation}", stored_paths(&kept)).trim_end());
         }
         return Ok(());
     }
@@ -114,20 +124,19 @@ pub(super) fn store_and_print(
                  with --latency 1 --latency-dist exponential\n"
                     .to_owned()
             }
-            Valid::False if !arguments.shrink && can_shrink => {
-                format!("  next: {HOST} shrink {}\n", quoted(&kept.folder.to_string_lossy()))
-            }
+            Valid::False if !arguments.shrink && can_shrink => next_step("shrink", &kept.folder),
             _ if arguments.shrink && !missed.is_empty() => {
                 "  note: --shrink applies to anomalies, not to missed targets\n".to_owned()
             }
             _ => String::new(),
         };
-        let details = if arguments.quiet {
-            String::new()
-        } else {
-            format!("{description}{}{confirmation}{next}\n", stored_paths(&kept))
-        };
-        print_line(&(details + &conclusion))?;
+        if arguments.quiet {
+            return print_line(&conclusion);
+        }
+        let next_steps = format!("{}{next}\n{conclusion}", stored_paths(&kept));
+        mark_answer(&answer, &next_steps);
+        print_line((description + &confirmation).trim_end())?;
+        print_next_steps(&next_steps)?;
     }
     Ok(())
 }
@@ -159,59 +168,47 @@ pub(super) fn indented(prefix: &str, explanation: &[String]) -> String {
 
 /// The lines with the paths of a run's files and report.
 fn stored_paths(kept: &Kept) -> String {
-    let page = kept.page.as_ref().map(|page| format!("  report: {}\n", page.display()));
-    format!("  files: {}\n{}", kept.folder.display(), page.unwrap_or_default())
+    format!("  files: {}\n{}", from_here(&kept.folder), report_path(kept))
 }
 
-/// Clears the progress bar, and reports that a signal has ended the test.
+/// The line with the path of a run's report, if it has one.
+pub(super) fn report_path(kept: &Kept) -> String {
+    kept.page.as_ref().map(|page| format!("  report: {}\n", from_here(page))).unwrap_or_default()
+}
+
+/// Reports that a signal has ended the test.
 pub(super) fn report_signal(signal: &str) {
-    let clear = if io::stderr().is_terminal() { "\r\x1b[K" } else { "" };
-    let _ = write!(io::stderr(), "{clear}");
+    terminal::end_progress();
     note(format_args!("interrupted by {signal} before a verdict; all nodes have been killed"));
 }
 
 /// Runs a test of the plan, and shows its progress on a terminal.
 pub(super) fn run_with_progress(arguments: &Arguments, plan: &Plan, test: &Test) -> RunResult {
-    let bar = progress_bar(arguments, &plan.trial.test);
-    let run = Campaign::new(plan).run(test, &mut |progress| advance(&bar, progress));
-    bar.finish_and_clear();
-    run
-}
-
-/// A progress bar for the load phase. It is hidden unless standard error is a terminal.
-fn progress_bar(arguments: &Arguments, test: &Test) -> ProgressBar {
-    let is_quiet = arguments.quiet || arguments.json;
-    let seconds = test.time_limit_ns / 1_000_000_000;
-    if arguments.is_real_time() && !is_quiet && !io::stderr().is_terminal() {
-        let nodes = counted(test.options.nodes.len(), "node");
-        // A closed standard error must not stop the test.
-        let _ = writeln!(
-            io::stderr(),
+    let (is_quiet, load_ns) = (arguments.quiet || arguments.json, test.time_limit_ns);
+    if arguments.is_real_time() && !is_quiet && !terminal::shows_progress() {
+        let (nodes, seconds) = (counted(test.options.nodes.len(), "node"), load_ns / 1_000_000_000);
+        note_details(&format!(
             "{} on {nodes} in real time: {seconds} s of load, then up to 15 s more, or longer if \
              nodes do not reply",
             test.workload
-        );
+        ));
     }
-    bar(is_quiet, test.time_limit_ns / 1_000_000, "{bar:30} {elapsed}: {msg}")
-}
-
-fn advance(bar: &ProgressBar, progress: Progress) {
-    let time_ms = progress.time_ns / 1_000_000;
-    bar.set_position(time_ms);
-    let phase = match time_ms < bar.length().unwrap_or_default() {
-        _ if progress.time_ns == 0 => return bar.set_message("starting the nodes"),
-        true => "under load",
-        // After the load, the run still waits for open requests, the recovery period, the final reads and the
-        // checker.
-        false => "load finished, waiting for the run to end",
-    };
-    bar.set_message(format!("{phase}, {} operations, {} faults active", progress.ops, progress.faults));
+    let display = terminal::Progress::new(is_quiet, "starting the nodes");
+    Campaign::new(plan).run(test, &mut |Progress { time_ns, ops, faults, .. }| {
+        if time_ns > 0 {
+            // After the load, the run still waits for open requests, the recovery period, the final reads and
+            // the checker.
+            let phase = if time_ns < load_ns { "under load" } else { "finishing" };
+            display.set_position(time_ns, load_ns);
+            display.set_message(format_args!("{phase}, {ops} operations, {faults} faults active"));
+        }
+    })
 }
 
 /// Prints the node logs and message traces that the flags request.
 fn print_logs(arguments: &Arguments, recording: &Recording) -> Result<()> {
     if arguments.log_stderr && !arguments.is_real_time() {
-        let mut out = BufWriter::new(io::stderr().lock());
+        let mut out = Stream::Stderr.styled();
         let _ = recording
             .logs
             .iter()
@@ -225,7 +222,7 @@ fn print_logs(arguments: &Arguments, recording: &Recording) -> Result<()> {
             without_faults: true,
             ..Shown::default()
         };
-        let mut out = BufWriter::new(anstream::AutoStream::auto(io::stderr().lock()));
+        let mut out = Stream::Stderr.styled();
         trace::write(recording, &shown, &mut out)?;
         out.flush()?;
     }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::path::Path;
 
-use glomers_campaign::trial::spec::shell::quoted;
+use glomers_campaign::trial::spec::shell::{quoted, quoted_path};
 use glomers_protocol::{HOST, without_secrets};
 use glomers_simulator::random::Seed;
 
@@ -41,7 +41,12 @@ impl Arguments {
 
 /// The command that runs a schedule again.
 pub(in crate::cli) fn replay(schedule: &Path) -> String {
-    format!("{HOST} test --schedule {}", quoted(&resolve_latest(&schedule.to_string_lossy())))
+    format!("{HOST} test --schedule {}", quoted_path(&*resolve_latest(&from_here(schedule))))
+}
+
+/// The line that suggests a command, such as `shrink`, for a stored run.
+pub(in crate::cli) fn next_step(command: &str, folder: &Path) -> String {
+    format!("  next: {HOST} {command} {}\n", quoted_path(from_here(folder)))
 }
 
 /// Resolves a path through `store/latest`, since the next run changes that link. Other paths are returned

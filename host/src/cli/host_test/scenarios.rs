@@ -19,13 +19,14 @@ use glomers_simulator::Test;
 use glomers_simulator::nemesis::{Action, Episode};
 use glomers_simulator::random::Seed;
 use glomers_simulator::schedule::{Entry, Operation};
+use glomers_toolchains::from_here;
 use serde_json::json;
 
 use super::flags::RunOptions;
 use super::replay::replay;
 use super::{Arguments, output};
 use crate::cli::junit::{self, Case, Report};
-use crate::cli::terminal::{note, print_line};
+use crate::cli::terminal::{mark_answer, note, print_line, print_verbatim};
 use crate::cli::{divergence, status};
 
 /// The maximum number of unused schedule entries to list.
@@ -87,7 +88,7 @@ fn unreadable(typed: &Arguments, path: &Path, reason: &str) -> Result<(Verdict, 
     note(reason);
     if typed.json {
         let object = serde_json::to_string_pretty(&json!({"verdict": Verdict::NotRun, "reason": reason}))?;
-        print_line(&output::scenario_json(path, &object))?;
+        print_verbatim(&output::scenario_json(path, &object))?;
     }
     let problem = Some(junit::Problem::error("unreadable", reason.to_owned()));
     Ok((Verdict::NotRun, Case { name: path.display().to_string(), seconds: 0.0, problem }))
@@ -163,7 +164,9 @@ fn print_failure(expected: &str, ready: &Ready, run: RunResult, command: &str) -
         replay(path),
         &measured,
     )?;
-    print_line(&format!("{text}  files: {}\n  replay: {command}", kept.folder.display()))
+    let next_steps = format!("  files: {}\n  replay: {command}", from_here(&kept.folder));
+    mark_answer(&text, &next_steps);
+    print_line(&(text + &next_steps))
 }
 
 /// Prints the violation that a scenario expects, if it expects one.

@@ -3,25 +3,20 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use glomers_campaign::counterexample::{Counterexample, what_is_wrong, why_large};
 use glomers_campaign::trial::Trial;
-use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::{Campaign, Event, Plan, SHRINK_TIME};
 use glomers_checker::checker::Problem;
 use glomers_protocol::HOST;
-use glomers_report::findings::counted;
-use glomers_report::store;
+use glomers_report::findings::{self, counted};
 use glomers_search::shrink::{Attempts, Candidate, Size};
 use glomers_simulator::random::Seed;
-use indicatif::{ProgressBar, ProgressStyle};
 
-use super::replay::replay;
+use super::output::report_path;
+use super::replay::{next_step, replay};
 use crate::cli::limit::Limit;
-use crate::cli::terminal::{print_line, with_spinner};
-
-/// A shrunk scenario is printed only if it has at most this many lines.
-const MAX_LINES: usize = 60;
+use crate::cli::terminal::{Progress, mark_answer, print_line, print_next_steps, with_spinner};
 
 /// Shrinks a seed's run within the default time limit, or prints why it cannot be shrunk.
 pub(super) fn shrink_seed(plan: &Plan, seed: Seed) -> Result<()> {
@@ -45,18 +40,15 @@ pub(in crate::cli) fn shrink(plan: &Plan, run: Candidate, problem: &Problem, bud
 #[derive(Default)]
 pub(in crate::cli) struct ShrinkPrinter {
     /// The progress spinner. Dropping it clears its line on the terminal.
-    spinner: Mutex<Option<ProgressBar>>,
+    spinner: Mutex<Option<Progress>>,
 }
 
 impl ShrinkPrinter {
     pub fn print(&self, trial: &Trial, event: Event<'_>) -> Result<()> {
         let mut spinner = self.spinner.lock().unwrap_or_else(PoisonError::into_inner);
         if let Event::Shrinking(size) = event {
-            let style =
-                || ProgressStyle::with_template("{spinner} shrinking: {msg}").expect("it is well formed");
-            let spinner = spinner.get_or_insert_with(|| ProgressBar::new_spinner().with_style(style()));
-            spinner.set_message(describe_size(size));
-            spinner.tick();
+            let spinner = spinner.get_or_insert_with(|| Progress::new(false, "shrinking"));
+            spinner.set_message(format_args!("shrinking: {}", describe_size(size)));
             return Ok(());
         }
         *spinner = None;
@@ -70,13 +62,9 @@ impl ShrinkPrinter {
 }
 
 fn print_result(trial: &Trial, small: &Counterexample, from: Size, wall: Duration) -> Result<()> {
-    let Counterexample { kept, shrunk, .. } = small;
-    let file = small.schedule();
-    let scenario = store::file::read(&file).with_context(|| format!("cannot read {}", file.display()))?;
-    let scenario = String::from_utf8_lossy(&scenario);
-    print_line(&small.narrative())?;
-    print_line(&format!("  shrunk from {}", describe_size(from)))?;
-    print_line(&format!("           to {}", describe_size(shrunk.candidate.size())))?;
+    let shrunk = &small.shrunk;
+    print_line(&format!("shrunk from {}", describe_size(from)))?;
+    print_line(&format!("         to {}", describe_size(shrunk.candidate.size())))?;
     let end = match shrunk.is_minimal {
         true => "no single schedule entry can be removed".to_owned(),
         false => {
@@ -91,18 +79,39 @@ fn print_result(trial: &Trial, small: &Counterexample, from: Size, wall: Duratio
              {needed} of {of} attempts"
         ))?;
     }
-    print_line(&format!("  files: {}", kept.folder.display()))?;
-    if let Some(page) = &kept.page {
-        print_line(&format!("  report: {}", page.display()))?;
+    Failure::of(trial, small).print()
+}
+
+/// The text of a failure. The finding follows the timeline, so that it stays on the screen.
+pub(in crate::cli) struct Failure {
+    pub timeline: String,
+    /// The verdict with its evidence.
+    pub finding: String,
+    pub next_steps: String,
+}
+
+impl Failure {
+    pub fn of(trial: &Trial, small: &Counterexample) -> Failure {
+        let events: String = small.story.iter().map(|event| findings::line("  ", event)).collect();
+        let mut next_steps = format!("{}  replay: {}\n", report_path(&small.kept), replay(&small.schedule()));
+        if trial.subject.is_deterministic() {
+            next_steps += &next_step("debug", &small.kept.folder);
+        }
+        Failure {
+            timeline: if events.is_empty() { events } else { format!("timeline:\n{events}") },
+            finding: format!("INVALID: {}", small.text),
+            next_steps,
+        }
     }
-    print_line(&format!("  replay: {}", replay(&file)))?;
-    if trial.subject.is_deterministic() {
-        print_line(&format!("  next: {HOST} debug {}", quoted(&kept.folder.to_string_lossy())))?;
+
+    pub fn print(&self) -> Result<()> {
+        if !self.timeline.is_empty() {
+            print_line(self.timeline.trim_end())?;
+        }
+        mark_answer(&self.finding, &self.next_steps);
+        print_line(self.finding.trim_end())?;
+        print_next_steps(&self.next_steps)
     }
-    if scenario.lines().count() <= MAX_LINES {
-        print_line(&format!("\n{}", scenario.trim_end()))?;
-    }
-    Ok(())
 }
 
 fn describe_size(size: Size) -> String {

@@ -15,13 +15,14 @@ use glomers_checker::checker::Valid;
 use glomers_report::verdict::last_words;
 use glomers_report::{abort, findings};
 use glomers_simulator::Test;
+use glomers_toolchains::from_here;
 
 use super::{Arguments, output, shrinking};
 use crate::cli::code_coverage::CodeCoverage;
 use crate::cli::junit::{self, Case, Report};
 use crate::cli::limit::Limit;
 use crate::cli::status::{self, INTERRUPTED};
-use crate::cli::terminal::{bar, note, print_line};
+use crate::cli::terminal::{Progress, mark_answer, note, print_line};
 
 /// The maximum number of failing seeds to list. The rest are only counted.
 const MAX_LISTED_SEEDS: usize = 10;
@@ -32,6 +33,8 @@ struct Collected {
     coverage: Coverage,
     /// The JUnit test case of each failing seed.
     cases: BTreeMap<u64, Case>,
+    /// The worst verdict of the failures that have been printed.
+    worst: Option<Verdict>,
 }
 
 /// Runs `seeds` consecutive seeds. Prints each kind of failure when it first occurs, and then a summary.
@@ -44,15 +47,19 @@ pub(super) fn run(
 ) -> Result<ExitCode> {
     let (trial, first) = (&plan.trial, arguments.seed.map_or(FIRST_SEED, |seed| seed.0));
     let began = Instant::now();
-    let bar = bar(arguments.quiet, seeds, "{bar:30} {pos:>7}/{len} seeds, {eta} to go");
+    let progress = Progress::new(arguments.quiet, "running the seeds");
     let collected = Mutex::new(Collected::default());
     let collect = || collected.lock().unwrap_or_else(PoisonError::into_inner);
     let listener = |event: Event<'_>| {
         match event {
             Event::RunFinished(test, outcome) => {
                 code.iter().for_each(|code| code.measure(test, outcome));
-                collect().coverage.add(&outcome.run.assertions);
-                bar.inc(1);
+                let coverage = &mut collect().coverage;
+                coverage.add(&outcome.run.assertions);
+                let done = coverage.runs as u64;
+                let left = began.elapsed().as_secs_f64() * seeds.saturating_sub(done) as f64 / done as f64;
+                progress.set_position(done, seeds);
+                progress.set_message(format_args!("{done} of {seeds} seeds, {left:.0} s to go"));
             }
             Event::SeedValid(seed, results) => collect().coverage.add_fine(seed, results),
             Event::SeedFailed { test, run, is_new } => {
@@ -60,10 +67,16 @@ pub(super) fn run(
                 let case = arguments.junit.is_some().then(|| (test.seed.0, case()));
                 collect().cases.extend(case);
                 if is_new {
-                    bar.suspend(|| print_line(describe(plan, test, run).trim_end()))?;
+                    let text = describe(plan, test, run);
+                    let worst = &mut collect().worst;
+                    if Some(run.verdict) >= *worst {
+                        *worst = Some(run.verdict);
+                        mark_answer(&text, &format!("  replay: {}", arguments.replay(test.seed)));
+                    }
+                    print_line(text.trim_end())?;
                     let advice = glomers_campaign::confirmation::advice(plan, &run.outcome);
                     if let Some(advice) = advice.filter(|_| run.verdict == Verdict::Invalid) {
-                        bar.suspend(|| print_line(&format!("  {advice}")))?;
+                        print_line(&format!("  {advice}"))?;
                     }
                 }
             }
@@ -78,10 +91,10 @@ pub(super) fn run(
         SweepOptions { first, count: seeds, stops_at_first: false, replay: &|seed| arguments.replay(seed) };
     let limit = Limit::until_interrupt()?;
     let sweep = Campaign::new(plan).reporting_to(&listener).interrupted_by(limit.interrupt()).sweep(&options);
-    bar.finish_and_clear();
+    drop(progress);
     let (sweep, wall) = (sweep?, began.elapsed().as_secs_f64());
     let failures = &sweep.failures;
-    let Collected { coverage, cases } = collected.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let Collected { coverage, cases, .. } = collected.into_inner().unwrap_or_else(PoisonError::into_inner);
     let is_inconclusive = coverage.runs > 0 && !sweep.is_conclusive && failures.is_empty();
     let mut cases: Vec<Case> = cases.into_values().collect();
     let problem = match (limit.is_interrupted(), is_inconclusive) {
@@ -135,12 +148,13 @@ pub(super) fn run(
                 shrinking::shrink_seed(plan, failure.seed)?;
             }
         }
-        print_line("")?;
+        print_line(&format!("\n{} of {} failed", failures.len(), findings::counted(coverage.runs, "seed")))?;
     }
     let valid = match verdict {
         Verdict::Unknown => Valid::Unknown,
         _ => Valid::from(verdict.is_pass()),
     };
+    arguments.hint_at_workload(verdict);
     print_line(&last_words(valid, coverage.doubt.as_ref().map(|(_, doubt)| &**doubt)))?;
     Ok(status::of_verdict(verdict))
 }
@@ -198,7 +212,7 @@ fn kinds(arguments: &Arguments, failures: &[FailedSeed]) -> String {
         let shown = failures.iter().find(|failure| failure.folder.is_some()).unwrap_or(&failures[0]);
         text += &format!("    replay: {}\n", arguments.replay(shown.seed));
         if let Some(folder) = &shown.folder {
-            text += &format!("    files: {}\n", folder.display());
+            text += &format!("    files: {}\n", from_here(folder));
         }
         text
     };

@@ -11,7 +11,7 @@ mod tests;
 pub use self::explanation::explain;
 
 /// The longest line of prose, without its indentation or comment marker.
-const WIDTH: usize = 92;
+const WIDTH: usize = 74;
 
 /// Breaks a paragraph into lines of at most [`WIDTH`] characters. Text in backticks or brackets stays on one line.
 fn wrap(paragraph: &str) -> String {

@@ -1,6 +1,6 @@
 //! The threads on a process's pipes, and what is kept of what they read. Each pipe has one; they end with it.
 
-use std::io::{self, ErrorKind, Read, Write};
+use std::io::{ErrorKind, Read, Write};
 use std::sync::mpsc::Receiver;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -103,8 +103,7 @@ pub(super) fn keep_log(stderr: impl Read, log: &Log, echo_as: Option<&String>) {
                 }
                 drop(kept);
                 if let Some(name) = echo_as {
-                    // Whoever closed our standard error does not want to know.
-                    let _ = writeln!(io::stderr(), "{name}: {}", glomers_protocol::printable(&line));
+                    glomers_protocol::diagnostics::output(format_args!("{name}: {line}"));
                 }
             }
         }

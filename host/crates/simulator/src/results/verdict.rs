@@ -132,6 +132,8 @@ pub struct StoredVerdict {
     pub verdict: Verdict,
     /// The first violation, the first missed target, or the doubt.
     pub reason: Option<String>,
+    /// The name of the first violation's anomaly.
+    pub anomaly: Option<String>,
     /// Why the run proves little, if it has no anomaly.
     pub doubt: Option<String>,
 }
@@ -153,6 +155,7 @@ impl StoredVerdict {
         }
         #[derive(Deserialize)]
         struct Violation {
+            kind: Option<String>,
             text: String,
         }
         #[derive(Deserialize)]
@@ -170,9 +173,10 @@ impl StoredVerdict {
                 verdict => verdict,
             }
         });
-        let violation = violations.into_iter().next().map(|first| first.text);
+        let (anomaly, violation) =
+            violations.into_iter().next().map(|first| (first.kind, first.text)).unzip();
         let reason = if verdict == Verdict::Missed { missed } else { violation.or_else(|| doubt.clone()) };
-        Some(StoredVerdict { verdict, reason, doubt })
+        Some(StoredVerdict { verdict, reason, anomaly: anomaly.flatten(), doubt })
     }
 }
 

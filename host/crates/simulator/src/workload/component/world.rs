@@ -49,7 +49,7 @@ impl World {
         for line in self.printed.drain(..) {
             self.shown += 1;
             if self.shown <= MAX_LINES {
-                eprintln!("{name}: {line}");
+                glomers_protocol::diagnostics::output(format_args!("{name}: {line}"));
             }
         }
     }

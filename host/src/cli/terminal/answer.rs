@@ -1,0 +1,98 @@
+//! Keeps a command's answer on the last screen. A backtrace, many warnings or a coverage report can push it
+//! off the top, and a short form is then printed at the end.
+
+use std::sync::Mutex;
+
+use anyhow::Result;
+
+use super::{Size, Stream, lock, print_escaped, wrap};
+
+const HEADING: &str = "\n── summary ──";
+
+/// The last line of evidence that does not fit.
+const CUT: &str = "      … (the rest is above)";
+
+/// The rows that a summary leaves for the prompt, and for a few lines before or after it.
+const SPARE_ROWS: usize = 6;
+
+static ANSWER: Mutex<Option<Answer>> = Mutex::new(None);
+
+struct Answer {
+    finding: String,
+    next_step: String,
+    /// The number of rows that have been printed since it was marked.
+    rows: usize,
+}
+
+/// Declares that the command's answer starts with the next line of output, and replaces any earlier answer.
+/// `finding` is the verdict with its evidence, the most important line first.
+pub(in crate::cli) fn mark_answer(finding: &str, next_step: &str) {
+    let [finding, next_step] = [finding, next_step].map(|text| text.trim_end().to_owned());
+    *lock(&ANSWER) = Some(Answer { finding, next_step, rows: 0 });
+}
+
+pub(super) fn forget() {
+    *lock(&ANSWER) = None;
+}
+
+pub(super) fn count_rows(rows: usize) {
+    if let Some(answer) = &mut *lock(&ANSWER) {
+        answer.rows += rows;
+    }
+}
+
+/// Prints the lines that end an answer. If they would push its start off the screen, its finding is repeated
+/// above them.
+pub(in crate::cli) fn print_next_steps(text: &str) -> Result<()> {
+    let mut text = Stream::Stdout.lay_out(text.trim_end());
+    if let (Some(answer), Some(size)) = (&mut *lock(&ANSWER), Stream::Stdout.size())
+        && answer.rows + wrap::rows(&text, size.columns) >= size.rows
+    {
+        text = summary(&Stream::Stdout.lay_out(&answer.finding), &text, size);
+        answer.rows = 0;
+    }
+    print_escaped(&text)
+}
+
+/// Prints the marked answer again, if its first row is no longer on the screen.
+pub(in crate::cli) fn repeat_answer() {
+    let (Some(answer), Some(size)) = (lock(&ANSWER).take(), Stream::Stdout.size()) else { return };
+    if answer.rows >= size.rows {
+        let [finding, next_step] =
+            [answer.finding, answer.next_step].map(|text| Stream::Stdout.lay_out(&text));
+        let _ = Stream::Stdout.write_line(&summary(&finding, &next_step, size));
+    }
+}
+
+/// Joins wrapped texts, with as many lines of the finding as fit on the screen.
+fn summary(finding: &str, next_step: &str, size: Size) -> String {
+    let rows = |text: &str| wrap::rows(text, size.columns);
+    let room = size.rows.saturating_sub(SPARE_ROWS + rows(HEADING) + rows(next_step));
+    let (mut lines, mut used) = (vec![HEADING], 0);
+    for line in finding.lines() {
+        used += rows(line).max(1);
+        if used > room && lines.len() > 1 {
+            lines.push(CUT);
+            break;
+        }
+        lines.push(line);
+    }
+    lines.extend(next_step.lines());
+    lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_evidence_gives_way_to_the_verdict_and_the_next_step() {
+        let size = Size { columns: 80, rows: 24 };
+        assert_eq!(summary("INVALID\nframe", "next", size), format!("{HEADING}\nINVALID\nframe\nnext"));
+        for evidence in ["frame\n".repeat(100), "x".repeat(5000)] {
+            let text = summary(&format!("INVALID\n{evidence}"), "next", size);
+            assert!(wrap::rows(&text, size.columns) < size.rows, "{text}");
+            assert!(text.contains("\nINVALID\n") && text.ends_with(&format!("{CUT}\nnext")), "{text}");
+        }
+    }
+}
