@@ -6,6 +6,7 @@ use std::process::{Command, Output};
 
 use glomers_test_support::http::get;
 use glomers_test_support::process::Process;
+use glomers_test_support::terminal::{CTRL_C, Terminal};
 use glomers_test_support::tools::with_language;
 use glomers_test_support::{host_executable, scratch};
 use rustix::process::Signal;
@@ -72,7 +73,7 @@ fn edit_a_rust_plugin() {
 
     let wrong = work.save("EchoOk { echo }", "EchoOk { echo: 1.into() }", "latest report: ");
     assert!(wrong.contains("parrot: 0 of 2 pass"), "{wrong}");
-    assert!(wrong.contains("FAIL") && wrong.contains("  timeline:"), "a story: {wrong}");
+    assert!(wrong.contains("FAIL") && wrong.contains("timeline:"), "a story: {wrong}");
     let (_, replay) = wrong.split_once("  replay: host ").expect("a command");
     let words: Vec<&str> = replay.lines().next().unwrap().split(' ').collect();
     let again: Output = call(host_executable(), &dir, &words);
@@ -83,9 +84,11 @@ fn edit_a_rust_plugin() {
     assert!(mended.contains("parrot: all pass"), "{mended}");
 
     let hanging =
-        work.save("Ok(Response::EchoOk { echo })", "loop { std::hint::black_box(&echo); }", "  replay: ");
+        work.save("Ok(Response::EchoOk { echo })", "loop { std::hint::black_box(&echo); }", " pass, after ");
     assert!(
-        hanging.contains("parrot: 0 of 1 pass") && hanging.contains("one event took longer"),
+        hanging.contains("parrot: 0 of 1 pass")
+            && hanging.contains("one event took longer")
+            && hanging.contains("  replay: "),
         "{hanging}"
     );
     work.save("Ok(", "Ok(", "latest report: ");
@@ -98,6 +101,19 @@ fn edit_a_rust_plugin() {
     work.dev.signal(Signal::INT);
     let ending = work.dev.wait();
     assert!(ending.status.success(), "{}", ending.stderr);
+
+    // A compile error is readable on a terminal, even if the user forces Cargo's colours.
+    fs::write(&work.source, work.text.replace("Ok(", "Ook(")).unwrap();
+    let mut terminal = Terminal::open(&dir);
+    terminal.export("CARGO_TARGET_DIR", scratch().join("projects"));
+    let error = ["error[E0425]: cannot find function", "src/lib.rs:"];
+    for colours in ["", "CARGO_TERM_COLOR=always"] {
+        terminal.start(&format!("{colours} host dev"));
+        terminal.wait_for("src/lib.rs:");
+        terminal.press(CTRL_C);
+        terminal.finish().assert_status(0).assert_shows(&error);
+        terminal.run(&format!("{colours} host build")).assert_status(1).assert_shows(&error);
+    }
     assert_eq!(ending.stderr, "", "there is nothing to complain of");
 }
 

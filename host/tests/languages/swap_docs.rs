@@ -1,23 +1,24 @@
-//! Follows the README and the guide's chapter on hot swap as a reader does, and runs the examples of
-//! `swapping.md`.
+//! Follows the README and the guide's chapter on hot swap on a terminal, as a reader does, and runs the
+//! examples of `swapping.md`.
 //!
 //! | block | meaning |
 //! |---|---|
 //! | `rust` | the new contents of `src/lib.rs` |
-//! | `diff` | an edit of that file, followed by `host build`; a line with `…` separates its parts |
-//! | `sh` | commands, which must succeed unless their comment says `exits with 1` |
+//! | `diff` | an edit of that file, followed by `host build` in a second terminal; a line with `…` separates its parts |
+//! | `sh` | commands, which must succeed unless their comment says `exits with 1`; `maelstrom` is `host` |
 //! | `text` | requests to type, and output of the last command; `…` matches any characters |
 
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
-use glomers_test_support::process::{Process, eventually};
-use glomers_test_support::{host_executable, root};
+use glomers_test_support::plugins::plugin;
+use glomers_test_support::terminal::{CTRL_C, CTRL_D, Terminal};
+use glomers_test_support::tools::with_language;
+use glomers_test_support::{host_executable, root, scratch};
 use glomers_toolchains::Language;
-use serde_json::{Value, json};
 
-use crate::support::{build_source, call, host, host_ok, new_project};
+use crate::support::{PATIENCE, build_source, new_project};
 
 const REFERENCE: &str = "host/docs/swapping.md";
 
@@ -45,118 +46,109 @@ fn apply(diff: &str, source: String) -> String {
     })
 }
 
-/// A running node, and the output that the page has not quoted yet.
-struct Terminal {
-    node: Process,
-    requests: u64,
-    replies: Vec<String>,
-    quoted_log_lines: usize,
+fn terminal_in(dir: &Path) -> Terminal {
+    let mut terminal = Terminal::open(dir).with_patience(PATIENCE);
+    terminal.export("CARGO_TARGET_DIR", scratch().join("projects"));
+    terminal
 }
 
-impl Terminal {
-    fn start(dir: &Path, arguments: &[&str]) -> Terminal {
-        let mut command = Command::new(host_executable());
-        let node = Process::start(command.args(arguments).current_dir(dir).env("PWD", dir));
-        let mut terminal = Terminal { node, requests: 0, replies: Vec::new(), quoted_log_lines: 0 };
-        terminal.request(json!({"type": "init", "node_id": "n1", "node_ids": ["n1"]}));
-        terminal
-    }
-
-    /// Adds the envelope, which the host adds only on a real terminal. `node/terminal.rs` tests that.
-    fn request(&mut self, mut body: Value) {
-        self.requests += 1;
-        body["msg_id"] = self.requests.into();
-        self.node.say(&json!({"src": "c1", "dest": "n1", "body": body}).to_string());
-        self.replies.push(self.node.hear());
-    }
-
-    fn follow(&mut self, shown: &str) {
-        if let Ok(body) = serde_json::from_str(shown) {
-            self.request(body);
-        } else if shown.starts_with("…\"") {
-            let index = self.replies.iter().position(|reply| matches(shown, reply));
-            self.replies.drain(..=index.unwrap_or_else(|| panic!("{shown} is not in {:?}", self.replies)));
-        } else {
-            eventually(shown, || {
-                let log = self.node.logged();
-                let index = log.lines().skip(self.quoted_log_lines).position(|line| matches(shown, line));
-                index.inspect(|index| self.quoted_log_lines += index + 1).is_some()
-            });
-        }
-    }
+/// The state of someone who follows a page.
+struct Reader {
+    terminal: Terminal,
+    dir: PathBuf,
+    /// The key that stops the running command, if there is one.
+    stop_key: Option<&'static str>,
+    /// The number of lines of the last command's output that the page has passed.
+    read_lines: usize,
 }
 
-impl Drop for Terminal {
-    fn drop(&mut self) {
-        // The test harness shows this only after a failure.
-        println!("{}", self.node.logged());
+impl Reader {
+    fn new(dir: &Path) -> Reader {
+        Reader { terminal: terminal_in(dir), dir: dir.to_owned(), stop_key: None, read_lines: 0 }
     }
-}
 
-/// Follows a page, starting in `dir`. Returns the number of lines of `text` blocks that it followed.
-fn follow(page: &str, mut dir: PathBuf) -> usize {
-    let (mut terminal, mut printed, mut followed) = (None::<Terminal>, String::new(), 0);
-    for (language, text) in blocks(&read(page)) {
-        let source = dir.join("src/lib.rs");
-        match language {
-            "rust" => fs::write(source, text).unwrap(),
-            "diff" => {
-                fs::write(&source, apply(text, fs::read_to_string(&source).unwrap())).unwrap();
-                host_ok(&dir, &["build"]);
-            }
-            "sh" => text.lines().for_each(|line| (terminal, printed) = run(line, &mut dir)),
-            // A diagram.
-            "text" if text.contains('│') => {}
-            "text" => {
-                for shown in text.lines() {
-                    match &mut terminal {
-                        Some(terminal) => terminal.follow(shown),
-                        None => {
-                            assert!(printed.lines().any(|line| matches(shown, line)), "{shown}\n{printed}")
-                        }
-                    }
-                    followed += 1;
+    /// Follows a page. Returns the number of lines of `text` blocks that it followed.
+    fn follow(&mut self, page: &str) -> usize {
+        let mut followed = 0;
+        for (language, text) in blocks(&read(page)) {
+            let source = self.dir.join("src/lib.rs");
+            match language {
+                "rust" => fs::write(source, text).unwrap(),
+                "diff" => {
+                    fs::write(&source, apply(text, fs::read_to_string(&source).unwrap())).unwrap();
+                    terminal_in(&self.dir).run("host build").assert_status(0);
                 }
+                "sh" => text.replace("\\\n", "").lines().for_each(|line| self.run(line)),
+                // A diagram.
+                "text" if text.contains('│') => {}
+                "text" => {
+                    text.lines().for_each(|shown| self.type_or_read(shown));
+                    followed += text.lines().count();
+                }
+                _ => panic!("{page} has a `{language}` block, which this test cannot follow"),
             }
-            _ => panic!("{page} has a `{language}` block, which this test cannot follow"),
+        }
+        followed
+    }
+
+    fn run(&mut self, line: &str) {
+        if let Some(key) = self.stop_key.take() {
+            self.terminal.press(key);
+            self.terminal.finish().assert_status(0);
+        }
+        self.read_lines = 0;
+        self.terminal.start(line);
+        if line.contains("--watch") {
+            self.terminal.wait_for("Ctrl-D stops it");
+            self.stop_key = Some(CTRL_D);
+        } else if line.starts_with("host dev") {
+            self.stop_key = Some(CTRL_C);
+        } else {
+            self.terminal.finish().assert_status(line.contains("exits with 1").into());
+        }
+        if let Some(path) = line.strip_prefix("cd ") {
+            self.dir = self.dir.join(path).canonicalize().unwrap();
         }
     }
-    followed
-}
 
-/// Runs one command. Returns the node if it starts one, and otherwise its output.
-fn run(line: &str, dir: &mut PathBuf) -> (Option<Terminal>, String) {
-    let (command, comment) = line.split_once('#').unwrap_or((line, ""));
-    let words: Vec<_> = command.split_whitespace().collect();
-    let output = match words[..] {
-        ["export", _] => return (None, String::new()),
-        ["cd", path] => {
-            *dir = dir.join(path).canonicalize().unwrap();
-            return (None, String::new());
+    fn type_or_read(&mut self, shown: &str) {
+        if shown.starts_with('{') {
+            return self.terminal.press(&format!("{shown}\n"));
         }
-        ["host", .., "--watch"] => return (Some(Terminal::start(dir, &words[1..])), String::new()),
-        ["host", ..] => host(dir, &words[1..]),
-        _ => call(words[0], dir, &words[1..]),
-    };
-    let printed = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-    assert_eq!(output.status.code(), Some(comment.contains("exits with 1").into()), "{line}\n{printed}");
-    (None, printed)
+        let position = |text: &str| text.lines().skip(self.read_lines).position(|line| matches(shown, line));
+        let screen = self.terminal.wait_until(shown, |text| position(text).is_some());
+        self.read_lines += position(&screen.all).unwrap() + 1;
+    }
 }
 
 #[test]
-#[ignore = "suite: guide"]
 fn the_readme_can_be_followed() {
-    let place = tempfile::tempdir().unwrap();
-    let start = place.path().join("checkout");
-    fs::create_dir(&start).unwrap();
-    assert!(follow("README.md", start) > 0);
+    with_language("rust", |_| {
+        // This directory has what `cargo demo` leaves in a checkout.
+        let place = tempfile::tempdir().unwrap();
+        let checkout = place.path().join("checkout");
+        for (link, target) in
+            [("target/debug/host", host_executable().into()), ("plugins/broadcast.wasm", plugin("broadcast"))]
+        {
+            fs::create_dir_all(checkout.join(link).parent().unwrap()).unwrap();
+            symlink(target, checkout.join(link)).unwrap();
+        }
+        let mut reader = Reader::new(&checkout);
+        // The README must put `host` on the `PATH` itself.
+        reader.terminal.export("PATH", std::env::var_os("PATH").unwrap());
+        reader.run("alias maelstrom=host");
+        assert!(reader.follow("README.md") > 0);
+        let turns = reader.terminal.run("host report store/latest --file turns.jsonl");
+        turns.assert_status(0).assert_shows(&["count"]);
+    });
 }
 
 #[test]
 #[ignore = "suite: guide"]
 fn the_chapter_can_be_followed() {
     let place = tempfile::tempdir().unwrap();
-    assert!(follow("guest-sdk/src/guide/hot_swap.md", new_project(place.path(), "mine", "rust")) > 0);
+    let mut reader = Reader::new(&new_project(place.path(), "mine", "rust"));
+    assert!(reader.follow("guest-sdk/src/guide/hot_swap.md") > 0);
 }
 
 /// A run in which no swap succeeds has an unknown verdict, so the command fails unless the example swaps.
@@ -165,9 +157,8 @@ fn the_example_swaps(language: &Language) {
     let block = |name: &str| blocks(&page).find(|(language, _)| *language == name).expect(name).1;
     // Rust projects share a target directory, so this one must not have the name of the chapter's project.
     build_source(place.path(), "swappable-set", language, block(language.name));
-    for line in block("sh").replace("mine", "swappable-set").lines() {
-        run(line, &mut place.path().join("swappable-set"));
-    }
+    let mut reader = Reader::new(&place.path().join("swappable-set"));
+    block("sh").replace("mine", "swappable-set").lines().for_each(|line| reader.run(line));
 }
 
 crate::each_language!(@test the_example_swaps rust #[ignore = "suite: guide"]);

@@ -21,6 +21,8 @@ pub mod runs;
 #[cfg(unix)]
 pub mod servers;
 #[cfg(unix)]
+pub mod terminal;
+#[cfg(unix)]
 pub mod tier;
 #[cfg(unix)]
 pub mod tools;

@@ -6,8 +6,10 @@ use std::{env, thread};
 
 /// The only tests of the first tier that may compile with Cargo, in `with_language("rust", ...)`. A build takes half a minute, so a new
 /// test belongs in the second tier unless no other test covers its feature.
-const CARGO_TESTS: [&str; 7] = [
+const CARGO_TESTS: [&str; 8] = [
+    // These share their dependencies.
     "dev::each_save_is_compiled_tested_and_explained",
+    "swap_docs::the_readme_can_be_followed",
     // These share one build.
     "grading::a_counter_with_cas_passes",
     "grading::a_quoted_echo_fails",
