@@ -1,11 +1,12 @@
 //! The directory in the cache where a source is built, so that a build never writes into the user's project.
 
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, Result};
 use glomers_runtime::guest::{Cache, cache};
+use glomers_runtime::sandbox::file_lock::FileLock;
 
 /// A directory in the cache for the builds of one source. It is locked for as long as this value lives, and safe from
 /// eviction for the rest of the command.
@@ -13,7 +14,7 @@ pub(super) struct BuildDirectory {
     pub path: PathBuf,
     /// Its size before this build.
     bytes: u64,
-    _lock: File,
+    _lock: FileLock,
 }
 
 impl BuildDirectory {
@@ -30,16 +31,15 @@ impl BuildDirectory {
 
     pub fn open(source: &Path) -> Result<BuildDirectory> {
         let path = BuildDirectory::path_of(source)?;
-        let lock = || -> std::io::Result<File> {
+        let lock = || -> std::io::Result<FileLock> {
             cache::hold(&path);
             fs::create_dir_all(&path)?;
             // It holds copies of sources, which may lie in a directory that other users cannot enter.
             #[cfg(unix)]
             fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
-            let lock = File::create(path.join("lock"))?;
-            lock.lock()?;
+            let lock = FileLock::acquire(&path.join("lock"), "to build the same code")?;
             // Eviction reads the time of the last use from this file.
-            let _ = lock.set_modified(SystemTime::now());
+            let _ = lock.file().set_modified(SystemTime::now());
             Ok(lock)
         };
         let lock =

@@ -1,10 +1,11 @@
 //! What the rest of the host needs to know of a language that plugins are written in. Each language says it in a file of
 //! its own.
 
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use glomers_runtime::sandbox::file_lock::FileLock;
 
 use super::inputs::{self, Inputs};
 use super::profile::Profile;
@@ -152,10 +153,10 @@ impl Source {
         inputs::record(&self.dir, inputs.and_then(|inputs| Ok(inputs.without(&self.scratch()?))));
     }
 
-    /// Keeps other builds of the same plugin waiting while the file is open. They would write to the same directory.
-    fn lock(&self) -> Result<File> {
+    /// Keeps other builds of the same plugin waiting. They would write to the same directory.
+    fn lock(&self) -> Result<FileLock> {
         let path = self.scratch()?.join("lock");
-        let locked = File::create(&path).and_then(|file| file.lock().map(|()| file));
+        let locked = FileLock::acquire(&path, &format!("to build {}", self.name));
         locked.with_context(|| format!("cannot lock {}", path.display()))
     }
 }

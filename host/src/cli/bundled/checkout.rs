@@ -1,16 +1,16 @@
 //! Builds a bundled plugin on its first use in this executable's checkout. `cargo demo` builds only the
 //! plugins that it runs, and a debug executable carries none.
 
-use std::fs::{self, File, TryLockError};
-use std::io;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use glomers_campaign::trial::spec::shell::quoted_path;
 use glomers_protocol::HOST;
+use glomers_runtime::sandbox::file_lock::FileLock;
 use glomers_toolchains::from_here;
 
-use crate::cli::terminal::{note, note_once};
+use crate::cli::terminal::{note, note_once, with_spinner};
 
 /// The source of a bundled plugin or workload in a checkout.
 pub(in crate::cli) struct Source {
@@ -43,29 +43,18 @@ impl Source {
 
     fn build(&self, dir: &Path) -> Result<PathBuf> {
         let target = self.root.join("target");
-        let _lock = lock(&target).with_context(|| format!("cannot lock a file in {}", target.display()))?;
+        fs::create_dir_all(&target).with_context(|| format!("cannot create {}", target.display()))?;
+        // Cargo's own lock does not cover the installation of the Rust target. If the file system has no
+        // locks, each process builds the plugin and replaces the file atomically.
+        let _lock = FileLock::acquire(&target.join("first-use.lock"), "to build a bundled plugin");
         // Maelstrom starts all nodes at once. One builds the plugin, and the others find it here.
         let wasm = dir.with_extension("wasm");
         if wasm.is_file() {
             return Ok(wasm);
         }
         note(format_args!("building the plugin {} for its first use", self.name));
-        Ok(glomers_toolchains::draft(dir)?.wasm)
+        Ok(with_spinner(&format!("building {}", self.name), || glomers_toolchains::draft(dir))?.wasm)
     }
-}
-
-/// Waits for other first-use builds in this checkout. Cargo's own lock does not cover the installation of
-/// the Rust target. The lock ends when the file is closed, so a killed process cannot leave it behind.
-fn lock(target: &Path) -> io::Result<File> {
-    fs::create_dir_all(target)?;
-    let file =
-        File::options().create(true).write(true).truncate(false).open(target.join("first-use.lock"))?;
-    if let Err(TryLockError::WouldBlock) = file.try_lock() {
-        note("waiting for another process to build a bundled plugin");
-        file.lock()?;
-    }
-    // If the file system has no locks, each process builds the plugin and replaces the file atomically.
-    Ok(file)
 }
 
 /// Whether this executable was built in `root`, even if the checkout has moved since. A build runs code

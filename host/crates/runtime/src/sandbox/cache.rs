@@ -34,6 +34,7 @@ pub(crate) use self::counter::Counter;
 pub use self::eviction::{Deferral, build_directory, size_and_limit, tree_bytes, trim};
 use self::eviction::{is_artefact, is_key};
 pub use self::lease::{hold, release};
+use super::file_lock::FileLock;
 use super::functions::Functions;
 use super::{async_abi, engine, go, segments};
 
@@ -277,11 +278,9 @@ impl Entry {
     }
 
     /// Waits until no other process compiles this entry.
-    fn lock(&self) -> io::Result<File> {
+    fn lock(&self) -> io::Result<FileLock> {
         fs::create_dir_all(&self.dir)?;
-        let file = File::create(self.dir.join("lock"))?;
-        file.lock()?;
-        Ok(file)
+        FileLock::acquire(&self.dir.join("lock"), "to compile the same code")
     }
 
     /// Deletes the entry's artefacts, so that a counter or a record can store a new value.

@@ -17,6 +17,8 @@ use std::time::SystemTime;
 use rustc_hash::FxHashMap;
 use wasmtime::CacheStore;
 
+use super::file_lock::FileLock;
+
 /// The path of the function cache. Like every cache entry, it has its own directory.
 pub(super) const FILE: &str = "glomers-functions/code";
 
@@ -47,16 +49,16 @@ impl Functions {
     pub(super) fn save(self, max_bytes: u64) -> io::Result<()> {
         let mut added = self.added.into_inner().unwrap_or_else(PoisonError::into_inner);
         fs::create_dir_all(self.path.parent().expect("it is in a directory"))?;
-        let mut file =
-            File::options().read(true).write(true).create(true).truncate(false).open(&self.path)?;
+        let file = File::options().write(true).create(true).truncate(false).open(&self.path)?;
         // Mark the file as recently used, because eviction goes by modification time.
         file.set_modified(SystemTime::now())?;
         if added.is_empty() {
             return Ok(());
         }
-        file.lock()?;
+        let lock = FileLock::acquire(&self.path, "to update the cache")?;
+        let mut file = lock.file();
         // Another process may have appended to the file, or emptied it, since it was indexed.
-        let mut records = Records::of(&file);
+        let mut records = Records::of(file);
         for (key, _) in &mut records {
             // If an indexed function had to be compiled again, its stored record is damaged. Append a new one
             // to replace it.

@@ -11,6 +11,7 @@ pub(crate) mod deadline;
 mod dedup;
 mod engine;
 pub(crate) mod exception;
+pub mod file_lock;
 mod functions;
 mod go;
 pub(crate) mod heap;

@@ -7,6 +7,8 @@ use std::fs::{self, File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use super::super::file_lock;
+
 /// Limits the leases, since each takes a file descriptor. The oldest can be dropped, because its code is
 /// already loaded.
 const MAX_LEASES: usize = 64;
@@ -35,7 +37,7 @@ pub fn release() {
 fn take(folder: &Path) -> Option<File> {
     fs::create_dir_all(folder).ok()?;
     let lease = File::open(folder).ok()?;
-    lease.lock_shared().ok()?;
+    file_lock::share(&lease, "to trim the cache").ok()?;
     #[cfg(unix)]
     {
         use std::os::unix::fs::MetadataExt;
