@@ -63,7 +63,11 @@ fn compile(root: &Path, out: &Path) -> Result<Vec<(String, PathBuf)>, Box<dyn Er
         println!("cargo::rerun-if-changed={}", root.join(source).display());
     }
 
-    wasm32::ensure_target(root)?;
+    if let Some(mut rustup) = wasm32::installer(root, wasm32::TARGET)?
+        && !rustup.stdout(std::io::stderr()).status().is_ok_and(|status| status.success())
+    {
+        return Err(wasm32::missing_target(wasm32::TARGET).into());
+    }
     let target_dir = out.join("target");
     let mut cargo = Command::new(env::var("CARGO")?);
     cargo.current_dir(root).args(["build", "--profile", "plugin", "--target", wasm32::TARGET]);

@@ -58,7 +58,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
         build_at(here, profile)?;
     } else {
         program::refuse_as_plugin(here)?;
-        glomers_toolchains::workspace_with(here, profile)?.into_iter().try_for_each(report)?;
+        let built =
+            with_spinner("building the plugins", || glomers_toolchains::workspace_with(here, profile))?;
+        built.into_iter().try_for_each(report)?;
     }
     if arguments.all {
         build_other_languages(here, profile)?;
@@ -74,7 +76,6 @@ fn build_at(path: &Path, profile: Profile) -> Result<()> {
     }
 }
 
-/// Builds one plugin. Cargo prints its own progress.
 fn build_plugin(dir: &Path, profile: Profile) -> Result<Built> {
     if is_module(dir) {
         return from_module(dir, &std::path::absolute("plugins")?);
@@ -84,8 +85,7 @@ fn build_plugin(dir: &Path, profile: Profile) -> Result<Built> {
     if !(is_crate && glomers_toolchains::is_plugin(dir)) {
         program::refuse_as_plugin(dir)?;
     }
-    let build = || glomers_toolchains::one_with(dir, None, profile);
-    if is_crate { build() } else { with_spinner(&format!("building {}", dir.display()), build) }
+    with_spinner(&format!("building {}", dir.display()), || glomers_toolchains::one_with(dir, None, profile))
 }
 
 /// Builds the workspace's plugins that are not in Rust, and skips those whose toolchain is not installed.

@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::{fmt, io};
 
 use anyhow::{Context, Result, ensure};
@@ -11,7 +11,7 @@ use glomers_campaign::subject::plugin::is_bare_name;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_campaign::trial::spec::{TestSpec, setting};
 use glomers_toolchains::program::Variant;
-use glomers_toolchains::{Missing, Profile, from_here};
+use glomers_toolchains::{Missing, Profile, from_here, subprocess};
 
 use super::list::Challenge;
 use crate::{Code, Frontend, Invocation};
@@ -209,11 +209,10 @@ impl fmt::Display for Solution {
 
 fn run_build(line: &str, directory: &Path, loader: &dyn Loader) -> Result<()> {
     let mut command = Command::new(SHELL);
-    command.arg("-c").arg(format!("exec 2>&1\n{line}")).current_dir(directory).stdin(Stdio::null());
-    let output = loader.during(&format!("running {line}"), || command.output());
+    command.arg("-c").arg(format!("exec >&2\n{line}")).current_dir(directory);
+    let output = loader.during(&format!("running {line}"), || subprocess::capture(&mut command, |_| {}));
     let output = output.with_context(|| format!("cannot run `{line}` with {SHELL}"))?;
-    let text = String::from_utf8_lossy(&output.stdout);
-    let lines: Vec<_> = text.trim_end().lines().collect();
+    let lines: Vec<_> = output.messages.trim_end().lines().collect();
     if let Some(message) = lines.last().filter(|_| output.status.code() == Some(COMMAND_NOT_FOUND)) {
         // The text omits the command, so that all builds which lack this tool share one report.
         return Err(io::Error::new(io::ErrorKind::NotFound, *message))

@@ -3,33 +3,26 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow};
 use serde::Deserialize;
+
+use crate::subprocess::run;
 
 /// A call of cargo in a directory.
 pub(super) fn cargo(dir: &Path) -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.current_dir(dir).stdin(Stdio::null());
+    cargo.current_dir(dir).env("CARGO_TERM_PROGRESS_WHEN", "never");
     cargo
 }
 
 /// The root of the workspace that a directory lies in.
 pub(super) fn workspace_root(dir: &Path) -> Result<PathBuf> {
-    let output = cargo(dir)
-        .args(["locate-project", "--workspace", "--message-format", "plain"])
-        .output()
-        .context("cannot run cargo; install Rust through rustup")?;
-    let error = String::from_utf8_lossy(&output.stderr);
-    ensure!(
-        output.status.success(),
-        "cannot find the Cargo workspace of {}:\n{}",
-        dir.display(),
-        error.trim()
-    );
-    let manifest = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-    manifest.parent().map(Path::to_owned).context("cargo named a manifest without a directory")
+    let manifest = run(cargo(dir).args(["locate-project", "--workspace", "--message-format", "plain"]))
+        .context("Rust code needs Cargo; install Rust through rustup")?
+        .map_err(|error| anyhow!("cannot find the Cargo workspace of {}:\n{error}", dir.display()))?;
+    Path::new(&manifest).parent().map(Path::to_owned).context("cargo named a manifest without a directory")
 }
 
 /// The workspace around a directory, if it holds the SDK as well as plugins.

@@ -7,22 +7,22 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
+use glomers_protocol::diagnostics;
 
 use super::component::componentize;
 use super::language::Source;
+use super::{messages, subprocess};
 
 /// How long a plugin may take whose top level runs while it is built. That is seconds, in Python more than a minute if the
 /// machine has ten other things to do.
 pub(super) const TOP_LEVEL_LIMIT: Duration = Duration::from_secs(300);
 
-/// Runs a compiler; its messages go to standard error. `what` is the plugin's name, for the error when it fails.
+/// Runs a compiler and shows its messages. `what` is the plugin's name, for the error when it fails.
 pub(super) fn run(command: &mut Command, what: &str) -> Result<()> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    // Standard output is for the results of `host`; a compiler's chatter goes where its errors go.
-    let status = command.stdin(Stdio::null()).stdout(std::io::stderr()).status();
-    let status = status.with_context(|| format!("cannot run {program}"))?;
-    check(status, what)
+    let finished = subprocess::show(command)?;
+    ensure!(finished.status.success(), failure(what, &finished.messages));
+    Ok(())
 }
 
 /// The same for a tool that runs the plugin's top level, which may never end. It talks even when there is nothing to say:
@@ -33,19 +33,22 @@ pub(super) fn run_top_level(
     limit: Duration,
     relevant: impl FnOnce(&str) -> String,
 ) -> Result<()> {
+    subprocess::ensure_not_exiting()?;
     let program = command.get_program().to_string_lossy().into_owned();
     // A file, which is never full.
     let mut said = tempfile::tempfile().context("cannot create a temporary file")?;
     let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(said.try_clone()?).spawn();
     let status = end_of(child.with_context(|| format!("cannot run {program}"))?, limit)?;
     let status = status.with_context(|| timeout_message(what, limit))?;
-    if !status.success() {
-        let mut bytes = Vec::new();
-        said.rewind()?;
-        said.read_to_end(&mut bytes)?;
-        eprintln!("{}", relevant(&String::from_utf8_lossy(&bytes)).trim_end());
+    if status.success() {
+        return Ok(());
     }
-    check(status, what)
+    let mut bytes = Vec::new();
+    said.rewind()?;
+    said.read_to_end(&mut bytes)?;
+    let messages = messages::plain(&bytes);
+    subprocess::ensure_not_interrupted(command, status, &messages)?;
+    Err(show_failure(what, &relevant(&messages)))
 }
 
 /// The error for top-level code that does not end.
@@ -70,9 +73,16 @@ fn end_of(mut child: Child, limit: Duration) -> Result<Option<ExitStatus>> {
     Ok(None)
 }
 
-fn check(status: ExitStatus, what: &str) -> Result<()> {
-    ensure!(status.success(), "{what} does not compile; fix the errors above");
-    Ok(())
+/// Shows the messages of a failed build, and returns its error.
+pub(super) fn show_failure(what: &str, messages: &str) -> anyhow::Error {
+    diagnostics::output(messages.trim_end());
+    failure(what, messages)
+}
+
+/// The error of a build whose messages have been shown.
+pub(super) fn failure(what: &str, messages: &str) -> anyhow::Error {
+    let first = messages::headline(messages).map(|error| format!(". The first is: {error}"));
+    anyhow!("{what} does not compile; fix the errors above{}", first.unwrap_or_default())
 }
 
 /// Runs a compiler that writes a core module to a file, and makes a component of that.

@@ -6,7 +6,7 @@ mod preamble;
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
 use self::objects::Compiler;
 use super::compiler::run_for_module;
@@ -15,7 +15,7 @@ use super::inputs::dep_info;
 use super::language::{Language, Packaging, Place, Source};
 use super::tool::{Found, Registry, Tool};
 use super::vendored_sdk::{self, CONVERSATION};
-use super::{c, zig};
+use super::{c, subprocess, zig};
 
 /// C++, as the rest of the host knows it.
 pub(super) const CPP: Language = Language {
@@ -49,7 +49,7 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
     let json = CPP.require(&NLOHMANN_JSON)?;
     let sdk = vendored_sdk::locate(source, FOLDERS)?;
     let module = source.scratch()?.join(format!("{}.core.wasm", source.name));
-    let objects = Compiler::new(&zig, &json_headers(&json)?, &json.version, &sdk).objects(source, &sdk)?;
+    let objects = Compiler::new(&zig, &json_headers(&json)?, &json.version, &sdk)?.objects(source, &sdk)?;
     let mut linker = zig.command();
     // The flags of the compiler also select the build of the standard libraries.
     linker.args(["c++", "--target=wasm32-wasi"]).args(COMPILE_FLAGS).args(c::TRAP_FLAGS).args(c::LINK_FLAGS);
@@ -67,8 +67,7 @@ const FOLDERS: &[&str] = &["abi", "cpp"];
 fn json_headers(package: &Found) -> Result<PathBuf> {
     let mut python = package.command();
     let where_is_it = "import nlohmann_json, os; print(os.path.join(nlohmann_json.__path__[0], 'include'))";
-    let output = python.args(["-c", where_is_it]).output().context("cannot run python3")?;
-    let dir = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
+    let dir = PathBuf::from(subprocess::run(python.args(["-c", where_is_it]))?.unwrap_or_default());
     ensure!(
         dir.join("nlohmann/json.hpp").is_file(),
         "the Python package nlohmann-json lacks nlohmann/json.hpp; reinstall it"

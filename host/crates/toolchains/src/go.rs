@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::Result;
-use glomers_protocol::printable;
+use glomers_protocol::diagnostics;
 
 use super::compiler::run_for_module;
 use super::files::File;
@@ -72,8 +72,11 @@ impl Compiler {
             |workspace: &OsStr| run(compiler.command().env("GOWORK", workspace).args(["list", "-deps", "."]));
         match list(workspace.as_os_str())? {
             Err(reason) if list("off".as_ref())?.is_ok() => {
-                let reason = printable(reason.lines().next().unwrap_or_default());
-                eprintln!("note: the build ignores {}: {reason}", from_here(&workspace));
+                let reason = reason.lines().next().unwrap_or_default();
+                diagnostics::note(format_args!(
+                    "note: the build ignores {}: {reason}",
+                    from_here(&workspace)
+                ));
             }
             _ => compiler.workspace = Some(workspace),
         }
@@ -119,11 +122,11 @@ fn warn_of_compared_timeouts(file: &Path) {
         return;
     }
     for (index, _) in text.lines().enumerate().filter(|(_, line)| compares_timeout(line)) {
-        eprintln!(
+        diagnostics::note(format_args!(
             "warning: {}:{}: the error of a call never equals context.DeadlineExceeded; use errors.Is",
             from_here(file),
             index + 1
-        );
+        ));
     }
 }
 

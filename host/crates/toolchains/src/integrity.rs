@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 
 use crate::files::entries;
+use crate::subprocess::Interrupted;
 
 /// Follows the checksum if the products may have been damaged before the first checksum was taken.
 const UNVERIFIED: &str = " unverified";
@@ -30,14 +31,18 @@ pub(crate) fn guard<T>(
         // The last build was interrupted, or an earlier release made it. Most of its work is probably intact.
         Err(_) => {
             files.iter().filter(|(file, _)| is_module(file)).for_each(|(file, _)| _ = fs::remove_file(file));
-            files.is_empty()
+            files.iter().all(|(file, _)| is_module(file))
         }
     };
     let _ = fs::remove_file(record);
     let mut result = build();
-    if result.is_err() && !is_verified {
+    if result.as_ref().is_err_and(|error| !error.is::<Interrupted>()) && !is_verified {
         remove(products);
         (result, is_verified) = (build(), true);
+    }
+    // A killed compiler may have left an incomplete file, which must not get a checksum.
+    if result.as_ref().is_err_and(|error| error.is::<Interrupted>()) {
+        return result;
     }
     let _ = fs::write(record, checksum(&files_of(products)) + if is_verified { "" } else { UNVERIFIED });
     result
@@ -95,6 +100,20 @@ mod tests {
             ensure!(fs::read(&files[0])? == b"good", "the library is damaged");
             Ok(missing.len())
         })
+    }
+
+    #[test]
+    fn an_interrupted_build_is_not_repeated_and_its_module_is_not_trusted() {
+        let place = tempfile::tempdir().unwrap();
+        let (place, mut builds) = (place.path(), 0);
+        write(&place.join("target/library"), b"good").unwrap();
+        let result: Result<()> = guard(&place.join("record"), &[place.join("target")], || {
+            builds += 1;
+            write(&place.join("target/node.wasm"), b"go")?;
+            Err(Interrupted(String::new()).into())
+        });
+        assert!(result.is_err());
+        assert_eq!((builds, build(place).unwrap()), (1, 1));
     }
 
     #[test]

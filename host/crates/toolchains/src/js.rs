@@ -8,11 +8,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
-use glomers_protocol::printable;
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::Outcome;
 
-use super::compiler::{TOP_LEVEL_LIMIT, run, run_top_level, timeout_message};
+use super::compiler::{TOP_LEVEL_LIMIT, run, run_top_level, show_failure, timeout_message};
 use super::component::{WHOLE_WORLD, contract_at, with_whole_world};
 use super::files::{self, File};
 use super::inputs;
@@ -190,10 +189,7 @@ fn component(source: &Source, componentize: &Found, bundle: &Path, places: &Plac
     Cache::for_user().component_once(&key, || match interpreter::load(componentize, &contract, &text)? {
         Some(Outcome::Snapshot(wasm)) => Ok(wasm),
         Some(Outcome::Timeout) => bail!(timeout_message(&source.name, TOP_LEVEL_LIMIT)),
-        Some(Outcome::Error(thrown)) => {
-            eprintln!("{}", printable(places.authored(&thrown).trim_end()));
-            bail!("{} does not compile; fix the errors above", source.name)
-        }
+        Some(Outcome::Error(thrown)) => Err(show_failure(&source.name, &places.authored(&thrown))),
         // esbuild has parsed the bundle, so a syntax error means that it needs to be a module, as for `import.meta`.
         Some(Outcome::SyntaxError(_) | Outcome::Unsupported(_)) | None => {
             full_build(source, componentize, &contract, bundle, places)

@@ -1,12 +1,11 @@
 //! Rust: plugin crates, compiled by cargo for `wasm32-wasip2`. A whole workspace is built with one call of cargo.
 
 use std::fs;
-use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use glomers_protocol::HOST;
+use glomers_protocol::{HOST, diagnostics};
 use serde::Deserialize;
 use url::Url;
 
@@ -17,8 +16,8 @@ use super::language::{Language, Packaging, Place, Source};
 use super::profile::{CargoProfile, Profile, mark_checks};
 use super::rustflags::Rustflags;
 use super::tool::{Registry, Tool};
-use super::wasm32::{FLAGS, TARGET, ensure_target};
-use super::{inputs, sdk};
+use super::wasm32::{self, FLAGS, TARGET};
+use super::{compiler, inputs, sdk, subprocess};
 
 /// Rust, as the rest of the host knows it.
 pub(super) const RUST: Language = Language {
@@ -113,7 +112,11 @@ fn compile(source: &Source) -> Result<Vec<u8>> {
 
 /// Builds crates of one workspace with one call of cargo.
 fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Vec<Artefact>> {
-    let artefacts = run_cargo(build_command(root, crates, profile)?)?;
+    let what = match crates {
+        [only] => package_name(only)?,
+        _ => "the workspace".to_owned(),
+    };
+    let artefacts = run_cargo(build_command(root, crates, profile)?, &what)?;
     ensure!(
         !artefacts.is_empty(),
         "cargo built no {TARGET} component; add crate-type = [\"cdylib\"] under [lib] in Cargo.toml"
@@ -126,7 +129,7 @@ fn cargo_build(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Resul
 
 /// The call of cargo that builds these crates.
 pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProfile) -> Result<Command> {
-    ensure_target(root).map_err(anyhow::Error::msg)?;
+    add_target(root, TARGET)?;
     let mut cargo = cargo(root);
     cargo.args(["build", "--target", TARGET, "--message-format", "json-render-diagnostics"]);
     Rustflags::of_project(root, TARGET)?.with(FLAGS).apply(cargo.args(profile.arguments(root)?));
@@ -139,6 +142,16 @@ pub(super) fn build_command(root: &Path, crates: &[PathBuf], profile: &CargoProf
         cargo.args(["--package", &format!("{place}#{}", package_name(dir)?)]);
     }
     Ok(cargo)
+}
+
+/// Adds a target through rustup, if the toolchain of a directory lacks it.
+pub(super) fn add_target(directory: &Path, target: &str) -> Result<()> {
+    let installer = wasm32::installer(directory, target).map_err(anyhow::Error::msg)?;
+    let Some(mut rustup) = installer else { return Ok(()) };
+    diagnostics::note(format_args!("adding the target {target} through rustup"));
+    let finished = subprocess::show(&mut rustup).with_context(|| wasm32::missing_target(target))?;
+    ensure!(finished.status.success(), wasm32::missing_target(target));
+    Ok(())
 }
 
 /// Reads the last component that the output of a [`build_command`] names. Cargo builds dependencies first.
@@ -178,12 +191,12 @@ struct CargoMessage {
     filenames: Vec<PathBuf>,
 }
 
-fn run_cargo(mut cargo: Command) -> Result<Vec<Artefact>> {
-    let mut child = cargo.stdout(Stdio::piped()).spawn().context("cannot run cargo")?;
-    let stdout = child.stdout.take().expect("stdout is piped");
+fn run_cargo(mut cargo: Command, what: &str) -> Result<Vec<Artefact>> {
+    let finished = subprocess::capture(&mut cargo, |line| diagnostics::output(line))?;
+    ensure!(finished.status.success(), compiler::failure(what, &finished.messages));
     let mut artefacts = Vec::new();
-    for line in BufReader::new(stdout).lines() {
-        let Ok(message) = serde_json::from_str::<CargoMessage>(&line?) else { continue };
+    for line in finished.output.lines() {
+        let Ok(message) = serde_json::from_str::<CargoMessage>(line) else { continue };
         let wasm = message.filenames.iter().find(|file| file.extension().is_some_and(|ext| ext == "wasm"));
         if let ("compiler-artifact", Some(wasm), Some(manifest)) =
             (&*message.reason, wasm, &message.manifest_path)
@@ -192,7 +205,6 @@ fn run_cargo(mut cargo: Command) -> Result<Vec<Artefact>> {
             artefacts.push(Artefact { name: package_name(dir)?, dir: dir.to_owned(), wasm: wasm.clone() });
         }
     }
-    ensure!(child.wait()?.success(), "the build failed; fix the errors from cargo above");
     Ok(artefacts)
 }
 

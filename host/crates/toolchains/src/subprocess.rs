@@ -1,13 +1,169 @@
-//! Runs a tool and captures its output.
+//! Runs the tools of a build. A tool never inherits the terminal: its messages are captured as plain text, and its progress and
+//! its waits go to [`diagnostics`]. A tool that a signal ended is [`Interrupted`], which is not a compile error.
 
-use std::process::{Command, Stdio};
+use std::io::{self, BufRead, BufReader, Read};
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
+use std::sync::{Arc, LazyLock};
+use std::{fmt, thread};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
+use glomers_protocol::diagnostics;
+use glomers_runtime::sandbox::file_lock::{SILENT_WAIT, WAITING};
 
-/// Runs a tool. The inner result is its standard output if it succeeded, and its standard error if it failed.
+use crate::messages::{self, LineKind};
+
+/// The statuses with which a wrapper script reports SIGINT, SIGKILL and SIGTERM.
+const SIGNAL_STATUSES: [i32; 3] = [130, 137, 143];
+
+static IS_EXITING: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
+
+/// The flag that a command must set if it handles Ctrl-C itself. No tool starts afterwards. Go and pip catch the signal, so their
+/// exit status does not show it.
+pub fn exit_flag() -> Arc<AtomicBool> {
+    IS_EXITING.clone()
+}
+
+/// A signal ended a tool. This says nothing about the sources, so no fallback may follow.
+#[derive(Debug)]
+pub(crate) struct Interrupted(pub String);
+
+impl fmt::Display for Interrupted {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "the build was interrupted ({})", self.0)
+    }
+}
+
+impl std::error::Error for Interrupted {}
+
+/// A tool that has exited by itself.
+pub struct Finished {
+    /// Its exit status.
+    pub status: ExitStatus,
+    /// Its standard output.
+    pub output: String,
+    /// Its standard error, without control sequences and progress lines.
+    pub messages: String,
+}
+
+/// Runs a tool. The inner result is its standard output if it succeeded, and its messages if it failed.
 pub(super) fn run(command: &mut Command) -> Result<Result<String, String>> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    let output = command.stdin(Stdio::null()).output().with_context(|| format!("cannot run {program}"))?;
-    let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim().to_owned();
-    Ok(if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) })
+    let Finished { status, output, messages } = capture(command, |_| {})?;
+    Ok(if status.success() { Ok(output.trim().to_owned()) } else { Err(messages.trim().to_owned()) })
+}
+
+/// Runs a tool, and shows all that it prints as it arrives. Its standard output counts as messages.
+pub(super) fn show(command: &mut Command) -> Result<Finished> {
+    execute(command, true, &mut |line| diagnostics::output(line))
+}
+
+/// Runs a tool, and passes each line of its messages to `on_message` as it arrives.
+pub fn capture(command: &mut Command, mut on_message: impl FnMut(&str)) -> Result<Finished> {
+    execute(command, false, &mut on_message)
+}
+
+fn execute(command: &mut Command, merges_output: bool, on_message: &mut dyn FnMut(&str)) -> Result<Finished> {
+    ensure_not_exiting()?;
+    let finished = communicate(command, merges_output, on_message);
+    let finished = finished.with_context(|| format!("cannot run {}", command.get_program().display()))?;
+    ensure_not_interrupted(command, finished.status, &finished.messages)?;
+    Ok(finished)
+}
+
+fn communicate(
+    command: &mut Command,
+    merges_output: bool,
+    on_message: &mut dyn FnMut(&str),
+) -> io::Result<Finished> {
+    let (reader, writer) = io::pipe()?;
+    let stdout = if merges_output { writer.try_clone()?.into() } else { Stdio::piped() };
+    let mut child = command.stdin(Stdio::null()).stdout(stdout).stderr(writer).spawn()?;
+    // The command's copies of the writer would keep the pipe open.
+    command.stdout(Stdio::null()).stderr(Stdio::null());
+    let (stdout, (sender, lines)) = (child.stdout.take(), channel());
+    thread::Builder::new().spawn(move || {
+        let mut lines = BufReader::new(reader).split(b'\n').map_while(Result::ok);
+        lines.try_for_each(|line| sender.send(messages::plain(&line)))
+    })?;
+    let output = thread::Builder::new().spawn(move || {
+        let mut bytes = Vec::new();
+        stdout.map(|mut stdout| stdout.read_to_end(&mut bytes)).transpose()?;
+        io::Result::Ok(String::from_utf8_lossy(&bytes).into_owned())
+    })?;
+    let messages = dispatch(&lines, on_message);
+    Ok(Finished { status: child.wait()?, output: output.join().expect("reading does not panic")?, messages })
+}
+
+/// Reports each line according to its kind, until the tool closes its output. Returns the messages.
+fn dispatch(lines: &Receiver<String>, on_message: &mut dyn FnMut(&str)) -> String {
+    let (mut messages, mut next) = (String::new(), None);
+    while let Some(line) = next.take().or_else(|| lines.recv().ok()) {
+        match LineKind::of(&line) {
+            LineKind::Progress => diagnostics::step(line.trim()),
+            // Concurrent builds often block each other for a moment.
+            LineKind::Wait => {
+                diagnostics::step(line.trim());
+                match lines.recv_timeout(SILENT_WAIT) {
+                    Err(RecvTimeoutError::Timeout) => {
+                        diagnostics::note(format_args!("{WAITING} (Cargo: {})", line.trim()));
+                    }
+                    received => next = received.ok(),
+                }
+            }
+            LineKind::Message => {
+                on_message(&line);
+                messages.extend([&line, "\n"]);
+            }
+        }
+    }
+    messages
+}
+
+pub(super) fn ensure_not_exiting() -> Result<()> {
+    ensure!(!IS_EXITING.load(Ordering::SeqCst), Interrupted("the command is exiting".to_owned()));
+    Ok(())
+}
+
+/// Fails if a signal ended the tool, or a compiler that the tool started.
+pub(super) fn ensure_not_interrupted(command: &Command, status: ExitStatus, messages: &str) -> Result<()> {
+    if status.success() {
+        return Ok(());
+    }
+    let interrupted =
+        |cause: &dyn fmt::Display| Interrupted(format!("{}: {cause}", command.get_program().display()));
+    ensure!(status.code().is_some_and(|code| !SIGNAL_STATUSES.contains(&code)), interrupted(&status));
+    match messages::reported_signal(messages) {
+        Some(signal) => Err(interrupted(&signal).into()),
+        None => ensure_not_exiting(),
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    fn shell(script: &str) -> Result<Result<String, String>> {
+        run(Command::new("sh").args(["-c", script]))
+    }
+
+    #[test]
+    fn messages_have_no_colours_and_no_progress() {
+        let script = r"printf '\033[1m   Compiling\033[0m a\n    Blocking waiting for file lock\n\033[91merror\033[0m: b' >&2";
+        assert_eq!(shell(&format!("{script}; exit 1")).unwrap(), Err("error: b".to_owned()));
+        assert_eq!(shell(&format!("{script}; echo c")).unwrap(), Ok("c".to_owned()));
+    }
+
+    #[test]
+    fn a_signal_is_not_a_compile_error() {
+        for script in [
+            "kill -KILL $$",
+            "exit 130",
+            "echo 'node: /go/pkg/tool/compile: signal: killed' >&2; exit 1",
+            "echo '  process did not exit successfully: `rustc` (signal: 9, SIGKILL: kill)' >&2; exit 101",
+        ] {
+            assert!(shell(script).unwrap_err().is::<Interrupted>(), "{script}");
+        }
+        assert!(shell("echo '3 | oops(); // Go says: signal: killed' >&2; exit 1").unwrap().is_err());
+    }
 }

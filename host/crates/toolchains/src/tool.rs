@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result, ensure};
-use glomers_protocol::HOST;
+use glomers_protocol::{HOST, diagnostics};
 
 /// The versions that tools have reported, by the command and the time of its file. A command may build dozens of programs.
 static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
@@ -161,13 +161,8 @@ impl Tool {
         self.registry.check_folder(&directory())?;
         for step in self.install_steps() {
             let line = shell_line(&step);
-            eprintln!("{line}");
-            let status = Command::new(&step[0])
-                .args(&step[1..])
-                .stdin(Stdio::null())
-                .stdout(std::io::stderr())
-                .status();
-            let status = status.with_context(|| format!("cannot run {}", step[0].display()))?;
+            diagnostics::output(&line);
+            let status = crate::subprocess::show(Command::new(&step[0]).args(&step[1..]))?.status;
             ensure!(status.success(), "`{line}` failed; its messages are above");
         }
         ensure!(self.find().is_some(), "{} was installed but does not run", self.name);

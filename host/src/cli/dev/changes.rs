@@ -11,7 +11,7 @@ use std::time::{Duration, Instant, SystemTime};
 use anyhow::{Context, Result};
 use glob::Pattern;
 use glomers_runtime::guest::Sandbox;
-use glomers_toolchains::{Inputs, concerns_sources, source_dirs};
+use glomers_toolchains::{Inputs, concerns_sources, source_dirs, subprocess};
 use notify::event::ModifyKind;
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -28,6 +28,9 @@ const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How often to check whether running guest calls must be cancelled.
 const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// How long a round may take to stop after a signal.
+const EXIT_GRACE: Duration = Duration::from_secs(1);
 
 /// A file watcher for a plugin's sources and test configuration.
 pub(super) struct Changes {
@@ -90,6 +93,16 @@ impl Interrupt {
         }
     }
 
+    /// Ends the process soon after a signal. Compilation to machine code and a wait for a lock cannot be
+    /// cancelled, and the caches tolerate an exit at any point.
+    fn enforce_exit(self) {
+        while !self.is_exiting.load(SeqCst) {
+            thread::sleep(SIGNAL_POLL_INTERVAL);
+        }
+        thread::sleep(EXIT_GRACE);
+        signal_hook::low_level::exit(0);
+    }
+
     fn note_save(&self) {
         self.saved().get_or_insert_with(Instant::now);
         self.is_pending.store(true, SeqCst);
@@ -105,13 +118,16 @@ impl Changes {
     /// second exits immediately.
     pub fn new() -> Result<Changes> {
         let (sender, saves) = channel();
-        let (interrupt, filter) = (Interrupt::default(), Arc::<Mutex<Filter>>::default());
+        let interrupt = Interrupt { is_exiting: subprocess::exit_flag(), ..Interrupt::default() };
+        let filter = Arc::<Mutex<Filter>>::default();
         for signal in [SIGINT, SIGTERM] {
             flag_on_signal(signal, 1, &interrupt.is_exiting)?;
             signal_hook::flag::register(signal, interrupt.is_pending.clone())?;
         }
         let (engine, ending) = (engine(1)?, interrupt.clone());
         thread::spawn(move || ending.end_calls(engine));
+        let exiting = interrupt.clone();
+        thread::spawn(move || exiting.enforce_exit());
         let (on_save, shared) = (interrupt.clone(), filter.clone());
         let watcher = notify::recommended_watcher(move |event: notify::Result<Event>| {
             let filter = shared.lock().unwrap_or_else(PoisonError::into_inner);
@@ -187,7 +203,6 @@ impl Changes {
     /// Also watches the files that a compiler's error mentions. They may be missing, or outside the project.
     pub fn follow_error(&mut self, error: &str) {
         let mut inputs = self.filter().inputs.clone();
-        let error = anstream::adapter::strip_str(error).to_string();
         let quoted =
             error.split(['`', '"', '\'', ':', '\n']).map(|part| part.trim_start_matches([' ', '-', '>']));
         let paths =

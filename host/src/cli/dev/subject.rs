@@ -7,9 +7,9 @@ use anyhow::Result;
 use glob::Pattern;
 use glomers_campaign::project_file;
 use glomers_toolchains::program::{self, Variant, inputs_of};
-use glomers_toolchains::{Inputs, from_module, is_module};
+use glomers_toolchains::{Inputs, first_error, from_module, is_module};
 
-use super::compile::{compile, first_error};
+use super::compile::compile;
 use super::server::Server;
 use crate::cli::{host_test, plugin};
 

@@ -31,9 +31,12 @@ pub(super) struct Compiler<'a> {
 }
 
 impl<'a> Compiler<'a> {
-    pub fn new(zig: &'a Found, json_headers: &'a Path, json_version: &'a str, sdk: &Path) -> Self {
+    pub fn new(zig: &'a Found, json_headers: &'a Path, json_version: &'a str, sdk: &Path) -> Result<Self> {
         let compiler = Compiler { zig, json_headers, json_version, precompiled: None };
-        Compiler { precompiled: compiler.precompile(sdk), ..compiler }
+        match compiler.precompile(sdk) {
+            Err(error) if error.is::<subprocess::Interrupted>() => Err(error),
+            precompiled => Ok(Compiler { precompiled: precompiled.ok(), ..compiler }),
+        }
     }
 
     /// The objects of the plugin's files, followed by those of the SDK.
@@ -74,19 +77,20 @@ impl<'a> Compiler<'a> {
     }
 
     /// If this fails, each file reads the header itself, and reports any error in it.
-    fn precompile(&self, sdk: &Path) -> Option<PathBuf> {
-        let text = fs::read_to_string(sdk.join(JSON_HEADER)).ok()?;
-        let directory = self.shared_directory(&[File { path: JSON_HEADER.into(), text }]).ok()?;
+    fn precompile(&self, sdk: &Path) -> Result<PathBuf> {
+        let text = fs::read_to_string(sdk.join(JSON_HEADER))?;
+        let directory = self.shared_directory(&[File { path: JSON_HEADER.into(), text }])?;
         let [finished, unfinished] = ["json.pch", "unfinished.pch"].map(|name| directory.path.join(name));
         if !finished.is_file() {
             let mut command = self.command();
             command.args(PRECOMPILE_FLAGS).arg(directory.path.join(SDK_DIR).join(JSON_HEADER));
             // The result refers to the header by its path. This flag makes the path part of the key in zig's cache.
             command.arg("-I").arg(&directory.path);
-            subprocess::run(command.arg("-o").arg(&unfinished).current_dir(&directory.path)).ok()?.ok()?;
-            fs::rename(unfinished, &finished).ok()?;
+            subprocess::run(command.arg("-o").arg(&unfinished).current_dir(&directory.path))?
+                .map_err(anyhow::Error::msg)?;
+            fs::rename(unfinished, &finished)?;
         }
-        Some(finished)
+        Ok(finished)
     }
 
     /// `None` without a usable cache, and for a modified SDK, which may include files of its project.

@@ -84,8 +84,7 @@ pub(crate) fn plugin(directory: &Path, profile: Profile, probes: &mut Probes) ->
         &root,
         &[format!("-Clink-arg=--component-type={}", interface.display())],
     )?;
-    let messages =
-        run(command.arg("--quiet"))?.map_err(|error| compile_error(&mirror.restore_paths(&error)))?;
+    let messages = run(&mut command)?.map_err(|error| compile_error(&mirror.restore_paths(&error)))?;
     build.finish()?;
     rust::last_component(&messages)
 }

@@ -5,10 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use glomers_protocol::diagnostics;
 
 use super::project::project_of;
 use super::{PYTHON, packages};
 use crate::files::{self, File};
+use crate::subprocess::Interrupted;
 use crate::tool::Found;
 use crate::vendored_sdk::{self, SDK_DIR};
 
@@ -34,8 +36,10 @@ impl Inputs {
         let environment = packages::of_environment(&directories);
         let required = match packages::of_requirements(&directories, tool) {
             // The environment may have them all, and the machine may be offline.
-            Err(error) if environment.is_some() => {
-                eprintln!("warning: using only the packages of the virtual environment: {error:#}");
+            Err(error) if environment.is_some() && !error.is::<Interrupted>() => {
+                diagnostics::note(format_args!(
+                    "warning: using only the packages of the virtual environment: {error:#}"
+                ));
                 None
             }
             required => required?,

@@ -13,12 +13,12 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
-use glomers_protocol::printable;
+use glomers_protocol::{diagnostics, printable};
 use glomers_runtime::guest::Cache;
 use glomers_runtime::sandbox::snapshot::Outcome;
 
 use self::inputs::Inputs;
-use super::compiler::{TOP_LEVEL_LIMIT, run_top_level, timeout_message};
+use super::compiler::{TOP_LEVEL_LIMIT, run_top_level, show_failure, timeout_message};
 use super::component::{CONTRACT, WHOLE_WORLD, WORKLOAD_CONTRACT, with_whole_world};
 use super::files::{self, File};
 use super::language::{Language, Packaging, Place, Source};
@@ -137,18 +137,18 @@ fn snapshot(tool: &Found, name: &str, contract: &str, inputs: &Inputs) -> Result
         }
         Outcome::Snapshot(wasm) => return Ok(Some(wasm)),
         Outcome::SyntaxError(message) | Outcome::Error(message) => {
-            eprintln!("{}", printable(message.trim_end()));
+            let error = show_failure(name, &message);
             if let Some(extension) = inputs.native_extension_in(&message) {
                 bail!(
                     "{name} imports {}, a native extension, which cannot run in WebAssembly; use a pure Python package instead",
                     printable(&extension.to_string_lossy())
                 );
             }
-            bail!("{name} does not compile; fix the errors above");
+            return Err(error);
         }
         Outcome::Unsupported(reason) => reason,
     };
-    eprintln!("note: {name} needs a full build, which is slower: {reason}");
+    diagnostics::note(format_args!("note: {name} needs a full build, which is slower: {reason}"));
     Ok(None)
 }
 

@@ -32,7 +32,7 @@ use crate::files::{entries, update};
 use crate::inputs::{self, Inputs};
 use crate::instrumentation::{self, Probes};
 use crate::integrity;
-use crate::subprocess::run;
+use crate::subprocess::{Interrupted, run};
 use crate::tool::{Found, Missing, Tool};
 
 /// The first version with `GOOS=wasip1`.
@@ -240,6 +240,7 @@ impl Build {
                     }));
                     return Ok((module, dependencies));
                 }
+                Err(error) if error.is::<Interrupted>() => return Err(error),
                 // These files are a valid program, and fewer of them would be another one.
                 Err(error) if error.is::<Unsupported>() => return Err(error),
                 Err(error) => errors.push((omitted.len(), error)),
@@ -582,9 +583,7 @@ impl Build {
                 if let Err(messages) = run(native.args(&self.targets))? {
                     return Ok(compile_error(source, &messages));
                 }
-                let first = messages
-                    .lines()
-                    .find(|line| !line.starts_with('#') && !line.starts_with("go: downloading"));
+                let first = messages.lines().find(|line| !line.starts_with('#'));
                 format!("it builds natively, but not for WebAssembly ({})", first.unwrap_or_default().trim())
             }
         };

@@ -26,9 +26,9 @@ use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
 use crate::instrumentation::{self, Probes};
 use crate::integrity;
+use crate::rust::add_target;
 use crate::rustflags::{self, Rustflags};
-use crate::subprocess::run;
-use crate::wasm32::add_target;
+use crate::subprocess::{Interrupted, run};
 
 const TARGET: &str = "wasm32-wasip1-threads";
 
@@ -147,7 +147,8 @@ fn compile(variant: &Variant, model: ProcessModel, mut probes: Option<&mut Probe
             if variant.features.is_none()
                 && !target.required_features.is_empty()
                 && package.features.contains_key("default")
-                && !error.is::<Unsupported>() =>
+                && !error.is::<Unsupported>()
+                && !error.is::<Interrupted>() =>
         {
             build(Some(&[])).map_err(|_| error)
         }
@@ -213,7 +214,7 @@ fn build_target(
     }
     ensure_target(&project.directory)?;
     project.update_tokio()?;
-    let packages = if patches::are_enabled(model) { project.dependencies(&features) } else { Vec::new() };
+    let packages = if patches::are_enabled(model) { project.dependencies(&features)? } else { Vec::new() };
     let patched = patches::apply(&packages, model, &cache.path)?;
     project.settings.extend(patched.settings);
     let (mut notes, mut paths) = (patched.notes, None);
@@ -281,7 +282,7 @@ fn with_visible_gaps(
 /// Adds the target if it is missing. Two rustup processes must not install it at once.
 fn ensure_target(directory: &Path) -> Result<()> {
     let _lock = BuildDirectory::open(Path::new(TARGET))?;
-    add_target(directory, TARGET).map_err(anyhow::Error::msg)
+    add_target(directory, TARGET)
 }
 
 /// One executable of a mirrored workspace.
@@ -302,7 +303,7 @@ struct Project<'a> {
 impl Project<'_> {
     fn cargo(&self, subcommand: &str) -> Command {
         let mut command = cargo(&self.directory);
-        command.args([subcommand, "--quiet"]).env("CARGO_TARGET_DIR", self.cache.join("target"));
+        command.arg(subcommand).env("CARGO_TARGET_DIR", self.cache.join("target"));
         command
     }
 
@@ -315,11 +316,11 @@ impl Project<'_> {
     }
 
     /// All packages that the build may use. If Cargo cannot list them, the build fails too and says why.
-    fn dependencies(&self, features: &[&str]) -> Vec<Package> {
+    fn dependencies(&self, features: &[&str]) -> Result<Vec<Package>> {
         let mut command = self.cargo("metadata");
         command.args(["--format-version=1", "--filter-platform", TARGET]).args(features);
-        let json = run(&mut command).ok().and_then(Result::ok).unwrap_or_default();
-        serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default()
+        let json = run(&mut command)?.unwrap_or_default();
+        Ok(serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default())
     }
 
     /// The call of Cargo. If there are `unoptimized` inputs, it builds their packages for [`gaps`].
@@ -354,10 +355,10 @@ impl Project<'_> {
         // A patch removes the package's source from the lock file, and the next build could then choose another version.
         let lock = self.root.join("Cargo.lock");
         let unpatched = fs::read(&lock).ok().filter(|_| self.flags.is_some());
-        let outcome = run(command)?;
+        let outcome = run(command);
         unpatched.map_or(Ok(()), |bytes| update(&lock, &bytes))?;
         let file = self.cache.join(&self.artefact);
-        match outcome {
+        match outcome? {
             Ok(_) => fs::read(&file).map(Ok).with_context(|| format!("cannot read {}", file.display())),
             Err(messages) => Ok(Err(messages)),
         }

@@ -1,0 +1,161 @@
+//! Interprets the text that compilers print: removes control sequences, recognizes progress, and finds the first error.
+
+use glomers_protocol::{HOST, excerpt};
+
+/// The maximum number of lines shown for a compiler error.
+const MAX_LINES: usize = 20;
+
+/// The maximum number of characters of each line in a [`headline`].
+const MAX_HEADLINE: usize = 240;
+
+/// Cargo aligns the verb of a status line to the right of this many columns.
+const CARGO_VERB_WIDTH: usize = 12;
+
+const CARGO_PROGRESS: &str = "Adding Building Checking Compiling Dirty Downgrading Downloaded Downloading Finished Fresh Locking Removing Running Updating";
+
+/// What a line of a tool's standard error means to the user.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum LineKind {
+    Progress,
+    /// Cargo waits for a file lock.
+    Wait,
+    Message,
+}
+
+impl LineKind {
+    pub fn of(line: &str) -> LineKind {
+        let status = line.split_at_checked(CARGO_VERB_WIDTH).filter(|(_, rest)| rest.starts_with(' '));
+        match status.map(|(verb, _)| verb.trim_start()) {
+            Some("Blocking") => LineKind::Wait,
+            Some(verb) if CARGO_PROGRESS.split(' ').any(|known| known == verb) => LineKind::Progress,
+            _ if line.starts_with("go: downloading ") => LineKind::Progress,
+            _ => LineKind::Message,
+        }
+    }
+}
+
+/// Removes control sequences, and text that is overwritten after a carriage return.
+pub(crate) fn plain(output: &[u8]) -> String {
+    let visible = |line: &str| {
+        let line = anstream::adapter::strip_str(line).to_string();
+        line.rsplit('\r').find(|part| !part.is_empty()).unwrap_or_default().to_owned()
+    };
+    String::from_utf8_lossy(output).split('\n').map(visible).collect::<Vec<_>>().join("\n")
+}
+
+/// The signal with which a compiler was stopped, as Go or Cargo reports it. A crash does not count, because a damaged cache can
+/// cause one, and another attempt repairs that.
+pub(crate) fn reported_signal(messages: &str) -> Option<&str> {
+    let is_quoted_source = |line: &&str| line.contains(" | ");
+    messages.lines().filter(|line| !is_quoted_source(line)).find_map(|line| {
+        let (before, signal) = line.rsplit_once("signal: ")?;
+        let is_from_go = before.ends_with(": ") && ["interrupt", "killed", "terminated"].contains(&signal);
+        let is_from_cargo = before.ends_with("` (")
+            && ["SIGINT", "SIGKILL", "SIGTERM"].iter().any(|name| signal.contains(name));
+        (is_from_go || is_from_cargo).then(|| line[before.len()..].trim_end_matches(')'))
+    })
+}
+
+/// The first error and its location on one line, if the output is so long that they may have scrolled away.
+pub(crate) fn headline(output: &str) -> Option<String> {
+    let rows: usize = output.lines().map(|line| line.len() / 80 + 1).sum();
+    // A traceback ends with its message.
+    if rows <= MAX_LINES || output.lines().any(is_python) {
+        return None;
+    }
+    let error = first_error(output);
+    let first = error.lines().next()?;
+    let place = error.lines().find(|line| names_place(line)).filter(|line| *line != first);
+    let parts = [first].into_iter().chain(place).map(|line| excerpt(line.trim(), MAX_HEADLINE));
+    Some(parts.collect::<Vec<_>>().join(" "))
+}
+
+/// Extracts the first error from a compiler's output, with its excerpt of the source.
+pub fn first_error(output: &str) -> String {
+    let prefix = format!("{HOST}: ");
+    let mut lines: Vec<&str> = output.trim_end().trim_start_matches('\n').lines().collect();
+    if lines.len() > 1 {
+        // Drop the host's final "does not compile" line, since the caller prints its own.
+        lines.pop_if(|line| line.starts_with(&prefix));
+    }
+    if let Some(begin) = lines.iter().copied().position(is_python) {
+        // Keep the end of a Python traceback, because the error message comes last.
+        return lines[begin.max(lines.len().saturating_sub(MAX_LINES))..].join("\n");
+    }
+    let find = |is_wanted: fn(&str) -> bool| lines.iter().copied().position(is_wanted);
+    // Go's diagnostics lack the word "error", so recognize them by their line number.
+    let begin = find(is_error).or_else(|| find(names_place)).unwrap_or(0);
+    // esbuild prints the location, indented, after an empty line.
+    let continues = |index: usize| lines.get(index + 1).is_some_and(|next| next.starts_with(' '));
+    let is_end = |&index: &usize| is_error(lines[index]) || lines[index].is_empty() && !continues(index);
+    let end = (begin + 1..lines.len()).find(is_end).unwrap_or(lines.len()).min(begin + MAX_LINES);
+    lines[begin..end].join("\n").trim_start_matches(&prefix).to_owned()
+}
+
+fn is_python(line: &str) -> bool {
+    line.starts_with("Traceback ") || line.starts_with("  File \"")
+}
+
+fn is_error(line: &str) -> bool {
+    // A warning can quote source such as `let error: Error`.
+    let line = line.split(" | ").next().unwrap_or(line);
+    line.starts_with("error") || [" error: ", "[ERROR]", "Error: "].iter().any(|mark| line.contains(mark))
+}
+
+fn names_place(line: &str) -> bool {
+    line.split(':').skip(1).any(|part| part.parse::<u32>().is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_visible_text_remains() {
+        let output = b"10%\r\x1b[K\x1b]8;;http://a\x1b\\link\x1b]8;;\x1b\\\r\n\t\x1b[31mcaf\xc3\xa9\x07";
+        assert_eq!(plain(output), "link\n\tcafé");
+    }
+
+    #[test]
+    fn progress_is_recognized_by_its_verb_and_alignment() {
+        assert_eq!(LineKind::of("  Downloaded serde v1.0.0"), LineKind::Progress);
+        for line in ["Compiling failed", "    expected u32", "warning: unused", "aéééééééé", ""] {
+            assert_eq!(LineKind::of(line), LineKind::Message, "{line}");
+        }
+    }
+
+    #[test]
+    fn only_long_output_gets_a_headline() {
+        for (error, expected) in [
+            ("warning: w\n1 | let error: u8;\n\nerror: no x\n --> a.rs:3:5\n\n", "error: no x --> a.rs:3:5"),
+            ("X [ERROR] no x\n\n    a.js:2:5:\n\n", "X [ERROR] no x a.js:2:5:"),
+            ("# a\n./a.go:1:2: undefined: x\n", "./a.go:1:2: undefined: x"),
+        ] {
+            assert_eq!(headline(error), None);
+            assert_eq!(headline(&error.repeat(20)).unwrap(), expected);
+        }
+    }
+
+    #[test]
+    fn of_many_errors_the_first_is_shown_whole() {
+        let rust = "warning: unused: `error`\n --> src/lib.rs:1:1\n\nerror[E0425]: cannot find value `x`\n --> src/lib.rs:3:5\n  |\n\n\
+                    error: aborting due to 1 previous error\n\nhost: parrot does not compile";
+        assert_eq!(first_error(rust), "error[E0425]: cannot find value `x`\n --> src/lib.rs:3:5\n  |");
+        let c = "plugin.c:9:5: error: use of undeclared identifier 'x'\n    x = 1;\n    ^\nplugin.c:10:5: error: and another\n";
+        assert_eq!(
+            first_error(c),
+            "plugin.c:9:5: error: use of undeclared identifier 'x'\n    x = 1;\n    ^"
+        );
+        let run_round =
+            "# parrot\n./plugin.go:12:3: undefined: x\nhost: parrot does not compile; fix the errors above\n";
+        assert_eq!(first_error(run_round), "./plugin.go:12:3: undefined: x");
+        let missing = "host: C plugins need zig, which is not installed; run `host toolchains --install c`\n";
+        assert!(first_error(missing).starts_with("C plugins need zig"));
+        let python = "Traceback (most recent call last):\n  File \"plugin.py\", line 3\n    def f()\n           ^\nSyntaxError: expected ':'";
+        let output = format!("{python}\nhost: parrot does not compile; fix the errors above\n");
+        assert_eq!(first_error(&output), python);
+        let (_, without_frames) = python.split_once('\n').unwrap();
+        assert_eq!(first_error(&format!("{without_frames}\nhost: parrot does not compile")), without_frames);
+        assert_eq!(first_error(""), "");
+    }
+}
