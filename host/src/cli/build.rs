@@ -42,7 +42,7 @@ pub(super) struct Arguments {
     #[arg(long)]
     release: bool,
 
-    /// Build one plugin quickly, as `host dev` does
+    /// Build one plugin, as `host dev` does
     #[arg(long, hide = true, value_name = "PATH", conflicts_with_all = ["paths", "all", "release"])]
     draft: Option<PathBuf>,
 }
@@ -51,7 +51,7 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     let here = Path::new(".");
     let profile = if arguments.release { Profile::Release } else { Profile::Test };
     if let Some(path) = &arguments.draft {
-        report(glomers_toolchains::draft(path)?)?;
+        report(glomers_toolchains::one_with(path, None, profile)?)?;
     } else if !arguments.paths.is_empty() {
         arguments.paths.iter().try_for_each(|path| build_at(path, profile))?;
     } else if glomers_toolchains::is_plugin(here) && !arguments.all && !glomers_toolchains::has_others(here) {

@@ -17,9 +17,9 @@ use super::cargo_metadata::{Metadata, Package};
 pub enum Profile {
     /// For production: the workspace's profile as it is written.
     Release,
-    /// For `host build`: the same, but incremental, and with debug assertions and overflow checks.
+    /// For `host build` and `host dev`: the same, but incremental, and with debug assertions and overflow checks.
     Test,
-    /// For `host dev` and the bundled plugins: less optimized, so that a first build is quicker. It has the same checks.
+    /// For the bundled plugins: less optimized, so that a first build is quicker. It has the same checks.
     Draft,
 }
 
