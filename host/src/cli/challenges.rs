@@ -186,7 +186,8 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitCode> {
     };
     if arguments.build {
         let is_needed = |dir: &Path| CHALLENGES.iter().any(|challenge| dir.ends_with(challenge.plugin));
-        part_of_workspace(Path::new("."), glomers_toolchains::Profile::Draft, &is_needed)?;
+        let build = || part_of_workspace(Path::new("."), glomers_toolchains::Profile::Draft, &is_needed);
+        super::terminal::with_spinner("building the plugins", build)?;
     }
     let summary = match grade(arguments) {
         Ok(summary) => summary,

@@ -43,8 +43,8 @@ use super::terminal::{fitted, print_line, with_spinner};
 /// `host dev 3c` reruns a Gossip Glomers challenge instead, on the solution that `host challenges` finds
 /// here.
 ///
-/// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build` for an optimised
-/// one.
+/// Rust plugins get a quick, lightly optimised build with debug checks. Use `host build --release` for an
+/// optimised one.
 #[derive(Args)]
 pub(super) struct Arguments {
     /// Directory of the plugin, a .wasm or .wat file, or a challenge such as `3c`
@@ -139,7 +139,9 @@ fn watch(
             changes: &mut changes,
             live_report: live_report.as_ref(),
         };
-        if let Err(error) = run_round(&mut round) {
+        if let Err(error) = run_round(&mut round)
+            && !interrupt.is_pending()
+        {
             // Keep watching after an error, because the next save may fix it.
             print_line(&format!("{error:#}"))?;
         }
