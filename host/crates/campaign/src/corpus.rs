@@ -136,7 +136,9 @@ impl Corpus {
         let entries =
             fs::read_dir(&self.folder).with_context(|| format!("cannot read {}", self.folder.display()))?;
         let mut files: Vec<PathBuf> = entries.map(|entry| Ok(entry?.path())).collect::<Result<_>>()?;
-        files.retain(|file| file.extension().is_some_and(|its| its == extension));
+        files.retain(|file| {
+            file.extension().is_some_and(|its| its == extension) && !glomers_toolchains::is_editor_file(file)
+        });
         files.sort();
         Ok(files)
     }

@@ -10,7 +10,7 @@ use std::path::{Component, Path, PathBuf};
 use anyhow::{Context, Result};
 use toml::Value;
 
-use super::files::{entries, update};
+use super::files::{entries, source_entries, update};
 use super::inputs::Inputs;
 use super::local_dependencies::with_local_dependencies;
 
@@ -111,7 +111,7 @@ impl Mirror {
         let home = dirs::home_dir().and_then(|home| dunce::canonicalize(home).ok()).unwrap_or_default();
         let linked =
             originals.iter().filter(|directory| directory.parent().is_some() && !home.starts_with(directory));
-        let others = linked.flat_map(|directory| entries(directory)).filter(|path| !is_omitted(path));
+        let others = linked.flat_map(|directory| source_entries(directory)).filter(|path| !is_omitted(path));
         let mut wanted: BTreeMap<_, _> = others.map(|path| (self.path(&path), path)).collect();
         for (link, target) in links {
             let copy = self.path(target);
@@ -200,7 +200,7 @@ impl Listing {
             return Ok(());
         }
         parents.push(real);
-        for path in entries(directory) {
+        for path in source_entries(directory) {
             match path.metadata() {
                 Ok(metadata) if metadata.is_dir() && is_output(&path) => {}
                 Ok(metadata)

@@ -71,11 +71,44 @@ pub(super) fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<>
     fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path())
 }
 
-/// The files of a directory with this extension, in order.
+/// Whether a file is an editor's lock, backup or swap file, or the metadata that macOS stores beside a file.
+pub fn is_editor_file(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    // Vim counts down from `.swp`.
+    let is_swap = name.rsplit_once(".sw").is_some_and(|(_, rest)| rest.len() == 1);
+    [".#", "._", ".~"].iter().any(|prefix| name.starts_with(prefix))
+        || name.ends_with('~')
+        || name.starts_with('#') && name.ends_with('#')
+        || name.starts_with('.') && (is_swap || name.ends_with("-swp"))
+}
+
+/// Like [`entries`], without [editors' files](is_editor_file).
+pub(super) fn source_entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    entries(directory).filter(|path| !is_editor_file(path))
+}
+
+/// The files of a directory with this extension, in order, without [editors' files](is_editor_file).
 pub(super) fn with_extension(dir: &Path, extension: &str) -> Result<Vec<PathBuf>> {
     let entries = fs::read_dir(dir).with_context(|| format!("cannot read {}", dir.display()))?;
-    let files = entries.filter_map(|entry| Some(entry.ok()?.path()));
+    let files = entries.filter_map(|entry| Some(entry.ok()?.path())).filter(|path| !is_editor_file(path));
     let mut found: Vec<_> = files.filter(|path| path.extension() == Some(OsStr::new(extension))).collect();
     found.sort();
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn editors_files_are_recognized_by_name() {
+        for name in
+            [".#a.c", "#a.c#", "a.c~", "a.c.~1~", ".a.c.swp", ".a.c.swo", ".a.c.kate-swp", "src/._a.c"]
+        {
+            assert!(is_editor_file(Path::new(name)), "{name}");
+        }
+        for name in ["a.c", "#1.json", "_a.py", "a.swf", ".env", "old~/a.c", "."] {
+            assert!(!is_editor_file(Path::new(name)), "{name}");
+        }
+    }
 }

@@ -44,7 +44,7 @@ use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::module::to_component;
 
 pub use self::component::componentize;
-pub use self::files::{from_here, replace_file};
+pub use self::files::{from_here, is_editor_file, replace_file};
 pub use self::inputs::Inputs;
 pub use self::inputs::go::inputs_of_go_package;
 pub use self::install::Built;

@@ -3,7 +3,6 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
-use glob::Pattern;
 use glomers_campaign::project_file::{self, ProjectFile};
 use glomers_grading::foreign_extensions;
 use glomers_grading::list::{self, Challenge};
@@ -38,8 +37,7 @@ pub(super) fn run(arguments: &Arguments, challenges: &[&'static Challenge]) -> R
     let program = arguments.program.as_deref().and_then(|path| Some(Variant::find(path).ok()?.source));
     // Watch the whole project, because a package may import others from anywhere in it.
     let sources = glomers_toolchains::program::project_of(program.as_deref().unwrap_or(&here));
-    let below = Pattern::escape(&sources.to_string_lossy());
-    let foreign = foreign_extensions().map(|extension| format!("{below}/**/*.{extension}").into());
+    let foreign = foreign_extensions().map(|extension| sources.join(format!("**/*.{extension}")));
     let files: Vec<_> = foreign.chain(program).collect();
     watch(arguments, || (sources.clone(), files.clone()), |round| grade(round, challenges))
 }

@@ -10,8 +10,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result};
 use glob::Pattern;
+use glomers_campaign::trial::scenario::glob_pattern;
 use glomers_runtime::guest::Sandbox;
-use glomers_toolchains::{Inputs, concerns_sources, source_dirs, subprocess};
+use glomers_toolchains::{Inputs, concerns_sources, is_editor_file, source_dirs, subprocess};
 use notify::event::ModifyKind;
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -181,7 +182,10 @@ impl Changes {
         }
         sources.iter().map(PathBuf::as_path).chain(others).for_each(|dir| drop(watch(dir)));
         let mut filter = self.filter();
-        filter.named = named.iter().filter_map(|path| Pattern::new(path.to_str()?).ok()).collect();
+        // A file that does not exist yet may also have brackets in its name.
+        let patterns =
+            named.iter().flat_map(|path| [glob_pattern(path), Pattern::escape(&path.to_string_lossy())]);
+        filter.named = patterns.filter_map(|pattern| Pattern::new(&pattern).ok()).collect();
         // The edit may have added a source file that the last build did not read.
         filter.is_complete = false;
         drop(filter);
@@ -272,6 +276,20 @@ impl Filter {
         let matters = |path: &PathBuf| {
             is_source(path) || is_setting(path) || is_named(path) || is_moved && holds_inputs(path)
         };
-        event.need_rescan() || !event.kind.is_access() && event.paths.iter().any(matters)
+        event.need_rescan()
+            || !event.kind.is_access() && event.paths.iter().filter(|path| !is_editor_file(path)).any(matters)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_editors_file_is_not_a_save() {
+        let filter = Filter { named: vec![Pattern::new("scenarios/*").unwrap()], ..Filter::default() };
+        let is_save = |path: &str| filter.is_save(&Event::new(EventKind::Any).add_path(path.into()));
+        assert_eq!(["host.toml", "plugin.c", "scenarios/a.json"].map(is_save), [true; 3]);
+        assert_eq!([".#host.toml", "._plugin.c", "scenarios/a.json~"].map(is_save), [false; 3]);
     }
 }

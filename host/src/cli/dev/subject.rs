@@ -4,7 +4,6 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
-use glob::Pattern;
 use glomers_campaign::project_file;
 use glomers_toolchains::program::{self, Variant, inputs_of};
 use glomers_toolchains::{Inputs, first_error, from_module, is_module};
@@ -72,14 +71,10 @@ impl Subject {
     pub fn files(&self, directory: &Path) -> Vec<PathBuf> {
         match self {
             Subject::Plugin { directory, .. } => glomers_toolchains::patch_files(directory),
-            Subject::Module { file } => [file, &directory.join(project_file::NAME)]
-                .map(|path| Pattern::escape(&path.to_string_lossy()).into())
-                .into(),
-            Subject::Program { source, .. } => vec![source.clone(), directory.join(project_file::NAME)],
-            Subject::Server(server) => {
-                let files = server.files().into_iter().chain([directory.join(project_file::NAME)]);
-                files.map(|path| Pattern::escape(&path.to_string_lossy()).into()).collect()
+            Subject::Module { file: source } | Subject::Program { source, .. } => {
+                vec![source.clone(), directory.join(project_file::NAME)]
             }
+            Subject::Server(server) => [server.files(), vec![directory.join(project_file::NAME)]].concat(),
         }
     }
 

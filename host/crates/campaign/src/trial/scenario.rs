@@ -182,7 +182,15 @@ impl Scenario {
     }
 }
 
-/// The files that names and patterns mean.
+/// Converts a path that may have wildcards to a glob pattern. The part that exists is literal, so that a directory can have a
+/// name such as `[course] 1`.
+pub fn glob_pattern(path: &Path) -> String {
+    let existing = path.ancestors().find(|part| part.exists()).unwrap_or(Path::new(""));
+    let (existing, whole) = (existing.to_string_lossy(), path.to_string_lossy());
+    glob::Pattern::escape(&existing) + &whole[existing.len()..]
+}
+
+/// The files that names and patterns mean. A pattern never matches an editor's lock, backup or swap file.
 pub fn paths(patterns: &[String]) -> Result<Vec<PathBuf>> {
     let mut paths = Vec::new();
     for pattern in patterns {
@@ -192,8 +200,9 @@ pub fn paths(patterns: &[String]) -> Result<Vec<PathBuf>> {
             continue;
         }
         let before = paths.len();
-        for path in glob::glob(pattern).with_context(|| format!("{pattern} is not a valid glob pattern"))? {
-            paths.push(path?);
+        let matches = glob::glob(&glob_pattern(Path::new(pattern)));
+        for path in matches.with_context(|| format!("{pattern} is not a valid glob pattern"))? {
+            paths.extend(Some(path?).filter(|path| !glomers_toolchains::is_editor_file(path)));
         }
         if paths.len() == before {
             bail!("no file matches {pattern}");

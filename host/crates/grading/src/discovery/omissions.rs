@@ -137,7 +137,9 @@ fn contains(directory: &Path, is_relevant: fn(&Source) -> bool) -> bool {
             let path = entry.path();
             if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
                 pending.extend((!tree::belongs_to_tool(&path)).then_some(path));
-            } else if Source::read(&path).is_some_and(|source| is_relevant(&source)) {
+            } else if !glomers_toolchains::is_editor_file(&path)
+                && Source::read(&path).is_some_and(|source| is_relevant(&source))
+            {
                 return true;
             }
         }

@@ -136,7 +136,7 @@ impl Tree {
                 match path.is_dir().then(|| skip_of(&path)) {
                     Some(Some(skip)) => skipped.push((path, skip)),
                     Some(None) => pending.push(path),
-                    None if maelstrom::is_internal(&path) => {}
+                    None if maelstrom::is_internal(&path) || glomers_toolchains::is_editor_file(&path) => {}
                     None => files.push(path),
                 }
             }

@@ -17,7 +17,7 @@ use anyhow::Result;
 use serde::{Deserialize, Serialize};
 
 use super::build_directory::BuildDirectory;
-use super::files::{entries, replace_file};
+use super::files::{entries, is_editor_file, replace_file, source_entries};
 
 /// The inputs of one build. All paths are absolute, and their directories contain no links.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -43,6 +43,7 @@ impl Scan {
         path.parent() == Some(&self.directory)
             && name.ends_with(&self.suffix)
             && !name.starts_with('.')
+            && !is_editor_file(path)
             && !name.ends_with("_test.go")
             && !self.known.contains(path)
     }
@@ -109,7 +110,7 @@ impl Inputs {
         let is_listed = self.scans.iter().any(|scan| scan.directory == directory && scan.suffix.is_empty());
         if !is_listed {
             self.add_scan(&directory, "");
-            let inner = entries(&directory).filter(|path| !super::cargo_mirror::is_output(path));
+            let inner = source_entries(&directory).filter(|path| !super::cargo_mirror::is_output(path));
             inner.for_each(|path| self.add_tree(&path));
         }
     }

@@ -101,8 +101,7 @@ impl Language {
 pub(super) fn is_among_plugins(source: &Path) -> bool {
     let directory = super::directory_of(source);
     let has = |stem: &str| {
-        let mut paths = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
-        paths.any(|path| path.file_stem().is_some_and(|found| found == stem))
+        files::source_entries(directory).any(|path| path.file_stem().is_some_and(|found| found == stem))
     };
     let is_in_workspace = source.is_dir() && super::enclosing(source, "Cargo.toml").is_some();
     has("plugin") || has("workload") || source.join("plugins").is_dir() || is_in_workspace

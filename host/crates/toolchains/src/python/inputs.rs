@@ -155,7 +155,7 @@ fn collect(
         let entry = entry?;
         let name = entry.file_name();
         let (file, path) = (entry.path(), path.join(&name));
-        let is_hidden = name.as_encoded_bytes().starts_with(b".");
+        let is_hidden = name.as_encoded_bytes().starts_with(b".") || files::is_editor_file(&file);
         if is_hidden || name == "__pycache__" || omitted.iter().any(|omitted| name == *omitted) {
             continue;
         }

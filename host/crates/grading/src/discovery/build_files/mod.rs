@@ -75,7 +75,10 @@ impl<'a> EntryPoint<'a> {
                 })
             };
             let paths = fs::read_dir(directory).ok()?.flatten().map(|entry| entry.path());
-            let path = paths.filter(is_wanted).filter(|path| path.is_file()).min()?;
+            let path = paths
+                .filter(is_wanted)
+                .filter(|path| path.is_file() && !glomers_toolchains::is_editor_file(path))
+                .min()?;
             let is_code =
                 |line: &&str| !["#", "//", "--", ";"].iter().any(|mark| line.trim().starts_with(mark));
             let text = fs::read_to_string(&path).ok()?.split_inclusive('\n').filter(is_code).collect();
