@@ -4,18 +4,22 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, anyhow, bail};
 use glomers_campaign::subject::program::explain_unsupported;
 use glomers_campaign::trial::spec::shell::quoted;
 use glomers_protocol::HOST;
 use glomers_runtime::program::ProcessModel;
-use glomers_toolchains::program::{self, Native, Program};
+use glomers_toolchains::Missing;
+use glomers_toolchains::program::{self, Native, Program, Unsupported};
 
 use super::terminal::{note_once, with_spinner};
 
+/// A program, or the text of its build error.
+type Outcome = Result<Program, String>;
+
 /// The programs that have been built, by path and model. All tests of a command, or of a `host dev` round,
 /// use one build.
-static BUILT: Mutex<BTreeMap<(PathBuf, ProcessModel), Program>> = Mutex::new(BTreeMap::new());
+static BUILT: Mutex<BTreeMap<(PathBuf, ProcessModel), Outcome>> = Mutex::new(BTreeMap::new());
 
 /// Makes [`build_for`] read the sources again.
 pub(super) fn forget_builds() {
@@ -28,18 +32,28 @@ pub(super) fn rebuild(path: &Path) -> Result<()> {
     build_once(path, ProcessModel::LATEST, || program::build_for(path, ProcessModel::LATEST)).map(drop)
 }
 
-/// Calls `build`, unless the program at `path` has been built already.
+/// Calls `build`, unless the program at `path` has been built already, or has failed to compile.
 pub(super) fn build_once(
     path: &Path,
     model: ProcessModel,
     build: impl FnOnce() -> Result<Program>,
 ) -> Result<Program> {
     let built = || BUILT.lock().unwrap_or_else(PoisonError::into_inner);
-    let key = (path.to_owned(), model);
-    let known = built().get(&key).cloned();
-    let program = known.map_or_else(build, Ok)?;
-    built().insert(key, program.clone());
-    Ok(program)
+    let key = (dunce::canonicalize(path).unwrap_or_else(|_| path.to_owned()), model);
+    if let Some(known) = built().get(&key).cloned() {
+        return known.map_err(|text| anyhow!(text));
+    }
+    let result = build();
+    let outcome = match &result {
+        Ok(program) => Ok(program.clone()),
+        // Callers need the types of these errors.
+        Err(error) if error.is::<Unsupported>() || error.is::<Missing>() || error.is::<std::io::Error>() => {
+            return result;
+        }
+        Err(error) => Err(format!("{error:#}")),
+    };
+    built().insert(key, outcome);
+    result
 }
 
 /// Like [`build_for`], for the latest process model.

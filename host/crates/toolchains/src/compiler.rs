@@ -1,11 +1,12 @@
 //! Running compilers, and what they leave: a component, or a core module that has to become one.
 
-use std::fs;
+use std::collections::BTreeSet;
 use std::io::{Read, Seek};
 use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
+use std::{fmt, fs};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use glomers_protocol::diagnostics;
@@ -17,6 +18,27 @@ use super::{messages, subprocess};
 /// How long a plugin may take whose top level runs while it is built. That is seconds, in Python more than a minute if the
 /// machine has ten other things to do.
 pub(super) const TOP_LEVEL_LIMIT: Duration = Duration::from_secs(300);
+
+/// A compile error that is certainly in the user's sources, so that no other way to build them can succeed.
+#[derive(Debug)]
+pub(crate) struct SourceError {
+    pub text: String,
+    /// The names of files that fail even without the others, if they are known.
+    pub files: BTreeSet<String>,
+}
+
+impl fmt::Display for SourceError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl std::error::Error for SourceError {}
+
+/// Whether a build that failed with this error must not be tried again.
+pub(crate) fn is_final(error: &anyhow::Error) -> bool {
+    error.is::<SourceError>() || error.is::<subprocess::Interrupted>()
+}
 
 /// Runs a compiler and shows its messages. `what` is the plugin's name, for the error when it fails.
 pub(super) fn run(command: &mut Command, what: &str) -> Result<()> {

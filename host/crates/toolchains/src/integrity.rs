@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
+use crate::compiler::is_final;
 use crate::files::entries;
 use crate::subprocess::Interrupted;
 
@@ -36,7 +37,7 @@ pub(crate) fn guard<T>(
     };
     let _ = fs::remove_file(record);
     let mut result = build();
-    if result.as_ref().is_err_and(|error| !error.is::<Interrupted>()) && !is_verified {
+    if result.as_ref().is_err_and(|error| !is_final(error)) && !is_verified {
         remove(products);
         (result, is_verified) = (build(), true);
     }

@@ -152,7 +152,8 @@ impl Dependencies {
         }
     }
 
-    fn may_have_changed_since(&self, time: SystemTime) -> bool {
+    /// Whether a source was modified, added or removed at about this time or later.
+    pub fn may_have_changed_since(&self, time: SystemTime) -> bool {
         let own = self.directories.iter().filter(|(_, contents)| **contents != Contents::Library);
         let listed = own.clone().flat_map(|(directory, contents)| contents.list(directory));
         let files = self.files.iter().cloned().chain(listed).filter(|path| !path.is_dir());

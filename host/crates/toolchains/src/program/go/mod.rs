@@ -15,6 +15,7 @@ mod sockets;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::SystemTime;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use glomers_runtime::program::{ProcessModel, properties};
@@ -28,6 +29,7 @@ use self::port::Port;
 use super::stamp::{Dependencies, Stamp};
 use super::{Module, Native, Unsupported, Variant, directory_of, has_files, only, quoted, shown};
 use crate::build_directory::BuildDirectory;
+use crate::compiler::SourceError;
 use crate::files::{entries, update};
 use crate::inputs::{self, Inputs};
 use crate::instrumentation::{self, Probes};
@@ -225,8 +227,16 @@ impl Build {
         source: &Path,
         mut finish: impl FnMut(&Build) -> Result<Built>,
     ) -> Result<Built> {
-        let mut errors = Vec::new();
+        let mut errors: Vec<(Vec<String>, anyhow::Error)> = Vec::new();
         for Selection { files, omitted } in self.selections(source)? {
+            let fails_again = |(omitted_before, error): &(Vec<String>, anyhow::Error)| {
+                let keeps_mistake = |error: &SourceError| files.iter().any(|file| error.files.contains(file));
+                omitted_before.iter().all(|file| omitted.contains(file))
+                    && error.downcast_ref().is_some_and(keeps_mistake)
+            };
+            if errors.iter().any(fails_again) {
+                continue;
+            }
             self.targets = files.iter().map(|name| format!("./{name}")).collect();
             self.targets.extend(files.is_empty().then(|| ".".to_owned()));
             match finish(self) {
@@ -243,14 +253,15 @@ impl Build {
                 Err(error) if error.is::<Interrupted>() => return Err(error),
                 // These files are a valid program, and fewer of them would be another one.
                 Err(error) if error.is::<Unsupported>() => return Err(error),
-                Err(error) => errors.push((omitted.len(), error)),
+                Err(error) => errors.push((omitted, error)),
             }
         }
         // The shortest list has the fewest errors that do not matter, unless it lacks a declaration.
-        let rank = |(omitted, error): &(usize, anyhow::Error)| match error.to_string().contains("undefined") {
-            true => (true, *omitted),
-            false => (false, usize::MAX - omitted),
-        };
+        let rank =
+            |(omitted, error): &(Vec<String>, anyhow::Error)| match error.to_string().contains("undefined") {
+                true => (true, omitted.len()),
+                false => (false, usize::MAX - omitted.len()),
+            };
         let (_, error) = errors.into_iter().min_by_key(rank).context("the program has no files")?;
         Err(self.with_toolchain_error(error))
     }
@@ -272,8 +283,36 @@ impl Build {
         }
     }
 
-    /// Compiles the selected program in the first way that works.
+    /// Compiles the selected program. If a file is saved between two attempts, the second may succeed for that reason alone. So a
+    /// result that blames Go's version or WebAssembly is confirmed if the sources have changed.
     fn finish(
+        &self,
+        source: &Path,
+        environment: &Environment,
+        products: &Path,
+        model: ProcessModel,
+        probes: Option<&mut Probes>,
+    ) -> Result<Built> {
+        let (began, has_probes) = (SystemTime::now(), probes.is_some());
+        let result = self.try_attempts(source, environment, products, model, probes);
+        let blames_tools = match &result {
+            Ok((module, _)) => !module.notes.is_empty(),
+            Err(error) => error.is::<Unsupported>(),
+        };
+        if blames_tools && !has_probes {
+            let mut sources = Dependencies::default();
+            sources.add_above(&self.directory, &["go.mod", "go.sum"]);
+            let directories = Port::recall(self, environment, products)?.local_directories(self)?;
+            directories.iter().for_each(|directory| sources.add_sources(directory));
+            if sources.may_have_changed_since(began) {
+                return self.try_attempts(source, environment, products, model, None);
+            }
+        }
+        result
+    }
+
+    /// Compiles the selected program in the first way that works.
+    fn try_attempts(
         &self,
         source: &Path,
         environment: &Environment,
@@ -284,7 +323,7 @@ impl Build {
         let mut patch = Overlay::new(&environment.goroot, model);
         let mut port = Port::recall(self, environment, products)?;
         let output = products.join("program.wasm");
-        let mut first_error = None;
+        let (mut first_error, mut examined) = (None, String::new());
         for attempt in Attempt::all(model, !port.is_empty()) {
             let Attempt { has_overlay, may_port, .. } = attempt;
             let mut substitutes = Substitutes::default();
@@ -297,6 +336,13 @@ impl Build {
                     }
                 }
                 let Err(messages) = self.compile(attempt, &substitutes, &output)? else { break Ok(()) };
+                if messages != examined
+                    && let Some(mistake) = port.find_mistake(self, &messages)?
+                {
+                    let text = compile_error(source, &mistake.messages).to_string();
+                    bail!(SourceError { text, files: mistake.files });
+                }
+                examined.clone_from(&messages);
                 let has_changed = has_overlay && patch.remove_rejected(&messages)
                     || may_port && port.extend(self, &messages)?;
                 if !has_changed {

@@ -21,7 +21,7 @@ pub(super) struct Package {
     pub module: Option<Module>,
     name: String,
     standard: bool,
-    ignored_go_files: Vec<String>,
+    pub ignored_go_files: Vec<String>,
     imports: Vec<String>,
 }
 
@@ -79,13 +79,33 @@ impl Graph {
         package.imports.iter().filter_map(|path| self.get(path))
     }
 
+    /// The program's `main` package.
+    pub fn main(&self) -> Option<&Package> {
+        self.0.values().find(|package| package.name == "main")
+    }
+
+    /// The packages outside the standard library.
+    pub fn packages(&self) -> impl Iterator<Item = &Package> {
+        self.0.values().filter(|package| !package.standard)
+    }
+
+    /// A package and all that it imports, directly or not, without the standard library.
+    pub fn with_dependencies<'g>(&'g self, package: &'g Package) -> Vec<&'g Package> {
+        let (mut found, mut pending) = (BTreeMap::new(), vec![package]);
+        while let Some(package) = pending.pop() {
+            if found.insert(&package.import_path, package).is_none() {
+                pending.extend(self.imports(package));
+            }
+        }
+        found.into_values().collect()
+    }
+
     /// The packages that cannot compile, as their files and imports show.
     pub fn unbuildable(&self) -> BTreeSet<&str> {
         let is_missing = |path: &String| {
             is_unix(path) || self.0.get(path).is_some_and(|import| import.standard && import.is_excluded())
         };
-        let packages = self.0.values().filter(|package| !package.standard);
-        packages
+        self.packages()
             .filter(|package| {
                 package.is_unix() || package.is_excluded() || package.imports.iter().any(is_missing)
             })

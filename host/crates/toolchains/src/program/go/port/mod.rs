@@ -6,6 +6,7 @@
 
 mod graph;
 mod library;
+mod mistakes;
 mod module_cache;
 mod translator;
 
@@ -161,6 +162,16 @@ impl<'e> Port<'e> {
         lines.concat().replace("_ported.go:", ".go:")
     }
 
+    /// The directories of the program's packages, apart from downloaded ones and the standard library.
+    pub fn local_directories(&self, build: &Build) -> Result<Vec<PathBuf>> {
+        let graph = self.graph(build)?;
+        Ok(graph
+            .packages()
+            .map(|package| self.original(&package.dir))
+            .filter(|directory| !self.is_cached(directory))
+            .collect())
+    }
+
     /// Lists the program's packages with the changes so far.
     fn graph(&self, build: &Build) -> Result<Graph> {
         let mut go = build.wasm_command();
@@ -288,11 +299,16 @@ fn sources_in(directory: &Path) -> impl Iterator<Item = PathBuf> {
     ["go", "s"].into_iter().flat_map(|extension| with_extension(directory, extension).unwrap_or_default())
 }
 
-fn compiles_natively(build: &Build, package: &Package) -> Result<bool> {
-    let targets = match package.import_path.as_str() {
+/// The arguments that name a package for `go`.
+fn targets_of(build: &Build, package: &Package) -> Vec<String> {
+    match package.import_path.as_str() {
         path if path == LISTED_FILES || path.starts_with("_/") => build.targets.clone(),
         path => vec![path.to_owned()],
-    };
+    }
+}
+
+fn compiles_natively(build: &Build, package: &Package) -> Result<bool> {
+    let targets = targets_of(build, package);
     // Unlike `go build`, this neither links nor writes a file.
     Ok(run(build.command().args(["list", "-export", "-buildvcs=false"]).args(&build.flags).args(targets))?
         .is_ok())

@@ -1,0 +1,225 @@
+//! Recognizes a mistake in the user's code after one failed build, so that no fallback build follows.
+//!
+//! An error is a mistake if a native build has it too. Usually the sources show that, because nothing that the error can depend on
+//! differs between the platforms. Otherwise one native compilation of the package decides.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
+
+use anyhow::Result;
+
+use super::super::Build;
+use super::super::constraint::{Constraint, NATIVE};
+use super::super::outline::{Outline, tokens};
+use super::graph::{Graph, Package};
+use super::{Port, targets_of};
+use crate::subprocess::run;
+
+/// Parts of the errors that depend only on the text of their file.
+const LOCAL_ERRORS: [&str; 3] = ["syntax error: ", " and not used", "missing return"];
+
+/// Parts of the errors that can depend on the platform even if the sources do not.
+const PLATFORM_ERRORS: [&str; 6] =
+    ["syscall.", "missing function body", "go:", "too big", "too large", "internal compiler error"];
+
+/// Errors that every build of the program has.
+pub(in super::super) struct Mistake {
+    pub messages: String,
+    /// The names of the files of the `main` package that would fail without its other files too.
+    pub files: BTreeSet<String>,
+}
+
+/// One error of the compiler.
+struct Error<'m> {
+    /// The name of its file, without the directory.
+    file: &'m str,
+    /// The rest of the line, after the position.
+    text: &'m str,
+    line: &'m str,
+}
+
+fn errors(messages: &str) -> impl Iterator<Item = Error<'_>> {
+    messages.lines().filter(|line| !line.starts_with('\t')).filter_map(|line| {
+        let (path, rest) = line.split_at(line.find(".go:")? + ".go".len());
+        let (file, (_, text)) = (path.rsplit(['/', '\\']).next()?, rest.split_once(": ")?);
+        (text != "too many errors").then_some(Error { file, text, line })
+    })
+}
+
+impl Port<'_> {
+    /// The mistake that made a build fail with these messages. `None` if another way to build may succeed.
+    pub fn find_mistake(&self, build: &Build, messages: &str) -> Result<Option<Mistake>> {
+        let Some(last) = messages.lines().next_back() else { return Ok(None) };
+        // Without a package's heading, Go could not even load the packages.
+        if !messages.lines().any(|line| line.starts_with("# ")) {
+            let native =
+                self.native_errors(build, "-deps", &build.targets, |native| native.contains(last))?;
+            return Ok(native.map(|messages| Mistake { messages, files: BTreeSet::new() }));
+        }
+        let graph = self.graph(build)?;
+        let analysis = Analysis { port: self, build, graph: &graph };
+        let (mut sections, mut files) = (Vec::new(), BTreeSet::new());
+        for (package, messages) in graph.failed(messages) {
+            if analysis.is_own(package)
+                && let Some(section) = analysis.mistakes_in(package, messages)?
+            {
+                files.extend(analysis.failing_files(package, &section));
+                sections.push(section);
+            }
+        }
+        let messages = self.with_original_paths(&sections.join("\n"));
+        Ok((!sections.is_empty()).then_some(Mistake { messages, files }))
+    }
+
+    /// The errors of `go list`, if they match both on this machine and on Linux, whose files a port would use.
+    fn native_errors(
+        &self,
+        build: &Build,
+        flag: &str,
+        targets: &[String],
+        matches: impl Fn(&str) -> bool,
+    ) -> Result<Option<String>> {
+        let mut found = None;
+        for (system, architecture) in
+            BTreeSet::from([(&*self.environment.gohostos, &*self.environment.gohostarch), ("linux", "amd64")])
+        {
+            let mut go = build.command();
+            go.envs([("GOOS", system), ("GOARCH", architecture)]);
+            // Otherwise a package that uses cgo would not load on a machine without a C compiler.
+            go.envs((flag == "-deps").then_some(("CGO_ENABLED", "1")));
+            match run(go.args(["list", "-buildvcs=false", flag]).args(&build.flags).args(targets))? {
+                Err(messages) if matches(&messages) => found = Some(messages),
+                _ => return Ok(None),
+            }
+        }
+        Ok(found)
+    }
+}
+
+struct Analysis<'a> {
+    port: &'a Port<'a>,
+    build: &'a Build,
+    graph: &'a Graph,
+}
+
+impl Analysis<'_> {
+    /// Whether the user edits this package.
+    fn is_own(&self, package: &Package) -> bool {
+        match &package.module {
+            // A vendored module has no directory.
+            Some(module) => {
+                module.dir.is_absolute() && !self.port.is_cached(&self.port.original(&module.dir))
+            }
+            None => package.dir.starts_with(&self.build.directory),
+        }
+    }
+
+    /// Those of a package's messages that a native build has too, below a heading.
+    fn mistakes_in(&self, package: &Package, messages: &str) -> Result<Option<String>> {
+        let with_heading = |messages: &str| Ok(Some(format!("# {}\n{messages}", package.import_path)));
+        let is_portable =
+            self.graph.with_dependencies(package).iter().all(|package| self.is_portable(package));
+        let differing = self.differing_files(package);
+        let outlines: Vec<_> = differing.iter().map(|name| Outline::of(&read(&package.dir, name))).collect();
+        let is_mistake = |error: &Error<'_>| {
+            let has = |parts: &[&str]| parts.iter().any(|part| error.text.contains(part));
+            let is_unknown = |name: &str| {
+                !name.contains('.')
+                    && !outlines.iter().any(|outline| outline.words.contains(name))
+                    && !has_dot_import(&read(&package.dir, error.file))
+            };
+            let is_local =
+                || has(&LOCAL_ERRORS) || error.text.strip_prefix("undefined: ").is_some_and(is_unknown);
+            is_portable && !has(&PLATFORM_ERRORS)
+                || !self.is_ported(package) && !differing.contains(&error.file) && is_local()
+        };
+        let (certain, others): (Vec<_>, Vec<_>) = errors(messages).partition(is_mistake);
+        match (certain.is_empty(), others.is_empty()) {
+            (false, true) => with_heading(messages),
+            (false, false) => {
+                with_heading(&certain.iter().map(|error| error.line).collect::<Vec<_>>().join("\n"))
+            }
+            // The linker's errors have no position.
+            (true, true) if differing.is_empty() && messages.contains("main is undeclared") => {
+                with_heading(messages)
+            }
+            (true, false)
+                if !outlines.iter().any(|outline| outline.imports.iter().any(|path| path == "C")) =>
+            {
+                let matches = |native: &str| others.iter().any(|error| native.contains(error.text));
+                self.port.native_errors(self.build, "-export", &targets_of(self.build, package), matches)
+            }
+            (true, _) => Ok(None),
+        }
+    }
+
+    fn is_ported(&self, package: &Package) -> bool {
+        self.port.changes.packages.contains(&package.import_path)
+    }
+
+    /// Whether a package's own declarations are the same in a native build. Of the standard library, only `syscall` differs, and
+    /// most programs use it only to name signals.
+    fn is_portable(&self, package: &Package) -> bool {
+        let uses_syscall = |name: &String| {
+            tokens(&read(&package.dir, name)).windows(3).any(|tokens| match tokens {
+                ["syscall", ".", name] => !name.starts_with("SIG"),
+                [alias, r#""syscall""#, _] => !["import", "(", ";"].contains(alias),
+                _ => false,
+            })
+        };
+        let calls_system = package.imports_syscall() && package.go_files.iter().any(uses_syscall);
+        !calls_system && !self.is_ported(package) && self.differing_files(package).is_empty()
+    }
+
+    /// The files that only one of the builds for WebAssembly and for a native platform includes.
+    fn differing_files<'p>(&self, package: &'p Package) -> Vec<&'p str> {
+        let environment = self.port.environment;
+        let host = [&*environment.gohostos, &environment.gohostarch, "gc", "cgo", std::env::consts::FAMILY];
+        let differs = |name: &&String| {
+            let constraint = Constraint::of(name, &read(&package.dir, name));
+            [NATIVE, &host].iter().any(|platform| {
+                constraint.holds(platform, &self.build.tags) != package.go_files.contains(name)
+            })
+        };
+        let files = package.go_files.iter().chain(&package.ignored_go_files);
+        files.filter(|name| !name.ends_with("_test.go")).filter(differs).map(String::as_str).collect()
+    }
+
+    /// See [`Mistake::files`].
+    fn failing_files(&self, failed: &Package, messages: &str) -> Vec<String> {
+        let Some(main) = self.graph.main() else { return Vec::new() };
+        let outline = |name: &str| Outline::of(&read(&main.dir, name));
+        if main.import_path != failed.import_path {
+            let needs_failed = |package| {
+                self.graph
+                    .with_dependencies(package)
+                    .iter()
+                    .any(|other| other.import_path == failed.import_path)
+            };
+            let fails = |name: &&String| {
+                outline(name).imports.iter().filter_map(|path| self.graph.get(path)).any(needs_failed)
+            };
+            return main.go_files.iter().filter(fails).cloned().collect();
+        }
+        // An old draft can cause errors in other files by declaring a name again, even that of a newer built-in function.
+        let hides_built_in = |name: &String| {
+            outline(name).declarations.iter().any(|name| ["min", "max", "clear"].contains(&&**name))
+        };
+        if messages.contains("redeclared")
+            || messages.contains("already declared")
+            || main.go_files.iter().any(hides_built_in)
+        {
+            return Vec::new();
+        }
+        errors(messages).map(|error| error.file.to_owned()).collect()
+    }
+}
+
+fn read(directory: &Path, name: &str) -> String {
+    fs::read_to_string(directory.join(name)).unwrap_or_default()
+}
+
+fn has_dot_import(text: &str) -> bool {
+    tokens(text).windows(2).any(|pair| pair[0] == "." && pair[1].starts_with('"'))
+}
