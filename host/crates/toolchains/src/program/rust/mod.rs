@@ -3,6 +3,7 @@
 mod dependencies;
 mod features;
 mod gaps;
+mod mistakes;
 mod patches;
 mod portability;
 
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use glomers_protocol::diagnostics;
 use glomers_runtime::program::{ProcessModel, properties};
 
 use self::gaps::Suspects;
@@ -22,13 +24,14 @@ use crate::build_directory::BuildDirectory;
 use crate::cargo::{cargo, package_name, profile};
 use crate::cargo_metadata::{Metadata, Package, Target};
 use crate::cargo_mirror::Mirror;
+use crate::compiler::{SourceError, is_final};
 use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
 use crate::instrumentation::{self, Probes};
-use crate::integrity;
 use crate::rust::add_target;
 use crate::rustflags::{self, Rustflags};
-use crate::subprocess::{Interrupted, run};
+use crate::subprocess::run;
+use crate::{first_error, integrity, source_dirs};
 
 const TARGET: &str = "wasm32-wasip1-threads";
 
@@ -148,7 +151,7 @@ fn compile(variant: &Variant, model: ProcessModel, mut probes: Option<&mut Probe
                 && !target.required_features.is_empty()
                 && package.features.contains_key("default")
                 && !error.is::<Unsupported>()
-                && !error.is::<Interrupted>() =>
+                && !is_final(&error) =>
         {
             build(Some(&[])).map_err(|_| error)
         }
@@ -247,6 +250,7 @@ fn build_target(
             }
             Err(messages) => {
                 inputs::forget(source);
+                report_failure(source, &mirror.restore_paths(&messages), Some(&source_dirs(root)))?;
                 return Err(match run(project.cargo("check").args(&project.selection))? {
                     Err(messages) => compile_error(source, &mirror.restore_paths(&messages)),
                     Ok(_) => unsupported(&messages, native),
@@ -395,6 +399,18 @@ fn tokio_version(root: &Path) -> Option<(u32, u32)> {
     })
 }
 
+/// Fails if the errors of a build are certainly mistakes. Otherwise it shows the first, because the native build that decides may
+/// take long. `directories` hold all of the user's sources, if they are known.
+fn report_failure(source: &Path, messages: &str, directories: Option<&[PathBuf]>) -> Result<()> {
+    ensure!(
+        !directories.is_some_and(|directories| mistakes::are_certain(messages, directories)),
+        SourceError { text: compile_error(source, messages).to_string(), files: Default::default() }
+    );
+    diagnostics::output(first_error(messages));
+    diagnostics::note(format_args!("checking whether a native build of {} fails too", shown(source)));
+    Ok(())
+}
+
 fn unsupported(messages: &str, native: Native) -> anyhow::Error {
     let mut errors = messages.lines().filter_map(|line| line.strip_prefix("error"));
     let (first, last) = (errors.next().unwrap_or_default(), errors.next_back());
@@ -461,6 +477,9 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
         Ok(wasm) => wasm,
         Err(messages) => {
             inputs::forget(source);
+            // The modules of a file without Cargo could be anywhere below its directory.
+            let is_alone = fs::read_to_string(&file).is_ok_and(|text| !text.contains("mod "));
+            report_failure(source, &messages, is_alone.then_some(&[directory.to_owned()]))?;
             return Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
                 Err(messages) => compile_error(source, &messages),
                 Ok(_) => unsupported(&messages, native),
