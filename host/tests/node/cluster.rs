@@ -81,7 +81,7 @@ fn a_cluster_answers_is_seen_and_ends_in_good_order() {
     ]));
     assert!(
         String::from_utf8_lossy(&namesake.stderr)
-            .contains("node n1 of the cluster glomers is already running")
+            .contains("node n1 of the cluster glomers is already running in another process; stop process ")
     );
 
     let [first, ..] = nodes;

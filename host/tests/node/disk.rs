@@ -106,6 +106,7 @@ fn a_second_process_on_the_same_disk_is_refused() {
     let ending = second.finish();
     assert!(!ending.status.success());
     assert!(ending.stderr.contains("another process is running this node"), "{}", ending.stderr);
+    assert_eq!(ending.stderr.contains("; stop process "), cfg!(target_os = "linux"), "{}", ending.stderr);
 }
 
 #[test]

@@ -19,12 +19,22 @@ const TIMEOUT: Duration = Duration::from_secs(1);
 /// How often a node says which process it is.
 const INTERVAL: Duration = Duration::from_secs(10);
 
+/// The body of a status request that asks only for the [`identity`]. Earlier versions reply with their status.
+pub(super) const IDENTIFY: &str = "process";
+
+/// This process, as an operator can find it.
+pub(super) fn identity(client: &Client) -> String {
+    format!("process {} on {}", std::process::id(), client.server_info().client_ip)
+}
+
 /// Fails if another process serves already.
 pub(super) async fn refuse(client: &Client, names: &Names, node: &str) -> Result<()> {
-    let asked = client.request(names.status(node), "".into());
-    if let Ok(Ok(_)) = tokio::time::timeout(TIMEOUT, asked).await {
+    let asked = client.request(names.status(node), IDENTIFY.into());
+    if let Ok(Ok(reply)) = tokio::time::timeout(TIMEOUT, asked).await {
+        let reply = String::from_utf8_lossy(&reply.payload);
+        let process = if reply.starts_with("process ") { &reply } else { "that process" };
         bail!(
-            "node {node} of the cluster {} is already running in another process; stop that process, or \
+            "node {node} of the cluster {} is already running in another process; stop {process}, or \
              choose another --node",
             names.cluster()
         );
@@ -43,10 +53,9 @@ pub(super) async fn watch(
     let mut processes =
         client.subscribe(subject.clone()).await.context("cannot subscribe to the node's NATS subject")?;
     let (client, node, cluster) = (client.clone(), node.to_owned(), names.cluster().to_owned());
-    let (number, address, server) =
-        (std::process::id(), client.server_info().client_ip, server_name(&client));
     // In containers two processes may have the same number.
-    let own = format!("process {number} on {address}, NATS server {server}, {:08x}", getrandom::u32()?);
+    let own =
+        format!("{}, NATS server {}, {:08x}", identity(&client), server_name(&client), getrandom::u32()?);
     let mut known = vec![own.clone()];
     let mut due = interval(INTERVAL);
     due.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -66,7 +66,8 @@ impl Stored {
         fs::create_dir_all(&folder).map_err(|error| cannot(&error))?;
         let database = open(&file).map_err(|error| match error {
             DatabaseError::DatabaseAlreadyOpen => {
-                cannot(&"another process is running this node; stop it, or choose another --data")
+                let process = process_with_open(&file).map_or("it".to_owned(), |id| format!("process {id}"));
+cannot(&format!("another process is running this node; stop {process}, or choose another --data"))
             }
             DatabaseError::Storage(StorageError::Corrupted(what)) => cannot(&format!(
                 "it is damaged ({what}) and was left unchanged; if the other nodes hold its data, move the \
@@ -174,6 +175,19 @@ fn open(file: &Path) -> Result<Database, DatabaseError> {
         OpenOptions::new().write(true).open(file)?.write_all(&head)?;
     }
     opened
+}
+
+/// The ID of the only process that has a file open, if `/proc` shows it.
+fn process_with_open(file: &Path) -> Option<u32> {
+    let file = fs::canonicalize(file).ok()?;
+    let entries = |directory: &str| fs::read_dir(directory).into_iter().flatten().flatten();
+    let has_file = |id: &u32| {
+        entries(&format!("/proc/{id}/fd"))
+            .any(|link| fs::read_link(link.path()).is_ok_and(|target| target == file))
+    };
+    let mut ids =
+        entries("/proc").filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(has_file);
+    ids.next().filter(|_| ids.next().is_none())
 }
 
 /// Creates an empty database, without replacing one that another process has just created.

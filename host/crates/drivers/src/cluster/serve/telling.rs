@@ -9,7 +9,7 @@ use serde_json::value::{RawValue, to_raw_value};
 use super::{FLUSH, Server};
 use crate::cluster::access::server_name;
 use crate::cluster::status::{Report, Status};
-use crate::cluster::wire;
+use crate::cluster::{namesake, wire};
 use crate::process::Fatal;
 
 impl Server {
@@ -68,6 +68,11 @@ impl Server {
 
     pub(super) async fn tell_status(&mut self, question: Message) -> Result<(), Fatal> {
         let Some(inbox) = question.reply else { return Ok(()) };
+        if question.payload == namesake::IDENTIFY {
+            let reply = self.client.publish(inbox, namesake::identity(&self.client).into());
+            let _ = tokio::time::timeout(FLUSH, reply).await;
+            return Ok(());
+        }
         let state = self.node.inspect().map_err(|trap| ("during state inspection".to_owned(), trap))?;
         let status = Status {
             node: self.member.node.clone(),
