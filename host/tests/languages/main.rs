@@ -2,6 +2,7 @@
 
 mod adoption;
 mod assertions;
+mod builds;
 mod busy_swaps;
 mod campaigns;
 mod causes;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use glomers_protocol::{HOST, diagnostics};
 
 /// The versions that tools have reported, by the command and the time of its file. A command may build dozens of programs.

@@ -91,6 +91,13 @@ fn scripts_are_told_from_their_modules_and_from_tools() {
 }
 
 #[test]
+fn editors_copies_are_neither_solutions_nor_omissions() {
+    let files = ["echo", "echo~", "#echo#", "._echo.py", "kafka.py~"]
+        .map(|name| (name, "#!/usr/bin/env python3\n'init_ok'"));
+    assert_eq!((found(&files), omitted(&files)), (vec!["echo".to_owned()], Vec::new()));
+}
+
+#[test]
 fn a_copy_of_maelstrom_and_unrelated_projects_are_not_solutions() {
     let files = [
         ("maelstrom/lib/maelstrom.jar", ""),

@@ -15,7 +15,7 @@ const SYNTAX_ERRORS: [&str; 4] =
 
 /// Text that can give a name another meaning on another platform, and the harmless uses of such text.
 const PLATFORM_CODE: [&str; 10] =
-    ["cfg", "::*", "libc", "nix::", "rustix", "ffi", "os::", "size_of", "include!", "#[path"];
+    ["cfg", "::*", "libc", "nix::", "rustix", "ffi::", "os::", "size_of", "include!", "#[path"];
 const PORTABLE_CODE: [&str; 5] = ["cfg(test)", "super::*", "crate::*", "prelude::*", "collections::*"];
 
 /// Whether these messages of a build of the sources in these directories are certain to be independent of the platform.

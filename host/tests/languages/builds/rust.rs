@@ -1,0 +1,72 @@
+//! Cargo's output reaches the user in time and as plain text, and no work is done twice.
+
+use std::fs;
+
+use glomers_test_support::process::Process;
+
+use super::hear;
+use super::project::Project;
+
+/// A plugin with a type error, and with an empty stand-in for the SDK.
+fn broken_plugin() -> Project {
+    let manifest = "[package]\nname = 'node'\nedition = '2024'\n[lib]\ncrate-type = ['cdylib']\n\
+                    [dependencies]\nguest-sdk.path = 'guest-sdk'\n[workspace]";
+    Project::with(&[
+        ("Cargo.toml", manifest),
+        ("src/lib.rs", "pub const X: u32 = true;"),
+        ("guest-sdk/Cargo.toml", "[package]\nname = 'guest-sdk'\nedition = '2024'"),
+        ("guest-sdk/src/lib.rs", ""),
+    ])
+}
+
+#[test]
+fn a_wait_and_an_error_are_shown_while_cargo_runs_and_without_colours() {
+    let project = broken_plugin();
+    let script = r#"if [ "$1" = build ]; then
+        printf '\033[1m    Blocking\033[0m waiting for file lock on build directory\n' >&2
+        while [ -e ../blocked ]; do sleep 0.1; done
+        printf '   Compiling node\n\033[91merror\033[0m: wrong\n' >&2
+        while [ -e ../running ]; do sleep 0.1; done
+        exit 101
+    fi"#;
+    project.wrap("cargo", script);
+    ["../blocked", "../running"].iter().for_each(|name| project.write(name, ""));
+    let [mut build, mut dev] = ["build", "dev -w echo"].map(|words| Process::start(&mut project.host(words)));
+    build.expect_logged("Blocking waiting for file lock");
+    hear(&mut dev, "Blocking waiting for file lock");
+    fs::remove_file(project.path("../blocked")).unwrap();
+    build.expect_logged("error: wrong");
+    fs::remove_file(project.path("../running")).unwrap();
+    assert_eq!(hear(&mut dev, "wrong"), "error: wrong");
+    assert!(!build.wait().stderr.contains("Compiling"));
+}
+
+#[test]
+fn a_programs_error_is_shown_before_a_native_build_or_needs_none() {
+    let project = Project::with(&[("main.rs", "fn main() { missing() }"), ("../hold", "")]);
+    project.wrap("rustc", "");
+    assert_eq!(project.run("test --program main.rs").matches("cannot find function").count(), 1);
+    assert_eq!(project.calls("--emit=metadata"), 0);
+
+    project.write("main.rs", "fn main() { 1u8.missing() }");
+    project.wrap("rustc", r#"case "$*" in *--emit=metadata) while [ -e ../hold ]; do sleep 0.1; done; esac"#);
+    let mut test = Process::start(&mut project.host("test --program main.rs"));
+    test.expect_logged("no method named `missing`");
+    fs::remove_file(project.path("../hold")).unwrap();
+    assert!(test.wait().stderr.contains("does not compile"));
+    assert_eq!(project.calls("--emit=metadata"), 1);
+}
+
+#[test]
+#[ignore = "suite: rust"]
+fn build_and_dev_share_their_dependencies() {
+    let project = broken_plugin();
+    project.wrap("rustc", "");
+    let start = |words| Process::start(project.host(words).env("RUSTC", project.path("../bin/rustc")));
+    assert!(start("build").wait().stderr.contains("error[E0308]: mismatched types"));
+    assert_eq!(project.calls("guest_sdk"), 1);
+    hear(&mut start("dev -w echo"), "error[E0308]: mismatched types");
+    assert_eq!(project.calls("guest_sdk"), 0);
+    start("build").wait();
+    assert_eq!(project.calls("guest_sdk"), 0);
+}
