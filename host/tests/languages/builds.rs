@@ -50,6 +50,12 @@ mod a_moved_project_with_editors_files_builds_and_reports_errors {
         host_ok(&old, &["build"]);
         fs::create_dir(new.parent().unwrap()).unwrap();
         fs::rename(old, &new).unwrap();
+        let warns = || {
+            String::from_utf8(host(&new, &["build"]).stderr).unwrap().contains("before is now called after")
+        };
+        assert_eq!(warns(), language.name != "rust");
+        fs::remove_file(new.join("plugins/before.wasm")).unwrap();
+        assert!(!warns());
         let built = host_ok(&new, &["build"]);
         let (component, _) = built.split_once(" (").unwrap();
         host_ok(&new, &["test", "-w", "echo", "--time-limit", "1", "--plugin", component]);

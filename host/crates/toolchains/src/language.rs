@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use glomers_protocol::diagnostics;
 use glomers_runtime::sandbox::file_lock::FileLock;
 
 use super::inputs::{self, Inputs};
@@ -151,6 +152,23 @@ impl Source {
     /// Records the inputs of a successful build, without its intermediate files.
     pub(super) fn record(&self, inputs: Result<Inputs>) {
         inputs::record(&self.dir, inputs.and_then(|inputs| Ok(inputs.without(&self.scratch()?))));
+    }
+
+    /// Warns while the component of the directory's former name remains in `place`. Commands and scenarios with that name would
+    /// silently test old code.
+    pub(super) fn warn_if_renamed(&self, place: &Path) -> Result<()> {
+        let (record, name) = (self.scratch()?.join("name"), &self.name);
+        let former = fs::read_to_string(&record).unwrap_or_default();
+        let component = place.join(format!("{former}.wasm"));
+        if former == *name || !component.is_file() || super::source_of(&component).is_some() {
+            return files::update(&record, name.as_bytes());
+        }
+        diagnostics::note(format_args!(
+            "the plugin {former} is now called {name}, after its directory, so {} is no longer rebuilt; delete it, and use the new name in \
+             commands and scenarios",
+            files::from_here(&component)
+        ));
+        Ok(())
     }
 
     /// Keeps other builds of the same plugin waiting. They would write to the same directory.

@@ -133,8 +133,13 @@ pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Bu
     let language = language_of(&dir)?;
     let name = language.name_of(&dir)?;
     let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
-    let wasm = language.compile(&Source { dir, name: name.clone(), profile })?;
-    install::install(&install::sandbox()?, &place, &name, &wasm)
+    let source = Source { dir, name, profile };
+    let wasm = language.compile(&source)?;
+    let built = install::install(&install::sandbox()?, &place, &source.name, &wasm)?;
+    if language.packaging == Packaging::Directory {
+        source.warn_if_renamed(&place)?;
+    }
+    Ok(built)
 }
 
 /// Whether a path names a file that [`from_module`] takes.
