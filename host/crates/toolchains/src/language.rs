@@ -1,10 +1,12 @@
 //! What the rest of the host needs to know of a language that plugins are written in. Each language says it in a file of
 //! its own.
 
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
+use glomers_protocol::diagnostics;
+use glomers_runtime::sandbox::file_lock::FileLock;
 
 use super::inputs::{self, Inputs};
 use super::profile::Profile;
@@ -152,10 +154,27 @@ impl Source {
         inputs::record(&self.dir, inputs.and_then(|inputs| Ok(inputs.without(&self.scratch()?))));
     }
 
-    /// Keeps other builds of the same plugin waiting while the file is open. They would write to the same directory.
-    fn lock(&self) -> Result<File> {
+    /// Warns while the component of the directory's former name remains in `place`. Commands and scenarios with that name would
+    /// silently test old code.
+    pub(super) fn warn_if_renamed(&self, place: &Path) -> Result<()> {
+        let (record, name) = (self.scratch()?.join("name"), &self.name);
+        let former = fs::read_to_string(&record).unwrap_or_default();
+        let component = place.join(format!("{former}.wasm"));
+        if former == *name || !component.is_file() || super::source_of(&component).is_some() {
+            return files::update(&record, name.as_bytes());
+        }
+        diagnostics::note(format_args!(
+            "the plugin {former} is now called {name}, after its directory, so {} is no longer rebuilt; delete it, and use the new name in \
+             commands and scenarios",
+            files::from_here(&component)
+        ));
+        Ok(())
+    }
+
+    /// Keeps other builds of the same plugin waiting. They would write to the same directory.
+    fn lock(&self) -> Result<FileLock> {
         let path = self.scratch()?.join("lock");
-        let locked = File::create(&path).and_then(|file| file.lock().map(|()| file));
+        let locked = FileLock::acquire(&path, &format!("to build {}", self.name));
         locked.with_context(|| format!("cannot lock {}", path.display()))
     }
 }

@@ -20,6 +20,7 @@ mod integrity;
 mod js;
 mod language;
 mod local_dependencies;
+mod messages;
 pub mod nats;
 mod profile;
 pub mod program;
@@ -30,7 +31,7 @@ mod rustflags;
 mod sdk;
 mod source_map;
 mod sources;
-mod subprocess;
+pub mod subprocess;
 mod tool;
 mod vendored_sdk;
 mod wasm32;
@@ -43,12 +44,13 @@ use anyhow::{Context, Result, bail};
 use glomers_runtime::guest::module::to_component;
 
 pub use self::component::componentize;
-pub use self::files::{from_here, replace_file};
+pub use self::files::{from_here, is_editor_file, replace_file};
 pub use self::inputs::Inputs;
 pub use self::inputs::go::inputs_of_go_package;
 pub use self::install::Built;
 pub use self::language::Language;
 use self::language::{Packaging, Source};
+pub use self::messages::first_error;
 pub use self::profile::{Profile, has_checks};
 pub use self::program::go::node_source::go_plugins_below;
 pub use self::rust::build_crates;
@@ -131,8 +133,13 @@ pub fn one_with(dir: &Path, place: Option<&Path>, profile: Profile) -> Result<Bu
     let language = language_of(&dir)?;
     let name = language.name_of(&dir)?;
     let place = place.map_or_else(|| language.place(&dir), |place| Ok(place.to_owned()))?;
-    let wasm = language.compile(&Source { dir, name: name.clone(), profile })?;
-    install::install(&install::sandbox()?, &place, &name, &wasm)
+    let source = Source { dir, name, profile };
+    let wasm = language.compile(&source)?;
+    let built = install::install(&install::sandbox()?, &place, &source.name, &wasm)?;
+    if language.packaging == Packaging::Directory {
+        source.warn_if_renamed(&place)?;
+    }
+    Ok(built)
 }
 
 /// Whether a path names a file that [`from_module`] takes.

@@ -10,8 +10,9 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, Result};
 use glob::Pattern;
+use glomers_campaign::trial::scenario::glob_pattern;
 use glomers_runtime::guest::Sandbox;
-use glomers_toolchains::{Inputs, concerns_sources, source_dirs};
+use glomers_toolchains::{Inputs, concerns_sources, is_editor_file, source_dirs, subprocess};
 use notify::event::ModifyKind;
 use notify::{Event, EventKind, RecommendedWatcher, RecursiveMode, Watcher};
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -28,6 +29,9 @@ const SIGNAL_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How often to check whether running guest calls must be cancelled.
 const CANCEL_POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// How long a round may take to stop after a signal.
+const EXIT_GRACE: Duration = Duration::from_secs(1);
 
 /// A file watcher for a plugin's sources and test configuration.
 pub(super) struct Changes {
@@ -90,6 +94,16 @@ impl Interrupt {
         }
     }
 
+    /// Ends the process soon after a signal. Compilation to machine code and a wait for a lock cannot be
+    /// cancelled, and the caches tolerate an exit at any point.
+    fn enforce_exit(self) {
+        while !self.is_exiting.load(SeqCst) {
+            thread::sleep(SIGNAL_POLL_INTERVAL);
+        }
+        thread::sleep(EXIT_GRACE);
+        signal_hook::low_level::exit(0);
+    }
+
     fn note_save(&self) {
         self.saved().get_or_insert_with(Instant::now);
         self.is_pending.store(true, SeqCst);
@@ -105,13 +119,16 @@ impl Changes {
     /// second exits immediately.
     pub fn new() -> Result<Changes> {
         let (sender, saves) = channel();
-        let (interrupt, filter) = (Interrupt::default(), Arc::<Mutex<Filter>>::default());
+        let interrupt = Interrupt { is_exiting: subprocess::exit_flag(), ..Interrupt::default() };
+        let filter = Arc::<Mutex<Filter>>::default();
         for signal in [SIGINT, SIGTERM] {
             flag_on_signal(signal, 1, &interrupt.is_exiting)?;
             signal_hook::flag::register(signal, interrupt.is_pending.clone())?;
         }
         let (engine, ending) = (engine(1)?, interrupt.clone());
         thread::spawn(move || ending.end_calls(engine));
+        let exiting = interrupt.clone();
+        thread::spawn(move || exiting.enforce_exit());
         let (on_save, shared) = (interrupt.clone(), filter.clone());
         let watcher = notify::recommended_watcher(move |event: notify::Result<Event>| {
             let filter = shared.lock().unwrap_or_else(PoisonError::into_inner);
@@ -165,7 +182,10 @@ impl Changes {
         }
         sources.iter().map(PathBuf::as_path).chain(others).for_each(|dir| drop(watch(dir)));
         let mut filter = self.filter();
-        filter.named = named.iter().filter_map(|path| Pattern::new(path.to_str()?).ok()).collect();
+        // A file that does not exist yet may also have brackets in its name.
+        let patterns =
+            named.iter().flat_map(|path| [glob_pattern(path), Pattern::escape(&path.to_string_lossy())]);
+        filter.named = patterns.filter_map(|pattern| Pattern::new(&pattern).ok()).collect();
         // The edit may have added a source file that the last build did not read.
         filter.is_complete = false;
         drop(filter);
@@ -187,7 +207,6 @@ impl Changes {
     /// Also watches the files that a compiler's error mentions. They may be missing, or outside the project.
     pub fn follow_error(&mut self, error: &str) {
         let mut inputs = self.filter().inputs.clone();
-        let error = anstream::adapter::strip_str(error).to_string();
         let quoted =
             error.split(['`', '"', '\'', ':', '\n']).map(|part| part.trim_start_matches([' ', '-', '>']));
         let paths =
@@ -257,6 +276,20 @@ impl Filter {
         let matters = |path: &PathBuf| {
             is_source(path) || is_setting(path) || is_named(path) || is_moved && holds_inputs(path)
         };
-        event.need_rescan() || !event.kind.is_access() && event.paths.iter().any(matters)
+        event.need_rescan()
+            || !event.kind.is_access() && event.paths.iter().filter(|path| !is_editor_file(path)).any(matters)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_editors_file_is_not_a_save() {
+        let filter = Filter { named: vec![Pattern::new("scenarios/*").unwrap()], ..Filter::default() };
+        let is_save = |path: &str| filter.is_save(&Event::new(EventKind::Any).add_path(path.into()));
+        assert_eq!(["host.toml", "plugin.c", "scenarios/a.json"].map(is_save), [true; 3]);
+        assert_eq!([".#host.toml", "._plugin.c", "scenarios/a.json~"].map(is_save), [false; 3]);
     }
 }

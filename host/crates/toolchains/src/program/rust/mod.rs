@@ -3,6 +3,7 @@
 mod dependencies;
 mod features;
 mod gaps;
+mod mistakes;
 mod patches;
 mod portability;
 
@@ -11,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
+use glomers_protocol::diagnostics;
 use glomers_runtime::program::{ProcessModel, properties};
 
 use self::gaps::Suspects;
@@ -22,13 +24,14 @@ use crate::build_directory::BuildDirectory;
 use crate::cargo::{cargo, package_name, profile};
 use crate::cargo_metadata::{Metadata, Package, Target};
 use crate::cargo_mirror::Mirror;
+use crate::compiler::{SourceError, is_final};
 use crate::files::{update, with_extension};
 use crate::inputs::{self, Inputs, dep_info};
 use crate::instrumentation::{self, Probes};
-use crate::integrity;
+use crate::rust::add_target;
 use crate::rustflags::{self, Rustflags};
 use crate::subprocess::run;
-use crate::wasm32::add_target;
+use crate::{first_error, integrity, source_dirs};
 
 const TARGET: &str = "wasm32-wasip1-threads";
 
@@ -147,7 +150,8 @@ fn compile(variant: &Variant, model: ProcessModel, mut probes: Option<&mut Probe
             if variant.features.is_none()
                 && !target.required_features.is_empty()
                 && package.features.contains_key("default")
-                && !error.is::<Unsupported>() =>
+                && !error.is::<Unsupported>()
+                && !is_final(&error) =>
         {
             build(Some(&[])).map_err(|_| error)
         }
@@ -213,7 +217,7 @@ fn build_target(
     }
     ensure_target(&project.directory)?;
     project.update_tokio()?;
-    let packages = if patches::are_enabled(model) { project.dependencies(&features) } else { Vec::new() };
+    let packages = if patches::are_enabled(model) { project.dependencies(&features)? } else { Vec::new() };
     let patched = patches::apply(&packages, model, &cache.path)?;
     project.settings.extend(patched.settings);
     let (mut notes, mut paths) = (patched.notes, None);
@@ -246,6 +250,7 @@ fn build_target(
             }
             Err(messages) => {
                 inputs::forget(source);
+                report_failure(source, &mirror.restore_paths(&messages), Some(&source_dirs(root)))?;
                 return Err(match run(project.cargo("check").args(&project.selection))? {
                     Err(messages) => compile_error(source, &mirror.restore_paths(&messages)),
                     Ok(_) => unsupported(&messages, native),
@@ -281,7 +286,7 @@ fn with_visible_gaps(
 /// Adds the target if it is missing. Two rustup processes must not install it at once.
 fn ensure_target(directory: &Path) -> Result<()> {
     let _lock = BuildDirectory::open(Path::new(TARGET))?;
-    add_target(directory, TARGET).map_err(anyhow::Error::msg)
+    add_target(directory, TARGET)
 }
 
 /// One executable of a mirrored workspace.
@@ -302,7 +307,7 @@ struct Project<'a> {
 impl Project<'_> {
     fn cargo(&self, subcommand: &str) -> Command {
         let mut command = cargo(&self.directory);
-        command.args([subcommand, "--quiet"]).env("CARGO_TARGET_DIR", self.cache.join("target"));
+        command.arg(subcommand).env("CARGO_TARGET_DIR", self.cache.join("target"));
         command
     }
 
@@ -315,11 +320,11 @@ impl Project<'_> {
     }
 
     /// All packages that the build may use. If Cargo cannot list them, the build fails too and says why.
-    fn dependencies(&self, features: &[&str]) -> Vec<Package> {
+    fn dependencies(&self, features: &[&str]) -> Result<Vec<Package>> {
         let mut command = self.cargo("metadata");
         command.args(["--format-version=1", "--filter-platform", TARGET]).args(features);
-        let json = run(&mut command).ok().and_then(Result::ok).unwrap_or_default();
-        serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default()
+        let json = run(&mut command)?.unwrap_or_default();
+        Ok(serde_json::from_str::<Metadata>(&json).map(|metadata| metadata.packages).unwrap_or_default())
     }
 
     /// The call of Cargo. If there are `unoptimized` inputs, it builds their packages for [`gaps`].
@@ -354,10 +359,10 @@ impl Project<'_> {
         // A patch removes the package's source from the lock file, and the next build could then choose another version.
         let lock = self.root.join("Cargo.lock");
         let unpatched = fs::read(&lock).ok().filter(|_| self.flags.is_some());
-        let outcome = run(command)?;
+        let outcome = run(command);
         unpatched.map_or(Ok(()), |bytes| update(&lock, &bytes))?;
         let file = self.cache.join(&self.artefact);
-        match outcome {
+        match outcome? {
             Ok(_) => fs::read(&file).map(Ok).with_context(|| format!("cannot read {}", file.display())),
             Err(messages) => Ok(Err(messages)),
         }
@@ -392,6 +397,18 @@ fn tokio_version(root: &Path) -> Option<(u32, u32)> {
             package.get("version")?.as_str().filter(|_| package.get("name") == Some(&"tokio".into()))?;
         Some((1, version.strip_prefix("1.")?.split('.').next()?.parse().ok()?))
     })
+}
+
+/// Fails if the errors of a build are certainly mistakes. Otherwise it shows the first, because the native build that decides may
+/// take long. `directories` hold all of the user's sources, if they are known.
+fn report_failure(source: &Path, messages: &str, directories: Option<&[PathBuf]>) -> Result<()> {
+    ensure!(
+        !directories.is_some_and(|directories| mistakes::are_certain(messages, directories)),
+        SourceError { text: compile_error(source, messages).to_string(), files: Default::default() }
+    );
+    diagnostics::output(first_error(messages));
+    diagnostics::note(format_args!("checking whether a native build of {} fails too", shown(source)));
+    Ok(())
 }
 
 fn unsupported(messages: &str, native: Native) -> anyhow::Error {
@@ -460,6 +477,9 @@ fn build_file(source: &Path, model: ProcessModel, probes: Option<&mut Probes>) -
         Ok(wasm) => wasm,
         Err(messages) => {
             inputs::forget(source);
+            // The modules of a file without Cargo could be anywhere below its directory.
+            let is_alone = fs::read_to_string(&file).is_ok_and(|text| !text.contains("mod "));
+            report_failure(source, &messages, is_alone.then_some(&[directory.to_owned()]))?;
             return Err(match run(rustc(&relative, &cache.path.join("native")).arg("--emit=metadata"))? {
                 Err(messages) => compile_error(source, &messages),
                 Ok(_) => unsupported(&messages, native),
