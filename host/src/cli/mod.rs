@@ -120,17 +120,13 @@ pub fn main() -> ExitCode {
         Some(browsing) => browsing.map(|browsing| browse::run(&browsing)),
         None => command_line::parse().map(run),
     };
-    match result {
-        Ok(Ok(status)) => {
-            terminal::repeat_answer();
-            status
-        }
-        Ok(Err(error)) => {
-            terminal::note(format_args!("{error:#}"));
-            ExitCode::FAILURE
-        }
+    let status = match result {
+        Ok(Ok(status)) => status,
+        Ok(Err(error)) => status::failed(1, &error),
         Err(error) => usage(error),
-    }
+    };
+    terminal::repeat_answer();
+    status
 }
 
 /// Prints help, the version, or what is wrong with the command line.

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use glomers_campaign::verdict::Verdict;
 
-use super::terminal::{note, repeat_answer};
+use super::terminal::{mark_answer, note};
 
 const INVALID: u8 = 1;
 const UNKNOWN: u8 = 2;
@@ -30,8 +30,9 @@ pub(super) fn of_verdict(verdict: Verdict) -> ExitCode {
 
 /// Prints an error to standard error, and returns `status` as the exit code.
 pub(super) fn failed(status: u8, error: &anyhow::Error) -> ExitCode {
-    // The error must be the last thing on the screen.
-    repeat_answer();
-    note(format_args!("{error:#}"));
+    let text = format!("{error:#}");
+    // A compiler's errors can fill several screens.
+    mark_answer(&text, "");
+    note(text);
     ExitCode::from(status)
 }

@@ -18,7 +18,7 @@ fn released_sources_build_and_pass_their_tests() {
     fixtures.run("build --draft flood", 0);
 
     let mut dev = Process::start(&mut fixtures.command("dev flood"));
-    let heading = dev.hear();
+    let heading = std::iter::repeat_with(|| dev.hear()).find(|line| line.starts_with("flood")).unwrap();
     assert!(heading.contains("all pass"), "{heading}");
     drop(dev);
 

@@ -207,7 +207,7 @@ fn host_dev_fails_one_rejected_line() {
         let mut command = Command::new(host_executable());
         command.args("dev --program node.js -w broadcast -- --node-count 1 --time-limit 3".split(' '));
         let (mut dev, mut output) = (Process::start(command.current_dir(&place)), String::new());
-        while !output.contains("replay: ") && !output.contains("all pass") {
+        while !output.contains(" pass, after ") {
             output += &dev.hear();
         }
         assert!(output.contains("FAIL") && output.contains(": oops"), "{output}");

@@ -242,6 +242,23 @@ fn idle_messages_are_hidden_until_they_are_asked_for() {
 
 #[test]
 #[ignore = "suite: browser"]
+fn the_events_include_a_crash_and_a_restart_with_and_without_node_state() {
+    let scenario = r#"{"plugin":{"name":"unique-ids"},"test":"-w unique-ids --nodes n1 --time-limit 1","schedule":[
+        {"at":0.1,"node":"n1","f":"generate"},
+        {"at":0.2,"until":0.3,"fault":"kill","nodes":["n1"]},
+        {"at":0.4,"node":"n1","f":"generate"}]}"#;
+    for flags in [&[][..], &["--inspect"]] {
+        let mut browser = opened(&replay(scenario, flags));
+        assert_eq!(browser.eval("run.turns.count === 0"), flags.is_empty());
+        let labels = "[...document.querySelectorAll('#pane-events b')].map(label => label.textContent)";
+        let labels = browser.eval(&format!("{labels}.filter(label => !/init|_ok/.test(label))"));
+        assert_eq!(labels, json!(["generate", "crash", "restart", "generate"]));
+        no_complaints(&browser);
+    }
+}
+
+#[test]
+#[ignore = "suite: browser"]
 fn operator_actions_connection_events_and_upgrades_are_named() {
     let scenario = r#"{"plugin":{"name":"g-set"},
         "test":"-w g-set --nodes n1,n2 --time-limit 1 --links connections --nemesis upgrade=g-set,rollback","schedule":[

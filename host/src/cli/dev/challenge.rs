@@ -74,5 +74,5 @@ fn grade(round: &mut Round<'_>, challenges: &[&'static Challenge]) -> Result<()>
     }
     challenges::print_grades(rows)?;
     round.update_report(recording)?;
-    print_line(&format!("{total}; waiting for the next save"))
+    print_line(&format!("{total}\nwaiting for the next save"))
 }

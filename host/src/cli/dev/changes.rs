@@ -101,6 +101,7 @@ impl Interrupt {
             thread::sleep(SIGNAL_POLL_INTERVAL);
         }
         thread::sleep(EXIT_GRACE);
+        crate::cli::terminal::end_progress();
         signal_hook::low_level::exit(0);
     }
 

@@ -155,7 +155,7 @@ mod tests {
     struct Pieces(VecDeque<&'static [u8]>);
 
     impl Read for Pieces {
-        fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
             let Some(piece) = self.0.pop_front() else { return Ok(0) };
             buffer[..piece.len()].copy_from_slice(piece);
             Ok(piece.len())
@@ -180,7 +180,7 @@ mod tests {
     struct Asking<'l>(Pieces, &'l Log, Vec<Option<Partial>>);
 
     impl Read for &mut Asking<'_> {
-        fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        fn read(&mut self, buffer: &mut [u8]) -> std::io::Result<usize> {
             self.2.push(self.1.written().pipe.unwrap_or_default().partial);
             self.0.read(buffer)
         }
