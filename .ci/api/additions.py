@@ -5,7 +5,6 @@ from pathlib import Path
 
 from surface import PATH, Api
 
-SINCE = "since "
 HEADER = """\
 # The intended additions to the public Rust API, one per line, as .ci/api/gate.py prints them.
 # The next release freezes them, so list only what users need and the manual describes.
@@ -21,28 +20,24 @@ def entries(api: Api) -> set[str]:
 
 @dataclass(frozen=True)
 class Additions:
-    """The checked-in list. `since` is the release that its entries add to."""
+    """The checked-in list."""
 
-    since: str
     listed: frozenset[str] = frozenset()
 
     @staticmethod
-    def read(file: Path, releases: list[str]) -> "Additions":
+    def read(file: Path) -> "Additions":
         lines = [line.strip() for line in file.read_text().splitlines()] if file.exists() else []
-        lines = [line for line in lines if line and not line.startswith("#")]
-        if not lines or lines[0] not in [SINCE + release for release in releases]:
-            raise SystemExit(f"{file} must begin with `{SINCE}RELEASE`: name the newest of {', '.join(releases)}")
-        return Additions(lines[0].removeprefix(SINCE), frozenset(lines[1:]))
+        return Additions(frozenset(line for line in lines if line and not line.startswith("#")))
 
     def write(self, file: Path) -> None:
-        file.write_text(HEADER + "\n".join([SINCE + self.since, *sorted(self.listed)]) + "\n")
+        file.write_text(HEADER + "".join(f"{entry}\n" for entry in sorted(self.listed)))
 
     def problems(self, added: set[str], file: Path) -> list[str]:
         """Describes the unlisted additions and the stale entries, each with the fix."""
         unlisted = (
-            f"these additions since {self.since} are not listed: make them private, "
+            "these additions since the last release are not listed: make them private, "
             f"or copy the lines to {file} if the next release should freeze them"
         )
-        stale = f"these entries are not additions since {self.since}: delete them from {file}"
+        stale = f"these entries are not additions since the last release: delete them from {file}"
         groups = {unlisted: added - self.listed, stale: self.listed - added}
         return ["\n    ".join([message, *sorted(lines)]) for message, lines in groups.items() if lines]

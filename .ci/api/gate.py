@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks that the public Rust API is compatible with every recorded release, and has no unlisted additions.
 
-Usage: .ci/api/gate.py                    check the records in host/tests/compatibility/*/api, and additions.txt
-       .ci/api/gate.py --record RELEASE   record the checkout's API as that of a release, and empty additions.txt
+Usage: .ci/api/gate.py            check the record in host/tests/compatibility/api, and additions.txt
+       .ci/api/gate.py --record   add the checkout's API to that record, and empty additions.txt
 
 host/tests/compatibility/README.md describes what counts as a break or an addition.
 """
@@ -27,7 +27,7 @@ from surface import PATH, Api, Surface, holds
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 # Both are relative to the root of the workspace.
-RELEASES = Path("host/tests/compatibility")
+RECORD = Path("host/tests/compatibility/api")
 ADDITIONS = Path(".ci/api/additions.txt")
 WASM = "wasm32-wasip2"
 INDENT = "    "
@@ -53,6 +53,9 @@ def sdk_configuration(feature: str) -> Configuration:
     """The SDK as a plugin sees it, with one feature or none."""
     arguments = ["--package", "guest-sdk", "--no-default-features", "--features", feature]
     return Configuration(f".wasm.{feature}".rstrip("."), ["guest_sdk"], arguments, WASM)
+
+
+PLAIN_SDK = sdk_configuration("")
 
 
 @cache
@@ -108,10 +111,12 @@ def recorded_features(directory: Path) -> set[str]:
 
 
 def released_api(directory: Path, configuration: Configuration) -> Api:
-    """Reads a release's whole API in a configuration. A feature's file lists only what the feature adds."""
+    """Reads the whole released API in a configuration. A feature's file lists only what the feature adds."""
+    if not directory.exists():
+        return {}
     if configuration == NATIVE:
         return read(directory, NATIVE)
-    api = read(directory, sdk_configuration(""))
+    api = read(directory, PLAIN_SDK)
     if configuration in map(sdk_configuration, recorded_features(directory)):
         for heading, facts in read(directory, configuration).items():
             api.setdefault(heading, set()).update(facts)
@@ -149,69 +154,68 @@ def leaks(workspace: Workspace) -> Iterator[str]:
             yield f"{item.json['span']['filename']}:{item.json['span']['begin'][0]} re-exports all of `{source}`"
 
 
-def record(root: Path, release: str) -> None:
-    directory = root / RELEASES / release / "api"
-    if directory.exists():
-        sys.exit(f"{directory} exists: a release is recorded only once")
-    native = Surface(document(root, NATIVE), NATIVE.roots, {}).api
-    plain = sdk_configuration("")
-    base = Surface(document(root, plain), plain.roots, {}).api
-    records = [(NATIVE, native), (plain, base)]
-    for configuration in map(sdk_configuration, sdk_features(root)):
-        api = Surface(document(root, configuration), configuration.roots, base).api
+def compare(root: Path) -> tuple[dict[Configuration, Api], list[str]]:
+    """Returns the API of a workspace in each configuration, and its incompatibilities with the record."""
+    features = set(sdk_features(root))
+    origins = {
+        f"feature guest-sdk/{feature}\n  - the feature was removed": "breaks api"
+        for feature in sorted(recorded_features(root / RECORD) - features)
+    }
+    apis: dict[Configuration, Api] = {}
+    for configuration in [NATIVE, PLAIN_SDK, *map(sdk_configuration, sorted(features))]:
+        workspace = document(root, configuration)
+        if configuration == NATIVE:
+            origins |= dict.fromkeys(leaks(workspace), "list the items by name")
+        released = released_api(root / RECORD, configuration)
+        # A new item of the SDK has the same name with every feature.
+        named = apis.get(PLAIN_SDK, {}) | released
+        apis[configuration] = Surface(workspace, configuration.roots, named).api
+        for problem in breaks(apis[configuration], released):
+            origins.setdefault(problem, f"breaks api{configuration.suffix}")
+    problems = [f"{origin}: {problem}" for problem, origin in origins.items()]
+    advice = "the public Rust API is incompatible: keep the released items as they are, and add new ones beside them"
+    return apis, [*problems, advice] if problems else []
+
+
+def record(root: Path) -> None:
+    """Extends the record. It stands for every release, so each of its facts must still hold."""
+    apis, problems = compare(root)
+    if problems:
+        sys.exit("\n".join(problems))
+    (root / RECORD).mkdir(parents=True, exist_ok=True)
+    for configuration, api in apis.items():
+        base = {} if configuration in (NATIVE, PLAIN_SDK) else apis[PLAIN_SDK]
         added = {
             heading: facts - base.get(heading, set()) for heading, facts in api.items() if facts != base.get(heading)
         }
-        records.append((configuration, added))
-    directory.mkdir(parents=True)
-    for configuration, api in records:
-        write(directory, configuration, api)
-    Additions(release).write(root / ADDITIONS)
+        write(root / RECORD, configuration, added)
+    Additions().write(root / ADDITIONS)
 
 
 def check(root: Path) -> list[str]:
     """Returns the problems with the API of a workspace."""
-    records = {directory.parent.name: directory for directory in sorted((root / RELEASES).glob("*/api"))}
-    if not records:
-        return [f"no release in {RELEASES} has a record of its API"]
-    intended = Additions.read(root / ADDITIONS, list(records))
-    features = set(sdk_features(root))
-    added = {f"feature guest-sdk/{feature}" for feature in features - recorded_features(records[intended.since])}
-    origins = {
-        f"feature guest-sdk/{feature}\n  - the feature was removed": f"breaks {release}"
-        for release, directory in records.items()
-        for feature in sorted(recorded_features(directory) - features)
-    }
-    for configuration in [NATIVE, *map(sdk_configuration, ["", *sorted(features)])]:
-        workspace = document(root, configuration)
-        if configuration == NATIVE:
-            origins |= dict.fromkeys(leaks(workspace), "list the items by name")
-        for release, directory in records.items():
-            released = released_api(directory, configuration)
-            current = Surface(workspace, configuration.roots, released).api
-            for problem in breaks(current, released):
-                origins.setdefault(problem, f"breaks {release}{configuration.suffix}")
-            if release == intended.since:
-                added |= entries(current) - entries(released)
-    if origins:
+    if not (root / RECORD).exists():
+        return [f"{RECORD} is missing: restore it from version control"]
+    apis, problems = compare(root)
+    if problems:
         # A changed signature also looks like an addition, but listing it would not help.
-        return [
-            *(f"{origin}: {problem}" for problem, origin in origins.items()),
-            "the public Rust API is incompatible: keep the released items as they are, and add new ones beside them",
-        ]
-    return intended.problems(added, ADDITIONS)
+        return problems
+    added = {f"feature guest-sdk/{feature}" for feature in set(sdk_features(root)) - recorded_features(root / RECORD)}
+    for configuration, api in apis.items():
+        added |= entries(api) - entries(released_api(root / RECORD, configuration))
+    return Additions.read(root / ADDITIONS).problems(added, ADDITIONS)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter, usage=argparse.SUPPRESS
     )
-    parser.add_argument("--record", metavar="RELEASE")
-    release = parser.parse_args().record
+    parser.add_argument("--record", action="store_true")
+    arguments = parser.parse_args()
     # Collections would take most of the time while the JSON loads.
     gc.disable()
-    if release:
-        record(ROOT, release)
+    if arguments.record:
+        record(ROOT)
     elif problems := check(ROOT):
         sys.exit("\n".join(problems))
     else:

@@ -5,7 +5,6 @@ A fact is one line of text. Those that close a list, such as `all variants: A, B
 
 from collections import defaultdict
 from collections.abc import Iterator
-from functools import lru_cache
 
 from crates import Item, Json, Workspace, is_macro_support, tagged
 from signatures import Printer
@@ -148,8 +147,6 @@ def mentioned(workspace: Workspace, block: Item) -> list[Item]:
     return items
 
 
-# Every release is compared with the same workspace.
-@lru_cache(maxsize=1)
 def find_impls(workspace: Workspace) -> dict[Item, list[Item]]:
     """Assigns each `impl` to one item. It can be in another crate than its type."""
     impls = defaultdict(list)

@@ -267,7 +267,7 @@ PROJECT_ADDITIONS = [
 
 
 class ListTest(unittest.TestCase):
-    """Each test starts with the old version of `PROJECT` recorded as the release `one` in both versions."""
+    """Each test starts with the old version of `PROJECT` recorded in both versions."""
 
     old: Path
     new: Path
@@ -284,12 +284,12 @@ class ListTest(unittest.TestCase):
 
     def setUp(self) -> None:
         for root in (self.old, self.new):
-            shutil.rmtree(root / gate.RELEASES, ignore_errors=True)
-        gate.record(self.old, "one")
-        shutil.copytree(self.old / gate.RELEASES, self.new / gate.RELEASES)
+            shutil.rmtree(root / gate.RECORD, ignore_errors=True)
+        gate.record(self.old)
+        shutil.copytree(self.old / gate.RECORD, self.new / gate.RECORD)
 
-    def check(self, root: Path, listed: list[str], since: str = "one") -> list[str]:
-        Additions(since, frozenset(listed)).write(root / gate.ADDITIONS)
+    def check(self, root: Path, listed: list[str]) -> list[str]:
+        Additions(frozenset(listed)).write(root / gate.ADDITIONS)
         return gate.check(root)
 
     def assert_reports(self, problems: list[str], advice: str, expected: list[str]) -> None:
@@ -316,22 +316,38 @@ class ListTest(unittest.TestCase):
 
     def test_recording_a_release_empties_the_list(self) -> None:
         self.check(self.new, PROJECT_ADDITIONS)
-        # Releases are named after commits, so the newest one can sort first.
-        gate.record(self.new, "another")
-        self.assertEqual(Additions.read(self.new / gate.ADDITIONS, ["another"]), Additions("another"))
+        gate.record(self.new)
+        self.assertEqual(Additions.read(self.new / gate.ADDITIONS), Additions())
         self.assertEqual(gate.check(self.new), [])
 
-    def test_the_list_does_not_excuse_a_break(self) -> None:
-        gate.record(self.new, "two")
-        shutil.copytree(self.new / gate.RELEASES / "two", self.old / gate.RELEASES / "two")
-        report = "\n".join(self.check(self.old, PROJECT_ADDITIONS))
-        self.assertIn("breaks two: function host::added", report)
-        self.assertIn("breaks two: feature guest-sdk/extra", report)
-        self.assertIn("breaks two.wasm: module guest_sdk::wasm_only", report)
+    def record_new_version_in(self, root: Path) -> None:
+        gate.record(self.new)
+        shutil.copytree(self.new / gate.RECORD, root / gate.RECORD, dirs_exist_ok=True)
 
-    def test_the_list_must_name_a_recorded_release(self) -> None:
-        with self.assertRaisesRegex(SystemExit, "name the newest of one"):
-            self.check(self.new, [], since="unknown")
+    def test_the_list_does_not_excuse_a_break(self) -> None:
+        self.record_new_version_in(self.old)
+        report = "\n".join(self.check(self.old, PROJECT_ADDITIONS))
+        self.assertIn("breaks api: function host::added", report)
+        self.assertIn("breaks api: feature guest-sdk/extra", report)
+        self.assertIn("breaks api.wasm: module guest_sdk::wasm_only", report)
+
+    def test_the_record_cannot_shrink(self) -> None:
+        self.record_new_version_in(self.old)
+        with self.assertRaisesRegex(SystemExit, "breaks api: function host::added"):
+            gate.record(self.old)
+        for file in (self.new / gate.RECORD).iterdir():
+            self.assertEqual((self.old / gate.RECORD / file.name).read_text(), file.read_text())
+
+    def test_an_item_of_the_first_release_stays_frozen_after_the_second(self) -> None:
+        third = shutil.copytree(self.new, self.new.with_name("third"))
+        self.record_new_version_in(third)
+        (third / "host/src/lib.rs").write_text("#![no_std] pub fn added() {}")
+        [problem, _] = self.check(third, [])
+        self.assertIn("breaks api: function host::released", problem)
+
+    def test_a_missing_record_fails(self) -> None:
+        shutil.rmtree(self.new / gate.RECORD)
+        self.assertIn("is missing", "".join(self.check(self.new, [])))
 
 
 if __name__ == "__main__":

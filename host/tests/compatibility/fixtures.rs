@@ -15,14 +15,18 @@ pub const RELEASES: [&str; 5] = ["6000b72", "725df5b", "4795894", "a4b294de", "c
 pub struct Fixtures(TempDir);
 
 impl Fixtures {
+    /// The files that a release wrote, including those that are stored with an earlier release.
     pub fn of(release: &str) -> Fixtures {
         // The test harness shows this line if the test fails.
         println!("fixtures of {release}");
         let scratch = tempfile::tempdir().unwrap();
-        unpack(
-            &Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility").join(release),
-            scratch.path(),
-        );
+        let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compatibility");
+        unpack(&releases.join(release), scratch.path());
+        let inherited = fs::read_to_string(releases.join(release).join("inherited.txt"));
+        for original in inherited.expect("`inherit.py` has listed the inherited fixtures").lines() {
+            let (_, name) = original.split_once('/').expect(original);
+            unpack(&releases.join(original), &scratch.path().join(name));
+        }
         Fixtures(scratch)
     }
 
@@ -68,18 +72,18 @@ impl Fixtures {
     }
 }
 
-/// Copies a directory tree, decompressing `.gz` files.
+/// Copies a file or a directory tree, decompressing `.gz` files.
 pub fn unpack(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
-        let (source, target) = (entry.path(), to.join(entry.file_name()));
-        if source.is_dir() {
-            unpack(&source, &target);
-        } else if source.extension().is_some_and(|extension| extension == "gz") {
-            let mut contents = GzDecoder::new(File::open(source).unwrap());
-            io::copy(&mut contents, &mut File::create(target.with_extension("")).unwrap()).unwrap();
-        } else {
-            fs::copy(source, target).unwrap();
+    assert!(from.exists(), "{} is missing", from.display());
+    fs::create_dir_all(to.parent().unwrap()).unwrap();
+    if from.is_dir() {
+        for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+            unpack(&entry.path(), &to.join(entry.file_name()));
         }
+    } else if from.extension().is_some_and(|extension| extension == "gz") {
+        let mut contents = GzDecoder::new(File::open(from).unwrap());
+        io::copy(&mut contents, &mut File::create(to.with_extension("")).unwrap()).unwrap();
+    } else {
+        fs::copy(from, to).unwrap();
     }
 }
