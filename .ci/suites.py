@@ -2,12 +2,14 @@
 """Runs suites of the second tier of tests. They need the tools that .ci/run installs.
 
 Without arguments it runs one test of each language, each suite whose inputs have changed since it last passed, and
-one more suite in rotation. suites.toml lists the suites. A pass is recorded in passes.toml; commit that file.
+one more suite in rotation. The cheapest start first, and none starts after 55 minutes.
+suites.toml lists the suites. A pass is recorded in passes.toml; commit that file.
 """
 
 import argparse
 import hashlib
 import json
+import math
 import os
 import re
 import subprocess
@@ -17,19 +19,22 @@ import threading
 import time
 import tomllib
 import uuid
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 
 from lint import CHECKS, ROOT, tree_files
 
 CONFIGURATION = Path(".ci/suites.toml")
 PASSES = Path(".ci/passes.toml")
-PASSES_HEADING = "# The hash of each suite's inputs when it last passed. Only .ci/suites.py writes this file.\n"
+PASSES_HEADING = "# Each suite's last pass: the hash of its inputs, and its time. Only .ci/suites.py writes this file.\n"
 # The name under which the tests of `every-run` are shown.
 EVERY_RUN = "each-language"
 SOURCE_SUFFIXES = {".rs", ".wit", *CHECKS}
+# Both count from the start of .ci/run, which has 90 minutes.
+LAST_START_SECONDS = 55 * 60
+LAST_END_SECONDS = 85 * 60
 
 
 @dataclass(frozen=True, order=True)
@@ -57,6 +62,16 @@ class Suite:
 class Decision:
     runs: bool
     reason: str
+
+
+ROTATION = Decision(True, "it is next in the rotation")
+
+
+@dataclass(frozen=True)
+class Pass:
+    inputs: str
+    # The wall time, if it was measured.
+    seconds: int | None = None
 
 
 def matches(root: Path, patterns: list[str], owner: str) -> list[str]:
@@ -113,15 +128,20 @@ def input_hashes(root: Path, suites: list[Suite]) -> dict[str, str]:
     return hashes
 
 
-def read_passes(root: Path) -> dict[str, str]:
-    return tomllib.loads((root / PASSES).read_text()) if (root / PASSES).exists() else {}
+def read_passes(root: Path) -> dict[str, Pass]:
+    tables = tomllib.loads((root / PASSES).read_text()) if (root / PASSES).exists() else {}
+    return {name: Pass(**table) for name, table in tables.items()}
 
 
-def write_passes(root: Path, passes: dict[str, str]) -> None:
-    (root / PASSES).write_text(PASSES_HEADING + "".join(f'{name} = "{passes[name]}"\n' for name in sorted(passes)))
+def write_passes(root: Path, passes: dict[str, Pass]) -> None:
+    text = PASSES_HEADING
+    for name in sorted(passes):
+        fields = [f"{key} = {json.dumps(value)}" for key, value in asdict(passes[name]).items() if value is not None]
+        text += f"{name} = {{ {', '.join(fields)} }}\n"
+    (root / PASSES).write_text(text)
 
 
-def select(suites: list[Suite], hashes: dict[str, str], passes: dict[str, str], turn: int) -> dict[str, Decision]:
+def select(suites: list[Suite], hashes: dict[str, str], passes: dict[str, Pass], turn: int) -> dict[str, Decision]:
     """Selects the suites whose inputs have changed, and the next of the others from position `turn` on."""
     decisions = {}
     for suite in suites:
@@ -129,15 +149,26 @@ def select(suites: list[Suite], hashes: dict[str, str], passes: dict[str, str], 
             decisions[suite.name] = Decision(False, f"it runs only with --all: {suite.nightly}")
         elif suite.name not in passes:
             decisions[suite.name] = Decision(True, "no pass is recorded")
-        elif passes[suite.name] != hashes[suite.name]:
+        elif passes[suite.name].inputs != hashes[suite.name]:
             decisions[suite.name] = Decision(True, "its inputs have changed since it last passed")
         else:
             decisions[suite.name] = Decision(False, "its inputs are the same as when it last passed")
     cycle = [suite.name for suite in suites if not suite.nightly]
     start = turn % len(cycle)
     if name := next((name for name in cycle[start:] + cycle[:start] if not decisions[name].runs), None):
-        decisions[name] = Decision(True, "it is next in the rotation")
+        decisions[name] = ROTATION
     return decisions
+
+
+def recorded_seconds(passes: dict[str, Pass]) -> dict[str, int]:
+    return {name: last.seconds for name, last in passes.items() if last.seconds is not None}
+
+
+def cheapest_first(suites: list[Suite], decisions: dict[str, Decision], passes: dict[str, Pass]) -> list[Suite]:
+    """Orders the selected suites. Those without a recorded time follow the others, and the one in rotation is last."""
+    seconds = recorded_seconds(passes)
+    selected = [suite for suite in reversed(suites) if decisions[suite.name].runs]
+    return sorted(selected, key=lambda suite: (decisions[suite.name] == ROTATION, seconds.get(suite.name, math.inf)))
 
 
 def commit_count() -> int:
@@ -171,10 +202,21 @@ def passed_tests(target: str, output: str) -> set[Test]:
 
 
 class Runner:
-    """Runs suites, and records each whose commands and tests have all passed. A test of several suites runs once."""
+    """Runs suites, and records each whose commands and tests have all passed. A test of several suites runs once.
 
-    def __init__(self, root: Path, suites: list[Suite], hashes: dict[str, str]) -> None:
+    `clock` returns the seconds since the start of .ci/run.
+    """
+
+    # The last test of a suite leaves cores idle.
+    concurrent_suites = 2
+
+    def __init__(
+        self, root: Path, suites: list[Suite], hashes: dict[str, str], clock: Callable[[], float], is_limited: bool
+    ) -> None:
         self.root, self.suites, self.hashes = root, suites, hashes
+        self.clock, self.is_limited = clock, is_limited
+        self.seconds = recorded_seconds(read_passes(root))
+        self.postponed: set[str] = set()
         self.started: set[Test] = set()
         self.passed: set[Test] = set()
         self.succeeded: set[str] = set()
@@ -202,18 +244,27 @@ class Runner:
     def test_command(self, target: str, names: Iterable[str]) -> list[str]:
         return ["cargo", "test", "--locked", "--test", target, "--", "--ignored", "--show-output", "--exact", *names]
 
+    def has_time_for(self, suite: Suite) -> bool:
+        last_start = min(LAST_START_SECONDS, LAST_END_SECONDS - self.seconds.get(suite.name, 0))
+        return not self.is_limited or self.clock() <= last_start
+
     def run(self, suite: Suite) -> None:
         with self.lock:
+            if not self.has_time_for(suite):
+                self.postponed.add(suite.name)
+                return
             tests = [test for test in suite.tests if test not in self.started]
             self.started.update(tests)
-        began, passed = time.monotonic(), set()
+        began, passed = self.clock(), set()
         results = [self.call(["bash", "-c", command]) for command in suite.commands]
         commands_passed = all(succeeded for succeeded, _, _ in results)
         for target in sorted({test.target for test in tests}):
             results.append(self.call(self.test_command(target, [test.name for test in tests if test.target == target])))
             passed |= passed_tests(target, results[-1][1])
-        times = f"{time.monotonic() - began:.0f} s, {sum(seconds for _, _, seconds in results):.0f} CPU s"
+        duration = math.ceil(self.clock() - began)
+        times = f"{duration} s, {sum(seconds for _, _, seconds in results):.0f} CPU s"
         with self.lock:
+            self.seconds[suite.name] = duration
             self.passed |= passed
             self.succeeded |= {suite.name} if commands_passed else set()
             for succeeded, output, _ in results:
@@ -228,44 +279,58 @@ class Runner:
 
     def record(self) -> None:
         passes = read_passes(self.root)
-        passes |= {suite.name: self.hashes.get(suite.name, "") for suite in self.suites if self.has_passed(suite)}
+        for suite in filter(self.has_passed, self.suites):
+            passes[suite.name] = Pass(self.hashes.get(suite.name, ""), self.seconds[suite.name])
         write_passes(self.root, {name: value for name, value in passes.items() if name in self.hashes})
 
     def run_all(self) -> list[str]:
         """Returns the names of the suites that failed."""
-        # Two at a time, because the last test of a suite leaves cores idle.
-        with ThreadPoolExecutor(2) as pool:
+        with ThreadPoolExecutor(self.concurrent_suites) as pool:
             list(pool.map(self.run, self.suites))
-        return [suite.name for suite in self.suites if not self.has_passed(suite)]
+        return [suite.name for suite in self.suites if suite.name not in self.postponed and not self.has_passed(suite)]
+
+    def summary(self, decisions: dict[str, Decision]) -> str:
+        # The suite in rotation was not due.
+        due = sorted(name for name in self.postponed if decisions.get(name) != ROTATION)
+        left_out = sum(not decision.runs for decision in decisions.values()) + len(self.postponed) - len(due)
+        text = f"{sum(map(self.has_passed, self.suites))} suites passed; {left_out} were left out"
+        if due:
+            text += f"\nstill due, because time ran out: {', '.join(due)}\nrun .ci/suites.py to continue"
+        return text
 
 
-def main() -> None:
+def main(clock: Callable[[], float] = time.monotonic) -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("names", nargs="*", metavar="SUITE", help="run only these suites")
-    parser.add_argument("--all", action="store_true", help="run every suite")
+    parser.add_argument("names", nargs="*", metavar="SUITE", help="run only these suites, without a time limit")
+    parser.add_argument("--all", action="store_true", help="run every suite, without a time limit")
     parser.add_argument("--dry-run", action="store_true", help="print which suites would run")
+    parser.add_argument("--elapsed", type=int, default=0, metavar="SECONDS", help="the time that earlier steps took")
     arguments = parser.parse_args()
+    began = clock() - arguments.elapsed
     os.chdir(ROOT)
     suites, sample = load(ROOT, ignored_tests())
     hashes = input_hashes(ROOT, suites)
     if unknown := [name for name in arguments.names if name not in hashes]:
         parser.error(f"there is no suite `{unknown[0]}`; choose from {', '.join(sorted(hashes))}")
-    if arguments.all or arguments.names:
+    passes, is_requested = read_passes(ROOT), bool(arguments.all or arguments.names)
+    if is_requested:
         decisions = dict.fromkeys(hashes, Decision(False, "it was not requested"))
         decisions |= dict.fromkeys(hashes if arguments.all else arguments.names, Decision(True, "it was requested"))
-        selected = []
+        # A long suite that started last would run alone.
+        selected = cheapest_first(suites, decisions, passes)[::-1]
     else:
-        decisions = select(suites, hashes, read_passes(ROOT), commit_count())
-        selected = [sample]
+        decisions = select(suites, hashes, passes, commit_count())
+        selected = [sample, *cheapest_first(suites, decisions, passes)]
         print(f"running  {sample.name}: it is part of every run")
     for name, decision in sorted(decisions.items(), key=lambda item: (not item[1].runs, item[0])):
         print(f"{'running ' if decision.runs else 'left out'} {name}: {decision.reason}", flush=True)
     if arguments.dry_run:
         return
-    selected = [suite for suite in suites if decisions[suite.name].runs] + selected
-    if failed := Runner(ROOT, selected, hashes).run_all():
+    runner = Runner(ROOT, selected, hashes, lambda: clock() - began, is_limited=not is_requested)
+    failed = runner.run_all()
+    print(runner.summary(decisions), flush=True)
+    if failed:
         sys.exit(f"failed suites: {', '.join(failed)}")
-    print(f"{len(selected)} suites passed; {sum(not decision.runs for decision in decisions.values())} were left out")
 
 
 if __name__ == "__main__":

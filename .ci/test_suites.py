@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests the selection of suites on a copy of the checkout, and the recording of passes. It compiles nothing."""
+"""Tests the selection of suites on a copy of the checkout, their time limit and their passes. It compiles nothing."""
 
 import contextlib
 import io
@@ -9,10 +9,11 @@ import tempfile
 import tomllib
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import suites
 from lint import ROOT, tree_files
-from suites import Runner, Suite, Test
+from suites import Pass, Runner, Suite, Test
 
 CONFIGURATION = tomllib.loads((ROOT / suites.CONFIGURATION).read_text())
 # Stands in for the listing of the built tests.
@@ -28,7 +29,8 @@ class Selection(unittest.TestCase):
             (cls.root / file).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(ROOT / file, cls.root / file)
         cls.suites, _ = suites.load(cls.root, LABELS)
-        cls.passes = suites.input_hashes(cls.root, cls.suites)
+        cls.hashes = suites.input_hashes(cls.root, cls.suites)
+        cls.passes = {name: Pass(inputs) for name, inputs in cls.hashes.items()}
 
     def due_after(self, name, text):
         """The suites that are due while a file has this text. `None` removes the file."""
@@ -46,6 +48,11 @@ class Selection(unittest.TestCase):
     def test_a_change_to_an_sdk_selects_the_suites_that_use_it(self):
         self.assertEqual(self.due_after("guest-sdk/go/node.go", "changed"), {"go"})
         self.assertEqual(self.due_after("guest-sdk/c/glomers.c", "changed"), {"c", "cpp"})
+
+    def test_the_guide_selects_only_the_suites_that_run_its_code(self) -> None:
+        self.assertEqual(self.due_after("guest-sdk/src/guide/faults.md", "changed"), {"guide", "rust-swaps"})
+        for name in ["guest-sdk/src/lib.rs", "guest-sdk/src/new/mod.rs"]:
+            self.assertLess({"adapters", "mutants"}, self.due_after(name, "changed"), name)
 
     def test_a_new_file_and_a_removed_file_are_changes(self):
         self.assertEqual(self.due_after("guest-sdk/zig/new.zig", ""), {"zig"})
@@ -87,11 +94,11 @@ class Selection(unittest.TestCase):
 
     def test_the_rotation_adds_one_suite_and_reaches_each(self):
         def running(passes, turn):
-            return {name for name, it in suites.select(self.suites, self.passes, passes, turn).items() if it.runs}
+            return {name for name, it in suites.select(self.suites, self.hashes, passes, turn).items() if it.runs}
 
         cycle = [suite.name for suite in self.suites if not suite.nightly]
         self.assertEqual([running(self.passes, turn) for turn in range(len(cycle))], [{name} for name in cycle])
-        self.assertEqual(running({**self.passes, cycle[0]: "old"}, 0), set(cycle[:2]))
+        self.assertEqual(running({**self.passes, cycle[0]: Pass("old")}, 0), set(cycle[:2]))
         self.assertEqual(running({}, 0), set(cycle))
 
     def test_an_ignored_test_outside_every_suite_is_an_error(self):
@@ -126,14 +133,83 @@ class Recording(unittest.TestCase):
             Suite("incomplete", tests=[absent]),
             Suite("failing-command", commands=["false", "true"]),
         ]
-        suites.write_passes(root, {"failing": "old", "left-out": "old", "removed": "old"})
-        runner = FakeRunner(root, selected, {suite.name: "new" for suite in selected} | {"left-out": "new"})
+        old = Pass("old", 7)
+        suites.write_passes(root, dict.fromkeys(["failing", "left-out", "removed"], old))
+        hashes = {suite.name: "new" for suite in selected} | {"left-out": "new"}
+        runner = FakeRunner(root, selected, hashes, lambda: 0, is_limited=False)
         runner.calls = []
         with contextlib.redirect_stdout(io.StringIO()):
             failed = runner.run_all()
         self.assertEqual(failed, ["failing", "shares-a-failure", "incomplete", "failing-command"])
-        self.assertEqual(suites.read_passes(root), {"failing": "old", "left-out": "old", "passing": "new"})
+        self.assertEqual(suites.read_passes(root), {"failing": old, "left-out": old, "passing": Pass("new", 0)})
         self.assertEqual(sorted(runner.calls), ["absent", "bad", "good", "good_shared"])
+
+
+class TimeLimit(unittest.TestCase):
+    """Runs the script on a simulated clock, with one suite at a time. Each takes ten minutes."""
+
+    def setUp(self) -> None:
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(contextlib.chdir(self.root))
+        (self.root / ".ci").mkdir()
+        self.passes = {
+            "short": Pass("old", 60),
+            "unmeasured": Pass("old"),
+            "long": Pass("old", 40 * 60),
+            "unchanged": Pass("new", 1),
+            "medium": Pass("old", 600),
+        }
+        self.failing = ""
+
+    def run_script(self, elapsed_seconds: int, *arguments: str) -> list[str]:
+        """Returns the suites that started."""
+        started: list[str] = []
+
+        def call(_: Runner, command: list[str]) -> tuple[bool, str, float]:
+            started.append(command[-1])
+            return command[-1] != self.failing, "", 0
+
+        suites.write_passes(self.root, self.passes)
+        sample, *others = (Suite(name, commands=[name]) for name in ["sample", *self.passes])
+        with (
+            mock.patch.multiple(suites, ROOT=self.root, ignored_tests=dict, commit_count=int),
+            mock.patch.object(suites, "load", return_value=(others, sample)),
+            mock.patch.object(suites, "input_hashes", return_value=dict.fromkeys(self.passes, "new")),
+            mock.patch.multiple(Runner, call=call, concurrent_suites=1),
+            mock.patch("sys.argv", ["suites.py", f"--elapsed={elapsed_seconds}", *arguments]),
+            contextlib.redirect_stdout(io.StringIO()) as self.output,
+        ):
+            suites.main(lambda: 1_000_000 + 600 * len(started))
+        return started
+
+    def test_the_cheapest_due_suites_start_first(self) -> None:
+        self.assertEqual(self.run_script(0), ["sample", "short", "medium", "long", "unmeasured", "unchanged"])
+        self.assertNotIn("still due", self.output.getvalue())
+
+    def test_no_suite_starts_after_55_minutes(self) -> None:
+        self.assertEqual(self.run_script(45 * 60), ["sample", "short"])
+        self.assertEqual(self.run_script(45 * 60 + 1), ["sample"])
+        self.assertEqual(self.run_script(55 * 60 + 1), [])
+
+    def test_no_suite_starts_that_would_end_after_85_minutes(self) -> None:
+        self.assertIn("long", self.run_script(15 * 60))
+        self.assertEqual(self.run_script(15 * 60 + 1), ["sample", "short", "medium", "unmeasured"])
+
+    def test_the_rest_are_listed_and_stay_due(self) -> None:
+        self.run_script(45 * 60)
+        summary = "2 suites passed; 1 were left out\nstill due, because time ran out: long, medium, unmeasured\n"
+        self.assertIn(summary, self.output.getvalue())
+        self.assertEqual(suites.read_passes(self.root), self.passes | {"short": Pass("new", 600)})
+
+    def test_a_failure_is_reported_beside_the_rest(self) -> None:
+        self.failing = "short"
+        with self.assertRaisesRegex(SystemExit, "failed suites: short$"):
+            self.run_script(45 * 60)
+        self.assertIn("still due", self.output.getvalue())
+
+    def test_requested_suites_have_no_limit_and_the_longest_start_first(self) -> None:
+        self.assertEqual(self.run_script(99 * 60, "--all"), ["unmeasured", "long", "medium", "short", "unchanged"])
+        self.assertEqual(self.run_script(99 * 60, "short", "long"), ["long", "short"])
 
 
 class TemporaryFiles(unittest.TestCase):
@@ -143,7 +219,7 @@ class TemporaryFiles(unittest.TestCase):
             self.assertEqual(subprocess.run(command, capture_output=True, check=False).returncode, status, script)
 
     def test_the_files_of_a_suite_are_removed(self) -> None:
-        succeeded, output, _ = Runner(ROOT, [], {}).call(["mktemp"])
+        succeeded, output, _ = Runner(ROOT, [], {}, lambda: 0, is_limited=False).call(["mktemp"])
         self.assertTrue(succeeded)
         self.assertFalse(Path(output.strip()).exists())
 
