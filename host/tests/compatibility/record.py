@@ -45,8 +45,8 @@ SWAPS = {
     "refused-swaps": (f"-w broadcast --plugin flood {SWAP} --nemesis swap=plugins/unstable-A.wasm", 2),
 }
 DESIGNS = Path(__file__).resolve().parent / "sources/designs.rs"
-# The last release whose SDK does not list its tasks.
-UNLISTED_SDK = "a4b294de"
+# Built on the SDK of a4b294de, the last one that does not list its tasks.
+UNLISTED = Path(__file__).resolve().parent / "c4e64b01/plugins/designs-unlisted.wasm.gz"
 DESIGN_TEST = "-w broadcast --node-count 3 --rate 8 --latency 40 --time-limit 4 --nemesis-interval 1 --seed 1"
 # Some of these partitions last longer than a swap waits.
 OUTAGE = "--time-limit 14 --rate 3 --nemesis-interval 4 --nemesis partition,swap"
@@ -60,6 +60,7 @@ SWAP_RUNS = {
     "degraded-by-request": f"--plugin designs-A --set crash=request {CALM}=designs-C",
     "degraded-by-tick": f"--plugin designs-A --set crash=tick {CALM}=designs-C",
     "poller": f"--plugin designs-A --set design=poller --latency 200 {CALM}=designs-A",
+    "staggered-poller": f"--plugin designs-A --set design=poller --latency-dist uniform {CALM}=designs-A",
     "lazy-unlisted": f"--plugin designs-unlisted --set design=lazy {CALM}=designs-unlisted",
     "retry-unlisted": f"--plugin designs-unlisted --set design=retry {OUTAGE}=designs-unlisted",
     "crash-after-reply": f"--plugin designs-A --set design=batch --set crash=reply {CALM}=designs-B",
@@ -76,6 +77,13 @@ SWAP_RUNS = {
         f"crash-after-{place}": f"--plugin designs-A --set design=batch --set crash={place} {OUTAGE}=designs-B"
         for place in ("timeout", "backoff")
     },
+}
+FAULT_RUNS = {
+    # This seed injects each kind of failure.
+    "service": "--plugin designs-A --set design=steps --time-limit 12 --rate 30 --nemesis service --seed 2",
+    "restore": "--plugin flood --time-limit 12 --nemesis restore",
+    # The last values arrive after the first final reads.
+    "late-values": "--plugin designs-A --latency 12000 --liveness",
 }
 OVERLAPS = "-w broadcast --plugin flood --node-count 3 --nemesis partition,kill,slow,slow-disk --strategies=rounds,restarts"
 SLOW_NETWORK = "--time-limit 8 --rate 10 --latency 800 --latency-dist exponential"
@@ -217,11 +225,10 @@ def record_plugins() -> None:
         build_plugin(name, text)
     split_versions("unstable", "ABD")
     split_versions("designs", "ABC")
-    older_sdk = subprocess.check_output(["git", "archive", f"{UNLISTED_SDK}:guest-sdk", "src"], cwd=CHECKOUT)
-    subprocess.run(["tar", "--touch", "-xC", "flood/guest-sdk"], input=older_sdk, check=True)
-    build_plugin("designs-unlisted", sources["designs"])
     for plugin in Path("plugins").iterdir():
         save_compressed(plugin, str(plugin))
+    shutil.copy(UNLISTED, OUTPUT / "plugins")
+    Path("plugins", UNLISTED.stem).write_bytes(gzip.decompress(UNLISTED.read_bytes()))
     shutil.rmtree("flood")
     del os.environ["RUSTFLAGS"]
 
@@ -287,16 +294,18 @@ def record_schedules() -> None:
         shutil.copy("store/latest/results.json", record_schedule(name, flags, status))
     for directory in (Path("programs"), OUTPUT / "programs"):
         shutil.copytree(SOURCES, directory)
+        shutil.copy(DESIGNS.with_name("hashes.py"), directory)
     Path("programs/threads.wasm").write_bytes(gzip.decompress((SOURCES / "threads.wasm.gz").read_bytes()))
     for name, file in PROGRAMS.items():
         record_schedule(name, f"{PROGRAM_TEST} --program programs/{file} -- label")
+    record_schedule("hashes", f"-w unique-ids {SHORT} --seed 1 --program programs/hashes.py")
 
 
-def record_swap_runs() -> None:
-    for name, flags in SWAP_RUNS.items():
+def record_journals(directory: str, runs: dict[str, str]) -> None:
+    for name, flags in runs.items():
         host(f"test --no-report {DESIGN_TEST} {flags}", status=None)
         for file in ("schedule.json", "history.jsonl", "journal.jsonl", "results.json"):
-            save_compressed(Path("store/latest", file), f"swap-runs/{name}/{file}")
+            save_compressed(Path("store/latest", file), f"{directory}/{name}/{file}")
 
 
 def record_overlaps() -> None:
@@ -399,7 +408,8 @@ if __name__ == "__main__":
         record_runs()
         record_continuations()
         record_schedules()
-        record_swap_runs()
+        record_journals("swap-runs", SWAP_RUNS)
+        record_journals("fault-runs", FAULT_RUNS)
         record_overlaps()
         record_verdicts()
         record_rejection()
