@@ -10,7 +10,7 @@ use glomers_test_support::{host_executable, scratch};
 use tempfile::TempDir;
 
 /// The releases that `record.py` has recorded, oldest first.
-pub const RELEASES: [&str; 5] = ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01"];
+pub const RELEASES: [&str; 6] = ["6000b72", "725df5b", "4795894", "a4b294de", "c4e64b01", "939cb437"];
 
 pub struct Fixtures(TempDir);
 
@@ -52,6 +52,17 @@ impl Fixtures {
 
     pub fn json(&self, name: &str) -> serde_json::Value {
         serde_json::from_str(&self.read(name)).expect(name)
+    }
+
+    pub fn json_lines(&self, name: &str) -> Vec<serde_json::Value> {
+        self.read(name).lines().map(|line| serde_json::from_str(line).expect(name)).collect()
+    }
+
+    /// Edits the copy of a text file, which must contain `from`.
+    pub fn replace(&self, name: &str, from: &str, to: &str) {
+        let text = self.read(name);
+        assert!(text.contains(from), "{name} lacks `{from}`");
+        fs::write(self.path(name), text.replace(from, to)).unwrap();
     }
 
     pub fn command(&self, arguments: &str) -> Command {

@@ -6,6 +6,7 @@ mod challenges;
 mod continuations;
 #[cfg(unix)]
 mod disks;
+mod faults;
 mod fixtures;
 #[cfg(unix)]
 mod flags;

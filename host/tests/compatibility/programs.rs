@@ -2,7 +2,8 @@
 
 use glomers_test_support::tools::with_language;
 
-use super::schedules::assert_replays;
+use super::fixtures::Fixtures;
+use super::schedules::{assert_replays, assert_replays_since, replay};
 
 #[test]
 #[ignore = "suite: go-programs"]
@@ -25,4 +26,15 @@ fn a_python_program_replays() {
 #[ignore = "suite: js-programs"]
 fn a_javascript_program_replays() {
     with_language("js", |_| assert_replays("js"));
+}
+
+#[test]
+#[ignore = "suite: python-programs"]
+fn the_hashes_of_tuples_replay_only_under_their_process_model() {
+    with_language("python", |_| {
+        assert_replays_since("939cb437", "hashes");
+        let fixtures = Fixtures::of("939cb437");
+        fixtures.replace("schedules/hashes/schedule.json", "--process-model 4", "--process-model 3");
+        assert_ne!(replay(&fixtures, "hashes"), fixtures.read("schedules/hashes/history.jsonl"));
+    });
 }

@@ -40,6 +40,18 @@ pub fn assert_replayed(fixtures: &Fixtures, run: &str) {
     }
 }
 
+/// Replays the schedule of a released run, and asserts its exit status, history and journal. Returns the new results.
+pub fn replay_journal(fixtures: &Fixtures, run: &str) -> Value {
+    let status = match fixtures.json(&format!("{run}/results.json"))["verdict"].as_str().unwrap() {
+        "invalid" => 1,
+        "unknown" => 2,
+        _ => 0,
+    };
+    fixtures.run(&format!("test --no-report --schedule {run}/schedule.json"), status);
+    assert_replayed(fixtures, run);
+    fixtures.json("store/latest/results.json")
+}
+
 #[test]
 fn stored_runs_keep_their_verdicts() {
     for fixtures in Fixtures::all() {

@@ -3,7 +3,7 @@
 use super::fixtures::Fixtures;
 
 /// Replays a recorded schedule and returns its history.
-fn replay(fixtures: &Fixtures, name: &str) -> String {
+pub fn replay(fixtures: &Fixtures, name: &str) -> String {
     fixtures.run(&format!("test --no-report --schedule schedules/{name}/schedule.json"), 0);
     fixtures.read("store/latest/history.jsonl")
 }
@@ -12,7 +12,7 @@ pub fn assert_replays(name: &str) {
     assert_replays_since("725df5b", name);
 }
 
-fn assert_replays_since(release: &str, name: &str) {
+pub fn assert_replays_since(release: &str, name: &str) {
     for fixtures in Fixtures::since(release) {
         let (current, released) =
             (replay(&fixtures, name), fixtures.read(&format!("schedules/{name}/history.jsonl")));
@@ -62,8 +62,6 @@ fn another_seed_interleaves_the_threads_differently() {
 #[test]
 fn the_process_model_of_a_schedule_decides_its_history() {
     let fixtures = Fixtures::of("4795894");
-    let file = "schedules/threads/schedule.json";
-    let schedule = fixtures.read(file).replace("--process-model 2", "--process-model 1");
-    std::fs::write(fixtures.path(file), schedule).unwrap();
+    fixtures.replace("schedules/threads/schedule.json", "--process-model 2", "--process-model 1");
     assert_ne!(replay(&fixtures, "threads"), fixtures.read("schedules/threads/history.jsonl"));
 }
