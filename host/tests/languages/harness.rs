@@ -47,6 +47,14 @@ fn a_declaration_adds_only_its_own_language_and_ends_with_its_check() {
 }
 
 #[test]
+#[ignore = "suite: processes"]
+fn a_program_is_on_the_path_only_during_its_check() {
+    let mut was_found = false;
+    tools::with_python(|| was_found = has_program("python3"));
+    assert_eq!((was_found, has_program("python3")), (tools::is_own_process(), false));
+}
+
+#[test]
 fn a_shared_plugin_needs_a_declaration_too() {
     assert!(panic_message(|| drop(guest("lang/echo-go"))).contains(r#"needs `with_language("go""#));
 }
@@ -54,7 +62,8 @@ fn a_shared_plugin_needs_a_declaration_too() {
 #[test]
 #[ignore = "suite: processes"]
 fn a_failure_after_a_declaration_fails_the_test() {
-    let failing_test = || assert!(!tools::program("sh", &["-c", ":"], "install a shell"), "it fails here");
+    let failing_test =
+        || tools::with_program("sh", &["-c", ":"], "install a shell", || panic!("it fails here"));
     if tools::is_own_process() {
         return failing_test();
     }
@@ -66,8 +75,8 @@ fn a_test_of_the_first_tier_cannot_declare_a_tool() {
     assert!(
         panic_message(|| with_language("go", |_| ())).contains(r#"mark it with #[ignore = "suite: go"]"#)
     );
-    assert!(panic_message(|| _ = tools::python()).contains("this test needs python3; mark it"));
-    assert!(panic_message(|| drop(tools::nats())).contains("this test needs the NATS server; mark it"));
+    assert!(panic_message(|| tools::with_python(|| ())).contains("this test needs python3; mark it"));
+    assert!(panic_message(|| tools::with_nats(drop)).contains("this test needs the NATS server; mark it"));
 }
 
 #[test]
@@ -81,7 +90,7 @@ fn a_test_cannot_declare_a_language_outside_its_suites() {
 #[test]
 #[ignore = "suite: processes"]
 fn a_missing_tool_fails_the_test() {
-    let declare = || _ = tools::program("no-such-program", &["--version"], "install it");
+    let declare = || tools::with_program("no-such-program", &["--version"], "install it", || ());
     if tools::is_own_process() {
         return declare();
     }

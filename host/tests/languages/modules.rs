@@ -8,6 +8,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Output;
 
+use glomers_test_support::tools;
 use glomers_test_support::{host_executable, root};
 use wit_bindgen_core::wit_parser::Resolve;
 
@@ -78,16 +79,11 @@ fn the_example_in_the_text_format_passes() {
 #[test]
 #[ignore = "suite: modules"]
 fn the_example_in_assemblyscript_passes() {
-    if !glomers_test_support::tools::program(
-        "asc",
-        &["--version"],
-        "run: npm install --global assemblyscript",
-    ) {
-        return;
-    }
-    let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("echo.ts"), &blocks("ts")[0]).unwrap();
-    run_commands(dir.path(), &blocks("sh")[1]);
+    tools::with_program("asc", &["--version"], "run: npm install --global assemblyscript", || {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("echo.ts"), &blocks("ts")[0]).unwrap();
+        run_commands(dir.path(), &blocks("sh")[1]);
+    });
 }
 
 #[test]

@@ -65,13 +65,12 @@ fn check_unit_test(language: &str, command: &str, (file, anchor): (&str, &str), 
 #[test]
 #[ignore = "suite: js"]
 fn npm_test_runs_without_the_host() {
-    if !tools::program("node", &["--version"], "install Node.js")
-        || !tools::program("npm", &["--version"], "install Node.js")
-    {
-        return;
-    }
-    let mistakes = [("body.echo = 1", "echo: 1"), ("node.send('n2', {})", "needs the host")];
-    check_unit_test("js", "npm test", ("plugin.js", "heard++"), &mistakes);
+    tools::with_program("node", &["--version"], "install Node.js", || {
+        tools::with_program("npm", &["--version"], "install Node.js", || {
+            let mistakes = [("body.echo = 1", "echo: 1"), ("node.send('n2', {})", "needs the host")];
+            check_unit_test("js", "npm test", ("plugin.js", "heard++"), &mistakes);
+        });
+    });
 }
 
 #[test]
@@ -129,24 +128,25 @@ fn javascript_globals_behave_as_in_node() {
 #[ignore = "suite: js"]
 fn the_type_check_accepts_exactly_the_globals_that_exist() {
     with_language("js", |_| {
-        assert!(tools::program("tsc", &["--version"], "run `npm install --global typescript@5`"));
-        let place = tempfile::tempdir().unwrap();
-        let dir = new_project(place.path(), "trial", "js");
-        let check = "tsc --project jsconfig.json";
-        let present = "const timer = setTimeout(() => console.log(structuredClone(new URL('x:y').href), Buffer.from('a')), 1);
+        tools::with_program("tsc", &["--version"], "run `npm install --global typescript@5`", || {
+            let place = tempfile::tempdir().unwrap();
+            let dir = new_project(place.path(), "trial", "js");
+            let check = "tsc --project jsconfig.json";
+            let present = "const timer = setTimeout(() => console.log(structuredClone(new URL('x:y').href), Buffer.from('a')), 1);
             clearTimeout(timer.unref());
             new AbortController().signal.addEventListener('abort', () => crypto.randomUUID());";
-        write(&dir, "present.js", present);
-        assert_succeeds(&dir, check);
-        let missing = [
-            "fetch('')",
-            "new Intl.NumberFormat().format(1)",
-            "process.exit()",
-            "crypto.subtle",
-            "new Blob()",
-        ];
-        write(&dir, "missing.js", &missing.join(";\n"));
-        (1..=missing.len()).for_each(|line| assert_fails(&dir, check, &format!("missing.js({line},")));
+            write(&dir, "present.js", present);
+            assert_succeeds(&dir, check);
+            let missing = [
+                "fetch('')",
+                "new Intl.NumberFormat().format(1)",
+                "process.exit()",
+                "crypto.subtle",
+                "new Blob()",
+            ];
+            write(&dir, "missing.js", &missing.join(";\n"));
+            (1..=missing.len()).for_each(|line| assert_fails(&dir, check, &format!("missing.js({line},")));
+        });
     });
 }
 

@@ -36,9 +36,19 @@ pub fn matching(dir: &Path, pattern: &str) -> Vec<PathBuf> {
     glob::glob(&format!("{dir}/{pattern}")).unwrap().map(Result::unwrap).collect()
 }
 
-/// Whether the packaging scripts can run.
-pub fn can_package() -> bool {
-    tools::program("python3", &["-c", "import tomllib"], "install Python 3.11 or newer")
+/// Runs `check` with a Python that can run the packaging scripts.
+pub fn with_packaging(check: impl FnOnce()) {
+    tools::with_program("python3", &["-c", "import tomllib"], "install Python 3.11 or newer", check);
+}
+
+/// Runs `check` with the packaging scripts, pip and npm.
+fn with_installers(check: impl FnOnce()) {
+    let recent_pip = "import pip, venv; assert int(pip.__version__.split('.')[0]) >= 23";
+    with_packaging(|| {
+        tools::with_program("python3", &["-c", recent_pip], "install pip 23 or newer", || {
+            tools::with_program("npm", &["--version"], "install Node.js with npm", check);
+        });
+    });
 }
 
 /// Writes a stand-in for cargo-about, which takes minutes to compile; the Notices workflow runs the real one.
@@ -98,69 +108,66 @@ pub fn assert_licences_in(dir: &Path) {
 #[test]
 #[ignore = "suite: packaging"]
 fn the_notices_cover_the_code_in_the_executable_and_no_other_crates() {
-    if !can_package() {
-        return;
-    }
-    // Only the bundled plugins link wit-bindgen.
-    for name in ["wasmtime", "option-ext", "wit-bindgen", "vendored code"] {
-        assert!(notices().contains(&format!("Terms of {name}.")), "{name} is missing");
-    }
-    for holder in ["cJSON contributors", "The Rust Project Developers", "Rich Felker", "Nuxi"] {
-        assert!(notices().contains(holder), "{holder} is missing");
-    }
-    // A test dependency, a build dependency, a macro, and a crate of this workspace.
-    for name in ["bolero", "cc", "serde_derive", "guest-sdk"] {
-        assert!(!notices().contains(&format!("Terms of {name}.")), "{name} is listed");
-    }
+    with_packaging(|| {
+        // Only the bundled plugins link wit-bindgen.
+        for name in ["wasmtime", "option-ext", "wit-bindgen", "vendored code"] {
+            assert!(notices().contains(&format!("Terms of {name}.")), "{name} is missing");
+        }
+        for holder in ["cJSON contributors", "The Rust Project Developers", "Rich Felker", "Nuxi"] {
+            assert!(notices().contains(holder), "{holder} is missing");
+        }
+        // A test dependency, a build dependency, a macro, and a crate of this workspace.
+        for name in ["bolero", "cc", "serde_derive", "guest-sdk"] {
+            assert!(!notices().contains(&format!("Terms of {name}.")), "{name} is listed");
+        }
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn the_wheel_and_the_npm_package_bring_a_host_that_works_in_an_empty_directory() {
-    let recent_pip = "import pip, venv; assert int(pip.__version__.split('.')[0]) >= 23";
-    if !(can_package() && tools::program("python3", &["-c", recent_pip], "install pip 23 or newer")) {
-        return;
-    }
-    let place = tempfile::tempdir().unwrap();
-    let empty = place.path().join("empty");
-    fs::create_dir(&empty).unwrap();
-    fs::write(place.path().join("notices"), notices()).unwrap();
-    let package = |flags: &str, binary: &str| {
-        let common = ["--binary", binary, "--notices", "notices", "--out", "packages"];
-        let words: Vec<_> = flags.split(' ').chain(common).collect();
-        run(root().join("host/packaging/package.py"), &words, place.path())
-    };
-    // Compressing the real executable takes seconds per package, so only a stand-in is compressed.
-    write_script(&place.path().join("stand-in"), "echo host 0.0.1");
-    let glomers = package("--command glomers --no-compression", host_executable());
-    let host = package("--command host", "stand-in");
-
-    // Installing pip into the environment would also take seconds.
-    run("python3", &["-m", "venv", "--without-pip", "python"], place.path());
-    let pip = "-m pip --python python install --quiet --no-index --disable-pip-version-check";
-    let mut installers = vec![("python3", pip, "python/bin", "python/lib/*/site-packages/glomers*/licenses")];
-    if tools::program("npm", &["--version"], "install Node.js with npm") {
-        installers.push(("npm", NPM_INSTALL, "node/node_modules/.bin", "node/node_modules/glomers*"));
-    }
-
-    let echo = guest("echo");
-    for (index, (installer, flags, bin, licences)) in installers.into_iter().enumerate() {
-        let bin = place.path().join(bin);
-        let install = |packages: &str| {
-            let file = place.path().join(packages.lines().nth(index).unwrap());
-            let words: Vec<_> = flags.split(' ').chain(file.to_str()).collect();
-            run(installer, &words, place.path());
+    with_installers(|| {
+        let place = tempfile::tempdir().unwrap();
+        let empty = place.path().join("empty");
+        fs::create_dir(&empty).unwrap();
+        fs::write(place.path().join("notices"), notices()).unwrap();
+        let package = |flags: &str, binary: &str| {
+            let common = ["--binary", binary, "--notices", "notices", "--out", "packages"];
+            let words: Vec<_> = flags.split(' ').chain(common).collect();
+            run(root().join("host/packaging/package.py"), &words, place.path())
         };
-        install(&glomers);
-        assert!(!bin.join("host").exists());
-        let words = ["test", "-w", "echo", "--time-limit", "1", "--plugin", echo.to_str().unwrap()];
-        let verdict = run(bin.join("glomers"), &words, &empty);
-        assert!(verdict.contains("Everything looks good"), "{}: {verdict}", bin.display());
-        install(&host);
-        assert_eq!(run(bin.join("host"), &["--version"], &empty), "host 0.0.1\n");
-        assert!(run(bin.join("glomers"), &["--version"], &empty).starts_with("glomers "));
-        let installed = matching(place.path(), licences);
-        assert_eq!(installed.len(), 2, "{installed:?}");
-        installed.iter().for_each(|dir| assert_licences_in(dir));
-    }
+        // Compressing the real executable takes seconds per package, so only a stand-in is compressed.
+        write_script(&place.path().join("stand-in"), "echo host 0.0.1");
+        let glomers = package("--command glomers --no-compression", host_executable());
+        let host = package("--command host", "stand-in");
+
+        // Installing pip into the environment would also take seconds.
+        run("python3", &["-m", "venv", "--without-pip", "python"], place.path());
+        let pip = "-m pip --python python install --quiet --no-index --disable-pip-version-check";
+        let installers = [
+            ("python3", pip, "python/bin", "python/lib/*/site-packages/glomers*/licenses"),
+            ("npm", NPM_INSTALL, "node/node_modules/.bin", "node/node_modules/glomers*"),
+        ];
+
+        let echo = guest("echo");
+        for (index, (installer, flags, bin, licences)) in installers.into_iter().enumerate() {
+            let bin = place.path().join(bin);
+            let install = |packages: &str| {
+                let file = place.path().join(packages.lines().nth(index).unwrap());
+                let words: Vec<_> = flags.split(' ').chain(file.to_str()).collect();
+                run(installer, &words, place.path());
+            };
+            install(&glomers);
+            assert!(!bin.join("host").exists());
+            let words = ["test", "-w", "echo", "--time-limit", "1", "--plugin", echo.to_str().unwrap()];
+            let verdict = run(bin.join("glomers"), &words, &empty);
+            assert!(verdict.contains("Everything looks good"), "{}: {verdict}", bin.display());
+            install(&host);
+            assert_eq!(run(bin.join("host"), &["--version"], &empty), "host 0.0.1\n");
+            assert!(run(bin.join("glomers"), &["--version"], &empty).starts_with("glomers "));
+            let installed = matching(place.path(), licences);
+            assert_eq!(installed.len(), 2, "{installed:?}");
+            installed.iter().for_each(|dir| assert_licences_in(dir));
+        }
+    });
 }

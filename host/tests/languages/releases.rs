@@ -12,7 +12,7 @@ use glomers_test_support::{root, tools};
 use tempfile::TempDir;
 
 use super::packages::{
-    NPM_INSTALL, assert_licences_in, can_package, command_in, matching, notices, run, write_cargo_about,
+    NPM_INSTALL, assert_licences_in, command_in, matching, notices, run, with_packaging, write_cargo_about,
     write_script,
 };
 
@@ -28,21 +28,24 @@ struct Release {
 }
 
 impl Release {
-    /// Packages the stand-in. None if a tool is missing.
-    fn new() -> Option<Release> {
-        let release = Release::empty()?;
-        succeeded(&release.package(STAND_IN));
-        Some(release)
+    /// Runs `check` with a release of the stand-in.
+    fn with_packages(check: impl FnOnce(Release)) {
+        Release::with_empty(|release| {
+            succeeded(&release.package(STAND_IN));
+            check(release);
+        });
     }
 
-    fn empty() -> Option<Release> {
-        if !(can_package() && tools::program("curl", &["--version"], "install curl")) {
-            return None;
-        }
-        let place = tempfile::tempdir().unwrap();
-        fs::write(place.path().join("notices"), notices()).unwrap();
-        let server = serve(place.path().join("packages"));
-        Some(Release { place, server })
+    /// Runs `check` with a release that has no packages yet.
+    fn with_empty(check: impl FnOnce(Release)) {
+        with_packaging(|| {
+            tools::with_program("curl", &["--version"], "install curl", || {
+                let place = tempfile::tempdir().unwrap();
+                fs::write(place.path().join("notices"), notices()).unwrap();
+                let server = serve(place.path().join("packages"));
+                check(Release { place, server });
+            });
+        });
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -115,156 +118,166 @@ fn names_in(directory: &Path) -> Vec<String> {
 #[test]
 #[ignore = "suite: packaging"]
 fn the_script_installs_its_own_release_under_either_name() {
-    let Some(release) = Release::new() else { return };
-    let printed = succeeded(&release.install(&[]));
-    assert!(printed.contains("installed glomers 1.2.3") && printed.contains("to your PATH"), "{printed}");
-    assert_eq!(names_in(&release.path("home/.local/bin")), ["glomers"]);
-    assert_licences_in(&release.path("home/.local/share/doc/glomers"));
+    Release::with_packages(|release| {
+        let printed = succeeded(&release.install(&[]));
+        assert!(printed.contains("installed glomers 1.2.3") && printed.contains("to your PATH"), "{printed}");
+        assert_eq!(names_in(&release.path("home/.local/bin")), ["glomers"]);
+        assert_licences_in(&release.path("home/.local/share/doc/glomers"));
 
-    succeeded(&release.install(&["--name", "host", "--to", "my $tools"]));
-    assert_eq!(run(release.path("my $tools/host"), &["--version"], root()), "host 1.2.3\n");
-    assert_licences_in(&release.path("my $tools/host-licenses"));
-    assert_fails(&release.install(&["--to"]), "--to needs a value");
+        succeeded(&release.install(&["--name", "host", "--to", "my $tools"]));
+        assert_eq!(run(release.path("my $tools/host"), &["--version"], root()), "host 1.2.3\n");
+        assert_licences_in(&release.path("my $tools/host-licenses"));
+        assert_fails(&release.install(&["--to"]), "--to needs a value");
 
-    fs::write(release.path("my $tools/glomers-licenses"), "not a directory").unwrap();
-    assert_fails(&release.install(&["--to", "my $tools"]), "cannot write the licences");
-    assert!(!release.path("my $tools/glomers").exists());
+        fs::write(release.path("my $tools/glomers-licenses"), "not a directory").unwrap();
+        assert_fails(&release.install(&["--to", "my $tools"]), "cannot write the licences");
+        assert!(!release.path("my $tools/glomers").exists());
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn every_package_of_a_release_has_the_notices() {
-    let Some(release) = Release::empty() else { return };
-    write_cargo_about(release.place.path(), "");
-    let written = succeeded(&release.package_with(STAND_IN, &[]));
-    let packages: Vec<_> = written.lines().filter(|file| !file.ends_with("install.sh")).collect();
-    assert_eq!(packages.len(), 7, "{written}");
-    for package in packages {
-        let unpacked = tempfile::tempdir().unwrap();
-        let (dir, file) = (unpacked.path(), release.path(package));
-        if package.ends_with(".whl") {
-            run("python3", &["-m", "zipfile", "--extract", file.to_str().unwrap(), "."], dir);
-            assert_licences_in(&matching(dir, "*.dist-info/licenses")[0]);
-            let metadata = fs::read_to_string(&matching(dir, "*.dist-info/METADATA")[0]).unwrap();
-            assert!(metadata.contains("License-File: THIRD-PARTY-NOTICES\n"), "{metadata}");
-        } else {
-            run("tar", &["-xzf", file.to_str().unwrap()], dir);
-            assert_licences_in(&matching(dir, "*")[0]);
+    Release::with_empty(|release| {
+        write_cargo_about(release.place.path(), "");
+        let written = succeeded(&release.package_with(STAND_IN, &[]));
+        let packages: Vec<_> = written.lines().filter(|file| !file.ends_with("install.sh")).collect();
+        assert_eq!(packages.len(), 7, "{written}");
+        for package in packages {
+            let unpacked = tempfile::tempdir().unwrap();
+            let (dir, file) = (unpacked.path(), release.path(package));
+            if package.ends_with(".whl") {
+                run("python3", &["-m", "zipfile", "--extract", file.to_str().unwrap(), "."], dir);
+                assert_licences_in(&matching(dir, "*.dist-info/licenses")[0]);
+                let metadata = fs::read_to_string(&matching(dir, "*.dist-info/METADATA")[0]).unwrap();
+                assert!(metadata.contains("License-File: THIRD-PARTY-NOTICES\n"), "{metadata}");
+            } else {
+                run("tar", &["-xzf", file.to_str().unwrap()], dir);
+                assert_licences_in(&matching(dir, "*")[0]);
+            }
         }
-    }
-    // The other tests install an uncompressed archive.
-    succeeded(&release.install(&[]));
+        // The other tests install an uncompressed archive.
+        succeeded(&release.install(&[]));
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn nothing_is_released_without_complete_notices() {
-    let Some(release) = Release::empty() else { return };
-    for damaged in [String::new(), notices().replace("Terms of wasmtime.", "")] {
-        fs::write(release.path("notices"), damaged).unwrap();
-        assert_fails(&release.package(STAND_IN), "notices is incomplete");
-    }
-    write_cargo_about(release.place.path(), "wit-bindgen");
-    assert_fails(&release.package_with(STAND_IN, &[]), "found no licence for wit-bindgen");
-    write_script(&release.path("cargo-about"), "exit 1");
-    assert_fails(&release.package_with(STAND_IN, &[]), "it has no third-party notices");
-    assert!(!release.path("packages").exists());
+    Release::with_empty(|release| {
+        for damaged in [String::new(), notices().replace("Terms of wasmtime.", "")] {
+            fs::write(release.path("notices"), damaged).unwrap();
+            assert_fails(&release.package(STAND_IN), "notices is incomplete");
+        }
+        write_cargo_about(release.place.path(), "wit-bindgen");
+        assert_fails(&release.package_with(STAND_IN, &[]), "found no licence for wit-bindgen");
+        write_script(&release.path("cargo-about"), "exit 1");
+        assert_fails(&release.package_with(STAND_IN, &[]), "it has no third-party notices");
+        assert!(!release.path("packages").exists());
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn a_download_that_cannot_be_verified_replaces_nothing() {
-    let Some(release) = Release::new() else { return };
-    let bin = release.path("home/.local/bin");
-    fs::create_dir_all(&bin).unwrap();
-    fs::write(bin.join("glomers"), "old").unwrap();
-    let checksum = release.file(".sha256");
-    for wrong in ["0".repeat(64), String::new()] {
-        fs::write(&checksum, wrong).unwrap();
-        assert_fails(&release.install(&[]), "does not match");
-    }
-    fs::remove_file(checksum).unwrap();
-    assert_fails(&release.install(&[]), ".sha256; check the connection");
-    assert_eq!(names_in(&bin), ["glomers"]);
-    assert_eq!(fs::read_to_string(bin.join("glomers")).unwrap(), "old");
-    assert!(!release.path("home/.local/share").exists());
+    Release::with_packages(|release| {
+        let bin = release.path("home/.local/bin");
+        fs::create_dir_all(&bin).unwrap();
+        fs::write(bin.join("glomers"), "old").unwrap();
+        let checksum = release.file(".sha256");
+        for wrong in ["0".repeat(64), String::new()] {
+            fs::write(&checksum, wrong).unwrap();
+            assert_fails(&release.install(&[]), "does not match");
+        }
+        fs::remove_file(checksum).unwrap();
+        assert_fails(&release.install(&[]), ".sha256; check the connection");
+        assert_eq!(names_in(&bin), ["glomers"]);
+        assert_eq!(fs::read_to_string(bin.join("glomers")).unwrap(), "old");
+        assert!(!release.path("home/.local/share").exists());
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn a_platform_without_an_archive_is_named() {
-    let Some(release) = Release::new() else { return };
-    for (system, machine, expected) in [
-        ("FreeBSD", "amd64", "no archive for FreeBSD on amd64"),
-        ("Linux", "riscv64", "no archive for Linux on riscv64"),
-        ("MINGW64_NT-10.0", "x86_64", "has an archive for x86_64-pc-windows-msvc"),
-    ] {
-        write_script(&release.path("uname"), &format!("[ $1 = -s ] && echo {system} || echo {machine}"));
-        assert_fails(&release.install(&[]), expected);
-    }
+    Release::with_packages(|release| {
+        for (system, machine, expected) in [
+            ("FreeBSD", "amd64", "no archive for FreeBSD on amd64"),
+            ("Linux", "riscv64", "no archive for Linux on riscv64"),
+            ("MINGW64_NT-10.0", "x86_64", "has an archive for x86_64-pc-windows-msvc"),
+        ] {
+            write_script(&release.path("uname"), &format!("[ $1 = -s ] && echo {system} || echo {machine}"));
+            assert_fails(&release.install(&[]), expected);
+        }
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn an_executable_without_bundled_plugins_or_for_a_new_glibc_is_not_released() {
-    let Some(release) = Release::empty() else { return };
-    let without_plugins =
-        r#"[ $1 = --version ] && echo host 1.2.3 || { echo no plugin echo >&2; exit 254; }"#;
-    assert_fails(&release.package(without_plugins), "cannot run its bundled plugins");
-    assert_fails(&release.package(&format!("{STAND_IN} # GLIBC_2.3 GLIBC_2.29")), "needs glibc 2.29");
-    assert!(!release.path("packages").exists());
-    succeeded(&release.package(&format!("{STAND_IN} # GLIBC_2.3 GLIBC_2.28")));
+    Release::with_empty(|release| {
+        let without_plugins =
+            r#"[ $1 = --version ] && echo host 1.2.3 || { echo no plugin echo >&2; exit 254; }"#;
+        assert_fails(&release.package(without_plugins), "cannot run its bundled plugins");
+        assert_fails(&release.package(&format!("{STAND_IN} # GLIBC_2.3 GLIBC_2.29")), "needs glibc 2.29");
+        assert!(!release.path("packages").exists());
+        succeeded(&release.package(&format!("{STAND_IN} # GLIBC_2.3 GLIBC_2.28")));
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn the_npm_launcher_runs_the_package_of_this_platform() {
-    if !tools::program("npm", &["--version"], "install Node.js with npm") {
-        return;
-    }
-    let Some(release) = Release::new() else { return };
-    let mut npm = release.command("npm".into());
-    npm.args(NPM_INSTALL.split(' '));
-    let packages = names_in(&release.path("packages"));
-    let platform = packages.iter().find(|name| name.starts_with("glomers-host-") && name.ends_with(".tgz"));
-    npm.arg(release.file(platform.unwrap()));
-    npm.args(["host-1.2.3", "1.2.3"].map(|name| format!("./packages/launchers/glomers-{name}.tgz")));
-    succeeded(&output(&mut npm));
-    // Trusted publishing needs this field.
-    let manifest = fs::read(release.path("node/node_modules/glomers/package.json")).unwrap();
-    let manifest: serde_json::Value = serde_json::from_slice(&manifest).unwrap();
-    assert_eq!(manifest["repository"]["url"], format!("git+{}/owner/name.git", release.server));
+    tools::with_program("npm", &["--version"], "install Node.js with npm", || {
+        Release::with_packages(|release| {
+            let mut npm = release.command("npm".into());
+            npm.args(NPM_INSTALL.split(' '));
+            let packages = names_in(&release.path("packages"));
+            let platform =
+                packages.iter().find(|name| name.starts_with("glomers-host-") && name.ends_with(".tgz"));
+            npm.arg(release.file(platform.unwrap()));
+            npm.args(["host-1.2.3", "1.2.3"].map(|name| format!("./packages/launchers/glomers-{name}.tgz")));
+            succeeded(&output(&mut npm));
+            // Trusted publishing needs this field.
+            let manifest = fs::read(release.path("node/node_modules/glomers/package.json")).unwrap();
+            let manifest: serde_json::Value = serde_json::from_slice(&manifest).unwrap();
+            assert_eq!(manifest["repository"]["url"], format!("git+{}/owner/name.git", release.server));
 
-    let call = |name: &str, words: &[&str]| {
-        output(release.command(release.path("node/node_modules/.bin").join(name)).args(words))
-    };
-    assert!(release.path("node/node_modules/.bin/host").read_link().unwrap().ends_with("launcher.cjs"));
-    assert_eq!(succeeded(&call("host", &["a b", "$c"])), "[a b][$c]");
-    assert_eq!(call("host", &["fail"]).status.code(), Some(1));
-    assert_fails(&call("glomers", &[]), "reinstall glomers with its optional dependencies");
+            let call = |name: &str, words: &[&str]| {
+                output(release.command(release.path("node/node_modules/.bin").join(name)).args(words))
+            };
+            assert!(
+                release.path("node/node_modules/.bin/host").read_link().unwrap().ends_with("launcher.cjs")
+            );
+            assert_eq!(succeeded(&call("host", &["a b", "$c"])), "[a b][$c]");
+            assert_eq!(call("host", &["fail"]).status.code(), Some(1));
+            assert_fails(&call("glomers", &[]), "reinstall glomers with its optional dependencies");
+        });
+    });
 }
 
 #[test]
 #[ignore = "suite: packaging"]
 fn the_action_installs_and_keeps_its_inputs_as_text() {
-    let Some(release) = Release::new() else { return };
-    let action = root().join(".github/actions/glomers");
-    let mut setup = release.command(action.join("setup.sh"));
-    setup.env("GITHUB_ACTION_PATH", &action).env("RUNNER_TEMP", release.place.path());
-    setup.env("DOWNLOAD_URL", format!("{}{DOWNLOADS}", release.server)).env("TOOLCHAINS", "js\n$(id) *");
-    setup.envs(["GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT"].map(|name| (name, release.path(name))));
-    let printed = succeeded(&output(setup.env("RUNNER_OS", "Linux").env("RUNNER_ARCH", "X64")));
-    assert!(printed.ends_with("[toolchains][--install][--][js][$(id)][*]"), "{printed}");
-    let read = |name: &str| fs::read_to_string(release.path(name)).unwrap();
-    assert!(read("GITHUB_OUTPUT").ends_with("/glomers/cache\nkey=glomers-1.2.3-Linux-X64\n"));
+    Release::with_packages(|release| {
+        let action = root().join(".github/actions/glomers");
+        let mut setup = release.command(action.join("setup.sh"));
+        setup.env("GITHUB_ACTION_PATH", &action).env("RUNNER_TEMP", release.place.path());
+        setup.env("DOWNLOAD_URL", format!("{}{DOWNLOADS}", release.server)).env("TOOLCHAINS", "js\n$(id) *");
+        setup.envs(["GITHUB_PATH", "GITHUB_ENV", "GITHUB_OUTPUT"].map(|name| (name, release.path(name))));
+        let printed = succeeded(&output(setup.env("RUNNER_OS", "Linux").env("RUNNER_ARCH", "X64")));
+        assert!(printed.ends_with("[toolchains][--install][--][js][$(id)][*]"), "{printed}");
+        let read = |name: &str| fs::read_to_string(release.path(name)).unwrap();
+        assert!(read("GITHUB_OUTPUT").ends_with("/glomers/cache\nkey=glomers-1.2.3-Linux-X64\n"));
 
-    let path = format!("{}:{}", read("GITHUB_PATH").trim_end(), std::env::var("PATH").unwrap());
-    let step = |args: &str| {
-        let mut step = release.command(action.join("run.sh"));
-        output(step.env("PATH", &path).env("RUNNER_TEMP", release.place.path()).env("ARGS", args))
-    };
-    let printed = succeeded(&step("hunt --invariant 'a < \"b\"'\n* $HOME `id`; \"$(id) x\""));
-    assert_eq!(printed, "[hunt][--invariant][a < \"b\"][*][$HOME][`id`;][$(id) x]");
-    assert_eq!(step("fail").status.code(), Some(1));
-    assert_fails(&step("hunt 'open"), "close each quote");
+        let path = format!("{}:{}", read("GITHUB_PATH").trim_end(), std::env::var("PATH").unwrap());
+        let step = |args: &str| {
+            let mut step = release.command(action.join("run.sh"));
+            output(step.env("PATH", &path).env("RUNNER_TEMP", release.place.path()).env("ARGS", args))
+        };
+        let printed = succeeded(&step("hunt --invariant 'a < \"b\"'\n* $HOME `id`; \"$(id) x\""));
+        assert_eq!(printed, "[hunt][--invariant][a < \"b\"][*][$HOME][`id`;][$(id) x]");
+        assert_eq!(step("fail").status.code(), Some(1));
+        assert_fails(&step("hunt 'open"), "close each quote");
+    });
 }

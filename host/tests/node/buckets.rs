@@ -85,154 +85,166 @@ pub fn delete_bucket(client: &Client, service: &str) {
 #[test]
 #[ignore = "suite: nats"]
 fn an_existing_bucket_is_used_or_its_defect_is_named() {
-    let Some(program) = tools::nats() else { return };
-    let server = Servers::start(program, 1);
-    let client = Client::connect(&server);
-    for (settings, is_usable, warning) in [
-        (json!({"max_msgs_per_subject": 5}), true, ""),
-        (json!({"allow_direct": false}), true, "enabled allow_direct"),
-        (json!({"max_age": 3_600_000_000_000_u64}), true, "its keys expire"),
-        (json!({"storage": "memory"}), true, "its storage is memory"),
-        (json!({"discard": "old", "max_bytes": 100_000}), true, "discards old keys"),
-        (json!({"subjects": ["other"]}), false, "do not include $KV.glomers_lin-kv.>"),
-        (json!({"retention": "interest"}), false, "retention"),
-        (json!({"no_ack": true}), false, "no_ack"),
-        (json!({"discard_new_per_subject": true}), false, "discard_new_per_subject"),
-    ] {
-        create_bucket(&client, "lin-kv", &settings);
-        let mut store = Store::new(&client, "lin-kv");
-        if is_usable {
-            store.assert_works();
-        } else {
-            let reply = store.try_once(&json!({"type": "read", "key": "k"}));
-            assert!(reply["code"] == 11 && reply.to_string().contains(warning), "{reply}");
+    tools::with_nats(|program| {
+        let server = Servers::start(program, 1);
+        let client = Client::connect(&server);
+        for (settings, is_usable, warning) in [
+            (json!({"max_msgs_per_subject": 5}), true, ""),
+            (json!({"allow_direct": false}), true, "enabled allow_direct"),
+            (json!({"max_age": 3_600_000_000_000_u64}), true, "its keys expire"),
+            (json!({"storage": "memory"}), true, "its storage is memory"),
+            (json!({"discard": "old", "max_bytes": 100_000}), true, "discards old keys"),
+            (json!({"subjects": ["other"]}), false, "do not include $KV.glomers_lin-kv.>"),
+            (json!({"retention": "interest"}), false, "retention"),
+            (json!({"no_ack": true}), false, "no_ack"),
+            (json!({"discard_new_per_subject": true}), false, "discard_new_per_subject"),
+        ] {
+            create_bucket(&client, "lin-kv", &settings);
+            let mut store = Store::new(&client, "lin-kv");
+            if is_usable {
+                store.assert_works();
+            } else {
+                let reply = store.try_once(&json!({"type": "read", "key": "k"}));
+                assert!(reply["code"] == 11 && reply.to_string().contains(warning), "{reply}");
+            }
+            let logged = store.logged();
+            assert!(
+                logged.contains(warning) && logged.is_empty() == warning.is_empty(),
+                "{settings}: {logged}"
+            );
+            delete_bucket(&client, "lin-kv");
         }
-        let logged = store.logged();
-        assert!(logged.contains(warning) && logged.is_empty() == warning.is_empty(), "{settings}: {logged}");
-        delete_bucket(&client, "lin-kv");
-    }
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn all_buckets_fit_an_account_that_requires_max_bytes() {
-    let Some(program) = tools::nats() else { return };
-    for limit in ["", "max_file: 2M", "disk_max_stream_bytes: 100K"] {
-        let config = format!(
-            "jetstream {{ max_file_store: 20M }}\naccounts {{ a {{ users: [{{user: glomers, password: secret}}]\n\
+    tools::with_nats(|program| {
+        for limit in ["", "max_file: 2M", "disk_max_stream_bytes: 100K"] {
+            let config = format!(
+                "jetstream {{ max_file_store: 20M }}\naccounts {{ a {{ users: [{{user: glomers, password: secret}}]\n\
              jetstream {{ max_bytes_required: true\n{limit}\n}} }} }}"
-        );
-        let server = Servers::with_config(program.clone(), 1, &config);
-        let client = Client::connect(&server);
-        create_bucket(&client, "lin-kv", &json!({"max_bytes": 50_000}));
-        for name in ["lin-kv", "seq-kv", "lww-kv"] {
-            let mut store = Store::new(&client, name);
-            store.assert_works();
-            assert_eq!(store.logged().contains("raise max_bytes"), name != "lin-kv");
+            );
+            let server = Servers::with_config(program.clone(), 1, &config);
+            let client = Client::connect(&server);
+            create_bucket(&client, "lin-kv", &json!({"max_bytes": 50_000}));
+            for name in ["lin-kv", "seq-kv", "lww-kv"] {
+                let mut store = Store::new(&client, name);
+                store.assert_works();
+                assert_eq!(store.logged().contains("raise max_bytes"), name != "lin-kv");
+            }
+            assert_eq!(Store::new(&client, "lin-tso").call(json!({"type": "ts"}))["type"], "ts_ok");
         }
-        assert_eq!(Store::new(&client, "lin-tso").call(json!({"type": "ts"}))["type"], "ts_ok");
-    }
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_bucket_has_a_replica_on_each_of_two_or_three_servers() {
-    let Some(program) = tools::nats() else { return };
-    for count in [2, 3] {
-        let servers = Servers::start(program.clone(), count);
-        let client = Client::connect(&servers);
-        let mut store = Store::new(&client, "lin-kv");
-        store.assert_works();
-        let info = client.request("$JS.API.STREAM.INFO.KV_glomers_lin-kv", &json!({}));
-        assert_eq!(info["config"]["num_replicas"], count);
-        assert!(count == 2 || !store.logged().contains("two replicas"));
-    }
+    tools::with_nats(|program| {
+        for count in [2, 3] {
+            let servers = Servers::start(program.clone(), count);
+            let client = Client::connect(&servers);
+            let mut store = Store::new(&client, "lin-kv");
+            store.assert_works();
+            let info = client.request("$JS.API.STREAM.INFO.KV_glomers_lin-kv", &json!({}));
+            assert_eq!(info["config"]["num_replicas"], count);
+            assert!(count == 2 || !store.logged().contains("two replicas"));
+        }
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_node_on_a_leaf_uses_the_domain_of_the_hub() {
-    let Some(program) = tools::nats() else { return };
-    let (address, file) = (free_address(), plugin("g-counter"));
-    let config = format!("jetstream {{ domain: hub }}\nleafnodes {{ listen: {address:?} }}");
-    let hub = Servers::with_config(program.clone(), 1, &config);
-    let leaf = Servers::with_config(
-        program,
-        1,
-        &format!("leafnodes {{ remotes: [{{ url: \"nats://{address}\" }}] }}"),
-    );
-    let add = json!({"type": "add", "delta": 5});
-    let client = Client::connect(&leaf);
-    let _writer = leaf.node("n1", &file, &["--js-domain", "hub"]);
-    let _reader = hub.node("n2", &file, &[]);
-    eventually("the hub", || client.call("n1", json!({"type": "read"}))["value"] == 0);
-    client.call("n1", add.clone());
-    eventually("the sum", || client.call("n2", json!({"type": "read"}))["value"] == 5);
-    let misplaced = leaf.node("n3", &file, &["--js-domain", "other"]);
-    eventually("the warning", || {
-        client.publish("glomers.n3", &add);
-        misplaced.logged().contains("has the JetStream domain other; check --js-domain")
+    tools::with_nats(|program| {
+        let (address, file) = (free_address(), plugin("g-counter"));
+        let config = format!("jetstream {{ domain: hub }}\nleafnodes {{ listen: {address:?} }}");
+        let hub = Servers::with_config(program.clone(), 1, &config);
+        let leaf = Servers::with_config(
+            program,
+            1,
+            &format!("leafnodes {{ remotes: [{{ url: \"nats://{address}\" }}] }}"),
+        );
+        let add = json!({"type": "add", "delta": 5});
+        let client = Client::connect(&leaf);
+        let _writer = leaf.node("n1", &file, &["--js-domain", "hub"]);
+        let _reader = hub.node("n2", &file, &[]);
+        eventually("the hub", || client.call("n1", json!({"type": "read"}))["value"] == 0);
+        client.call("n1", add.clone());
+        eventually("the sum", || client.call("n2", json!({"type": "read"}))["value"] == 5);
+        let misplaced = leaf.node("n3", &file, &["--js-domain", "other"]);
+        eventually("the warning", || {
+            client.publish("glomers.n3", &add);
+            misplaced.logged().contains("has the JetStream domain other; check --js-domain")
+        });
     });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_full_server_refuses_writes_and_serves_reads() {
-    let Some(program) = tools::nats() else { return };
-    let server = Servers::with_config(program, 1, "jetstream { max_file_store: 100K }");
-    let client = Client::connect(&server);
-    let store = Store::new(&client, "lin-kv");
-    store.assert_works();
-    for size in [10_000, 100, 0] {
-        let write =
-            |key| store.try_once(&json!({"type": "write", "key": [size, key], "value": "x".repeat(size)}));
-        let refusal = (0..200).map(write).find(|reply| reply["type"] == "error").unwrap();
-        assert!(refusal.to_string().contains("check the storage limits"), "{refusal}");
-    }
-    assert_eq!([store.read(), Store::new(&client, "lin-kv").read()], [2, 2]);
+    tools::with_nats(|program| {
+        let server = Servers::with_config(program, 1, "jetstream { max_file_store: 100K }");
+        let client = Client::connect(&server);
+        let store = Store::new(&client, "lin-kv");
+        store.assert_works();
+        for size in [10_000, 100, 0] {
+            let write = |key| {
+                store.try_once(&json!({"type": "write", "key": [size, key], "value": "x".repeat(size)}))
+            };
+            let refusal = (0..200).map(write).find(|reply| reply["type"] == "error").unwrap();
+            assert!(refusal.to_string().contains("check the storage limits"), "{refusal}");
+        }
+        assert_eq!([store.read(), Store::new(&client, "lin-kv").read()], [2, 2]);
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn services_continue_after_a_restore_and_repeat_no_timestamp() {
-    let Some(program) = tools::nats() else { return };
-    for count in [1, 3] {
-        let (mut servers, backup) = (Servers::start(program.clone(), count), tempfile::tempdir().unwrap());
-        let (client, copy) =
-            (reconnecting_client(&servers), |number: usize| backup.path().join(number.to_string()));
-        let [mut lin, mut seq, tso] = ["lin-kv", "seq-kv", "lin-tso"].map(|name| Store::new(&client, name));
-        let timestamp = || tso.call(json!({"type": "ts"}))["ts"].as_u64().unwrap();
-        lin.assert_works();
-        seq.assert_works();
-        let mut latest = timestamp();
-        stop((0..count).map(|number| servers.take(number)));
-        for number in 0..count {
-            copy_directory(&servers.folder(number), &copy(number));
-            servers.run(number);
-        }
-        for value in 10..40 {
-            for store in [&lin, &seq] {
-                store.call(json!({"type": "write", "key": "k", "value": value}));
-                assert_eq!(store.read(), value);
+    tools::with_nats(|program| {
+        for count in [1, 3] {
+            let (mut servers, backup) =
+                (Servers::start(program.clone(), count), tempfile::tempdir().unwrap());
+            let (client, copy) =
+                (reconnecting_client(&servers), |number: usize| backup.path().join(number.to_string()));
+            let [mut lin, mut seq, tso] =
+                ["lin-kv", "seq-kv", "lin-tso"].map(|name| Store::new(&client, name));
+            let timestamp = || tso.call(json!({"type": "ts"}))["ts"].as_u64().unwrap();
+            lin.assert_works();
+            seq.assert_works();
+            let mut latest = timestamp();
+            stop((0..count).map(|number| servers.take(number)));
+            for number in 0..count {
+                copy_directory(&servers.folder(number), &copy(number));
+                servers.run(number);
             }
-            latest = timestamp();
-        }
-        assert!(!(lin.logged() + &seq.logged()).contains("was restored"));
+            for value in 10..40 {
+                for store in [&lin, &seq] {
+                    store.call(json!({"type": "write", "key": "k", "value": value}));
+                    assert_eq!(store.read(), value);
+                }
+                latest = timestamp();
+            }
+            assert!(!(lin.logged() + &seq.logged()).contains("was restored"));
 
-        stop((0..count).map(|number| servers.take(number)));
-        for number in 0..count {
-            servers.wipe(number);
-            fs::rename(copy(number), servers.folder(number)).unwrap();
-            servers.run(number);
-        }
-        lin.call(json!({"type": "cas", "key": "k", "from": 2, "to": 3}));
-        assert_eq!([lin.read(), seq.read()], [3, 2]);
-        assert!(lin.logged().contains("was restored") && seq.logged().contains("was restored"));
-        assert!(timestamp() > latest);
+            stop((0..count).map(|number| servers.take(number)));
+            for number in 0..count {
+                servers.wipe(number);
+                fs::rename(copy(number), servers.folder(number)).unwrap();
+                servers.run(number);
+            }
+            lin.call(json!({"type": "cas", "key": "k", "from": 2, "to": 3}));
+            assert_eq!([lin.read(), seq.read()], [3, 2]);
+            assert!(lin.logged().contains("was restored") && seq.logged().contains("was restored"));
+            assert!(timestamp() > latest);
 
-        delete_bucket(&client, "seq-kv");
-        create_bucket(&client, "seq-kv", &json!({"allow_direct": false}));
-        assert_eq!(seq.read(), Value::Null);
-        seq.assert_works();
-    }
+            delete_bucket(&client, "seq-kv");
+            create_bucket(&client, "seq-kv", &json!({"allow_direct": false}));
+            assert_eq!(seq.read(), Value::Null);
+            seq.assert_works();
+        }
+    });
 }

@@ -56,98 +56,116 @@ impl Drop for KillOnDrop {
 #[test]
 #[ignore = "suite: nats"]
 fn an_unread_log_makes_a_node_unhealthy_but_does_not_count_against_its_event_timeout() {
-    let Some(program) = tools::nats() else { return };
-    let (server, file, http) = (Servers::start(program, 1), plugin("puppet"), free_address());
-    let mut command =
-        server.host(&["serve", "--node", "n1", "--nodes", "n1", "--event-timeout", "2s", "--http", &http]);
-    let mut node = KillOnDrop(command.arg("--plugin").arg(file).stderr(Stdio::piped()).spawn().unwrap());
-    expect_health(&http, "200", "ok");
-    let line = json!({"do": "log", "level": "info", "text": "x".repeat(1000)});
-    let client = Client::connect(&server);
-    client.publish("glomers.n1", &json!({"script": [{"do": "show", "state": "{}"}]}));
-    client.publish("glomers.n1", &json!({"script": vec![line; 500]}));
-    expect_health(&http, "503", "the event loop has been stuck");
-    expect_failing_status(&server, "respond");
-    let mut log = node.0.stderr.take().unwrap();
-    std::thread::spawn(move || std::io::copy(&mut log, &mut std::io::sink()));
-    expect_health(&http, "200", "ok");
-    assert_eq!(client.call("n1", json!({"script": [{"do": "fail", "code": 14, "text": ""}]}))["code"], 14);
+    tools::with_nats(|program| {
+        let (server, file, http) = (Servers::start(program, 1), plugin("puppet"), free_address());
+        let mut command = server.host(&[
+            "serve",
+            "--node",
+            "n1",
+            "--nodes",
+            "n1",
+            "--event-timeout",
+            "2s",
+            "--http",
+            &http,
+        ]);
+        let mut node = KillOnDrop(command.arg("--plugin").arg(file).stderr(Stdio::piped()).spawn().unwrap());
+        expect_health(&http, "200", "ok");
+        let line = json!({"do": "log", "level": "info", "text": "x".repeat(1000)});
+        let client = Client::connect(&server);
+        client.publish("glomers.n1", &json!({"script": [{"do": "show", "state": "{}"}]}));
+        client.publish("glomers.n1", &json!({"script": vec![line; 500]}));
+        expect_health(&http, "503", "the event loop has been stuck");
+        expect_failing_status(&server, "respond");
+        let mut log = node.0.stderr.take().unwrap();
+        std::thread::spawn(move || std::io::copy(&mut log, &mut std::io::sink()));
+        expect_health(&http, "200", "ok");
+        assert_eq!(
+            client.call("n1", json!({"script": [{"do": "fail", "code": 14, "text": ""}]}))["code"],
+            14
+        );
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_node_that_may_not_publish_or_subscribe_is_unhealthy() {
-    let Some(program) = tools::nats() else { return };
-    for (denial, problem) in [
-        (r#"publish: {deny: "glomers.n2"}"#, "sending keeps failing: Permissions Violation"),
-        (r#"subscribe: {deny: "glomers.n1"}"#, "the node cannot receive: Permissions Violation"),
-    ] {
-        let config = format!(
-            "authorization {{users: [{{user: glomers, password: secret, permissions: {{{denial}}}}}]}}"
-        );
-        let (server, file, http) =
-            (Servers::with_config(program.clone(), 1, &config), plugin("lin-kv"), free_address());
-        let _node = server.node("n1", &file, &["--http", &http]);
-        expect_health(&http, "503", problem);
-        expect_failing_status(&server, problem);
-    }
+    tools::with_nats(|program| {
+        for (denial, problem) in [
+            (r#"publish: {deny: "glomers.n2"}"#, "sending keeps failing: Permissions Violation"),
+            (r#"subscribe: {deny: "glomers.n1"}"#, "the node cannot receive: Permissions Violation"),
+        ] {
+            let config = format!(
+                "authorization {{users: [{{user: glomers, password: secret, permissions: {{{denial}}}}}]}}"
+            );
+            let (server, file, http) =
+                (Servers::with_config(program.clone(), 1, &config), plugin("lin-kv"), free_address());
+            let _node = server.node("n1", &file, &["--http", &http]);
+            expect_health(&http, "503", problem);
+            expect_failing_status(&server, problem);
+        }
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn nodes_with_different_lists_do_not_serve_together() {
-    let Some(program) = tools::nats() else { return };
-    let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());
-    let first = server.node("n1", &file, &["--http", &http]);
-    for nodes in ["n2,n1,n3", "n1,n2"] {
-        let refused = start(&server, "echo", "n2", nodes, &[]).wait();
-        let reason = format!("n2 has --nodes {nodes}, but n1 has --nodes n1,n2,n3");
-        assert!(!refused.status.success() && refused.stderr.contains(&reason), "{}", refused.stderr);
-        assert!(server.call("n1", ECHO).1);
-    }
+    tools::with_nats(|program| {
+        let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());
+        let first = server.node("n1", &file, &["--http", &http]);
+        for nodes in ["n2,n1,n3", "n1,n2"] {
+            let refused = start(&server, "echo", "n2", nodes, &[]).wait();
+            let reason = format!("n2 has --nodes {nodes}, but n1 has --nodes n1,n2,n3");
+            assert!(!refused.status.success() && refused.stderr.contains(&reason), "{}", refused.stderr);
+            assert!(server.call("n1", ECHO).1);
+        }
 
-    first.signal(Signal::STOP);
-    let mut second = start(&server, "echo", "n2", "n2,n1,n3", &[]);
-    second.expect_logged("serving");
-    first.signal(Signal::CONT);
-    second.expect_logged("refusing client requests");
-    expect_health(&http, "503", "n2 has --nodes n2,n1,n3");
-    expect_failing_status(&server, "in the same order");
-    assert!(["n1", "n2"].iter().all(|node| server.call(node, ECHO).0.contains(r#""code":11"#)));
-    drop(second);
-    expect_health(&http, "200", "ok");
-    assert!(server.call("n1", ECHO).1);
+        first.signal(Signal::STOP);
+        let mut second = start(&server, "echo", "n2", "n2,n1,n3", &[]);
+        second.expect_logged("serving");
+        first.signal(Signal::CONT);
+        second.expect_logged("refusing client requests");
+        expect_health(&http, "503", "n2 has --nodes n2,n1,n3");
+        expect_failing_status(&server, "in the same order");
+        assert!(["n1", "n2"].iter().all(|node| server.call(node, ECHO).0.contains(r#""code":11"#)));
+        drop(second);
+        expect_health(&http, "200", "ok");
+        assert!(server.call("n1", ECHO).1);
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_node_does_not_restart_on_its_data_with_the_list_in_another_order() {
-    let Some(program) = tools::nats() else { return };
-    let (server, data) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
-    let restart = |nodes| start(&server, "kafka", "n1", nodes, &["--data", data.path().to_str().unwrap()]);
-    restart("n1,n2").expect_logged("is new and empty");
-    let refused = restart("n2,n1").wait();
-    assert!(
-        refused.stderr.contains("written with --nodes n1,n2, not n2,n1; restore the order"),
-        "{}",
-        refused.stderr
-    );
-    restart("n1,n2").expect_logged("serving");
+    tools::with_nats(|program| {
+        let (server, data) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
+        let restart =
+            |nodes| start(&server, "kafka", "n1", nodes, &["--data", data.path().to_str().unwrap()]);
+        restart("n1,n2").expect_logged("is new and empty");
+        let refused = restart("n2,n1").wait();
+        assert!(
+            refused.stderr.contains("written with --nodes n1,n2, not n2,n1; restore the order"),
+            "{}",
+            refused.stderr
+        );
+        restart("n1,n2").expect_logged("serving");
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn the_http_port_survives_a_shortage_of_file_descriptors() {
-    let Some(program) = tools::nats() else { return };
-    let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());
-    let mut command = with_ulimit("-n 48");
-    server.introduce(
-        command.args(["serve", "--node", "n1", "--nodes", "n1", "--http", &http, "--plugin"]).arg(file),
-    );
-    let mut node = Process::start(&mut command);
-    node.expect_logged("serving");
-    let _idle: Vec<_> = (0..48).map(|_| TcpStream::connect(&http).unwrap()).collect();
-    expect_health(&http, "200", "ok");
+    tools::with_nats(|program| {
+        let (server, file, http) = (Servers::start(program, 1), plugin("echo"), free_address());
+        let mut command = with_ulimit("-n 48");
+        server.introduce(
+            command.args(["serve", "--node", "n1", "--nodes", "n1", "--http", &http, "--plugin"]).arg(file),
+        );
+        let mut node = Process::start(&mut command);
+        node.expect_logged("serving");
+        let _idle: Vec<_> = (0..48).map(|_| TcpStream::connect(&http).unwrap()).collect();
+        expect_health(&http, "200", "ok");
+    });
 }
 
 fn fail(client: &Client, code: u32) {
@@ -166,63 +184,71 @@ fn fail_until_unhealthy(client: &Client, http: &str) {
 #[test]
 #[ignore = "suite: nats"]
 fn error_replies_are_counted_and_only_lasting_failure_is_unhealthy() {
-    let Some(program) = tools::nats() else { return };
-    let (server, http) = (Servers::start(program, 1), free_address());
-    let (_node, client) =
-        (server.node("n1", &plugin("puppet"), &["--http", &http]), Client::connect(&server));
-    eventually("the node", || {
-        client.call("n1", json!({"script": [{"do": "reply", "body": "{}"}]})).is_object()
+    tools::with_nats(|program| {
+        let (server, http) = (Servers::start(program, 1), free_address());
+        let (_node, client) =
+            (server.node("n1", &plugin("puppet"), &["--http", &http]), Client::connect(&server));
+        eventually("the node", || {
+            client.call("n1", json!({"script": [{"do": "reply", "body": "{}"}]})).is_object()
+        });
+        let is_healthy = || get(&format!("http://{http}/healthz")).starts_with("HTTP/1.1 200");
+        [22, 22, 22, 12, 13].into_iter().for_each(|code| fail(&client, code));
+        assert!(is_healthy());
+        assert!(
+            get(&format!("http://{http}/metrics")).contains(r#"glomers_error_replies_total{code="22"} 3"#)
+        );
+        let status = String::from_utf8(output(&mut server.host(&["cluster", "status"])).stdout).unwrap();
+        assert!(
+            status.contains("n1: error replies: 1 with code 12, 1 with code 13, 3 with code 22"),
+            "{status}"
+        );
+        fail_until_unhealthy(&client, &http);
+        expect_failing_status(&server, "with error 11: the reason");
+        client.call("n1", json!({"script": [{"do": "reply", "body": "{}"}]}));
+        assert!(is_healthy());
     });
-    let is_healthy = || get(&format!("http://{http}/healthz")).starts_with("HTTP/1.1 200");
-    [22, 22, 22, 12, 13].into_iter().for_each(|code| fail(&client, code));
-    assert!(is_healthy());
-    assert!(get(&format!("http://{http}/metrics")).contains(r#"glomers_error_replies_total{code="22"} 3"#));
-    let status = String::from_utf8(output(&mut server.host(&["cluster", "status"])).stdout).unwrap();
-    assert!(status.contains("n1: error replies: 1 with code 12, 1 with code 13, 3 with code 22"), "{status}");
-    fail_until_unhealthy(&client, &http);
-    expect_failing_status(&server, "with error 11: the reason");
-    client.call("n1", json!({"script": [{"do": "reply", "body": "{}"}]}));
-    assert!(is_healthy());
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_node_whose_service_calls_fail_is_unhealthy_until_they_succeed() {
-    let Some(program) = tools::nats() else { return };
-    let (server, http) = (Servers::start(program, 1), free_address());
-    let client = Client::connect(&server);
-    create_bucket(&client, "seq-kv", &json!({"no_ack": true}));
-    let _node = start(&server, "g-counter", "n1", "n1", &["--http", &http]);
-    eventually("the node", || client.call("n1", json!({"type": "add", "delta": 1}))["type"] == "error");
-    expect_health(&http, "503", "seq-kv keep failing");
-    expect_failing_status(&server, "because it has no_ack");
-    let metrics = get(&format!("http://{http}/metrics"));
-    assert!(metrics.contains(r#"glomers_service_errors_total{service="seq-kv",code="11"}"#), "{metrics}");
-    let status = client.request("glomers.host.status.n1", &json!({}));
-    assert!(status["errors"]["services"]["seq-kv"]["11"].as_u64() >= Some(3), "{status}");
-    delete_bucket(&client, "seq-kv");
-    eventually("the sum", || client.call("n1", json!({"type": "read"}))["value"] == 1);
-    expect_health(&http, "200", "ok");
+    tools::with_nats(|program| {
+        let (server, http) = (Servers::start(program, 1), free_address());
+        let client = Client::connect(&server);
+        create_bucket(&client, "seq-kv", &json!({"no_ack": true}));
+        let _node = start(&server, "g-counter", "n1", "n1", &["--http", &http]);
+        eventually("the node", || client.call("n1", json!({"type": "add", "delta": 1}))["type"] == "error");
+        expect_health(&http, "503", "seq-kv keep failing");
+        expect_failing_status(&server, "because it has no_ack");
+        let metrics = get(&format!("http://{http}/metrics"));
+        assert!(metrics.contains(r#"glomers_service_errors_total{service="seq-kv",code="11"}"#), "{metrics}");
+        let status = client.request("glomers.host.status.n1", &json!({}));
+        assert!(status["errors"]["services"]["seq-kv"]["11"].as_u64() >= Some(3), "{status}");
+        delete_bucket(&client, "seq-kv");
+        eventually("the sum", || client.call("n1", json!({"type": "read"}))["value"] == 1);
+        expect_health(&http, "200", "ok");
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn new_failures_stop_an_upgrade_but_earlier_ones_do_not() {
-    let Some(program) = tools::nats() else { return };
-    let server = Servers::start(program, 1);
-    // Without its peers, the node refuses every request.
-    let (_node, client) = (server.node("n1", &plugin("lin-kv"), &[]), Client::connect(&server));
-    for (period, is_stopped) in [("1h", true), ("12s", false)] {
-        let mut upgrade =
-            Process::start(&mut server.host(&["cluster", "upgrade", "n1", "--watch-for", period]));
-        assert!(upgrade.hear().contains(": swapped: "));
-        let waiter = std::thread::spawn(|| upgrade.wait());
-        eventually("the end of the upgrade", || {
-            client.call("n1", json!({"type": "read", "key": 1}));
-            waiter.is_finished()
-        });
-        let ending = waiter.join().unwrap();
-        assert_eq!(ending.status.success(), !is_stopped, "{}", ending.stderr);
-        assert!(ending.stderr.contains("client requests keep failing"), "{}", ending.stderr);
-    }
+    tools::with_nats(|program| {
+        let server = Servers::start(program, 1);
+        // Without its peers, the node refuses every request.
+        let (_node, client) = (server.node("n1", &plugin("lin-kv"), &[]), Client::connect(&server));
+        for (period, is_stopped) in [("1h", true), ("12s", false)] {
+            let mut upgrade =
+                Process::start(&mut server.host(&["cluster", "upgrade", "n1", "--watch-for", period]));
+            assert!(upgrade.hear().contains(": swapped: "));
+            let waiter = std::thread::spawn(|| upgrade.wait());
+            eventually("the end of the upgrade", || {
+                client.call("n1", json!({"type": "read", "key": 1}));
+                waiter.is_finished()
+            });
+            let ending = waiter.join().unwrap();
+            assert_eq!(ending.status.success(), !is_stopped, "{}", ending.stderr);
+            assert!(ending.stderr.contains("client requests keep failing"), "{}", ending.stderr);
+        }
+    });
 }

@@ -18,52 +18,56 @@ const CONNECTED: &str = "no node of the cluster";
 #[test]
 #[ignore = "suite: nats"]
 fn the_documented_permissions_are_enough() {
-    let Some(program) = tools::nats() else { return };
-    let server = Servers::with_config(program, 3, include_str!("../../docs/cluster/shared-account.conf"));
-    let node = server.node("n1", &plugin("kafka-lin-kv"), &[]);
-    eventually("a write", || server.call("n1", r#"{"type":"send","key":"k","msg":7}"#).1);
-    eventually("a read", || server.call("n1", r#"{"type":"poll","offsets":{"k":0}}"#).0.contains(",7]"));
-    assert!(!node.logged().contains("Permissions"), "{}", node.logged());
+    tools::with_nats(|program| {
+        let server = Servers::with_config(program, 3, include_str!("../../docs/cluster/shared-account.conf"));
+        let node = server.node("n1", &plugin("kafka-lin-kv"), &[]);
+        eventually("a write", || server.call("n1", r#"{"type":"send","key":"k","msg":7}"#).1);
+        eventually("a read", || server.call("n1", r#"{"type":"poll","offsets":{"k":0}}"#).0.contains(",7]"));
+        assert!(!node.logged().contains("Permissions"), "{}", node.logged());
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn credentials_in_a_url_are_percent_decoded() {
-    let Some(program) = tools::nats() else { return };
-    let server = Servers::with_config(program, 1, r#"authorization {user: "a@b", password: "p/:@,%ä"}"#);
-    let url = server.urls()[0].replace("//", "//a%40b:p%2F%3A%40%2C%25%C3%A4@");
-    let status = output(host().args(["cluster", "status", "--nats", &url]));
-    assert!(String::from_utf8_lossy(&status.stderr).contains(CONNECTED), "{status:?}");
+    tools::with_nats(|program| {
+        let server = Servers::with_config(program, 1, r#"authorization {user: "a@b", password: "p/:@,%ä"}"#);
+        let url = server.urls()[0].replace("//", "//a%40b:p%2F%3A%40%2C%25%C3%A4@");
+        let status = output(host().args(["cluster", "status", "--nats", &url]));
+        assert!(String::from_utf8_lossy(&status.stderr).contains(CONNECTED), "{status:?}");
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn tlsca_adds_to_the_system_roots() {
-    let Some(program) = tools::nats() else { return };
-    let folder = tempfile::tempdir().unwrap();
-    let [(right, key), (other, _)] = ["right", "other"].map(|name| {
-        let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-        let (certificate, key) = (folder.path().join(name), folder.path().join(format!("{name}.key")));
-        fs::write(&certificate, identity.cert.pem()).unwrap();
-        fs::write(&key, identity.signing_key.serialize_pem()).unwrap();
-        (certificate, key)
+    tools::with_nats(|program| {
+        let folder = tempfile::tempdir().unwrap();
+        let [(right, key), (other, _)] = ["right", "other"].map(|name| {
+            let identity = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+            let (certificate, key) = (folder.path().join(name), folder.path().join(format!("{name}.key")));
+            fs::write(&certificate, identity.cert.pem()).unwrap();
+            fs::write(&key, identity.signing_key.serialize_pem()).unwrap();
+            (certificate, key)
+        });
+        let config =
+            format!("tls {{cert_file: {right:?}, key_file: {key:?}, ca_file: {right:?}, verify: true}}");
+        let server = Servers::with_config(program, 1, &config);
+        for (system, added, expected) in [
+            (&right, &other, CONNECTED),
+            (&other, &right, CONNECTED),
+            (&other, &other, "invalid peer certificate"),
+            (&right, &key, "contains no certificate"),
+        ] {
+            let mut command = server.host(&["cluster", "status", "--tlsca"]);
+            let status = output(command.arg(added).envs([
+                ("SSL_CERT_FILE", system),
+                ("NATS_CERT", &right),
+                ("NATS_KEY", &key),
+            ]));
+            assert!(String::from_utf8_lossy(&status.stderr).contains(expected), "{status:?}");
+        }
     });
-    let config = format!("tls {{cert_file: {right:?}, key_file: {key:?}, ca_file: {right:?}, verify: true}}");
-    let server = Servers::with_config(program, 1, &config);
-    for (system, added, expected) in [
-        (&right, &other, CONNECTED),
-        (&other, &right, CONNECTED),
-        (&other, &other, "invalid peer certificate"),
-        (&right, &key, "contains no certificate"),
-    ] {
-        let mut command = server.host(&["cluster", "status", "--tlsca"]);
-        let status = output(command.arg(added).envs([
-            ("SSL_CERT_FILE", system),
-            ("NATS_CERT", &right),
-            ("NATS_KEY", &key),
-        ]));
-        assert!(String::from_utf8_lossy(&status.stderr).contains(expected), "{status:?}");
-    }
 }
 
 #[test]

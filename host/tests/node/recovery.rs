@@ -152,48 +152,49 @@ impl Cluster {
 }
 
 fn follow_the_procedures(plugin: &'static str) {
-    let Some(program) = tools::nats() else { return };
-    let (server, directory) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
-    let (mut cluster, ledger) =
-        (Cluster { plugin, nodes: Vec::new(), server, directory }, Arc::<Ledger>::default());
-    cluster.start_nodes();
-    NODES.into_iter().for_each(|node| cluster.start_client(node, &ledger));
-    ledger.await_progress();
+    tools::with_nats(|program| {
+        let (server, directory) = (Servers::start(program, 1), tempfile::tempdir().unwrap());
+        let (mut cluster, ledger) =
+            (Cluster { plugin, nodes: Vec::new(), server, directory }, Arc::<Ledger>::default());
+        cluster.start_nodes();
+        NODES.into_iter().for_each(|node| cluster.start_client(node, &ledger));
+        ledger.await_progress();
 
-    // Backup.
-    cluster.stop();
-    let (mut expected, after_backup) = (ledger.since(0), ledger.next.load(SeqCst));
-    cluster.directories().for_each(|(live, copy)| copy_directory(&live, &copy));
-    cluster.start();
-    ledger.await_progress();
+        // Backup.
+        cluster.stop();
+        let (mut expected, after_backup) = (ledger.since(0), ledger.next.load(SeqCst));
+        cluster.directories().for_each(|(live, copy)| copy_directory(&live, &copy));
+        cluster.start();
+        ledger.await_progress();
 
-    // Restore.
-    cluster.stop();
-    let (undone, mut kept_from) = (ledger.since(after_backup), ledger.next.load(SeqCst));
-    for (live, copy) in cluster.directories() {
-        fs::rename(&live, live.with_extension("old")).unwrap();
-        copy_directory(&copy, &live);
-    }
-    cluster.start();
-    ledger.await_progress();
-    expected.extend(ledger.since(kept_from));
-    cluster.expect(&["n2", "n3"], &expected, true);
+        // Restore.
+        cluster.stop();
+        let (undone, mut kept_from) = (ledger.since(after_backup), ledger.next.load(SeqCst));
+        for (live, copy) in cluster.directories() {
+            fs::rename(&live, live.with_extension("old")).unwrap();
+            copy_directory(&copy, &live);
+        }
+        cluster.start();
+        ledger.await_progress();
+        expected.extend(ledger.since(kept_from));
+        cluster.expect(&["n2", "n3"], &expected, true);
 
-    // A lost disk.
-    drop(cluster.nodes.remove(0));
-    if plugin == "kafka" {
-        // It acknowledges before it replicates, so only the writes that the other nodes have returned must survive.
-        kept_from = ledger.next.load(SeqCst);
-    }
-    fs::remove_dir_all(cluster.data("n1")).unwrap();
-    cluster.nodes.push(cluster.start_node("n1"));
-    ledger.await_progress();
-    eventually("health", || output(&mut cluster.server.host(&["cluster", "status"])).status.success());
+        // A lost disk.
+        drop(cluster.nodes.remove(0));
+        if plugin == "kafka" {
+            // It acknowledges before it replicates, so only the writes that the other nodes have returned must survive.
+            kept_from = ledger.next.load(SeqCst);
+        }
+        fs::remove_dir_all(cluster.data("n1")).unwrap();
+        cluster.nodes.push(cluster.start_node("n1"));
+        ledger.await_progress();
+        eventually("health", || output(&mut cluster.server.host(&["cluster", "status"])).status.success());
 
-    expected.extend(ledger.since(kept_from));
-    drop(ledger);
-    cluster.expect(&["n1", "n2"], &expected, true);
-    cluster.expect(&["n1"], &undone, false);
+        expected.extend(ledger.since(kept_from));
+        drop(ledger);
+        cluster.expect(&["n1", "n2"], &expected, true);
+        cluster.expect(&["n1"], &undone, false);
+    });
 }
 
 #[test]

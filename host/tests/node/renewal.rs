@@ -22,37 +22,38 @@ const USERS: [&str; 2] = [
 
 /// `issue` writes the files of a generation, each named after its flag, and returns a configuration that accepts only them.
 fn reconnects_after_renewal(files: &[&str], flags: &[&str], issue: impl Fn(&Path, usize) -> String) {
-    let Some(program) = tools::nats() else { return };
-    let directory = tempfile::tempdir().unwrap();
-    let mut server = Servers::with_config(program, 1, &issue(directory.path(), 0));
-    let url = server.urls().remove(0);
-    let command = |words: &[&str]| {
-        let mut command = host();
-        command.args(words).args(["--nats", &url]).args(flags);
-        // An unoptimized host takes long to parse the system's roots.
-        command.env("SSL_CERT_FILE", directory.path().join("tlsca")).env_remove("SSL_CERT_DIR");
-        for name in files {
-            command.arg(format!("--{name}")).arg(directory.path().join(name));
-        }
-        command
-    };
-    let mut node = Process::start(
-        command(&["serve", "--node", "n1", "--nodes", "n1"]).arg("--plugin").arg(plugin("echo")),
-    );
-    node.expect_logged("serving");
+    tools::with_nats(|program| {
+        let directory = tempfile::tempdir().unwrap();
+        let mut server = Servers::with_config(program, 1, &issue(directory.path(), 0));
+        let url = server.urls().remove(0);
+        let command = |words: &[&str]| {
+            let mut command = host();
+            command.args(words).args(["--nats", &url]).args(flags);
+            // An unoptimized host takes long to parse the system's roots.
+            command.env("SSL_CERT_FILE", directory.path().join("tlsca")).env_remove("SSL_CERT_DIR");
+            for name in files {
+                command.arg(format!("--{name}")).arg(directory.path().join(name));
+            }
+            command
+        };
+        let mut node = Process::start(
+            command(&["serve", "--node", "n1", "--nodes", "n1"]).arg("--plugin").arg(plugin("echo")),
+        );
+        node.expect_logged("serving");
 
-    drop(server.take(0));
-    fs::write(server.folder(0).with_file_name("nats.conf"), issue(directory.path(), 1)).unwrap();
-    let file = directory.path().join(files[0]);
-    let renewed = fs::read(&file).unwrap();
-    fs::write(&file, &renewed[..20]).unwrap();
-    server.run(0);
-    node.expect_logged(file.to_str().unwrap());
-    assert!(!node.logged().contains("reconnected"));
-    fs::write(&file, renewed).unwrap();
-    node.expect_logged("reconnected");
-    let reply = output(&mut command(&["call", "n1", r#"{"type":"echo","echo":1}"#]));
-    assert!(reply.status.success(), "{reply:?}");
+        drop(server.take(0));
+        fs::write(server.folder(0).with_file_name("nats.conf"), issue(directory.path(), 1)).unwrap();
+        let file = directory.path().join(files[0]);
+        let renewed = fs::read(&file).unwrap();
+        fs::write(&file, &renewed[..20]).unwrap();
+        server.run(0);
+        node.expect_logged(file.to_str().unwrap());
+        assert!(!node.logged().contains("reconnected"));
+        fs::write(&file, renewed).unwrap();
+        node.expect_logged("reconnected");
+        let reply = output(&mut command(&["call", "n1", r#"{"type":"echo","echo":1}"#]));
+        assert!(reply.status.success(), "{reply:?}");
+    });
 }
 
 /// One self-signed certificate is the authority, the server's and the client's.

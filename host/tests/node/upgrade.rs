@@ -121,155 +121,170 @@ fn assert_fails(upgrade: Process, problem: &str) {
 #[test]
 #[ignore = "suite: nats"]
 fn a_check_changes_nothing_and_a_refusal_stops_the_upgrade_until_it_is_forced() {
-    let Some(program) = tools::nats() else { return };
-    let cluster = idioms_cluster(program);
-    let (old, new) = (idioms('A'), idioms('C'));
-    assert!(cluster.servers.call("n2", r#"{"type":"add"}"#).1);
-    cluster.distribute(&new);
-    assert_eq!(cluster.upgrade("--check", 0).matches(": checked: ").count(), 3);
-    assert_eq!(cluster.runs(&old), [true; 3]);
-    assert!(cluster.statuses().iter().all(|status| status["on_probation"] == false));
+    tools::with_nats(|program| {
+        let cluster = idioms_cluster(program);
+        let (old, new) = (idioms('A'), idioms('C'));
+        assert!(cluster.servers.call("n2", r#"{"type":"add"}"#).1);
+        cluster.distribute(&new);
+        assert_eq!(cluster.upgrade("--check", 0).matches(": checked: ").count(), 3);
+        assert_eq!(cluster.runs(&old), [true; 3]);
+        assert!(cluster.statuses().iter().all(|status| status["on_probation"] == false));
 
-    cluster.upgrade("--watch-for 0s", 0);
-    assert_eq!(cluster.runs(&new), [true; 3]);
-    assert!(cluster.statuses().iter().all(|status| status["on_probation"] == true));
-    assert!(cluster.servers.call("n2", r#"{"type":"read"}"#).0.contains(r#""count":1"#));
+        cluster.upgrade("--watch-for 0s", 0);
+        assert_eq!(cluster.runs(&new), [true; 3]);
+        assert!(cluster.statuses().iter().all(|status| status["on_probation"] == true));
+        assert!(cluster.servers.call("n2", r#"{"type":"read"}"#).0.contains(r#""count":1"#));
 
-    cluster.distribute(&old);
-    assert!(cluster.upgrade("--check", 1).contains("1 of the nodes would refuse it"));
-    let refusal = cluster.upgrade("--watch-for 0s", 1);
-    assert!(refusal.contains("n2 runs") && refusal.contains("`reads` is dropped"), "{refusal}");
-    assert_eq!(cluster.runs(&old), [true, false, false]);
-    cluster.upgrade("--watch-for 0s --force n2 n3", 0);
-    assert_eq!(cluster.runs(&old), [true; 3]);
+        cluster.distribute(&old);
+        assert!(cluster.upgrade("--check", 1).contains("1 of the nodes would refuse it"));
+        let refusal = cluster.upgrade("--watch-for 0s", 1);
+        assert!(refusal.contains("n2 runs") && refusal.contains("`reads` is dropped"), "{refusal}");
+        assert_eq!(cluster.runs(&old), [true, false, false]);
+        cluster.upgrade("--watch-for 0s --force n2 n3", 0);
+        assert_eq!(cluster.runs(&old), [true; 3]);
 
-    cluster.distribute(b"half a file");
-    assert!(cluster.upgrade("", 1).contains("cannot use"));
-    assert!(cluster.upgrade("n1 n4", 1).contains(r#"0 processes respond as "n4""#));
+        cluster.distribute(b"half a file");
+        assert!(cluster.upgrade("", 1).contains("cannot use"));
+        assert!(cluster.upgrade("n1 n4", 1).contains(r#"0 processes respond as "n4""#));
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_crash_stops_the_upgrade_before_the_next_node() {
-    let Some(program) = tools::nats() else { return };
-    let cluster = idioms_cluster(program);
-    for (letter, outcome) in [('B', "n1: rolled-back"), ('D', "n1: the plugin is degraded")] {
-        cluster.distribute(&idioms(letter));
-        let upgrade = cluster.watch_after_n1();
-        cluster.send("n1", &["read", "add"]);
-        assert_fails(upgrade, outcome);
-        assert_eq!(cluster.runs(&idioms('A'))[1..], [true; 2]);
-    }
-    assert!(!output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
-    cluster.distribute(&idioms('C'));
-    cluster.upgrade("--watch-for 0s", 0);
-    assert!(output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
+    tools::with_nats(|program| {
+        let cluster = idioms_cluster(program);
+        for (letter, outcome) in [('B', "n1: rolled-back"), ('D', "n1: the plugin is degraded")] {
+            cluster.distribute(&idioms(letter));
+            let upgrade = cluster.watch_after_n1();
+            cluster.send("n1", &["read", "add"]);
+            assert_fails(upgrade, outcome);
+            assert_eq!(cluster.runs(&idioms('A'))[1..], [true; 2]);
+        }
+        assert!(!output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
+        cluster.distribute(&idioms('C'));
+        cluster.upgrade("--watch-for 0s", 0);
+        assert!(output(&mut cluster.servers.host(&["cluster", "status"])).status.success());
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_rollback_on_a_request_that_waited_for_the_swap_fails_the_upgrade() {
-    let Some(program) = tools::nats() else { return };
-    let flags = ["--set", "start=no-flush", "--set", "crash=request"];
-    let cluster = Cluster::start(Servers::start(program, 1), &idioms('A'), &flags);
-    cluster.distribute(&idioms('B'));
-    // Two clients keep the node busy, so that one's request waits while the other's ends.
-    let clients = [(); 2].map(|()| Client::connect(&cluster.servers));
-    let upgrade = Process::start(&mut cluster.servers.host(&["cluster", "upgrade", "--watch-for", "1h"]));
-    let check = thread::spawn(|| assert_fails(upgrade, ": rolled-back: "));
-    thread::scope(|scope| {
-        for client in &clients {
-            scope.spawn(|| {
-                while !check.is_finished() {
-                    client.call("n1", json!({"type": "transfer", "through": "sleep"}));
-                }
-            });
-        }
+    tools::with_nats(|program| {
+        let flags = ["--set", "start=no-flush", "--set", "crash=request"];
+        let cluster = Cluster::start(Servers::start(program, 1), &idioms('A'), &flags);
+        cluster.distribute(&idioms('B'));
+        // Two clients keep the node busy, so that one's request waits while the other's ends.
+        let clients = [(); 2].map(|()| Client::connect(&cluster.servers));
+        let upgrade = Process::start(&mut cluster.servers.host(&["cluster", "upgrade", "--watch-for", "1h"]));
+        let check = thread::spawn(|| assert_fails(upgrade, ": rolled-back: "));
+        thread::scope(|scope| {
+            for client in &clients {
+                scope.spawn(|| {
+                    while !check.is_finished() {
+                        client.call("n1", json!({"type": "transfer", "through": "sleep"}));
+                    }
+                });
+            }
+        });
+        check.join().unwrap();
+        assert_eq!(cluster.runs(&idioms('A')), [true; 3]);
     });
-    check.join().unwrap();
-    assert_eq!(cluster.runs(&idioms('A')), [true; 3]);
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn a_new_failure_of_a_node_that_is_not_upgraded_stops_the_upgrade() {
-    let Some(program) = tools::nats() else { return };
-    let mut cluster = upgraded_cluster(program, 'B');
-    cluster.distribute(&idioms('C'));
-    let upgrade = cluster.watch_after_n1();
-    cluster.send("n2", &["add"]);
-    assert_fails(upgrade, "n2 (not upgraded): rolled-back");
+    tools::with_nats(|program| {
+        let mut cluster = upgraded_cluster(program, 'B');
+        cluster.distribute(&idioms('C'));
+        let upgrade = cluster.watch_after_n1();
+        cluster.send("n2", &["add"]);
+        assert_fails(upgrade, "n2 (not upgraded): rolled-back");
 
-    let upgrade = cluster.watch_after_n1();
-    drop(cluster.nodes.pop());
-    assert_fails(upgrade, "failed: n3 (not upgraded): it has stopped responding");
-    assert_eq!(cluster.runs(&idioms('C')), [true, false]);
+        let upgrade = cluster.watch_after_n1();
+        drop(cluster.nodes.pop());
+        assert_fails(upgrade, "failed: n3 (not upgraded): it has stopped responding");
+        assert_eq!(cluster.runs(&idioms('C')), [true, false]);
 
-    cluster.upgrade("--watch-for 0s n1 n2", 0);
-    assert_eq!(cluster.runs(&idioms('C')), [true; 2]);
+        cluster.upgrade("--watch-for 0s n1 n2", 0);
+        assert_eq!(cluster.runs(&idioms('C')), [true; 2]);
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn degraded_nodes_go_back_with_two_commands() {
-    let Some(program) = tools::nats() else { return };
-    let cluster = upgraded_cluster(program, 'D');
-    NODES.iter().for_each(|node| cluster.send(node, &["read", "add"]));
-    assert!(cluster.statuses().iter().all(|status| status["crashed_version"] == status["version"]));
-    cluster.distribute(&idioms('A'));
-    let refusal = cluster.upgrade("--watch-for 0s", 1);
-    assert_eq!(refusal.lines().filter(|line| line.contains("`reads` is dropped")).count(), 3, "{refusal}");
-    assert_eq!(cluster.runs(&idioms('D')), [true; 3]);
-    cluster.upgrade("--watch-for 0s --force", 0);
-    cluster.assert_recovered(&idioms('A'));
+    tools::with_nats(|program| {
+        let cluster = upgraded_cluster(program, 'D');
+        NODES.iter().for_each(|node| cluster.send(node, &["read", "add"]));
+        assert!(cluster.statuses().iter().all(|status| status["crashed_version"] == status["version"]));
+        cluster.distribute(&idioms('A'));
+        let refusal = cluster.upgrade("--watch-for 0s", 1);
+        assert_eq!(
+            refusal.lines().filter(|line| line.contains("`reads` is dropped")).count(),
+            3,
+            "{refusal}"
+        );
+        assert_eq!(cluster.runs(&idioms('D')), [true; 3]);
+        cluster.upgrade("--watch-for 0s --force", 0);
+        cluster.assert_recovered(&idioms('A'));
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn force_accepts_only_a_named_loss_but_on_every_later_node() {
-    let Some(program) = tools::nats() else { return };
-    let cluster = upgraded_cluster(program, 'C');
-    cluster.send("n1", &["read"]);
-    cluster.distribute(&idioms('A'));
-    let refusal = cluster.upgrade("--watch-for 0s --force", 1);
-    assert_eq!(refusal.matches(": checked: ").count(), 2, "{refusal}");
-    assert_eq!(cluster.runs(&idioms('C')), [true; 3]);
-    cluster.send("n3", &["read"]);
-    cluster.upgrade("--watch-for 0s --force", 0);
-    cluster.assert_recovered(&idioms('A'));
+    tools::with_nats(|program| {
+        let cluster = upgraded_cluster(program, 'C');
+        cluster.send("n1", &["read"]);
+        cluster.distribute(&idioms('A'));
+        let refusal = cluster.upgrade("--watch-for 0s --force", 1);
+        assert_eq!(refusal.matches(": checked: ").count(), 2, "{refusal}");
+        assert_eq!(cluster.runs(&idioms('C')), [true; 3]);
+        cluster.send("n3", &["read"]);
+        cluster.upgrade("--watch-for 0s --force", 0);
+        cluster.assert_recovered(&idioms('A'));
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn further_crashes_of_a_faulty_version_do_not_stop_its_fix() {
-    let Some(program) = tools::nats() else { return };
-    let mut cluster = upgraded_cluster(program, 'D');
-    cluster.send("n1", &["read", "add"]);
-    cluster.distribute(&idioms('C'));
-    let upgrade = cluster.watch_after_n1();
-    cluster.send("n2", &["read", "add"]);
-    assert_eq!(cluster.statuses()[1]["last_swap"]["outcome"], "degraded");
-    // The command lists the problems in the order of the nodes, so it would name n2 first.
-    drop(cluster.nodes.pop());
-    assert_fails(upgrade, "failed: n3 (not upgraded)");
-    cluster.upgrade("--watch-for 0s n1 n2", 0);
-    assert_eq!(cluster.runs(&idioms('C')), [true; 2]);
+    tools::with_nats(|program| {
+        let mut cluster = upgraded_cluster(program, 'D');
+        cluster.send("n1", &["read", "add"]);
+        cluster.distribute(&idioms('C'));
+        let upgrade = cluster.watch_after_n1();
+        cluster.send("n2", &["read", "add"]);
+        assert_eq!(cluster.statuses()[1]["last_swap"]["outcome"], "degraded");
+        // The command lists the problems in the order of the nodes, so it would name n2 first.
+        drop(cluster.nodes.pop());
+        assert_fails(upgrade, "failed: n3 (not upgraded)");
+        cluster.upgrade("--watch-for 0s n1 n2", 0);
+        assert_eq!(cluster.runs(&idioms('C')), [true; 2]);
+    });
 }
 
 #[test]
 #[ignore = "suite: nats"]
 fn in_a_shared_account_only_the_operator_can_upgrade() {
-    let Some(program) = tools::nats() else { return };
-    let config = include_str!("../../docs/cluster/shared-account.conf");
-    let config =
-        config.replace("# { user: operator", "{ user: operator").replace("$NATS_OPERATOR_PASSWORD", PASSWORD);
-    let cluster = Cluster::start(Servers::with_config(program, 1, &config), &unstable::version('A'), &[]);
-    let new = [unstable::version('A'), vec![0, 2, 1, b'v']].concat();
-    cluster.distribute(&new);
-    assert!(
-        cluster.upgrade("", 1).contains("check that this NATS user may publish to glomers.host.upgrade.n1")
-    );
-    assert_eq!(cluster.runs(&new), [false; 3]);
-    cluster.upgrade("--watch-for 0s --user operator", 0);
-    eventually("the new version", || cluster.runs(&new) == [true; 3]);
+    tools::with_nats(|program| {
+        let config = include_str!("../../docs/cluster/shared-account.conf");
+        let config = config
+            .replace("# { user: operator", "{ user: operator")
+            .replace("$NATS_OPERATOR_PASSWORD", PASSWORD);
+        let cluster = Cluster::start(Servers::with_config(program, 1, &config), &unstable::version('A'), &[]);
+        let new = [unstable::version('A'), vec![0, 2, 1, b'v']].concat();
+        cluster.distribute(&new);
+        assert!(
+            cluster
+                .upgrade("", 1)
+                .contains("check that this NATS user may publish to glomers.host.upgrade.n1")
+        );
+        assert_eq!(cluster.runs(&new), [false; 3]);
+        cluster.upgrade("--watch-for 0s --user operator", 0);
+        eventually("the new version", || cluster.runs(&new) == [true; 3]);
+    });
 }

@@ -34,68 +34,69 @@ fn refusing(workload: &str, arguments: &[&str]) -> Finished {
 #[test]
 #[ignore = "suite: processes"]
 fn errors_that_nodes_answer_are_told_with_their_texts_whatever_the_workload() {
-    if !tools::python() {
-        return;
-    }
-    for (workload, f) in [
-        ("g-counter", "add"),
-        ("g-set", "add"),
-        ("echo", "echo"),
-        ("unique-ids", "generate"),
-        ("lin-kv", "write"),
-        ("kafka", "send"),
-        ("txn-list-append", "txn"),
-    ] {
-        let run = refusing(workload, &["load", "13"]);
-        let (stdout, results) = (run.stdout(), run.results());
-        let failures = &results["errors"]["by-f"][f];
-        let error = &failures["errors"][0];
-        assert_eq!((&error["code"], &error["name"]), (&13.into(), &"crash".into()), "{workload}: {results}");
-        assert_eq!(failures["error-count"], failures["count"], "{workload}");
-        let text = error["text"].as_str().unwrap();
-        assert!(text.starts_with("13 "), "{workload}: {text}");
-        let count = &error["count"];
-        let times = if count == 1 { "once".to_owned() } else { format!("{count} times") };
-        let told = format!("`{f}`: {count} of {count} did not succeed: crash (13): \"{text}\" ({times})");
-        assert!(stdout.contains(&told), "{workload}: expected {told}\n{stdout}");
-        let example = error["example"].as_u64().unwrap() as usize;
-        assert!(run.file("history.jsonl").lines().nth(example).unwrap().contains(text), "{workload}");
-        assert_eq!(
-            run.status(),
-            if workload == "lin-kv" || workload.starts_with("txn") { run.status() } else { 1 }
-        );
-    }
+    tools::with_python(|| {
+        for (workload, f) in [
+            ("g-counter", "add"),
+            ("g-set", "add"),
+            ("echo", "echo"),
+            ("unique-ids", "generate"),
+            ("lin-kv", "write"),
+            ("kafka", "send"),
+            ("txn-list-append", "txn"),
+        ] {
+            let run = refusing(workload, &["load", "13"]);
+            let (stdout, results) = (run.stdout(), run.results());
+            let failures = &results["errors"]["by-f"][f];
+            let error = &failures["errors"][0];
+            assert_eq!(
+                (&error["code"], &error["name"]),
+                (&13.into(), &"crash".into()),
+                "{workload}: {results}"
+            );
+            assert_eq!(failures["error-count"], failures["count"], "{workload}");
+            let text = error["text"].as_str().unwrap();
+            assert!(text.starts_with("13 "), "{workload}: {text}");
+            let count = &error["count"];
+            let times = if count == 1 { "once".to_owned() } else { format!("{count} times") };
+            let told = format!("`{f}`: {count} of {count} did not succeed: crash (13): \"{text}\" ({times})");
+            assert!(stdout.contains(&told), "{workload}: expected {told}\n{stdout}");
+            let example = error["example"].as_u64().unwrap() as usize;
+            assert!(run.file("history.jsonl").lines().nth(example).unwrap().contains(text), "{workload}");
+            assert_eq!(
+                run.status(),
+                if workload == "lin-kv" || workload.starts_with("txn") { run.status() } else { 1 }
+            );
+        }
+    });
 }
 
 #[test]
 #[ignore = "suite: processes"]
 fn a_history_is_told_by_its_errors_as_its_run_was() {
-    if !tools::python() {
-        return;
-    }
-    let run = refusing("unique-ids", &["load", "11", "not", "now"]);
-    let history = run.store.path().join("latest/history.jsonl");
-    let output = Command::new(host_executable())
-        .args(["check", "-w", "unique-ids"])
-        .arg(history)
-        .output()
-        .expect("the host runs");
-    let told = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(
-        told.contains(r#" did not succeed: temporarily-unavailable (11): "11 not now generate" ("#),
-        "{told}"
-    );
+    tools::with_python(|| {
+        let run = refusing("unique-ids", &["load", "11", "not", "now"]);
+        let history = run.store.path().join("latest/history.jsonl");
+        let output = Command::new(host_executable())
+            .args(["check", "-w", "unique-ids"])
+            .arg(history)
+            .output()
+            .expect("the host runs");
+        let told = String::from_utf8_lossy(&output.stdout).into_owned();
+        assert!(
+            told.contains(r#" did not succeed: temporarily-unavailable (11): "11 not now generate" ("#),
+            "{told}"
+        );
+    });
 }
 
 #[test]
 #[ignore = "suite: processes"]
 fn what_a_node_writes_does_nothing_to_a_terminal() {
-    if !tools::python() {
-        return;
-    }
-    let run = refusing("echo", &["load", "13", "ESC[2J", "LONG"]);
-    assert!(!run.stdout().contains('\u{1b}') && run.stdout().contains(r"\u{1b}[2J"), "{}", run.stdout());
-    assert!(run.stdout().lines().all(|line| line.len() < 2_000), "{}", run.stdout());
+    tools::with_python(|| {
+        let run = refusing("echo", &["load", "13", "ESC[2J", "LONG"]);
+        assert!(!run.stdout().contains('\u{1b}') && run.stdout().contains(r"\u{1b}[2J"), "{}", run.stdout());
+        assert!(run.stdout().lines().all(|line| line.len() < 2_000), "{}", run.stdout());
+    });
 }
 
 #[test]
@@ -134,18 +135,17 @@ fn errors_that_are_to_be_expected_do_not_clutter_a_valid_run() {
 #[test]
 #[ignore = "suite: processes"]
 fn a_set_up_that_was_refused_is_told_with_the_text() {
-    if !tools::python() {
-        return;
-    }
-    let run = refusing("broadcast", &["load", "13", "no", "neighbours"]);
-    assert_eq!(run.status(), 255);
-    let expected = r#"expected type topology_ok, got error 13 (crash): "13 no neighbours topology""#;
-    assert!(run.stderr().contains(expected), "{}", run.stderr());
+    tools::with_python(|| {
+        let run = refusing("broadcast", &["load", "13", "no", "neighbours"]);
+        assert_eq!(run.status(), 255);
+        let expected = r#"expected type topology_ok, got error 13 (crash): "13 no neighbours topology""#;
+        assert!(run.stderr().contains(expected), "{}", run.stderr());
 
-    let run = refusing("echo", &["init", "14", "not", "today"]);
-    assert_eq!(run.status(), 255);
-    let expected = r#"n0 sent an invalid reply to init: expected type init_ok, got error 14 (abort): "14 not today init""#;
-    assert!(run.stderr().contains(expected), "{}", run.stderr());
+        let run = refusing("echo", &["init", "14", "not", "today"]);
+        assert_eq!(run.status(), 255);
+        let expected = r#"n0 sent an invalid reply to init: expected type init_ok, got error 14 (abort): "14 not today init""#;
+        assert!(run.stderr().contains(expected), "{}", run.stderr());
+    });
 }
 
 /// The plugin in Rust that dies as its requests say, built once.

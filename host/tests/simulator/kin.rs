@@ -22,8 +22,8 @@ struct Family {
 const MEMBERS: [&str; 3] = ["child", "stranger", "orphan"];
 
 /// Declares `setsid`. Without it, a test would wait forever for the processes that it starts.
-fn has_setsid() -> bool {
-    tools::program("setsid", &["true"], "install util-linux")
+fn with_setsid(check: impl FnOnce()) {
+    tools::with_program("setsid", &["true"], "install util-linux", check);
 }
 
 fn family(more: &[&str]) -> Family {
@@ -90,67 +90,63 @@ const LONG: &[&str] = &["--time-limit", "1000", "--rate", "1"];
 #[test]
 #[ignore = "suite: processes"]
 fn a_bench_that_is_ended_by_a_signal_takes_everyone_with_it_and_says_so() {
-    if !has_setsid() {
-        return;
-    }
-    for (signal, name, status) in
-        [(Signal::INT, "SIGINT", 130), (Signal::TERM, "SIGTERM", 143), (Signal::HUP, "SIGHUP", 129)]
-    {
-        // Under `nohup`, the host inherits an ignored SIGHUP.
-        if is_ignored(signal.as_raw()) {
-            continue;
-        }
-        let family = family(LONG);
-        let members = family.members.clone();
-        let (ended, stderr) = family.end_with(signal);
-        assert_eq!(ended.code(), Some(status));
-        let lines = format!(
-            "echo on 1 node in real time: 1000 s of load, then up to 15 s more, or longer if nodes do not \
+    with_setsid(|| {
+        for (signal, name, status) in
+            [(Signal::INT, "SIGINT", 130), (Signal::TERM, "SIGTERM", 143), (Signal::HUP, "SIGHUP", 129)]
+        {
+            // Under `nohup`, the host inherits an ignored SIGHUP.
+            if is_ignored(signal.as_raw()) {
+                continue;
+            }
+            let family = family(LONG);
+            let members = family.members.clone();
+            let (ended, stderr) = family.end_with(signal);
+            assert_eq!(ended.code(), Some(status));
+            let lines = format!(
+                "echo on 1 node in real time: 1000 s of load, then up to 15 s more, or longer if nodes do not \
              reply\nhost: interrupted by {name} before a verdict; all nodes have been killed\n"
-        );
-        assert_eq!(stderr, lines);
-        wait_for(|| (!members.iter().any(|member| is_alive(*member))).then_some(()));
-    }
+            );
+            assert_eq!(stderr, lines);
+            wait_for(|| (!members.iter().any(|member| is_alive(*member))).then_some(()));
+        }
+    });
 }
 
 #[test]
 #[ignore = "suite: processes"]
 fn a_bench_that_ends_leaves_nobody_behind() {
-    if !has_setsid() {
-        return;
-    }
-    let mut family = family(&["--time-limit", "1"]);
-    family.bench.wait().unwrap();
-    wait_for(|| (!family.members.iter().any(|member| is_alive(*member))).then_some(()));
+    with_setsid(|| {
+        let mut family = family(&["--time-limit", "1"]);
+        family.bench.wait().unwrap();
+        wait_for(|| (!family.members.iter().any(|member| is_alive(*member))).then_some(()));
+    });
 }
 
 #[test]
 #[ignore = "suite: processes"]
 fn a_node_that_is_killed_takes_with_it_what_it_has_started() {
-    if !has_setsid() {
-        return;
-    }
-    let family = family(&["--time-limit", "1000", "--nemesis", "kill", "--nemesis-interval", "0.1"]);
-    let [child, stranger, _, node] = family.members[..] else { panic!("four of them") };
-    wait_for(|| (!is_alive(node)).then_some(()));
-    wait_for(|| (!is_alive(child) && !is_alive(stranger)).then_some(()));
-    let nodes = family.folder.path().join("nodes");
-    wait_for(|| (std::fs::read_to_string(&nodes).ok()?.lines().count() > 1).then_some(()));
-    family.end_with(Signal::TERM);
+    with_setsid(|| {
+        let family = family(&["--time-limit", "1000", "--nemesis", "kill", "--nemesis-interval", "0.1"]);
+        let [child, stranger, _, node] = family.members[..] else { panic!("four of them") };
+        wait_for(|| (!is_alive(node)).then_some(()));
+        wait_for(|| (!is_alive(child) && !is_alive(stranger)).then_some(()));
+        let nodes = family.folder.path().join("nodes");
+        wait_for(|| (std::fs::read_to_string(&nodes).ok()?.lines().count() > 1).then_some(()));
+        family.end_with(Signal::TERM);
+    });
 }
 
 #[test]
 #[ignore = "suite: processes"]
 fn a_bench_that_is_killed_outright_takes_the_groups_of_its_nodes_with_it() {
-    if !has_setsid() {
-        return;
-    }
-    let family = family(LONG);
-    let [child, stranger, orphan, node] = family.members[..] else { panic!("four of them") };
-    family.end_with(Signal::KILL);
-    wait_for(|| (!is_alive(node) && !is_alive(child)).then_some(()));
-    // Nobody is left who could know these.
-    for stray in [stranger, orphan] {
-        let _ = kill_process(stray, Signal::KILL);
-    }
+    with_setsid(|| {
+        let family = family(LONG);
+        let [child, stranger, orphan, node] = family.members[..] else { panic!("four of them") };
+        family.end_with(Signal::KILL);
+        wait_for(|| (!is_alive(node) && !is_alive(child)).then_some(()));
+        // Nobody is left who could know these.
+        for stray in [stranger, orphan] {
+            let _ = kill_process(stray, Signal::KILL);
+        }
+    });
 }

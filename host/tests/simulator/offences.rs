@@ -110,13 +110,11 @@ fn the_wrong_source_is_told() {
 #[test]
 #[ignore = "suite: processes"]
 fn a_request_may_be_passed_on_as_it_came_and_not_otherwise() {
-    if !tools::python() {
-        return;
-    }
-    // n1 has n2 answer for it; python writes JSON with other spaces than it has read.
-    let node = |change: &str| {
-        format!(
-            r#"
+    tools::with_python(|| {
+        // n1 has n2 answer for it; python writes JSON with other spaces than it has read.
+        let node = |change: &str| {
+            format!(
+                r#"
 import json, sys
 me = None
 for line in sys.stdin:
@@ -129,16 +127,18 @@ for line in sys.stdin:
     else:
         say(me, m["src"], {{"type": "echo_ok", "echo": b["echo"], "in_reply_to": b["msg_id"]}})
 "#
-        )
-    };
-    for (change, status) in [("pass", 0), ("b['echo'] += '!'", 1)] {
-        let words =
-            ["-w", "echo", "--bin", "/usr/bin/env", "--nodes", "n1,n2", "--time-limit", "1", "--strict"];
-        let run = test_with(&[&words[..], &["--rate", "20", "--", "python3", "-c", &node(change)]].concat());
-        assert_eq!(run.status(), status, "{change}: {}{}", run.stdout(), run.stderr());
-        let is_blamed = run.stdout().contains("with the sender c");
-        assert_eq!(is_blamed, status == 1, "{}", run.stdout());
-    }
+            )
+        };
+        for (change, status) in [("pass", 0), ("b['echo'] += '!'", 1)] {
+            let words =
+                ["-w", "echo", "--bin", "/usr/bin/env", "--nodes", "n1,n2", "--time-limit", "1", "--strict"];
+            let run =
+                test_with(&[&words[..], &["--rate", "20", "--", "python3", "-c", &node(change)]].concat());
+            assert_eq!(run.status(), status, "{change}: {}{}", run.stdout(), run.stderr());
+            let is_blamed = run.stdout().contains("with the sender c");
+            assert_eq!(is_blamed, status == 1, "{}", run.stdout());
+        }
+    });
 }
 
 #[test]

@@ -214,26 +214,26 @@ fn a_finding_without_failed_calls_does_not_mention_them() {
 #[test]
 #[ignore = "suite: nats"]
 fn the_simulator_has_every_error_of_an_outage_on_nats() {
-    if tools::nats().is_none() {
-        return;
-    }
-    let operation = |nth: usize| {
-        let (f, value) =
-            &[("write", json!([0, 1])), ("read", json!([0, null])), ("cas", json!([0, [1, 1]]))][nth % 3];
-        json!({"at": nth as f64 / 2.0, "node": "n1", "f": f, "value": value})
-    };
-    let mut schedule: Vec<Value> = (0..30).map(operation).collect();
-    schedule.push(json!({"at": 3, "fault": "kill-server", "nodes": ["n2", "n3"]}));
-    let flags = "-w lin-kv --nodes n1,n2,n3 --concurrency 4n --time-limit 15";
-    let mut real = error_codes(&replay("clerk", flags, &schedule, &["--on", "nats", "--nats-servers", "3"]));
-    // A missing key is a result.
-    real.remove(&20);
-    let simulated = CallFailure::ALL
-        .iter()
-        .flat_map(|failure| error_codes(&overwrite(outage(failure.as_str()), &[])))
-        .collect();
-    assert!(
-        !real.is_empty() && real.is_subset(&simulated),
-        "{real:?} on NATS, {simulated:?} in the simulator"
-    );
+    tools::with_nats(|_| {
+        let operation = |nth: usize| {
+            let (f, value) =
+                &[("write", json!([0, 1])), ("read", json!([0, null])), ("cas", json!([0, [1, 1]]))][nth % 3];
+            json!({"at": nth as f64 / 2.0, "node": "n1", "f": f, "value": value})
+        };
+        let mut schedule: Vec<Value> = (0..30).map(operation).collect();
+        schedule.push(json!({"at": 3, "fault": "kill-server", "nodes": ["n2", "n3"]}));
+        let flags = "-w lin-kv --nodes n1,n2,n3 --concurrency 4n --time-limit 15";
+        let mut real =
+            error_codes(&replay("clerk", flags, &schedule, &["--on", "nats", "--nats-servers", "3"]));
+        // A missing key is a result.
+        real.remove(&20);
+        let simulated = CallFailure::ALL
+            .iter()
+            .flat_map(|failure| error_codes(&overwrite(outage(failure.as_str()), &[])))
+            .collect();
+        assert!(
+            !real.is_empty() && real.is_subset(&simulated),
+            "{real:?} on NATS, {simulated:?} in the simulator"
+        );
+    });
 }

@@ -1,8 +1,8 @@
 //! A test can use only the tools that it declares, so a forgotten declaration fails even where everything is installed.
 //!
 //! A test process starts with a `PATH` that has Rust, the C compiler and basic utilities, and without the host's installed toolchains.
-//! Its tests share these variables, so there every declaration reports the tool as absent, as on a new machine. The first one also
-//! runs the test again in a process of its own, where declarations extend `PATH`, and fails if that run fails.
+//! Its tests share these variables, so a declaration cannot run its closure there. The first one runs the test again in a process of
+//! its own, where each declaration extends `PATH` for its closure, and fails if that run fails.
 //! Only a test of the second [tier](crate::tier) can declare a tool. It fails if the tool is not installed.
 
 use std::cell::Cell;
@@ -98,15 +98,7 @@ pub fn with_language(name: &str, check: impl FnOnce(&'static Language)) {
         offer_tool(tool, &found.unwrap_or_else(|missing| panic!("{missing}")));
         names.push(tool.name);
     }
-    declare(&names);
-    check(language);
-    let mut declared = DECLARED.lock().unwrap();
-    for name in names {
-        let index = declared.iter().rposition(|other| other == name).expect("it was declared");
-        declared.remove(index);
-    }
-    drop(declared);
-    show_declared();
+    with_declared(&names, || check(language));
 }
 
 /// Whether the running test may use a language. Shared fixtures check this, because they may have been built for another test.
@@ -114,40 +106,35 @@ pub fn is_declared(language: &str) -> bool {
     language == "rust" || DECLARED.lock().unwrap().iter().any(|name| name == language)
 }
 
-/// Declares a program for the rest of the test. It must succeed with `arguments`; `advice` says how to install it.
-/// Returns whether this process is to run the rest.
-#[must_use]
-pub fn program(name: &str, arguments: &[&str], advice: &str) -> bool {
+/// Runs `check` with a program on `PATH`. The program must succeed with `arguments`; `advice` says how to install it.
+pub fn with_program(name: &str, arguments: &[&str], advice: &str, check: impl FnOnce()) {
     tier::assert_second_tier(name);
     if !enter_own_process() {
-        return false;
+        return;
     }
-    let works = on_machine(name).is_some_and(|program| {
-        offer(name, &program);
-        declare(&[name]);
-        Command::new(name).args(arguments).output().is_ok_and(|output| output.status.success())
+    let is_installed = on_machine(name).inspect(|program| offer(name, program)).is_some();
+    with_declared(&[name], || {
+        let works = Command::new(name).args(arguments).output().is_ok_and(|output| output.status.success());
+        assert!(is_installed && works, "`{name} {}` does not work; {advice}", arguments.join(" "));
+        check();
     });
-    assert!(works, "`{name} {}` does not work; {advice}", arguments.join(" "));
-    true
 }
 
-/// Declares `python3` for the rest of the test. Returns whether this process is to run the rest.
-#[must_use]
-pub fn python() -> bool {
-    program("python3", &["--version"], "install Python")
+/// Runs `check` with `python3` on `PATH`.
+pub fn with_python(check: impl FnOnce()) {
+    with_program("python3", &["--version"], "install Python", check);
 }
 
-/// Declares the NATS server for the rest of the test. Returns it if this process is to run the rest.
-pub fn nats() -> Option<Found> {
+/// Runs `check` with the NATS server, which is also on `PATH`.
+pub fn with_nats(check: impl FnOnce(Found)) {
     tier::assert_second_tier("the NATS server");
     if !enter_own_process() {
-        return None;
+        return;
     }
     let found = search_machine(|| glomers_toolchains::nats::require("tests over NATS need"));
     let found = found.unwrap_or_else(|missing| panic!("{missing}"));
     offer_tool(&glomers_toolchains::nats::SERVER, &found);
-    declare(&[glomers_toolchains::nats::SERVER.name]);
-    Some(found)
+    with_declared(&[glomers_toolchains::nats::SERVER.name], || check(found));
 }
 
 /// The path of Chromium. Only the test starts it, so it never appears on `PATH`.
@@ -210,8 +197,12 @@ fn run_in_own_process() {
     print!("{output}");
 }
 
-fn declare(names: &[&str]) {
+fn with_declared(names: &[&str], check: impl FnOnce()) {
+    let outer = DECLARED.lock().unwrap().len();
     DECLARED.lock().unwrap().extend(names.iter().map(|&name| name.to_owned()));
+    show_declared();
+    check();
+    DECLARED.lock().unwrap().truncate(outer);
     show_declared();
 }
 
