@@ -5,9 +5,10 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use glomers_protocol::{Envelope, MsgId};
-use glomers_runtime::guest::{Cache, Level, Limits, Origin, Plugin, Rejected, Sandbox, Trap};
-use glomers_runtime::node::disk::{Disk, DiskLimits, Memory};
-use glomers_runtime::node::{Environment, Node, Timeouts};
+use glomers_runtime::guest::{Cache, Limits, Plugin, Rejected, Sandbox, Trap};
+use glomers_runtime::node::disk::{Contents, DiskLimits};
+use glomers_runtime::node::{Node, Timeouts};
+use glomers_test_support::driver::World;
 
 const MAX_MEMORY: usize = 32 << 20;
 
@@ -17,33 +18,6 @@ const DISK: DiskLimits = DiskLimits { bytes: 1 << 20, value_bytes: 1 << 16 };
 const MAX_ALARMS: usize = 10_000;
 
 pub const CLIENT: &str = "c1";
-
-pub struct World {
-    now_ns: u64,
-    drawn: u64,
-    disk: Memory,
-}
-
-impl Environment for World {
-    fn now_ns(&mut self) -> u64 {
-        self.now_ns
-    }
-
-    fn wall_clock_ns(&mut self) -> u64 {
-        self.now_ns
-    }
-
-    fn random(&mut self) -> u64 {
-        self.drawn = self.drawn.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        self.drawn
-    }
-
-    fn disk(&mut self, _node: &str) -> Result<&mut dyn Disk, String> {
-        Ok(&mut self.disk)
-    }
-
-    fn log(&mut self, _node: &str, _level: Level, _origin: Origin, _text: &str) {}
-}
 
 /// Loads a component, which is not kept.
 pub fn load(wasm: &[u8]) -> Result<Plugin, Rejected> {
@@ -68,7 +42,7 @@ impl Subject {
     /// `None` if the guest does not even start.
     pub fn new(plugin: &Plugin, event_timeout: Duration) -> Option<Subject> {
         let limits = Limits { memory_bytes: MAX_MEMORY, event_timeout };
-        let world = World { now_ns: 0, drawn: 0, disk: Memory::new(DISK) };
+        let world = World { disk: Contents::new(DISK), ..World::default() };
         let node = Node::new(plugin, world, limits, Timeouts::default(), Vec::new()).ok()?;
         let (waiting, said) = (BTreeMap::new(), Vec::new());
         let mut subject = Subject { node, is_dead: false, waiting, requests: 0, said };

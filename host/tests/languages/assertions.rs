@@ -2,9 +2,9 @@
 
 use std::fs;
 
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
-use glomers_runtime::node::{Environment, Node, Timeouts};
+use glomers_runtime::guest::{Cache, Plugin, Sandbox};
+use glomers_runtime::node::Timeouts;
+use glomers_test_support::driver::Driver;
 use glomers_test_support::root;
 use glomers_test_support::tools::with_language;
 
@@ -48,42 +48,6 @@ fn a_node_shows_its_state_and_notices_what_cannot_be() {
     }
 }
 
-/// Has the node's assertions written down, in the order in which the host hears of them.
-#[derive(Default)]
-struct Notebook(Vec<String>);
-
-impl Environment for Notebook {
-    fn now_ns(&mut self) -> u64 {
-        0
-    }
-
-    fn wall_clock_ns(&mut self) -> u64 {
-        0
-    }
-
-    fn random(&mut self) -> u64 {
-        4
-    }
-
-    fn log(&mut self, _: &str, _: Level, _: Origin, _: &str) {}
-
-    fn assert(&mut self, _: &str, assertion: &Assertion<'_>) {
-        let holds = match (assertion.is_reached, assertion.holds) {
-            (false, _) => "declared",
-            (true, true) => "holds",
-            (true, false) => "does not hold",
-        };
-        self.0.push(format!("{assertion} {holds}"));
-    }
-}
-
-/// What the host has heard since it was asked last.
-fn heard(node: &mut Node<Notebook>) -> Vec<String> {
-    let mut heard = std::mem::take(&mut node.environment().0);
-    heard.sort();
-    heard
-}
-
 #[test]
 #[ignore = "suite: c cpp zig"]
 fn assertions_are_declared_at_the_start_and_told_when_there_is_news() {
@@ -92,14 +56,13 @@ fn assertions_are_declared_at_the_start_and_told_when_there_is_news() {
         with_language(language, |language| {
             let wasm = fs::read(g_counter(language.name)).unwrap();
             let plugin = Plugin::load(&sandbox, &Cache::for_user(), &wasm).expect("a plugin");
-            let node =
-                Node::new(&plugin, Notebook::default(), Limits::default(), Timeouts::default(), Vec::new());
-            let mut node = node.expect("it starts");
+            let mut node: Driver = Driver::new(&plugin, Timeouts::default(), &[]);
             let mut say = |src: &str, body: &str| {
                 let line = format!(r#"{{"src":"{src}","dest":"n1","body":{{{body}}}}}"#);
-                let message = Envelope::parse(line.as_bytes()).expect("a message");
-                node.receive(0, &message).expect("the guest lives");
-                heard(&mut node)
+                node.say(&line);
+                let mut assertions = node.take_assertions();
+                assertions.sort();
+                assertions
             };
             assert_eq!(
                 say("c1", r#""type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]"#),

@@ -4,18 +4,16 @@ use std::fs;
 use std::time::Duration;
 
 use glomers_campaign::trial::load;
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Otherwise, SwapOptions, Timeouts};
+use glomers_runtime::guest::Plugin;
+use glomers_runtime::node::{Otherwise, Timeouts};
+use glomers_test_support::driver::{Driver, Message, NANOS_PER_MILLI, Network};
 use glomers_test_support::tools::with_language;
 use glomers_test_support::{once, scratch};
 use glomers_toolchains::Language;
 use serde_json::{Value, json};
 
-use super::handover::Desk;
 use super::support::{build_source, new_project};
 
-const MS: u64 = 1_000_000;
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
 
@@ -37,92 +35,43 @@ fn build(language: &Language, edition: &str) -> Plugin {
     load::plugin(file.as_ref(), &fs::read(&file).unwrap(), 1).unwrap()
 }
 
-/// The node `n1`.
-struct Sleeper {
-    node: Node<Desk>,
-    now_ms: u64,
-    /// The speed of the plugin's clock, relative to that of the host's timers.
-    clock_percent: u64,
-    clock_offset_ms: u64,
-    wakeups: usize,
+#[derive(Default)]
+struct Listener {
+    /// The times of the messages to `n2`.
     reports_ms: Vec<u64>,
-    replies: Vec<Value>,
 }
 
-impl Sleeper {
-    fn new(plugin: &Plugin, cluster_wait: Duration, setting: Option<&str>) -> Sleeper {
-        let timeouts = Timeouts { cluster_wait, ..Timeouts::default() };
-        let settings = setting.map(|key| (key.to_owned(), "true".to_owned())).into_iter().collect();
-        let node = Node::new(plugin, Desk::default(), Limits::default(), timeouts, settings).unwrap();
-        let (reports_ms, replies) = (Vec::new(), Vec::new());
-        let mut sleeper = Sleeper {
-            node,
-            now_ms: 0,
-            clock_percent: 100,
-            clock_offset_ms: HOUR_MS,
-            wakeups: 0,
-            reports_ms,
-            replies,
-        };
-        sleeper.set_time(0);
-        let init = json!({"type": "init", "msg_id": 1, "node_id": "n1", "node_ids": ["n1", "n2", "n3"]});
-        sleeper.receive("c1", &init);
-        sleeper
-    }
-
-    fn running(plugin: &Plugin, name: &str) -> Sleeper {
-        let mut sleeper = Sleeper::new(plugin, Duration::ZERO, None);
-        sleeper.receive("c1", &json!({"type": "run", "msg_id": 2, "use": name}));
-        sleeper
-    }
-
-    /// A node that has swapped the edition `exact` in, and has then received a request.
-    fn on_probation(language: &Language, request: &str) -> Sleeper {
-        let mut sleeper = Sleeper::running(&build(language, "polling"), "after-func");
-        sleeper.run_until(1000);
-        let (exact, options) = (build(language, "exact"), SwapOptions::default());
-        sleeper.node.swap_with(sleeper.now_ms * MS, &exact, Otherwise::Refuse, options).unwrap();
-        sleeper.run_until(2000);
-        sleeper.node.take_swap().unwrap().unwrap();
-        sleeper.receive("c1", &json!({"type": request, "msg_id": 3}));
-        sleeper
-    }
-
-    fn receive(&mut self, src: &str, body: &Value) {
-        let body = body.to_string();
-        self.node.receive(self.now_ms * MS, &Envelope::new(src, "n1", &body).unwrap()).unwrap();
-        self.collect();
-    }
-
-    fn collect(&mut self) {
-        let parse = |(dest, body): (&str, &str)| (dest.to_owned(), serde_json::from_str(body).unwrap());
-        let sent: Vec<(String, Value)> = self.node.outbox().messages().map(parse).collect();
-        self.node.outbox().clear();
-        for (dest, body) in sent {
-            match &*dest {
-                "c1" => self.replies.push(body),
-                "n2" => self.reports_ms.push(self.now_ms),
-                "lin-kv" => self.receive(&dest, &json!({"type": "write_ok", "in_reply_to": body["msg_id"]})),
-                _ => {}
-            }
+impl Network for Listener {
+    fn serve(&mut self, message: &Message) -> Option<Value> {
+        if message.dest == "n2" {
+            self.reports_ms.push(message.at_ns.div_ceil(NANOS_PER_MILLI));
         }
+        (message.dest == "lin-kv").then(|| json!({"type": "write_ok"}))
     }
+}
 
-    fn run_until(&mut self, end_ms: u64) {
-        while let Some(alarm_ns) = self.node.next_alarm_ns().filter(|alarm_ns| *alarm_ns <= end_ms * MS) {
-            self.set_time(alarm_ns.div_ceil(MS).max(self.now_ms));
-            self.wakeups += 1;
-            assert!(self.wakeups < 10_000, "the node keeps waking, at {} ms", self.now_ms);
-            self.node.fire(self.now_ms * MS).unwrap();
-            self.collect();
-        }
-        self.set_time(end_ms);
-    }
+fn start(plugin: &Plugin, cluster_wait: Duration, settings: &[(&str, &str)]) -> Driver<Listener> {
+    let mut node = Driver::new(plugin, Timeouts { cluster_wait, ..Timeouts::default() }, settings);
+    node.world().clock_offset_ns = HOUR_MS * NANOS_PER_MILLI;
+    node.init(&["n1", "n2", "n3"]);
+    node
+}
 
-    fn set_time(&mut self, now_ms: u64) {
-        self.now_ms = now_ms;
-        self.node.environment().now_ns = now_ms * (MS / 100) * self.clock_percent + self.clock_offset_ms * MS;
-    }
+fn running(plugin: &Plugin, name: &str) -> Driver<Listener> {
+    let mut node = start(plugin, Duration::ZERO, &[]);
+    node.request(json!({"type": "run", "use": name}));
+    node
+}
+
+/// A node that has swapped the edition `exact` in, and has then received request 3.
+fn on_probation(language: &Language, request: &str) -> Driver<Listener> {
+    let mut node = running(&build(language, "polling"), "after-func");
+    node.run_until(1000);
+    node.swap(&build(language, "exact"), Otherwise::Refuse);
+    node.run_until(2000);
+    node.node.take_swap().unwrap().unwrap();
+    node.request(json!({"type": request}));
+    node
 }
 
 #[test]
@@ -149,18 +98,18 @@ fn a_node_wakes_when_a_timer_is_due_and_then_has_no_timer() {
             ("months", &[100 * DAY_MS], 3),
         ];
         for (name, reports_ms, wakeups) in cases {
-            let mut node = Sleeper::running(&plugin, name);
+            let mut node = running(&plugin, name);
             node.run_until(200 * DAY_MS);
-            let found = (&node.reports_ms[..], node.wakeups, node.node.next_alarm_ns());
+            let found = (&node.network.reports_ms[..], node.wakeups, node.node.next_alarm_ns());
             assert_eq!(found, (reports_ms, wakeups, None), "{name}");
         }
 
-        let mut node = Sleeper::running(&plugin, "ever-earlier");
+        let mut node = running(&plugin, "ever-earlier");
         node.run_until(DAY_MS);
-        assert_eq!(node.reports_ms, Vec::from_iter((0..20).rev().map(|index| 2000 - 49 * index)));
+        assert_eq!(node.network.reports_ms, Vec::from_iter((0..20).rev().map(|index| 2000 - 49 * index)));
         assert_eq!(node.wakeups, 40);
 
-        let mut node = Sleeper::running(&plugin, "node-forever");
+        let mut node = running(&plugin, "node-forever");
         node.run_until(49 * DAY_MS);
         assert_eq!(node.wakeups, 0);
     });
@@ -170,9 +119,9 @@ fn a_node_wakes_when_a_timer_is_due_and_then_has_no_timer() {
 #[ignore = "suite: go"]
 fn garbage_collections_end_and_leave_no_timer() {
     with_language("go", |language| {
-        let mut node = Sleeper::running(&build(language, "exact"), "collect");
+        let mut node = running(&build(language, "exact"), "collect");
         node.run_until(40);
-        assert_eq!((node.reports_ms.len(), node.node.next_alarm_ns()), (1, None));
+        assert_eq!((node.network.reports_ms.len(), node.node.next_alarm_ns()), (1, None));
     });
 }
 
@@ -180,10 +129,10 @@ fn garbage_collections_end_and_leave_no_timer() {
 #[ignore = "suite: go"]
 fn a_host_timer_that_is_early_is_set_again_for_the_rest() {
     with_language("go", |language| {
-        let mut node = Sleeper::running(&build(language, "exact"), "ticker");
-        node.clock_percent = 90;
+        let mut node = running(&build(language, "exact"), "ticker");
+        node.world().clock_lag_percent = 10;
         node.run_until(DAY_MS);
-        assert_eq!(node.reports_ms, [370, 740, 1110]);
+        assert_eq!(node.network.reports_ms, [370, 740, 1110]);
         assert!(node.wakeups <= 20, "{}", node.wakeups);
     });
 }
@@ -192,13 +141,13 @@ fn a_host_timer_that_is_early_is_set_again_for_the_rest() {
 #[ignore = "suite: go"]
 fn timers_follow_a_clock_that_jumps_back_and_then_forwards() {
     with_language("go", |language| {
-        let mut node = Sleeper::running(&build(language, "exact"), "ticker");
+        let mut node = running(&build(language, "exact"), "ticker");
         node.run_until(400);
-        node.clock_offset_ms -= 240_000;
+        node.world().clock_offset_ns -= 240_000 * NANOS_PER_MILLI;
         node.run_until(800);
-        node.clock_offset_ms += 240_000;
+        node.world().clock_offset_ns += 240_000 * NANOS_PER_MILLI;
         node.run_until(DAY_MS);
-        assert_eq!(node.reports_ms, [333, 806, 999]);
+        assert_eq!(node.network.reports_ms, [333, 806, 999]);
     });
 }
 
@@ -207,9 +156,9 @@ fn timers_follow_a_clock_that_jumps_back_and_then_forwards() {
 fn the_wait_for_the_cluster_does_not_lengthen_a_sleep() {
     with_language("go", |language| {
         let plugin = build(language, "exact");
-        let mut node = Sleeper::new(&plugin, Duration::from_secs(1), Some("sleeps-at-start"));
+        let mut node = start(&plugin, Duration::from_secs(1), &[("sleeps-at-start", "true")]);
         node.run_until(DAY_MS);
-        assert_eq!(node.reports_ms, [1500]);
+        assert_eq!(node.network.reports_ms, [1500]);
     });
 }
 
@@ -221,9 +170,9 @@ fn with_an_unknown_runtime_the_node_polls() {
         let cases: [(&str, &[u64]); 3] =
             [("ticker", &[340, 670, 1000]), ("after-func", &[80]), ("earlier", &[110])];
         for (name, reports_ms) in cases {
-            let mut node = Sleeper::running(&plugin, name);
+            let mut node = running(&plugin, name);
             node.run_until(2000);
-            assert_eq!((&node.reports_ms[..], node.wakeups), (reports_ms, 200), "{name}");
+            assert_eq!((&node.network.reports_ms[..], node.wakeups), (reports_ms, 200), "{name}");
         }
     });
 }
@@ -232,9 +181,9 @@ fn with_an_unknown_runtime_the_node_polls() {
 #[ignore = "suite: go"]
 fn the_old_version_handles_a_request_that_crashed_after_a_sleep() {
     with_language("go", |language| {
-        let mut node = Sleeper::on_probation(language, "nap");
+        let mut node = on_probation(language, "nap");
         node.run_until(10_000);
-        assert_eq!(node.replies.last(), Some(&json!({"type": "ok", "in_reply_to": 3})));
+        assert_eq!(node.sent_to("c1").last(), Some(&json!({"type": "ok", "in_reply_to": 3})));
         assert!(node.node.degradation().is_none());
     });
 }
@@ -244,9 +193,9 @@ fn the_old_version_handles_a_request_that_crashed_after_a_sleep() {
 #[ignore = "suite: go"]
 fn a_loop_that_crashes_after_a_write_is_not_mistaken_for_a_handler() {
     with_language("go", |language| {
-        let mut node = Sleeper::on_probation(language, "flush");
+        let mut node = on_probation(language, "flush");
         node.run_until(10_000);
-        assert_eq!(node.replies.last(), Some(&json!({"type": "ok", "in_reply_to": 3})));
+        assert_eq!(node.sent_to("c1").last(), Some(&json!({"type": "ok", "in_reply_to": 3})));
         assert!(node.node.degradation().is_some());
     });
 }

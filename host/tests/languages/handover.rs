@@ -3,9 +3,9 @@
 
 use std::fs;
 
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
-use glomers_runtime::node::{Environment, Handover, Node, Otherwise, Timeouts};
+use glomers_runtime::guest::{Cache, Plugin, Sandbox};
+use glomers_runtime::node::{Handover, Otherwise, Timeouts};
+use glomers_test_support::driver::Driver;
 use glomers_test_support::root;
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
@@ -33,35 +33,6 @@ const TALK: &str = r#"
 < {"src":"n1","dest":"n2","body":"*"}
 ! reachable: somebody else is asked
 "#;
-
-/// A world in which time passes only if a test says so.
-#[derive(Default)]
-pub struct Desk {
-    /// Assertions, as the host hears of them.
-    told: Vec<String>,
-    pub now_ns: u64,
-}
-
-impl Environment for Desk {
-    fn now_ns(&mut self) -> u64 {
-        self.now_ns
-    }
-
-    fn wall_clock_ns(&mut self) -> u64 {
-        0
-    }
-
-    fn random(&mut self) -> u64 {
-        4
-    }
-
-    fn log(&mut self, _: &str, _: Level, _: Origin, _: &str) {}
-
-    fn assert(&mut self, _: &str, assertion: &Assertion<'_>) {
-        let how = if assertion.is_reached { "told" } else { "declared" };
-        self.told.push(format!("{assertion} {how}"));
-    }
-}
 
 /// Where plugins are built, and the engine that runs them.
 struct Workshop {
@@ -97,51 +68,33 @@ impl Workshop {
     }
 }
 
-/// A node that has started.
-struct Driven(Node<Desk>);
+fn start(plugin: &Plugin) -> Driver {
+    let mut node = Driver::new(plugin, Timeouts::default(), &[]);
+    let init = r#""type":"init","msg_id":1,"node_id":"n1","node_ids":["n1","n2"]"#;
+    assert_eq!(responses(&mut node, "c0", init), ["init_ok"]);
+    node
+}
 
-impl Driven {
-    fn start(plugin: &Plugin) -> Driven {
-        let (limits, timeouts) = (Limits::default(), Timeouts::default());
-        let node = Node::new(plugin, Desk::default(), limits, timeouts, Vec::new()).expect("it starts");
-        let mut node = Driven(node);
-        let init = r#""type":"init","msg_id":1,"node_id":"n1","node_ids":["n1","n2"]"#;
-        assert_eq!(node.say("c0", init), ["init_ok"]);
-        node
-    }
+/// Delivers a message with these fields, and returns the types of the node's new messages.
+fn responses(node: &mut Driver, src: &str, fields: &str) -> Vec<Value> {
+    node.say(&format!(r#"{{"src":"{src}","dest":"n1","body":{{{fields}}}}}"#));
+    node.sent.drain(..).map(|mut message| message.body["type"].take()).collect()
+}
 
-    /// The types of the messages with which the node responds to this one.
-    fn say(&mut self, src: &str, body: &str) -> Vec<String> {
-        let line = format!(r#"{{"src":"{src}","dest":"n1","body":{{{body}}}}}"#);
-        self.0.receive(0, &Envelope::parse(line.as_bytes()).expect("a message")).expect("the guest lives");
-        self.heard()
-    }
+/// Requests a swap, and returns its outcome if it has one at once.
+fn swap(node: &mut Driver, plugin: &Plugin, otherwise: Otherwise) -> Option<Result<Handover, String>> {
+    node.swap(plugin, otherwise);
+    swapped(node)
+}
 
-    fn heard(&mut self) -> Vec<String> {
-        let said = String::from_utf8(self.0.outbox().bytes().to_vec()).unwrap();
-        self.0.outbox().clear();
-        let types = said.lines().map(|line| {
-            let message: Value = serde_json::from_str(line).unwrap();
-            message["body"]["type"].as_str().unwrap().to_owned()
-        });
-        types.collect()
-    }
+fn swapped(node: &mut Driver) -> Option<Result<Handover, String>> {
+    node.node.take_swap().map(|swap| swap.map(|swap| swap.state))
+}
 
-    /// Asks for a swap. Returns what came of it, if that is clear already.
-    fn swap(&mut self, plugin: &Plugin, otherwise: Otherwise) -> Option<Result<Handover, String>> {
-        self.0.swap(0, plugin, otherwise).expect("the guest lives");
-        self.swapped()
-    }
-
-    fn swapped(&mut self) -> Option<Result<Handover, String>> {
-        self.0.take_swap().map(|swap| swap.map(|swap| swap.state))
-    }
-
-    #[track_caller]
-    fn expect_state(&mut self, expected: Value) {
-        let state = self.0.inspect().expect("the guest lives").expect("it shows its state");
-        assert_eq!(serde_json::from_str::<Value>(&state).unwrap(), expected);
-    }
+#[track_caller]
+fn expect_state(node: &mut Driver, expected: Value) {
+    let state = node.node.inspect().expect("the guest lives").expect("it shows its state");
+    assert_eq!(serde_json::from_str::<Value>(&state).unwrap(), expected);
 }
 
 fn is_migrated(swapped: Option<Result<Handover, String>>) -> bool {
@@ -167,26 +120,26 @@ fn a_node_shows_its_state_and_breaks_and_meets_assertions() {
 fn the_host_hears_of_assertions_at_the_start_and_then_only_what_is_new() {
     for language in LANGUAGES {
         with_language(language, |language| {
-            let mut node = Driven::start(&Workshop::new().clerk(language));
-            let mut declared = std::mem::take(&mut node.0.environment().told);
+            let mut node = start(&Workshop::new().clerk(language));
+            let mut declared = node.take_assertions();
             declared.retain(|told| told.starts_with("sometimes") || told.starts_with("reachable"));
             declared.sort();
             let expected =
                 ["reachable: somebody else is asked declared", "sometimes: it counts to two declared"];
             assert_eq!(declared, expected, "{}", language.title);
 
-            let always = r#"always: it counts up ({"by":1}) told"#;
-            let broken = r#"always: it counts up ({"by":-1}) told"#;
+            let always = r#"always: it counts up ({"by":1}) holds"#;
+            let broken = r#"always: it counts up ({"by":-1}) does not hold"#;
             for (by, news) in [
                 (1, &[always][..]),
-                (1, &["sometimes: it counts to two told"]),
+                (1, &["sometimes: it counts to two holds"]),
                 (1, &[]),
                 (-1, &[broken]),
                 (-1, &[broken]),
                 (1, &[]),
             ] {
-                node.say("c1", &format!(r#""type":"count","msg_id":2,"by":{by}"#));
-                let told = std::mem::take(&mut node.0.environment().told);
+                responses(&mut node, "c1", &format!(r#""type":"count","msg_id":2,"by":{by}"#));
+                let told = node.take_assertions();
                 assert_eq!(told, news, "{}", language.title);
             }
         });
@@ -199,16 +152,16 @@ fn a_state_is_handed_over_when_no_handler_is_under_way() {
     for language in LANGUAGES {
         with_language(language, |language| {
             let clerk = Workshop::new().clerk(language);
-            let mut node = Driven::start(&clerk);
-            assert_eq!(node.say("c1", r#""type":"count","msg_id":2,"by":2"#), ["count_ok"]);
-            assert_eq!(node.say("c1", r#""type":"ask","msg_id":3"#), ["question"]);
-            assert_eq!(node.swap(&clerk, Otherwise::Refuse), None, "{}", language.title);
-            assert!(node.say("c2", r#""type":"count","msg_id":1,"by":1"#).is_empty());
+            let mut node = start(&clerk);
+            assert_eq!(responses(&mut node, "c1", r#""type":"count","msg_id":2,"by":2"#), ["count_ok"]);
+            assert_eq!(responses(&mut node, "c1", r#""type":"ask","msg_id":3"#), ["question"]);
+            assert_eq!(swap(&mut node, &clerk, Otherwise::Refuse), None, "{}", language.title);
+            assert!(responses(&mut node, "c2", r#""type":"count","msg_id":1,"by":1"#).is_empty());
             // The outcome ends the handler; the successor takes over, and answers what has waited.
-            let answers = node.say("n2", r#""type":"answer","in_reply_to":1"#);
+            let answers = responses(&mut node, "n2", r#""type":"answer","in_reply_to":1"#);
             assert_eq!(answers, ["ask_ok", "count_ok"], "{}", language.title);
-            assert!(is_migrated(node.swapped()));
-            node.expect_state(json!({"clients": ["c1", "c2"], "count": 3}));
+            assert!(is_migrated(swapped(&mut node)));
+            expect_state(&mut node, json!({"clients": ["c1", "c2"], "count": 3}));
         });
     }
 }
@@ -222,15 +175,15 @@ fn a_state_in_an_older_form_is_converted_and_one_that_is_not_known_is_refused() 
             with_language(language, |language| {
                 let workshop = Workshop::new();
                 let clerk = workshop.clerk(language);
-                let mut node = Driven::start(&workshop.script("other", &state(0)));
+                let mut node = start(&workshop.script("other", &state(0)));
                 let refused = "the new plugin refused to take over: its state has version 0, which this plugin does not know";
-                let Some(Err(reason)) = node.swap(&clerk, Otherwise::Refuse) else {
+                let Some(Err(reason)) = swap(&mut node, &clerk, Otherwise::Refuse) else {
                     panic!("it was swapped")
                 };
                 assert!(reason.starts_with(refused), "{}: {reason}", language.title);
-                let mut node = Driven::start(&workshop.script("older", &state(1)));
-                assert!(is_migrated(node.swap(&clerk, Otherwise::Refuse)), "{}", language.title);
-                node.expect_state(json!({"clients": [], "count": 7}));
+                let mut node = start(&workshop.script("older", &state(1)));
+                assert!(is_migrated(swap(&mut node, &clerk, Otherwise::Refuse)), "{}", language.title);
+                expect_state(&mut node, json!({"clients": [], "count": 7}));
             });
         });
     }
@@ -242,15 +195,17 @@ fn a_plugin_that_does_not_migrate_says_so_and_can_be_replaced_without_its_state(
     with_language("js", |js| {
         let workshop = Workshop::new();
         let (clerk, other) = (workshop.clerk(js), workshop.script("other", "node.on('count', () => {});"));
-        let mut node = Driven::start(&other);
-        assert_eq!(node.0.inspect().expect("the guest lives"), None);
+        let mut node = start(&other);
+        assert_eq!(node.node.inspect().expect("the guest lives"), None);
         for (successor, told) in [
             (&clerk, "the running plugin cannot save its state: the plugin does not call node.migrate"),
             (&other, "the new plugin refused to take over: it does not call node.migrate"),
         ] {
-            let Some(Err(reason)) = node.swap(successor, Otherwise::Refuse) else { panic!("it was swapped") };
+            let Some(Err(reason)) = swap(&mut node, successor, Otherwise::Refuse) else {
+                panic!("it was swapped")
+            };
             assert!(reason.starts_with(told), "{reason}");
-            let swapped = node.swap(successor, Otherwise::StartCold);
+            let swapped = swap(&mut node, successor, Otherwise::StartCold);
             assert_eq!(swapped, Some(Ok(Handover::Lost { requests: 0 })));
         }
     });
@@ -261,9 +216,9 @@ fn a_plugin_that_does_not_migrate_says_so_and_can_be_replaced_without_its_state(
 fn a_kept_request_is_answered_by_the_successor() {
     with_language("js", |js| {
         let clerk = Workshop::new().clerk(js);
-        let mut node = Driven::start(&clerk);
-        assert!(node.say("c1", r#""type":"keep","msg_id":2"#).is_empty());
-        assert!(is_migrated(node.swap(&clerk, Otherwise::Refuse)));
-        assert_eq!(node.say("n2", r#""type":"release""#), ["keep_ok"]);
+        let mut node = start(&clerk);
+        assert!(responses(&mut node, "c1", r#""type":"keep","msg_id":2"#).is_empty());
+        assert!(is_migrated(swap(&mut node, &clerk, Otherwise::Refuse)));
+        assert_eq!(responses(&mut node, "n2", r#""type":"release""#), ["keep_ok"]);
     });
 }

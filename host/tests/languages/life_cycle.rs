@@ -2,76 +2,22 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
 use glomers_campaign::trial::load;
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Otherwise, SwapOptions, Timeouts};
+use glomers_runtime::guest::Plugin;
+use glomers_test_support::driver::Driver;
 use glomers_test_support::tools::with_language;
 use glomers_toolchains::Language;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::handover::Desk;
 use super::support::{build_source, host_ok, idioms, new_project};
 
-/// A node that is swapped for its own plugin.
-struct Swappable {
-    plugin: Plugin,
-    node: Node<Desk>,
-    now_ns: u64,
-}
-
-impl Swappable {
-    fn start(file: &Path) -> Swappable {
-        let plugin = load::plugin(file, &fs::read(file).unwrap(), 1).unwrap();
-        let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
-        let node = Node::new(&plugin, Desk::default(), Limits::default(), timeouts, Vec::new()).unwrap();
-        let mut started = Swappable { plugin, node, now_ns: 0 };
-        started.ask(json!({"type": "init", "node_id": "n1", "node_ids": ["n1", "n2"]}));
-        started
-    }
-
-    fn ask(&mut self, mut body: Value) -> Value {
-        body["msg_id"] = 1.into();
-        self.receive("c1", body);
-        self.sent_to("c1").expect("it replies at once")
-    }
-
-    /// Lets time pass until the swap has an outcome.
-    fn swap(&mut self, is_forced: bool) -> Result<(), String> {
-        let options = SwapOptions::default().forced(is_forced).single_attempt(true);
-        self.node.swap_with(self.now_ns, &self.plugin, Otherwise::Refuse, options).unwrap();
-        loop {
-            if let Some(outcome) = self.node.take_swap() {
-                return outcome.map(drop);
-            }
-            self.fire_next_alarm();
-        }
-    }
-
-    fn fire_next_alarm(&mut self) {
-        self.now_ns = self.node.next_alarm_ns().expect("something is due").max(self.now_ns);
-        self.node.environment().now_ns = self.now_ns;
-        self.node.fire(self.now_ns).unwrap();
-    }
-
-    fn receive(&mut self, src: &str, body: Value) {
-        let line = json!({"src": src, "dest": "n1", "body": body}).to_string();
-        self.node.outbox().clear();
-        self.node.receive(self.now_ns, &Envelope::parse(line.as_bytes()).unwrap()).unwrap();
-    }
-
-    fn sent_to(&mut self, receiver: &str) -> Option<Value> {
-        let (_, body) = self.node.outbox().messages().filter(|(dest, _)| *dest == receiver).last()?;
-        serde_json::from_str(body).ok()
-    }
-
-    #[track_caller]
-    fn expect_refusal(&mut self, part: &str) {
-        let outcome = self.swap(false);
-        assert!(outcome.as_ref().is_err_and(|reason| reason.contains(part)), "{part}: {outcome:?}");
-    }
+/// Returns a node that has replied to `init`, and its plugin.
+fn start(file: &Path) -> (Driver, Plugin) {
+    let plugin = load::plugin(file, &fs::read(file).unwrap(), 1).unwrap();
+    let node = Driver::started(&plugin, &[]);
+    assert_eq!(node.sent_to("c1")[0]["type"], "init_ok");
+    (node, plugin)
 }
 
 mod lost_work {
@@ -83,9 +29,9 @@ mod lost_work {
     );
 
     fn one_lost_loop_among_several_is_named_and_needs_the_override(language: &'static Language) {
-        let mut node = Swappable::start(&idioms(language));
-        assert_eq!(node.swap(false), Ok(()));
-        node.ask(json!({"type": "heartbeat"}));
+        let (mut node, plugin) = start(&idioms(language));
+        assert_eq!(node.try_swap(&plugin, false), Ok(()));
+        node.ask("heartbeat");
         let name = match language.name {
             "rust" => "the task `idioms::heartbeat`",
             "go" => "the function at plugin.go:49",
@@ -95,9 +41,9 @@ mod lost_work {
             "c" => "the timer at plugin.c:49",
             _ => "the timer at plugin.cpp:28",
         };
-        node.expect_refusal(&format!("would not come back: {name};"));
-        assert!(node.now_ns < 1_000_000_000, "clients do not wait for a loop");
-        assert_eq!([node.swap(true), node.swap(false)], [Ok(()), Ok(())]);
+        node.expect_refusal(&plugin, &format!("would not come back: {name};"));
+        assert!(node.now_ms() < 1000, "clients do not wait for a loop");
+        assert_eq!([node.try_swap(&plugin, true), node.try_swap(&plugin, false)], [Ok(()), Ok(())]);
     }
 }
 
@@ -110,24 +56,19 @@ mod batch_in_flight {
     );
 
     fn a_loop_that_sleeps_between_retries_keeps_its_batch(language: &'static Language) {
-        let mut node = Swappable::start(&idioms(language));
-        node.receive("c1", json!({"type": "add", "delta": 7, "msg_id": 2}));
-        let call = node.sent_to("lin-tso").unwrap()["msg_id"].take();
-        node.receive("lin-tso", json!({"type": "ts_ok", "ts": 1, "in_reply_to": call}));
-        while node.now_ns < 230_000_000 {
-            node.fire_next_alarm();
-        }
-        node.expect_refusal("n2");
-        node.node.outbox().clear();
-        let deposit = loop {
-            node.fire_next_alarm();
-            if let Some(deposit) = node.sent_to("n2").filter(|body| body["amount"] == 7) {
-                break deposit;
-            }
-            assert!(node.now_ns < 10_000_000_000, "the batch is lost");
-        };
-        node.receive("n2", json!({"type": "add_ok", "in_reply_to": deposit["msg_id"]}));
-        assert_eq!(node.swap(false), Ok(()));
+        let (mut node, plugin) = start(&idioms(language));
+        node.receive("c1", &json!({"type": "add", "delta": 7, "msg_id": 2}));
+        let call = node.sent_to("lin-tso").pop().unwrap()["msg_id"].take();
+        node.receive("lin-tso", &json!({"type": "ts_ok", "ts": 1, "in_reply_to": call}));
+        node.wait_for(1000, |node| (node.now_ms() >= 230).then_some(())).expect("the loop wakes");
+        node.expect_refusal(&plugin, "n2");
+        node.sent.clear();
+        let limit_ms = 10_000 - node.now_ms();
+        let deposit =
+            node.wait_for(limit_ms, |node| node.sent_to("n2").pop().filter(|body| body["amount"] == 7));
+        let deposit = deposit.expect("the batch is sent again");
+        node.receive("n2", &json!({"type": "add_ok", "in_reply_to": deposit["msg_id"]}));
+        assert_eq!(node.try_swap(&plugin, false), Ok(()));
     }
 }
 
@@ -143,24 +84,25 @@ mod starters {
         let place = tempfile::tempdir().unwrap();
         let project = new_project(place.path(), "mine", language.name);
         host_ok(&project, &["build"]);
-        let mut node = Swappable::start(&project.join("plugins/mine.wasm"));
+        let (mut node, plugin) = start(&project.join("plugins/mine.wasm"));
         for count in 1..=2 {
-            assert_eq!(node.ask(json!({"type": "count"}))["count"], count);
-            assert_eq!(node.swap(false), Ok(()));
+            assert_eq!(node.ask("count")["count"], count);
+            assert_eq!(node.try_swap(&plugin, false), Ok(()));
         }
 
         host_ok(place.path(), &["new", "solution", "--challenge", "3a", "--plugin", "--lang", language.name]);
         host_ok(&place.path().join("solution"), &["build"]);
-        let mut node = Swappable::start(&place.path().join("solution/plugins/solution.wasm"));
-        assert_eq!(node.swap(false), Ok(()));
-        assert_eq!(node.ask(json!({"type": "read"}))["type"], "read_ok");
+        let (mut node, plugin) = start(&place.path().join("solution/plugins/solution.wasm"));
+        assert_eq!(node.try_swap(&plugin, false), Ok(()));
+        assert_eq!(node.ask("read")["type"], "read_ok");
     }
 }
 
-fn start_source(language: &str, text: &str, check: impl FnOnce(Swappable)) {
+fn start_source(language: &str, text: &str, check: impl FnOnce(Driver, Plugin)) {
     with_language(language, |language| {
         let place = tempfile::tempdir().unwrap();
-        check(Swappable::start(&build_source(place.path(), "mine", language, text)));
+        let (node, plugin) = start(&build_source(place.path(), "mine", language, text));
+        check(node, plugin);
     });
 }
 
@@ -179,8 +121,8 @@ func main() {
     n.OnStart(func() { go func() { for { n.Sleep(time.Second) } }() })
     n.Run()
 }"#;
-    start_source("go", source, |mut node| {
-        node.expect_refusal("would not come back: the goroutine from plugin.go:7;")
+    start_source("go", source, |mut node, plugin| {
+        node.expect_refusal(&plugin, "would not come back: the goroutine from plugin.go:7;")
     });
 }
 
@@ -193,12 +135,12 @@ fn javascript_repeats_init_only_without_a_start_hook() {
         node.on('init', () => { inits++; setInterval(() => {}, 100); });
         node.on('read', () => ({ type: 'read_ok', inits }));
         node.migrate({ version: 1, save: () => 0, load() {} });";
-    start_source("js", source, |mut node| {
-        assert_eq!((node.swap(false), &node.ask(json!({"type": "read"}))["inits"]), (Ok(()), &json!(1)));
+    start_source("js", source, |mut node, plugin| {
+        assert_eq!((node.try_swap(&plugin, false), &node.ask("read")["inits"]), (Ok(()), &json!(1)));
     });
-    start_source("js", &format!("{source} node.onStart(() => {{}});"), |mut node| {
-        node.expect_refusal("would not come back: the interval at plugin.js:3");
-        assert_eq!((node.swap(true), &node.ask(json!({"type": "read"}))["inits"]), (Ok(()), &json!(0)));
+    start_source("js", &format!("{source} node.onStart(() => {{}});"), |mut node, plugin| {
+        node.expect_refusal(&plugin, "would not come back: the interval at plugin.js:3");
+        assert_eq!((node.try_swap(&plugin, true), &node.ask("read")["inits"]), (Ok(()), &json!(0)));
     });
 }
 
@@ -213,12 +155,12 @@ fn a_field_that_load_forgets_is_refused_unless_it_is_declared() {
             node.migrate({{ version: 1, save: () => ({{ '{field}': balance, at: performance.now() }}), load() {{}} }});"
         )
     };
-    start_source("js", &source("balance"), |mut node| {
-        node.ask(json!({"type": "spend"}));
-        node.expect_refusal("`balance` changes from 70 to 100");
+    start_source("js", &source("balance"), |mut node, plugin| {
+        node.ask("spend");
+        node.expect_refusal(&plugin, "`balance` changes from 70 to 100");
     });
-    start_source("js", &source("~balance"), |mut node| {
-        node.ask(json!({"type": "spend"}));
-        assert_eq!(node.swap(false), Ok(()));
+    start_source("js", &source("~balance"), |mut node, plugin| {
+        node.ask("spend");
+        assert_eq!(node.try_swap(&plugin, false), Ok(()));
     });
 }

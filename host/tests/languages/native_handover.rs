@@ -5,17 +5,14 @@
 
 use std::fs;
 use std::path::Path;
-use std::time::Duration;
 
 use glomers_campaign::trial::load;
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Limits, Plugin};
-use glomers_runtime::node::{Node, Otherwise, SwapOptions, Timeouts};
+use glomers_runtime::guest::Plugin;
+use glomers_test_support::driver::Driver;
 use glomers_test_support::root;
 use glomers_toolchains::Language;
 use serde_json::{Value, json};
 
-use super::handover::Desk;
 use super::support::build_source;
 
 const MARKER: &[u8] = b"native-version=";
@@ -36,65 +33,24 @@ fn versions(language: &Language, source: &str) -> [Plugin; 2] {
     })
 }
 
-struct Driver {
-    node: Node<Desk>,
-    now_ns: u64,
+fn spend(node: &mut Driver) -> Value {
+    node.ask("spend")["values"].take()
 }
 
-impl Driver {
-    fn start(plugin: &Plugin) -> Driver {
-        let timeouts = Timeouts { cluster_wait: Duration::ZERO, ..Timeouts::default() };
-        let node = Node::new(plugin, Desk::default(), Limits::default(), timeouts, Vec::new()).unwrap();
-        let mut driver = Driver { node, now_ns: 0 };
-        driver.request("c1", json!({"type": "init", "node_id": "n1", "node_ids": ["n1", "n2"]}));
-        driver
-    }
-
-    fn request(&mut self, src: &str, mut body: Value) {
-        body["msg_id"] = 1.into();
-        let line = json!({"src": src, "dest": "n1", "body": body}).to_string();
-        self.node.outbox().clear();
-        self.node.receive(self.now_ns, &Envelope::parse(line.as_bytes()).unwrap()).unwrap();
-    }
-
-    fn last_reply(&mut self) -> Option<Value> {
-        self.node.outbox().messages().last().map(|(_, body)| serde_json::from_str(body).unwrap())
-    }
-
-    fn spend(&mut self) -> Value {
-        self.request("c1", json!({"type": "spend"}));
-        self.last_reply().expect("it replies at once")["values"].take()
-    }
-
-    /// Lets time pass until the swap has an outcome.
-    fn swap(&mut self, plugin: &Plugin, is_forced: bool) -> Result<(), String> {
-        let options = SwapOptions::default().forced(is_forced).single_attempt(true);
-        self.node.swap_with(self.now_ns, plugin, Otherwise::Refuse, options).unwrap();
-        loop {
-            if let Some(outcome) = self.node.take_swap() {
-                return outcome.map(drop);
-            }
-            self.now_ns = self.node.next_alarm_ns().expect("something is due").max(self.now_ns);
-            self.node.environment().now_ns = self.now_ns;
-            self.node.fire(self.now_ns).unwrap();
-        }
-    }
-
-    /// The request comes from a peer, so it does not expire.
-    fn force_past_a_busy_handler(&mut self, plugin: &Plugin, language: &Language) {
-        let line = 1 + source(language).lines().position(|line| line.contains("60000")).unwrap();
-        let name = match language.name {
-            "rust" => format!("a handler at src/lib.rs:{line}"),
-            "zig" => "the timer for `finish`".to_owned(),
-            extension => format!("the timer at plugin.{extension}:{line}"),
-        };
-        self.request("n2", json!({"type": "wait"}));
-        let refusal = self.swap(plugin, false).unwrap_err();
-        assert!(refusal.contains(&name), "{name}: {refusal}");
-        assert_eq!(self.last_reply(), None);
-        assert_eq!(self.swap(plugin, true), Ok(()));
-        assert_eq!(self.last_reply().expect("the request fails")["code"], 0, "a peer gets error 0");
-    }
+/// The request comes from a peer, so it does not expire.
+fn force_past_a_busy_handler(node: &mut Driver, plugin: &Plugin, language: &Language) {
+    let line = 1 + source(language).lines().position(|line| line.contains("60000")).unwrap();
+    let name = match language.name {
+        "rust" => format!("a handler at src/lib.rs:{line}"),
+        "zig" => "the timer for `finish`".to_owned(),
+        extension => format!("the timer at plugin.{extension}:{line}"),
+    };
+    node.sent.clear();
+    node.receive("n2", &json!({"type": "wait", "msg_id": 1}));
+    node.expect_refusal(plugin, &name);
+    assert_eq!(node.sent, []);
+    assert_eq!(node.try_swap(plugin, true), Ok(()));
+    assert_eq!(node.sent.back().expect("the request fails").body["code"], 0, "a peer gets error 0");
 }
 
 mod with_init {
@@ -107,12 +63,12 @@ mod with_init {
 
     fn new_variables_get_initial_values_and_a_busy_handler_needs_force(language: &'static Language) {
         let [old, new] = versions(language, &source(language));
-        let mut node = Driver::start(&old);
-        assert_eq!([node.spend(), node.spend()], [json!([1, 1, 2]), json!([2, 0, 2])]);
-        assert_eq!(node.swap(&new, false), Ok(()));
-        assert_eq!(node.spend(), json!([3, 1, 2]));
-        node.force_past_a_busy_handler(&new, language);
-        assert_eq!(node.spend(), json!([4, 0, 2]), "a saved zero is not a new field");
+        let mut node = Driver::started(&old, &[]);
+        assert_eq!([spend(&mut node), spend(&mut node)], [json!([1, 1, 2]), json!([2, 0, 2])]);
+        assert_eq!(node.try_swap(&new, false), Ok(()));
+        assert_eq!(spend(&mut node), json!([3, 1, 2]));
+        force_past_a_busy_handler(&mut node, &new, language);
+        assert_eq!(spend(&mut node), json!([4, 0, 2]), "a saved zero is not a new field");
     }
 }
 
@@ -129,11 +85,11 @@ mod in_place_of_init {
             .replace("GLOMERS_HANDOVER", "GLOMERS_MIGRATION")
             .replace("fn restore", "fn load");
         let [_, plugin] = versions(language, &released);
-        let mut node = Driver::start(&plugin);
-        assert_eq!(node.spend(), json!([1, 1, 2]));
-        assert_eq!(node.swap(&plugin, false), Ok(()));
-        assert_eq!(node.spend(), json!([2, 0, 2]));
-        node.force_past_a_busy_handler(&plugin, language);
-        assert_eq!(node.spend(), json!([3, 0, 2]));
+        let mut node = Driver::started(&plugin, &[]);
+        assert_eq!(spend(&mut node), json!([1, 1, 2]));
+        assert_eq!(node.try_swap(&plugin, false), Ok(()));
+        assert_eq!(spend(&mut node), json!([2, 0, 2]));
+        force_past_a_busy_handler(&mut node, &plugin, language);
+        assert_eq!(spend(&mut node), json!([3, 0, 2]));
     }
 }

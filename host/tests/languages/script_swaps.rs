@@ -6,7 +6,7 @@ mod rig;
 use glomers_test_support::tools::with_language;
 use serde_json::{Value, json};
 
-use self::rig::{Rig, Versions};
+use self::rig::{Rig, Versions, start};
 
 /// Runs each check in both languages, on the source with the given suffix.
 macro_rules! in_both_languages {
@@ -54,61 +54,62 @@ fn work_that_comes_back_does_not_block_a_swap(versions: &Versions) {
         "sequence-numbers",
         "random-samples",
     ] {
-        let mut rig = Rig::start(&versions.old, design);
-        assert_eq!(rig.swap(&versions.new, false), Ok(()));
+        let mut rig = start(&versions.old, design);
+        assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
         assert_eq!(rig.take_warnings(), "");
         rig.sent.clear();
-        rig.pass(2500);
+        rig.pass_ms(2500);
         assert!(!rig.sent_to("n2").is_empty(), "the work continues");
-        let state = rig.read();
+        let state = rig.ask("read");
         assert_eq!(json!([state["release"], state["queue"]]), json!([2, [3, 4]]));
     }
 }
 
 fn work_that_would_be_lost_is_named_and_awaited(versions: &Versions) {
     let swapped_later = |design: &str, loss: &str| {
-        let mut rig = Rig::start(&versions.old, design);
-        let reason = rig.swap(&versions.new, false).unwrap_err();
+        let mut rig = start(&versions.old, design);
+        let reason = rig.try_swap(&versions.new, false).unwrap_err();
         assert_contains(&reason, loss);
         assert_contains(&reason, " at plugin.");
-        rig.is_peer_up = true;
-        rig.pass(20_000);
-        assert_eq!(rig.swap(&versions.new, false), Ok(()));
+        rig.network.is_peer_up = true;
+        rig.pass_ms(20_000);
+        assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
         rig
     };
     assert_eq!(
         swapped_later("local-batch", "[3,4]").sent_to("n2"),
         [json!({"type": "news", "values": [3, 4]})]
     );
-    assert_eq!(swapped_later("lease", &versions.place("lease")).read()["cache"], json!({}));
+    assert_eq!(swapped_later("lease", &versions.place("lease")).ask("read")["cache"], json!({}));
     let deposits = swapped_later("idempotency-key", "key").sent_to("n2");
     assert!(deposits.len() > 2 && deposits.iter().all(|body| body["key"] == deposits[0]["key"]));
 }
 
 fn force_abandons_work_and_logs_its_name(versions: &Versions) {
-    let mut rig = Rig::start(&versions.old, "lease");
-    assert_eq!(rig.swap(&versions.new, true), Ok(()));
+    let mut rig = start(&versions.old, "lease");
+    assert_eq!(rig.try_swap(&versions.new, true), Ok(()));
     assert_contains(&rig.take_warnings(), &versions.place("lease"));
-    assert_eq!(rig.read()["total"], 7);
+    assert_eq!(rig.ask("read")["total"], 7);
 
-    let mut rig = Rig::start(&versions.old, "plain");
+    let mut rig = start(&versions.old, "plain");
     rig.request(json!({"type": "wait"}));
-    assert_contains(&rig.swap(&versions.new, false).unwrap_err(), &versions.place("wait"));
+    assert_contains(&rig.try_swap(&versions.new, false).unwrap_err(), &versions.place("wait"));
     rig.take_warnings();
     let request = rig.request(json!({"type": "wait"}));
-    assert_eq!(rig.swap(&versions.new, true), Ok(()));
+    assert_eq!(rig.try_swap(&versions.new, true), Ok(()));
     assert_contains(&rig.take_warnings(), &versions.place("wait"));
     assert_eq!(rig.reply_to(request)["code"], 13);
 }
 
 fn only_expired_entries_may_vanish_at_the_start(versions: &Versions) {
-    let keys = |rig: &mut Rig| rig.read()["cache"].as_object().unwrap().keys().cloned().collect::<Vec<_>>();
-    let mut rig = Rig::start(&versions.old, "expiring-cache");
-    assert_eq!(rig.swap(&versions.new, false), Ok(()));
+    let keys =
+        |rig: &mut Rig| rig.ask("read")["cache"].as_object().unwrap().keys().cloned().collect::<Vec<_>>();
+    let mut rig = start(&versions.old, "expiring-cache");
+    assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
     assert_eq!(keys(&mut rig), ["4"]);
 
-    let mut rig = Rig::start(&versions.old, "wiped-cache");
-    assert_contains(&rig.swap(&versions.new, false).unwrap_err(), "cache");
+    let mut rig = start(&versions.old, "wiped-cache");
+    assert_contains(&rig.try_swap(&versions.new, false).unwrap_err(), "cache");
     assert_eq!(keys(&mut rig), ["3", "4"]);
 }
 
@@ -116,15 +117,15 @@ fn init_is_repeated_without_effects_or_skipped_with_a_warning(versions: &Version
     let repeated = ["init-reads", "init-writes", "init-sends", "init-recovers", "init-seeds"];
     let skipped = ["init-merges", "init-draws-a-key", "init-leaves-work", "init-asks-more"];
     for design in repeated.into_iter().chain(skipped) {
-        let mut rig = Rig::start(&versions.old, design);
-        let before = rig.read();
+        let mut rig = start(&versions.old, design);
+        let before = rig.ask("read");
         // The second swap has a predecessor that did not start fresh.
         for _ in 0..2 {
             rig.sent.clear();
-            assert_eq!(rig.swap(&versions.new, false), Ok(()));
-            rig.pass(2000);
+            assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
+            rig.pass_ms(2000);
             assert_eq!(rig.sent, []);
-            let after = rig.read();
+            let after = rig.ask("read");
             for field in ["total", "queue", "cache", "seats", "free", "token"] {
                 assert_eq!(after[field], before[field], "{field}");
             }
@@ -138,26 +139,26 @@ fn init_is_repeated_without_effects_or_skipped_with_a_warning(versions: &Version
 }
 
 fn new_fields_get_initial_values_and_renamed_ones_are_refused(versions: &Versions) {
-    let mut rig = Rig::start(&versions.old, "new-fields");
+    let mut rig = start(&versions.old, "new-fields");
     for _ in 0..2 {
-        assert_eq!(rig.swap(&versions.new, false), Ok(()));
-        let state = rig.read();
+        assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
+        let state = rig.ask("read");
         assert_eq!(["total", "bonus", "limit"].map(|field| state[field].clone()), [7, 5, 9]);
         assert_eq!(state["count"], 2, "`load` sees that this field is missing, and derives it");
     }
-    let mut rig = Rig::start(&versions.old, "renamed-field");
-    assert_contains(&rig.swap(&versions.new, false).unwrap_err(), "no longer a field");
+    let mut rig = start(&versions.old, "renamed-field");
+    assert_contains(&rig.try_swap(&versions.new, false).unwrap_err(), "no longer a field");
 }
 
 /// These plugins have no `node.onStart`, or no `on_init`.
 fn a_start_hook_that_precedes_load_still_works(versions: &Versions) {
     for (design, total) in [("plain", 7), ("init-reads", 107)] {
-        let mut rig = Rig::start(&versions.old, design);
+        let mut rig = start(&versions.old, design);
         rig.sent.clear();
-        assert_eq!(rig.swap(&versions.new, false), Ok(()));
-        rig.pass(500);
+        assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
+        rig.pass_ms(500);
         assert_eq!(rig.sent_to("n2"), vec![json!({"type": "news", "total": total}); 2]);
-        let state = rig.read();
+        let state = rig.ask("read");
         assert_eq!(json!([state["total"], state["seen"], state["bonus"]]), json!([total, total, 5]));
         assert_eq!(rig.take_warnings(), "");
     }
@@ -169,8 +170,8 @@ fn a_conversion_gets_a_warning_only_if_it_empties_the_state() {
     with_language("js", |language| {
         let versions = Versions::build(language, "-conversion");
         let warnings = |design| {
-            let mut rig = Rig::start(&versions.old, design);
-            assert_eq!(rig.swap(&versions.new, false), Ok(()));
+            let mut rig = start(&versions.old, design);
+            assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
             rig.take_warnings()
         };
         assert_contains(&warnings("wrong-name"), "the conversion from version 1 left an empty state");

@@ -6,13 +6,12 @@
 
 use std::fs;
 
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
-use glomers_runtime::node::{Node, Otherwise, Timeouts};
+use glomers_runtime::guest::{Cache, Plugin, Sandbox};
+use glomers_runtime::node::{Otherwise, Timeouts};
+use glomers_test_support::driver::Driver;
 use glomers_test_support::root;
 use glomers_toolchains::Language;
 
-use super::handover::Desk;
 use super::support::build_source;
 
 super::each_language!(
@@ -38,9 +37,6 @@ const EDITS: [Edit; 10] = [
     ("private", &["js"], "7", Err("#total is private")),
 ];
 
-const INIT: &[u8] =
-    br#"{"src":"c1","dest":"n1","body":{"type":"init","msg_id":1,"node_id":"n1","node_ids":["n1"]}}"#;
-
 fn each_edit_is_carried_or_refused(language: &'static Language) {
     let source =
         fs::read_to_string(root().join(format!("host/tests/languages/state_edits/{}.txt", language.name)))
@@ -57,16 +53,14 @@ fn each_edit_is_carried_or_refused(language: &'static Language) {
         if !languages.is_empty() && !languages.contains(&language.name) {
             continue;
         }
-        let settings = vec![("edit".to_owned(), edit.to_owned())];
-        let mut node =
-            Node::new(&old, Desk::default(), Limits::default(), Timeouts::default(), settings).unwrap();
-        node.receive(0, &Envelope::parse(INIT).unwrap()).unwrap();
-        node.swap(0, &new, Otherwise::Refuse).unwrap();
-        let after = match (node.take_swap(), expected) {
+        let mut driver: Driver = Driver::new(&old, Timeouts::default(), &[("edit", edit)]);
+        driver.init(&["n1"]);
+        driver.swap(&new, Otherwise::Refuse);
+        let after = match (driver.node.take_swap(), expected) {
             (Some(Ok(_)), Ok(after)) => after,
             (Some(Err(reason)), Err(part)) if reason.contains(part) => before,
             (outcome, _) => panic!("{edit}: expected {expected:?}, got {outcome:?}"),
         };
-        assert_eq!(node.inspect().unwrap().unwrap(), format!("\"{after}\""), "{edit}");
+        assert_eq!(driver.node.inspect().unwrap().unwrap(), format!("\"{after}\""), "{edit}");
     }
 }

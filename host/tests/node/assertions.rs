@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::fs;
 
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Assertion, Cache, Level, Limits, Origin, Plugin, Sandbox};
-use glomers_runtime::node::{Environment, Node, Timeouts};
+use glomers_runtime::guest::{Cache, Plugin, Sandbox};
+use glomers_runtime::node::Timeouts;
+use glomers_test_support::driver::Driver;
 use glomers_test_support::plugins::plugin;
 
 use super::plugins::{INIT, hold};
@@ -38,47 +38,15 @@ fn to_look_at_a_state_must_change_nothing() {
     assert!(departure.contains(reason), "{departure}");
 }
 
-/// Writes down what it hears of assertions.
-#[derive(Default)]
-pub(super) struct Ear {
-    declared: BTreeSet<String>,
-    reached: Vec<String>,
-}
-
-impl Environment for Ear {
-    fn now_ns(&mut self) -> u64 {
-        0
-    }
-
-    fn wall_clock_ns(&mut self) -> u64 {
-        0
-    }
-
-    fn random(&mut self) -> u64 {
-        4
-    }
-
-    fn log(&mut self, _: &str, _: Level, _: Origin, _: &str) {}
-
-    fn assert(&mut self, _: &str, assertion: &Assertion<'_>) {
-        if assertion.is_reached {
-            self.reached.push(format!("{assertion} {}", assertion.holds));
-        } else {
-            self.declared.insert(assertion.to_string());
-        }
-    }
-}
-
 #[test]
 fn assertions_are_declared_at_the_start_and_told_when_they_are_news() {
     let sandbox = Sandbox::new().expect("the engine starts");
     let wasm = fs::read(plugin("witness")).expect("it can be read");
     let plugin = Plugin::load(&sandbox, &Cache::for_user(), &wasm).expect("a plugin");
-    let node = Node::new(&plugin, Ear::default(), Limits::default(), Timeouts::default(), Vec::new());
-    let mut node = node.expect("the node starts");
+    let mut node: Driver = Driver::new(&plugin, Timeouts::default(), &[]);
     let mut say = |line: &str| {
-        node.receive(0, &Envelope::parse(line.as_bytes()).expect("a message")).expect("the node lives");
-        std::mem::take(node.environment())
+        node.say(line);
+        node.take_assertions()
     };
 
     let init = INIT.lines().next().and_then(|line| line.strip_prefix("> ")).expect("a message");
@@ -88,18 +56,18 @@ fn assertions_are_declared_at_the_start_and_told_when_they_are_news() {
         "sometimes: a number is even",
         "unreachable: nobody adds nothing",
     ];
-    assert_eq!(say(init).declared, declared.map(str::to_owned).into());
+    assert_eq!(BTreeSet::from_iter(say(init)), declared.map(|name| format!("{name} declared")).into());
 
-    assert_eq!(say(&add(1)).reached, ["always: the account is not overdrawn true"]);
-    assert_eq!(say(&add(1)).reached, ["sometimes: a number is even true"]);
-    assert!(say(&add(2)).reached.is_empty());
-    assert_eq!(say(&add(996)).reached, ["reachable: a thousand has been saved true"]);
+    assert_eq!(say(&add(1)), ["always: the account is not overdrawn holds"]);
+    assert_eq!(say(&add(1)), ["sometimes: a number is even holds"]);
+    assert!(say(&add(2)).is_empty());
+    assert_eq!(say(&add(996)), ["reachable: a thousand has been saved holds"]);
     for balance in [-1, -2] {
         let delta = if balance == -1 { -1001 } else { -1 };
         let broken = format!(
-            r#"always: the account is not overdrawn ({{"balance":{balance},"delta":{delta}}}) false"#
+            r#"always: the account is not overdrawn ({{"balance":{balance},"delta":{delta}}}) does not hold"#
         );
-        assert_eq!(say(&add(delta)).reached, [broken]);
+        assert_eq!(say(&add(delta)), [broken]);
     }
-    assert_eq!(say(&add(0)).reached.last().unwrap(), "unreachable: nobody adds nothing false");
+    assert_eq!(say(&add(0)).last().unwrap(), "unreachable: nobody adds nothing does not hold");
 }

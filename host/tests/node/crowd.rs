@@ -2,27 +2,23 @@
 
 use std::fs;
 
-use glomers_protocol::Envelope;
-use glomers_runtime::guest::{Cache, Limits, Plugin, Sandbox};
-use glomers_runtime::node::{Node, Timeouts};
+use glomers_runtime::guest::{Cache, Plugin, Sandbox};
+use glomers_runtime::node::Timeouts;
+use glomers_test_support::driver::Driver;
 use glomers_test_support::plugins::plugin;
-
-use super::assertions::Ear;
 
 /// Nodes of a large cluster, each of which is told something else in the end; what they say and hold.
 fn talk(sandbox: &Sandbox) -> (Vec<String>, usize) {
     let wasm = fs::read(plugin("witness")).expect("it can be read");
     let plugin = Plugin::load(sandbox, &Cache::for_user(), &wasm).expect("a plugin");
-    let start = |_| Node::new(&plugin, Ear::default(), Limits::default(), Timeouts::default(), Vec::new());
-    let mut nodes: Vec<_> = (1..=9).map(start).map(|node| node.expect("the node starts")).collect();
+    let mut nodes: Vec<Driver> = (1..=9).map(|_| Driver::new(&plugin, Timeouts::default(), &[])).collect();
     let names = (1..=5000).map(|name| format!(r#""n{name}""#)).collect::<Vec<_>>().join(",");
     let mut heard = Vec::new();
-    let mut say = |number: usize, node: &mut Node<Ear>, body: &str| {
+    let mut say = |number: usize, node: &mut Driver, body: &str| {
         let line = format!(r#"{{"src":"c1","dest":"n{number}","body":{{"msg_id":1,{body}}}}}"#);
-        node.receive(0, &Envelope::parse(line.as_bytes()).expect("a message")).expect("the node lives");
-        heard.push(String::from_utf8(node.outbox().bytes().to_vec()).expect("text"));
-        node.outbox().clear();
-        heard.extend(node.inspect().expect("the node lives"));
+        node.say(&line);
+        heard.extend(node.sent.drain(..).map(|message| message.line));
+        heard.extend(node.node.inspect().expect("the node lives"));
     };
     for (number, node) in (1..).zip(&mut nodes) {
         say(number, node, &format!(r#""type":"init","node_id":"n{number}","node_ids":[{names}]"#));

@@ -99,7 +99,7 @@ fn only_repeated_crashes_outside_client_requests_silence_a_node(language: &'stat
 
     for (src, code) in [("c1", 13), ("c1", 13), ("c1", 13), ("c1", 13), ("n2", 0)] {
         let crash = rig.request(src, "crash");
-        assert!(talks_to_peers(&mut rig) && rig.replies[&crash]["code"] == code, "{}", rig.log());
+        assert!(talks_to_peers(&mut rig) && rig.replies()[&crash]["code"] == code, "{}", rig.log());
     }
     rig.request("n2", "crash");
     notes.push(rig.request("c1", "note"));
@@ -109,15 +109,15 @@ fn only_repeated_crashes_outside_client_requests_silence_a_node(language: &'stat
     rig.swap(&builds.good, true).unwrap();
     assert!(talks_to_peers(&mut rig), "{}", rig.log());
     let read = rig.request("c1", "read");
-    assert_eq!(rig::ids(&rig.replies[&read]["state"]["notes"]), notes);
+    assert_eq!(rig::ids(&rig.replies()[&read]["state"]["notes"]), notes);
 }
 
 /// Whether the node replies to a peer and sends heartbeats. It must do both or neither.
 fn talks_to_peers(rig: &mut Rig) -> bool {
-    let earlier = rig.messages_to_peers;
+    let earlier = rig.messages_to_peers();
     let read = rig.request("n2", "read");
     rig.wait_ms(2000);
-    let (sent, has_replied) = (rig.messages_to_peers - earlier, rig.has_succeeded(read));
+    let (sent, has_replied) = (rig.messages_to_peers() - earlier, rig.has_succeeded(read));
     assert!(if has_replied { sent > 1 } else { sent == 0 }, "{sent} messages to peers\n{}", rig.log());
     has_replied
 }

@@ -53,7 +53,7 @@ impl Scenario {
         run.check_replies();
         run.check_effects(outcome);
         run.check_state(outcome);
-        Report { outcome, violations: run.violations, log: run.rig.log().to_owned() }
+        Report { outcome, violations: run.violations, log: run.rig.log() }
     }
 }
 
@@ -84,22 +84,22 @@ impl Run {
     }
 
     fn expect_service(&mut self, when: &str) {
-        let heard = self.rig.messages_to_peers;
+        let heard = self.rig.messages_to_peers();
         for id in self.load() {
             self.require(self.rig.has_succeeded(id), format!("operation {id} did not succeed {when}"));
         }
-        self.require(self.rig.messages_to_peers > heard, format!("the node sent no heartbeat {when}"));
+        self.require(self.rig.messages_to_peers() > heard, format!("the node sent no heartbeat {when}"));
     }
 
     fn crash_and_restore(&mut self, builds: &Builds) -> Outcome {
         let interrupted = self.load();
-        let heard = self.rig.messages_to_peers;
+        let heard = self.rig.messages_to_peers();
         let later = [self.load(), self.load()].concat();
         if self.scenario.idiom == "replicate" && !later.iter().any(|id| self.rig.has_succeeded(*id)) {
-            self.require(self.rig.messages_to_peers == heard, "a stuck leader sent heartbeats".to_owned());
+            self.require(self.rig.messages_to_peers() == heard, "a stuck leader sent heartbeats".to_owned());
         }
         let has_rolled_back =
-            self.rig.swap_events.iter().any(|it| matches!(it, SwapEvent::RolledBack { .. }));
+            self.rig.swap_events().iter().any(|it| matches!(it, SwapEvent::RolledBack { .. }));
         self.require(
             has_rolled_back != self.rig.is_degraded(),
             "the node did not report its crash".to_owned(),
@@ -121,13 +121,13 @@ impl Run {
         let is_degraded = self.rig.is_degraded();
         self.require(is_degraded == (outcome == Outcome::NeedsRestart), format!("degraded: {is_degraded}"));
         let first = interrupted[0];
-        self.require(self.rig.replies.contains_key(&first), format!("operation {first} got no reply"));
+        self.require(self.rig.replies().contains_key(&first), format!("operation {first} got no reply"));
         outcome
     }
 
     /// Nothing in the rig fails, so any error but 13 would be invented. A request may expire while it waits for a crashed task's lock.
     fn check_replies(&mut self) {
-        for (id, reply) in &self.rig.replies {
+        for (id, reply) in self.rig.replies() {
             if reply["type"] == "error" && !self.rig.has_crash_error(*id) {
                 self.violations.push(format!("request {id} got {reply}"));
             }
@@ -154,7 +154,7 @@ impl Run {
         if outcome == Outcome::NeedsRestart && self.rig.has_crash_error(read) {
             return;
         }
-        let state = self.rig.replies.get(&read).map_or(Value::Null, |reply| reply["state"].clone());
+        let state = self.rig.replies().get(&read).map_or(Value::Null, |reply| reply["state"].clone());
         let [notes, done] = ["notes", "done"].map(|field| {
             let mut ids = ids(&state[field]);
             ids.sort_unstable();

@@ -5,7 +5,7 @@ use glomers_test_support::tools::with_language;
 use serde_json::json;
 
 use super::assert_contains;
-use super::rig::{Rig, Versions};
+use super::rig::{Rig, Versions, start};
 
 /// Each design, and the milliseconds from its request to its exception.
 const DEFECTS: [(&str, u64); 7] = [
@@ -48,34 +48,34 @@ fn an_uncaught_exception_is_a_crash_only_during_probation() {
     with_language("python", |language| {
         let versions = Versions::build(language, "");
         for (design, delay_ms) in DEFECTS {
-            let mut rig = Rig::start(&versions.old, design);
+            let mut rig = start(&versions.old, design);
             rig.request(json!({"type": "fail"}));
-            rig.pass(61_000);
+            rig.pass_ms(61_000);
             assert_eq!(crash(&mut rig), None);
 
-            assert_eq!(rig.swap(&versions.new, false), Ok(()));
+            assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
             rig.request(json!({"type": "fail"}));
-            rig.pass(delay_ms);
+            rig.pass_ms(delay_ms);
             let crash = crash(&mut rig).expect("it traps in the event of the exception");
             assert_contains(&crash, "NameError: name 'stat' is not defined");
             assert_contains(&crash, &versions.place("typo"));
-            rig.pass(5000);
-            let state = rig.read();
+            rig.pass_ms(5000);
+            let state = rig.ask("read");
             assert_eq!(json!([state["release"], state["total"]]), json!([1, 7]));
         }
 
-        let mut rig = Rig::start(&versions.old, "typo-at-start");
-        assert_contains(&rig.swap(&versions.new, false).unwrap_err(), &versions.place("typo"));
+        let mut rig = start(&versions.old, "typo-at-start");
+        assert_contains(&rig.try_swap(&versions.new, false).unwrap_err(), &versions.place("typo"));
 
-        let mut rig = Rig::start(&versions.old, "in-handler");
-        assert_eq!(rig.swap(&versions.new, false), Ok(()));
+        let mut rig = start(&versions.old, "in-handler");
+        assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
         for _ in 0..1100 {
             rig.request(json!({"type": "read"}));
-            rig.pass(60);
+            rig.pass_ms(60);
         }
         assert!(!rig.node.is_on_probation());
         let request = rig.request(json!({"type": "fail"}));
-        assert_eq!(json!([rig.reply_to(request)["code"], rig.read()["release"]]), json!([13, 2]));
+        assert_eq!(json!([rig.reply_to(request)["code"], rig.ask("read")["release"]]), json!([13, 2]));
     });
 }
 
@@ -85,12 +85,12 @@ fn error_replies_cancellations_and_caught_exceptions_are_not_crashes() {
     with_language("python", |language| {
         let versions = Versions::build(language, "");
         for (design, code) in ORDINARY_FAILURES {
-            let mut rig = Rig::start(&versions.old, design);
-            assert_eq!(rig.swap(&versions.new, false), Ok(()));
+            let mut rig = start(&versions.old, design);
+            assert_eq!(rig.try_swap(&versions.new, false), Ok(()));
             let request = rig.request(json!({"type": "fail"}));
-            rig.pass(2000);
+            rig.pass_ms(2000);
             assert_eq!((crash(&mut rig), rig.reply_to(request)["code"].as_u64()), (None, code));
-            assert_eq!(rig.read()["release"], 2);
+            assert_eq!(rig.ask("read")["release"], 2);
         }
     });
 }

@@ -6,6 +6,7 @@
 pub mod chromium;
 pub mod crashing;
 pub mod design;
+pub mod driver;
 pub mod environment;
 pub mod http;
 pub mod mutant;
@@ -25,5 +26,7 @@ pub mod tier;
 #[cfg(unix)]
 pub mod tools;
 pub mod unstable;
+
+use glomers_runtime as runtime;
 
 pub use self::paths::{host_executable, root, scratch};

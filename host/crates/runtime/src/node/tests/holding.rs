@@ -131,7 +131,7 @@ fn a_second_init_is_refused_and_tells_nothing_of_the_cluster() {
 fn an_init_that_was_malformed_changes_nothing() {
     let mut node = Driven::new(puppet(), Timeouts::default(), &[("do", AT_START)]);
     node.say(r#"{"src":"c0","dest":"n1","body":{"type":"init","node_id":7,"msg_id":9}}"#);
-    let refusal = node.sent.pop_front().expect("a refusal");
+    let refusal = node.sent.pop_front().expect("a refusal").line;
     assert!(refusal.contains(r#""code":12"#) && refusal.contains(r#""in_reply_to":9"#), "{refusal}");
     node.pass_ms(60_000);
     node.say(INIT);
@@ -146,14 +146,14 @@ fn a_guest_that_dies_in_init_sends_nothing_else_and_one_that_dies_later_has_sent
     let both = r#"{"do":"send","dest":"n2","body":"{}"},{"do":"misdeed","name":"panic"}"#;
     let mut node = Driven::new(puppet(), Timeouts::default(), &[("do", both)]);
     node.try_say(INIT).unwrap_err();
-    let last = node.sent.pop_front().expect("its last words");
+    let last = node.sent.pop_front().expect("its last words").line;
     assert!(last.contains(r#""code":13"#) && last.contains(r#""dest":"c0""#), "{last}");
     node.expect_silence();
 
     let mut node = started();
     node.try_say(&script("c1", Some(5), both)).unwrap_err();
     expect_held(&mut node);
-    let last = node.sent.pop_front().expect("its last words");
+    let last = node.sent.pop_front().expect("its last words").line;
     assert!(last.contains(r#""code":13"#) && last.contains(r#""dest":"c1""#), "{last}");
     node.expect_silence();
 }

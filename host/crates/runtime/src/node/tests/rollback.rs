@@ -1,7 +1,5 @@
 //! Rolling back a version that crashes during its probation.
 
-use std::collections::VecDeque;
-
 use super::super::{Otherwise, Protection, SwapEvent, SwapModel, new_node};
 use super::{Driven, INIT, Limits, Plugin, Timeouts, World, load, puppet, puppet_file, script};
 
@@ -116,7 +114,7 @@ fn without_a_safe_way_back_the_node_ends_and_says_why_in_model_2() {
         let rules = (SwapModel::Verified, Protection::InProcess);
         let node =
             new_node(puppet(), World::default(), Limits::default(), Timeouts::default(), Vec::new(), rules);
-        let mut node = Driven { node: node.unwrap(), sent: VecDeque::new() };
+        let mut node = Driven::from_node(node.unwrap());
         node.say(INIT);
         node.keep(r#""state":"old""#);
         node.swap(&new_version(1), Otherwise::Refuse);
@@ -125,7 +123,7 @@ fn without_a_safe_way_back_the_node_ends_and_says_why_in_model_2() {
         let trap = node.try_say(&script("c1", Some(7), CRASH)).unwrap_err();
         assert!(trap.reason.contains("fragile; the node cannot roll back: "), "{}", trap.reason);
         assert!(trap.reason.ends_with(reason), "{}", trap.reason);
-        assert!(node.sent.len() == 1 && node.sent[0].contains(r#""code":13"#), "{:?}", node.sent);
+        assert!(node.sent.len() == 1 && node.sent[0].line.contains(r#""code":13"#), "{:?}", node.sent);
     }
 }
 

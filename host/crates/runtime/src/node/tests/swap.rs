@@ -1,16 +1,11 @@
 //! Swapping the guest of a node that runs.
 
 use super::super::{Handover, Otherwise, Swapped};
-use super::{Driven, OLD_GUEST, Plugin, Timeouts, answer, answered, load, old_guest, puppet};
+use super::{Driven, OLD_GUEST, Timeouts, answer, answered, load, old_guest, puppet};
 
 const NOT_SWAPPED: &str = "n1 ERROR host: hot swap failed, so the old plugin keeps running: ";
 
 impl Driven {
-    #[track_caller]
-    pub(super) fn swap(&mut self, plugin: &Plugin, otherwise: Otherwise) {
-        self.drive(|node, now_ns| node.swap(now_ns, plugin, otherwise)).expect("the guest lives");
-    }
-
     /// Decides what the puppet says to `save`.
     #[track_caller]
     pub(super) fn keep(&mut self, kept: &str) {
