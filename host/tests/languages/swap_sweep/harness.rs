@@ -33,6 +33,8 @@ const FLAGS: &str = "--node-count 3 --rate 40 --time-limit 1 --latency 10";
 #[derive(Default)]
 pub struct Tally {
     pub runs: usize,
+    /// The runs that ended with a swap pending or a node degraded. Only the outcome of a longer rerun counts for them.
+    pub reruns: usize,
     pub requested: usize,
     pub completed: usize,
     /// A swap that is refused for being busy may complete later.
@@ -44,11 +46,12 @@ pub struct Tally {
 
 impl fmt::Display for Tally {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Tally { runs, requested, completed, refused, rolled_back, still_degraded, violations } = self;
+        let Tally { runs, reruns, requested, completed, refused, rolled_back, still_degraded, violations } =
+            self;
         write!(
             f,
-            "{runs} runs, {completed} of {requested} swaps completed, {refused} refused, {rolled_back} rolled back, \
-             {still_degraded} still degraded, {} violations",
+            "{runs} runs, {reruns} reruns, {completed} of {requested} swaps completed, {refused} refused, \
+             {rolled_back} rolled back, {still_degraded} still degraded, {} violations",
             violations.len()
         )?;
         violations.iter().take(3).try_for_each(|violation| write!(f, "\n    {violation}"))
@@ -147,6 +150,7 @@ impl Sweep {
         if outcome.results.valid != Valid::False
             && (outcome.run.swaps.len() < swaps.len() || !seen.degraded.is_empty())
         {
+            tally.reruns += 1;
             test.time_limit_ns += 4_000_000_000;
             (outcome, seen) = self.run(&test, crash);
         }

@@ -1,6 +1,6 @@
 //! Exhaustive sweeps of swaps and rollbacks: the bundled plugins, the guide's solutions, and the idioms and examples of each SDK.
 //!
-//! `--nocapture` shows how many swaps completed, were refused, rolled back or stayed degraded.
+//! `--nocapture` shows how many swaps completed, were refused, rolled back or stayed degraded, and how many runs needed a rerun.
 
 mod harness;
 
@@ -14,8 +14,24 @@ use glomers_test_support::tools::with_language;
 use glomers_test_support::{root, scratch};
 use glomers_toolchains::Language;
 
-use self::harness::Sweep;
+use self::harness::{Sweep, Tally};
 use super::support::{guest, idioms};
+
+/// The largest share of a sweep's runs that may need a rerun. More would mean that swaps or rollbacks have become slow.
+const MAX_RERUN_PERCENT: usize = 10;
+
+fn has_too_many_reruns(tally: &Tally) -> bool {
+    tally.reruns * 100 > tally.runs * MAX_RERUN_PERCENT
+}
+
+#[test]
+fn reruns_are_accepted_up_to_their_bound() {
+    for (reruns, is_rejected) in
+        [(0, false), (2 * MAX_RERUN_PERCENT, false), (2 * MAX_RERUN_PERCENT + 1, true)]
+    {
+        assert_eq!(has_too_many_reruns(&Tally { runs: 200, reruns, ..Tally::default() }), is_rejected);
+    }
+}
 
 /// Returns what is wrong with a plugin's swaps, with and without partitions. `flags` must make the run valid.
 fn problems_of(name: &str, plugin: &Path, flags: &str, has_partitions: bool) -> Vec<String> {
@@ -31,7 +47,9 @@ fn problems_of(name: &str, plugin: &Path, flags: &str, has_partitions: bool) -> 
             |percent: usize, count: usize, total: usize| total > 0 && count * 100 >= total * percent;
         let is_useful = reaches(if nemesis.is_empty() { 95 } else { 50 }, swaps.completed, swaps.requested)
             && reaches(75, crashes.rolled_back, crashes.runs);
-        if !is_useful || !swaps.violations.is_empty() || !crashes.violations.is_empty() {
+        if has_too_many_reruns(&swaps) || has_too_many_reruns(&crashes) {
+            problems.push(format!("more than {MAX_RERUN_PERCENT}% of the runs needed a rerun: {report}"));
+        } else if !is_useful || !swaps.violations.is_empty() || !crashes.violations.is_empty() {
             problems.push(report);
         }
     }
