@@ -23,6 +23,11 @@ def inherit(release: Path, earlier: list[Path]) -> None:
         sys.exit(f"{release / LIST} exists: the fixtures of a recorded release must not change")
     names = sorted(file.relative_to(release) for file in release.rglob("*") if file.is_file())
     originals = {name: original for name in names if (original := find_original(release, name, earlier))}
+    # The linter needs all files of a Go package in one directory.
+    changed_packages = {name.parent for name in names if name.suffix == ".go" and name not in originals}
+    for name in names:
+        if name.suffix == ".go" and name.parent in changed_packages:
+            originals.pop(name, None)
     (release / LIST).write_text("".join(f"{original.name}/{name}\n" for name, original in originals.items()))
     for name in originals:
         (release / name).unlink()
