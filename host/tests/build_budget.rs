@@ -124,6 +124,22 @@ fn the_tests_reuse_all_that_the_demo_compiled() {
 }
 
 #[test]
+fn quick_builds_reuse_the_dependencies_and_optimize_no_crate_of_the_host() {
+    let is_own = |unit: &Unit| unit.target.src_path.starts_with(root().join("host"));
+    let is_slow = |unit: &Unit| unit.profile["opt_level"] != "0" || unit.profile["incremental"] != true;
+    let has_slow_crate =
+        |graph: &Graph| graph.units.iter().any(|unit| is_own(unit) && unit.mode == "build" && is_slow(unit));
+    let (default, quick) = (Graph::of(&["test"]), Graph::of(&["quick", "test"]));
+    assert!(has_slow_crate(&default));
+    assert!(!has_slow_crate(&quick), "list each optimized crate of the host in .cargo/quick.toml");
+
+    let compiled = BTreeSet::from_iter(default.fingerprints());
+    for (unit, hash) in quick.units.iter().zip(quick.fingerprints()) {
+        assert!(unit.pkg_id.starts_with("path+") || compiled.contains(&hash), "{} is rebuilt", unit.pkg_id);
+    }
+}
+
+#[test]
 fn no_library_is_compiled_twice() {
     let advice = "give it the same features as a build dependency and a dependency, in host/Cargo.toml";
     assert_eq!(Graph::of(&["test"]).libraries_compiled_twice(), COMPILED_TWICE.into(), "{advice}");
